@@ -19,7 +19,8 @@ const nodeOrder = [
   "short-way/",
   "requests/",
   "admin/",
-  "(client-service|compose|dispatch)\\.ts$",
+  "(client-service|dispatch)\\.ts$",
+  "compose/",
   "node\\.ts$",
   "start/",
 ];
@@ -91,8 +92,8 @@ module.exports = {
       name: "only-node-and-start-compose",
       comment: "all other parts get their collaborators by constructor",
       severity: "error",
-      from: { pathNot: "^packages/core/src/node/(node\\.ts$|start/)" },
-      to: { path: "^packages/core/src/node/compose\\.ts$" },
+      from: { pathNot: "^packages/core/src/node/(node\\.ts$|start/|compose/)" },
+      to: { path: "^packages/core/src/node/compose/" },
     },
     {
       name: "client-and-store-import-only-core",

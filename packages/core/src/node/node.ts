@@ -25,7 +25,8 @@ import { clusterView, digestsView, placeView, ringView } from "./admin/views.js"
 import type * as api from "./api/api.js";
 import type { Request, RequestOptions } from "./api/request.js";
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
-import { NodeParts, type NodeOptions } from "./compose.js";
+import { NodeParts, type NodeOptions } from "./compose/parts.js";
+import { composeRequests } from "./compose/requests.js";
 import { Dispatcher } from "./dispatch.js";
 import type { Hints } from "./handoff/hints.js";
 import type { Membership } from "./membership/membership.js";
@@ -33,13 +34,10 @@ import { isCopyRefusal, isFinalRefusal, refusals } from "./membership/refusals.j
 import { TransferService } from "./rebalancing/transfer-service.js";
 import { encodeBoot } from "./replica/actors.js";
 import type { States } from "./replica/states.js";
-import { collaboratorsOf } from "./requests/collaborators.js";
-import { Coordinator } from "./requests/coordinator.js";
+import type { Coordinator } from "./requests/coordinator.js";
 import { healthyFallbacks } from "./requests/fallbacks.js";
-import { bounded, Intake } from "./requests/intake.js";
-import { KeyLister, type KeyQuery } from "./requests/key-lister.js";
-import { ReplicaService } from "./requests/replica-service.js";
-import { RequestLog } from "./requests/request-log.js";
+import { bounded, type Intake } from "./requests/intake.js";
+import type { KeyLister, KeyQuery } from "./requests/key-lister.js";
 import { ShortService } from "./short-way/short-service.js";
 
 /** How often a stop checks whether all requests have ended. */
@@ -67,33 +65,16 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   constructor(options: NodeOptions) {
     const parts = new NodeParts(options);
-    const { environment, clock, storage, calls, peers, membership, placements, assignments, buckets } = parts;
-    const { states, stats, replica, rebalancing, reapService, reaper, antiEntropy, recordRepair, handoff, budget } =
-      parts;
+    const { environment, storage, calls, peers, membership, placements, assignments, buckets } = parts;
+    const { states, stats, replica, rebalancing, reapService, reaper, antiEntropy, recordRepair, handoff } = parts;
     this.self = environment.self;
     this.#parts = parts;
 
     // requests
-    const collaborators = collaboratorsOf(parts);
-    const replicaService = new ReplicaService(collaborators);
-    const coordinator = new Coordinator(collaborators);
+    const { intake, coordinator, replicaService, lister } = composeRequests(parts, () => this.#refusal());
+    this.#intake = intake;
     this.#coordinator = coordinator;
-    this.#intake = new Intake({
-      clock,
-      settings: environment.settings,
-      placements,
-      budget,
-      requestLog: new RequestLog(collaborators),
-      faults: environment.faults,
-      refusal: () => this.#refusal(),
-    });
-    this.#lister = new KeyLister(collaborators, replicaService, (id, deadlineAtMs, done) => {
-      const request = this.request(id, { door: "node", timeoutMs: deadlineAtMs - clock.monotonicMs() });
-      coordinator.isLive(request, (outcome) => {
-        done(outcome);
-        request.leave();
-      });
-    });
+    this.#lister = lister;
 
     // admin
     const transferService = new TransferService({ environment, storage, placements, replica, stats });
@@ -104,7 +85,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       placements,
       states,
       replicaService,
-      fallbacksOf: (partition) => healthyFallbacks(collaborators, partition),
+      fallbacksOf: (partition) => healthyFallbacks({ ...environment, membership, placements }, partition),
     });
     this.#overview = new Overview({
       environment,

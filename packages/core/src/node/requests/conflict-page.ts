@@ -58,7 +58,7 @@ function select(node: ServiceParts, request: Request): Selected {
     page = page.slice(0, limit);
     if (page.length === limit) last = page.at(-1);
   };
-  const owned = (partition: number): boolean => node.ownsPartition(partition);
+  const owned = (partition: number): boolean => node.placements.isOwner(partition);
   for (const conflict of stats.conflicts(owned, clock.wallMs(), deletes)) {
     if (!isListed(conflict)) continue;
     const { partition, key, live, deleted, sinceMs } = conflict;
@@ -95,7 +95,7 @@ function filterOf({ primitives }: ServiceParts, request: Request): (conflict: Co
  */
 function factsOf(node: ServiceParts, key: SeveralVersions, done: (facts: ConflictFacts | undefined) => void): void {
   if (key.facts !== undefined) return done(key.facts);
-  node.replica.read(node.keyOfId(key.id), (held) => {
+  node.replica.read(node.placements.keyOf(key.id), (held) => {
     const record = recordOf(held);
     if (record === undefined) return done(undefined);
     const { versions, reason } = conflictStory(node.states.decode(record.body), node.clock.wallMs());

@@ -31,11 +31,11 @@ export class Coordinator {
   readonly #memory = new IdempotencyMemory(limits.operationMemoryMs, limits.idempotencyMemoryMax);
 
   constructor(readonly node: CoordinatorParts) {
-    this.#forwarding = new Forwarding(node);
-    this.#writes = new Writes(node);
+    this.#forwarding = new Forwarding(node.forwarding);
+    this.#writes = new Writes(node.writing);
     this.#shortReads = new ShortReads<ReadOrder>(node.shortWay, {
-      read: (order, done) => readKey(node, order, done),
-      repair: (key) => repairOwners(node, key),
+      read: (order, done) => readKey(node.reading, order, done),
+      repair: (key) => repairOwners(node.reading, key),
     });
   }
 
@@ -60,14 +60,14 @@ export class Coordinator {
 
   #get(request: Request, command: GetCommand, done: Reply<Got>): void {
     const { key } = request;
-    const order = { request, r: command.r ?? this.node.quorumsOf(key.id).r, sloppy: command.sloppy };
+    const order = { request, r: command.r ?? this.node.buckets.quorumsOf(key.id).r, sloppy: command.sloppy };
     const answer: ReadDone = (outcome) => {
       if (!outcome.ok) return done(outcome);
       done(ok(this.#got(key, outcome.value.merged, outcome.value)));
     };
     const plan = readPlan(request.placement, order.r, this.node.identity.replicas);
     const isShort = plan.ok && this.#shortReads.start(order, plan.value.needed, answer);
-    if (!isShort) readKey(this.node, order, answer);
+    if (!isShort) readKey(this.node.reading, order, answer);
   }
 
   /** Whether this node may coordinate a request for a key that it does not own if no owner answers. */
@@ -88,7 +88,7 @@ export class Coordinator {
       return done(fail("bad-context", detail));
     }
     const write = (named: PutCommand, answer: Reply<PutDone>): void => {
-      const w = command.w ?? this.node.quorumsOf(key.id).w;
+      const w = command.w ?? this.node.buckets.quorumsOf(key.id).w;
       const plan = writePlan(request.placement, w, this.node.identity.replicas);
       if (!plan.ok) return answer(plan);
       this.#writes.start({ request, command: named, context, w, plan: plan.value }, answer);
@@ -141,7 +141,7 @@ export class Coordinator {
     if (plain !== undefined) return { kind: "got", body, context: plain, needed, received, fallbacks };
     // Values that have expired by this node's clock are removed here, because the client's clock may be wrong.
     const nowMs = this.node.injectedBugs.has("expired-is-shown") ? 0 : clock.wallMs();
-    const shown = states.shown(body, this.node.modeOf(key.id), nowMs);
+    const shown = states.shown(body, this.node.buckets.modeOf(key.id), nowMs);
     const context = states.sealContextOf(key, shown.state);
     return { kind: "got", body: shown.body, context, needed, received, fallbacks };
   }

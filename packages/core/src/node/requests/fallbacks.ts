@@ -3,7 +3,7 @@
  * nodes").
  */
 import { limits } from "../../base/limits.js";
-import { fallbacksNow, type FallbackParts } from "./collaborators.js";
+import type { FallbackParts } from "./collaborators.js";
 
 export class Fallbacks {
   /** Computed when the first fallback is needed: most requests need none. */
@@ -37,7 +37,7 @@ export class Fallbacks {
 export function healthyFallbacks(node: FallbackParts, partition: number): string[] {
   const healthy: string[] = [];
   const suspected: string[] = [];
-  for (const name of fallbacksNow(node, partition)) {
+  for (const name of node.placements.fallbacks(partition)) {
     if (healthy.length >= limits.fallbacksMax) break;
     const status = name === node.self ? "down" : node.membership.status(name);
     if (status === "up") healthy.push(name);

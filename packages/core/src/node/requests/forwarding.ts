@@ -149,12 +149,12 @@ export class Forwarding {
     let requestId = 0;
     let replied = false;
     let deadline = deadlines.at(nowMs + patienceMs, () => {
-      const abandon = (): void => this.node.abandon(requestId);
+      const abandon = (): void => this.node.peers.abandon(requestId);
       if (leftMs > patienceMs) deadline = deadlines.at(nowMs + leftMs, abandon);
       else abandon();
       if (!replied) done({ kind: "lost" });
     });
-    requestId = this.node.ask(owner, message, leftMs * OWNER_SHARE, (answer) => {
+    requestId = this.node.peers.ask(owner, message, leftMs * OWNER_SHARE, (answer) => {
       replied = true;
       deadline.cancel();
       call.endedAtMs = clock.monotonicMs();
@@ -173,7 +173,7 @@ export class Forwarding {
     const others = all.filter((owner) => !reads.includes(owner));
     // While a partition changes owners, those that have all its data come before those that are still receiving it.
     const owners = [...this.node.rng.shuffle(reads), ...this.node.rng.shuffle(others)];
-    const alive = owners.filter((owner) => this.node.seemsAlive(owner));
+    const alive = owners.filter((owner) => this.node.membership.seemsAlive(owner));
     return isSloppy ? alive : [...alive, ...owners.filter((owner) => !alive.includes(owner))];
   }
 }

@@ -48,7 +48,7 @@ export type ReadDone = (outcome: Outcome<ReadResult>) => void;
 /** Reads the key from its owners. If a replica reports a newer assignment, starts again with the new owners. */
 export function readKey(node: ReadParts, order: ReadOrder, done: ReadDone): void {
   const { request, r } = order;
-  request.placement = node.placement(request.key.partition);
+  request.placement = node.placements.of(request.key.partition);
   const plan = readPlan(request.placement, r, node.identity.replicas);
   if (!plan.ok) return done(plan);
   new GetDriver(node, order, plan.value, done, () => readKey(node, order, done)).start();
@@ -58,7 +58,7 @@ export function readKey(node: ReadParts, order: ReadOrder, done: ReadDone): void
 export function repairOwners(node: ReadParts, key: KeyId): void {
   if (!node.settings.readRepair) return;
   const nowMs = node.clock.monotonicMs();
-  const placement = node.placement(key.partition);
+  const placement = node.placements.of(key.partition);
   const endMs = nowMs + limits.readRepairWaitMs;
   const request = new Request(key, placement, "node", nowMs, endMs, Infinity, false, () => {});
   readKey(node, { request, r: "quorum", sloppy: false }, () => request.leave());
@@ -95,7 +95,7 @@ export class GetDriver {
   ) {
     const { key, deadlineAtMs } = order.request;
     const { needed, owners } = plan;
-    const mode = node.modeOf(key.id);
+    const mode = node.buckets.modeOf(key.id);
     this.#accumulator = new GetAccumulator<Copy>(needed, owners, {
       merge: (a, b) => node.states.joinCopies(key, a, b, mode),
       digest: (copy) => copy.digest,
@@ -147,7 +147,7 @@ export class GetDriver {
       }
     }
     for (const owner of this.plan.owners) {
-      if (owner !== this.node.self && !this.node.seemsAlive(owner)) this.#accumulator.presumeSilent(owner);
+      if (owner !== this.node.self && !this.node.membership.seemsAlive(owner)) this.#accumulator.presumeSilent(owner);
     }
     this.#fillUp();
     this.#waitForSilence();
@@ -183,7 +183,7 @@ export class GetDriver {
 
   #firstAlive(): string | undefined {
     const others = this.plan.owners.filter((owner) => owner !== this.node.self);
-    return others.find((owner) => this.node.seemsAlive(owner)) ?? others[0];
+    return others.find((owner) => this.node.membership.seemsAlive(owner)) ?? others[0];
   }
 
   #takeOwn(held: Held): void {
@@ -192,7 +192,7 @@ export class GetDriver {
     // The assignment may have changed while the store was reading.
     const { partition } = this.order.request.key;
     const now = this.node.assignments.record(partition);
-    const isNear = this.node.ownsPartition(partition) && Math.abs(now.epoch - this.plan.epoch) <= 1;
+    const isNear = this.node.placements.isOwner(partition) && Math.abs(now.epoch - this.plan.epoch) <= 1;
     const isOwner = isNear || !this.#isOwner();
     if (held.kind === "absent" && isOwner) this.#accumulator.absent(self);
     else if (held.kind !== "state" || !isOwner) this.#accumulator.unknown(self, copy, copy?.digest ?? 0n);
@@ -211,7 +211,7 @@ export class GetDriver {
     // A fallback owns nothing, so it does not check the epoch of the assignment.
     const message = (by: ByAssignment): Message => (kind === "peek" ? { kind, id } : { kind, id, ...by });
     const asked = kind === "digest" ? "digest" : "state";
-    const call = new OwnerCall(this.node, request, owner, asked, message, (reply) => {
+    const call = new OwnerCall(this.node.calling, request, owner, asked, message, (reply) => {
       this.#calls.delete(call);
       if (reply.kind === "moved") return this.#moved(owner);
       this.#takeReply(owner, reply);
@@ -228,7 +228,7 @@ export class GetDriver {
    */
   #moved(owner: string): void {
     if (this.#finished) return;
-    if (this.#answered || this.node.placement(this.order.request.key.partition).epoch === this.plan.epoch) {
+    if (this.#answered || this.node.placements.of(this.order.request.key.partition).epoch === this.plan.epoch) {
       this.#accumulator.unreachable(owner);
       return this.#proceed();
     }
@@ -361,7 +361,7 @@ export class GetDriver {
     const { request } = this.order;
     for (const { member, isComplete } of targets) {
       (request.repaired ??= []).push(member);
-      this.node.repair(member, request.key, state.body, isComplete);
+      this.node.readRepair.repair(member, request.key, state.body, isComplete);
     }
   }
 }

@@ -10,7 +10,7 @@ import { majority } from "../../quorum/needed.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import type { Listed, ListedKey, ListKeys } from "../../wire/messages.js";
 import type { KeyPage, Reply } from "../api/api.js";
-import { gather, type ListParts } from "./collaborators.js";
+import type { ListParts } from "./collaborators.js";
 import type { Gathered } from "../rpc/peers.js";
 import type { ReplicaService } from "./replica-service.js";
 
@@ -193,7 +193,7 @@ class Listing {
   #ask(place: Place, done: TakePages): void {
     const { node, door } = this.lister;
     const wanted = this.query.limit - this.#keys.length;
-    const owners = node.placement(place.partition).reads;
+    const owners = node.placements.of(place.partition).reads;
     const message: ListKeys = { kind: "list", ...place, prefix: this.#prefix, limit: wanted };
     const self = (answer: (listed: Listed) => void): void =>
       door.list(
@@ -205,7 +205,7 @@ class Listing {
       );
     const now = node.clock.monotonicMs();
     const firstUntilMs = now + (this.deadlineAtMs - now) * FIRST_TRY_SHARE;
-    gather(node, this.#quorumOf(owners), message, firstUntilMs, self, (replies) => {
+    node.peers.gather(this.#quorumOf(owners), message, firstUntilMs, self, (replies) => {
       const pages = goodPages(node, place, replies);
       const needed = majority(owners.length);
       if (pages.length >= needed) return done(ok(pages));
@@ -223,7 +223,7 @@ class Listing {
   /** Returns a majority of the owners: this node first, then members that seem alive. */
   #quorumOf(owners: readonly string[]): string[] {
     const { node } = this.lister;
-    const rank = (name: string): number => (name === node.self ? 0 : node.seemsAlive(name) ? 1 : 2);
+    const rank = (name: string): number => (name === node.self ? 0 : node.membership.seemsAlive(name) ? 1 : 2);
     return [...owners].sort((a, b) => rank(a) - rank(b)).slice(0, majority(owners.length));
   }
 
@@ -237,11 +237,11 @@ class Listing {
     done: TakePages,
   ): void {
     const others = owners.filter((owner) => !asked.has(owner));
-    gather(this.lister.node, others, message, this.deadlineAtMs, self, (replies) => {
+    this.lister.node.peers.gather(others, message, this.deadlineAtMs, self, (replies) => {
       const pages = [...goodPages(this.lister.node, place, asked), ...goodPages(this.lister.node, place, replies)];
       if (pages.length >= needed) return done(ok(pages));
       // The partition got new owners in the meantime, and they have all of its data: ask them.
-      const hasMoved = this.lister.node.placement(place.partition).reads !== owners;
+      const hasMoved = this.lister.node.placements.of(place.partition).reads !== owners;
       if (hasMoved && this.lister.node.clock.monotonicMs() < this.deadlineAtMs) return this.#ask(place, done);
       const detail = `partition ${place.partition} needs ${needed} of ${owners.length} owners to be listed and ${pages.length} answered in time; try again`;
       done(fail("quorum-not-met", detail, "none", { needed, received: pages.length }));
@@ -328,7 +328,7 @@ function goodPages(node: ListParts, place: Place, replies: Gathered): Listed[] {
 function isAhead(node: ListParts, { partition, fromHash, afterId }: Place, { keys }: Listed): boolean {
   const last = keys.at(-1)?.id;
   if (last === undefined) return false;
-  const { hash, partition: own } = node.keyOfId(last);
+  const { hash, partition: own } = node.placements.keyOf(last);
   if (own !== partition) return false;
   return hash > fromHash || (hash === fromHash && compareBytes(last, afterId) > 0);
 }
@@ -336,13 +336,13 @@ function isAhead(node: ListParts, { partition, fromHash, afterId }: Place, { key
 /** The order of a partition's records: by hash, then by name. */
 function byPlace(node: ListParts): (a: Uint8Array, b: Uint8Array) => number {
   return (a, b) => {
-    const [left, right] = [node.keyOfId(a).hash, node.keyOfId(b).hash];
+    const [left, right] = [node.placements.keyOf(a).hash, node.placements.keyOf(b).hash];
     return left === right ? compareBytes(a, b) : left < right ? -1 : 1;
   };
 }
 
 function placeAt(node: ListParts, partition: number, id: Uint8Array): Place {
-  return { partition, fromHash: node.keyOfId(id).hash, afterId: id.slice() };
+  return { partition, fromHash: node.placements.keyOf(id).hash, afterId: id.slice() };
 }
 
 /**

@@ -4,12 +4,13 @@
  * takes over the newer one: this node starts again with the new owners, or the replica is asked again. So no client
  * request fails because a partition changes owners.
  */
+import { decodeAssignments, encodeAssignments } from "../../ring/assignment-codec.js";
 import { compareAssignments } from "../../ring/assignment.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { ByAssignment } from "../../wire/ring-messages.js";
 import type { TracedAnswer, TracedQuestion } from "../../base/trace.js";
 import type { CallRecord, Request } from "../api/request.js";
-import { assignmentEpochOf, decodeAssignments, encodeAssignments, type CallParts } from "./collaborators.js";
+import type { CallParts } from "./collaborators.js";
 import type { NoReply } from "../rpc/calls.js";
 
 /** The replica had a newer assignment, which this node now has too. The owners may have changed. */
@@ -41,7 +42,7 @@ export class OwnerCall implements CallRecord {
   }
 
   start(): void {
-    this.#ask(this.message(assignmentEpochOf(this.node, this.request.key.partition)), (reply) => {
+    this.#ask(this.message(this.node.placements.epochOf(this.request.key.partition)), (reply) => {
       if (reply.kind === "fenced") this.#fenced(reply);
       else this.#end(reply);
     });
@@ -52,12 +53,14 @@ export class OwnerCall implements CallRecord {
     if (this.#ended) return;
     this.#ended = true;
     this.endedAtMs = this.node.clock.monotonicMs();
-    this.node.abandon(this.#requestId);
+    this.node.peers.abandon(this.#requestId);
   }
 
   #fenced(reply: MessageOf<"fenced">): void {
     const { partition } = this.request.key;
-    const theirs = decodeAssignments(this.node, reply.records).find((each) => each.partition === partition)?.assignment;
+    const theirs = decodeAssignments(this.node.primitives.text, reply.records).find(
+      (each) => each.partition === partition,
+    )?.assignment;
     const mine = this.node.assignments.record(partition);
     if (theirs === undefined) return this.#end({ kind: "lost" });
     if (compareAssignments(theirs, mine) > 0) {
@@ -67,8 +70,8 @@ export class OwnerCall implements CallRecord {
     // Both have the same assignment now: this node received it after it sent the request.
     if (compareAssignments(theirs, mine) === 0) return this.#end({ kind: "moved" });
     if (++this.#lessons > LESSONS_MAX) return this.#end({ kind: "lost" });
-    const records = encodeAssignments(this.node, [{ partition, assignment: mine }]);
-    this.#ask({ kind: "owners", ring: this.node.ring.version, records, begin: [] }, (answer) => {
+    const records = encodeAssignments(this.node.primitives.text, [{ partition, assignment: mine }]);
+    this.#ask({ kind: "owners", ring: this.node.placements.ring.version, records, begin: [] }, (answer) => {
       if (answer.kind === "owners-seen") this.start();
       else this.#end(answer);
     });
@@ -78,7 +81,7 @@ export class OwnerCall implements CallRecord {
     if (this.#ended) return;
     const leftMs = this.request.deadlineAtMs - this.node.clock.monotonicMs();
     if (leftMs <= 0) return this.#end({ kind: "lost" });
-    this.#requestId = this.node.ask(this.member, message, leftMs, (reply) => {
+    this.#requestId = this.node.peers.ask(this.member, message, leftMs, (reply) => {
       if (!this.#ended) done(reply);
     });
   }

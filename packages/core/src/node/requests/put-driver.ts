@@ -147,7 +147,7 @@ export class PutDriver<T> {
   #keepAsFallback(): boolean {
     const { self } = this.node;
     if (this.#owners.includes(self)) return true;
-    const owner = this.#owners.find((each) => !this.node.seemsAlive(each)) ?? (this.#owners[0] as string);
+    const owner = this.#owners.find((each) => !this.node.membership.seemsAlive(each)) ?? (this.#owners[0] as string);
     if (this.#fallbacks.isAllowed) this.#accumulator.addFallback(self, owner);
     return this.#takeHints([owner]);
   }
@@ -161,7 +161,7 @@ export class PutDriver<T> {
     const missed: string[] = [];
     for (const owner of this.#owners) {
       if (owner === self) continue;
-      if (!this.node.seemsAlive(owner)) {
+      if (!this.node.membership.seemsAlive(owner)) {
         this.#accumulator.presumeSilent(owner);
         if (this.#accumulator.needsFallback(owner) && !this.#askFallbackFor(owner)) missed.push(owner);
       }
@@ -201,7 +201,7 @@ export class PutDriver<T> {
     // The member may still be answering what it got as an owner, and is a fallback now, or the other way round. That reply
     // must not count for this call.
     this.#calls.get(name)?.cancel();
-    const call = new OwnerCall(this.node, this.order.request, name, asked, message, (reply) => {
+    const call = new OwnerCall(this.node.calling, this.order.request, name, asked, message, (reply) => {
       this.#calls.delete(name);
       if (reply.kind === "moved") this.#moved(name);
       else if (reply.kind === "stored") this.#take(name, reply.status);
@@ -223,7 +223,7 @@ export class PutDriver<T> {
    * otherwise only former owners might have it.
    */
   #follow(): boolean {
-    if (this.node.placement(this.order.request.key.partition).epoch === this.#epoch) return false;
+    if (this.node.placements.of(this.order.request.key.partition).epoch === this.#epoch) return false;
     const now = this.#plan();
     if (!now.ok) return false;
     this.#epoch = now.value.epoch;
@@ -235,7 +235,7 @@ export class PutDriver<T> {
 
   #plan(): Outcome<WritePlan> {
     const { request, w } = this.order;
-    request.placement = this.node.placement(request.key.partition);
+    request.placement = this.node.placements.of(request.key.partition);
     return writePlan(request.placement, w, this.node.identity.replicas);
   }
 

@@ -3,6 +3,7 @@ import { compareBytes } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
+import { encodeAssignments } from "../../ring/assignment-codec.js";
 import { fence } from "../../ring/assignment.js";
 import { encodePast } from "../../versions/past-operation.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
@@ -10,7 +11,7 @@ import type { Message, MessageOf } from "../../wire/messages.js";
 import type { ByAssignment } from "../../wire/ring-messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import { listConflicts } from "./conflict-page.js";
-import { encodeAssignments, type ServiceParts } from "./collaborators.js";
+import type { ServiceParts } from "./collaborators.js";
 import type { TakenHints } from "../handoff/hints.js";
 import { recordOf, type Held } from "../replica/held.js";
 import { pastAskedBy } from "../replica/past-question.js";
@@ -53,20 +54,20 @@ export class ReplicaService {
    * "don't know", with the copy that it has.
    */
   #load(request: MessageOf<"fetch" | "digest">, answer: Answer, done: (held: Held) => void): void {
-    const key = this.node.keyOfId(request.id);
+    const key = this.node.placements.keyOf(request.id);
     if (!this.#serves(key.partition, request)) return this.#fence(key.partition, answer);
     // The whole record, also for its digest: that may only vouch for a record that can be read (decision 13).
     this.node.replica.read(key, (held) => {
-      if (held.kind === "unknown" || this.node.ownsPartition(key.partition)) return done(held);
+      if (held.kind === "unknown" || this.node.placements.isOwner(key.partition)) return done(held);
       done({ kind: "unknown", record: recordOf(held), damaged: false });
     });
   }
 
   #store(request: MessageOf<"store">, answer: Answer): void {
-    const key = this.node.keyOfId(request.id);
+    const key = this.node.placements.keyOf(request.id);
     // If this node does not own the key according to its own assignment, it stores nothing and returns the assignment:
     // one of the two is out of date.
-    const isOwner = this.node.ownsPartition(key.partition);
+    const isOwner = this.node.placements.isOwner(key.partition);
     if (!isOwner || !this.#serves(key.partition, request)) return this.#fence(key.partition, answer);
     // Checked before it is stored: a state that can't be decoded later would make the key unreadable here.
     const arrived = this.node.states.receive(request.body);
@@ -78,7 +79,7 @@ export class ReplicaService {
     const { overwritten, replica, states } = this.node;
     const past = pastAskedBy(states, id);
     if (past === undefined) {
-      return replica.read(this.node.keyOfId(id), (held) => answer(this.#fetched(id, held)));
+      return replica.read(this.node.placements.keyOf(id), (held) => answer(this.#fetched(id, held)));
     }
     overwritten.read(past, (versions) => {
       if (versions.length === 0) return answer({ kind: "fetched", status: "absent", body: undefined });
@@ -89,7 +90,7 @@ export class ReplicaService {
   #recalled({ id, operationId }: MessageOf<"recall">): Message {
     return {
       kind: "recalled",
-      operations: encodePast(this.node.replica.operations.find(this.node.keyOfId(id).hash, operationId)),
+      operations: encodePast(this.node.replica.operations.find(this.node.placements.keyOf(id).hash, operationId)),
     };
   }
 
@@ -99,7 +100,7 @@ export class ReplicaService {
    */
   #storeHint(request: MessageOf<"store-hint">, answer: Answer): void {
     const { hints, replica, settings, states } = this.node;
-    const key = this.node.keyOfId(request.id);
+    const key = this.node.placements.keyOf(request.id);
     const keeps = settings.hints && !hints.isClosed;
     const arrived = keeps ? states.receive(request.body) : undefined;
     if (arrived === undefined) return answer({ kind: "stored", status: "refused" });
@@ -124,12 +125,12 @@ export class ReplicaService {
 
   #fence(partition: number, answer: Answer): void {
     const assignment = this.node.assignments.record(partition);
-    answer({ kind: "fenced", records: encodeAssignments(this.node, [{ partition, assignment }]) });
+    answer({ kind: "fenced", records: encodeAssignments(this.node.primitives.text, [{ partition, assignment }]) });
   }
 
   #buckets(): MessageOf<"inventoried">["buckets"] {
     const { stats, clock } = this.node;
-    const totals = stats.liveByBucket((partition) => this.node.ownsPartition(partition), clock.wallMs());
+    const totals = stats.liveByBucket((partition) => this.node.placements.isOwner(partition), clock.wallMs());
     const named = [...totals].filter(([, keys]) => keys > 0).map(([name, keys]) => ({ name, keys }));
     return named.slice(0, limits.inventoryMax);
   }
@@ -161,7 +162,9 @@ export class ReplicaService {
     };
     this.#page(request, take, (damaged) => {
       const unknown =
-        damaged > 0 || !this.node.ownsPartition(request.partition) || this.node.isSyncing(request.partition);
+        damaged > 0 ||
+        !this.node.placements.isOwner(request.partition) ||
+        this.node.placements.isSyncing(request.partition);
       answer({ kind: "listed", status: unknown ? "unknown" : "ok", keys, more });
     });
   }
@@ -183,9 +186,9 @@ export class ReplicaService {
   }
 
   #fetched(id: Uint8Array, held: Held): Message {
-    const { partition } = this.node.keyOfId(id);
+    const { partition } = this.node.placements.keyOf(id);
     const body = recordOf(held)?.body;
-    const isFilled = this.node.ownsPartition(partition) && !this.node.isSyncing(partition);
+    const isFilled = this.node.placements.isOwner(partition) && !this.node.placements.isSyncing(partition);
     const isDamaged = held.kind === "unknown" && held.damaged && isFilled;
     return { kind: "fetched", status: held.kind, body, ...(isDamaged && { isDamaged }) };
   }

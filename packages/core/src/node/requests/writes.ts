@@ -78,7 +78,7 @@ export class Writes {
     // answered and found nothing.
     const isUnprovenFine = !command.ifAbsent && !replacesCurrent;
     const read = { request, r: "quorum", sloppy: command.sloppy, isUnprovenFine } as const;
-    readKey(this.node, read, (outcome) => {
+    readKey(this.node.reading, read, (outcome) => {
       if (!outcome.ok) return reply(this.#notLooked(order, outcome.failure));
       const goOn = (): void => this.#writeAfterRead(order, replacesCurrent, outcome.value, reply);
       const { operation } = command;
@@ -103,7 +103,7 @@ export class Writes {
    */
   #spread({ request, command, w }: WriteOrder, body: Uint8Array, context: Uint8Array, reply: Reply<PutDone>): void {
     const state = this.node.states.parse(body);
-    const driver = new PutDriver<number>(this.node, this.#putOrder(request, command, w), (outcome) => {
+    const driver = new PutDriver<number>(this.node.putting, this.#putOrder(request, command, w), (outcome) => {
       if (!outcome.ok) return reply(outcome);
       const { value: siblings, needed, received, fallbacks } = outcome.value;
       reply(ok({ kind: "put-done", context, siblings, needed, received, fallbacks }));
@@ -150,7 +150,7 @@ export class Writes {
    */
   #write(order: WriteOrder, earlier: Copy | undefined, reply: Reply<PutDone>): void {
     const { request, command, w } = order;
-    const driver = new PutDriver<Written>(this.node, this.#putOrder(request, command, w), (outcome) => {
+    const driver = new PutDriver<Written>(this.node.putting, this.#putOrder(request, command, w), (outcome) => {
       if (!outcome.ok) return reply(outcome);
       reply(ok(this.#done(order, outcome.value.value, outcome.value)));
     });
@@ -195,7 +195,7 @@ export class Writes {
     const { actors, replica, states } = this.node;
     const record = recordOf(held);
     const mine = record && states.parse(record.body);
-    const merged = mine === undefined ? earlier : states.join(mine, earlier, this.node.modeOf(key.id));
+    const merged = mine === undefined ? earlier : states.join(mine, earlier, this.node.buckets.modeOf(key.id));
     const lifetime = mine && replica.lifetimeAfter(actors.inForce(record?.lifetime), mine.state, merged.state);
     return { body: merged.body, incomplete: held.kind === "unknown" && held.damaged, lifetime };
   }
@@ -207,18 +207,19 @@ export class Writes {
     const context = injectedBugs.has("blind-replaces")
       ? union(order.context, contextOf(state))
       : contextWithOwn(order, state);
-    const mode = this.node.modeOf(order.request.key.id);
+    const mode = this.node.buckets.modeOf(order.request.key.id);
     // Another member may have created a version in this node's name, because of a bug or an attack. Its dot must not be
     // used again.
     const fresh = actors.nextFor((lifetime) => isUnused(lifetime, identity.instance, state, context));
     const expiresAtMs =
       command.value &&
-      (command.expiresAtMs ?? expiryAt(clock.wallMs(), command.ttlSeconds, this.node.ttlOf(order.request.key.id)));
+      (command.expiresAtMs ??
+        expiryAt(clock.wallMs(), command.ttlSeconds, this.node.buckets.ttlOf(order.request.key.id)));
     // In buckets that keep siblings, the stamp decides nothing and is only shown to people. So a wrong clock is no
     // reason to refuse a write there.
     const { clockOffMs } = this.node.membership;
     if (mode === "lww" && clockOffMs !== 0) return fail("clock-skew", skewText(clockOffMs));
-    const stamp = this.node.stamp(stampFloor(state, context));
+    const stamp = this.node.membership.stamp(stampFloor(state, context));
     const written = write(state, {
       mode,
       instance: identity.instance,
@@ -230,7 +231,7 @@ export class Writes {
       contentType: command.contentType,
       value: command.value ?? new Uint8Array(),
       ...(expiresAtMs !== undefined && { expiresAtMs }),
-      origin: originOf(self, command, !this.node.ownsPartition(order.request.key.partition)),
+      origin: originOf(self, command, !this.node.placements.isOwner(order.request.key.partition)),
       isFresh: this.node.replica.operations.isFresh,
       ...(command.operation && { operation: { id: command.operation.id, check: command.operation.check } }),
       missing: operationsMissing([...(order.found ?? []), ...this.#unheld.of(hash)], context.vector, state.vector),

@@ -30,7 +30,7 @@ import {
 } from "../api/identity.js";
 import { NO_INJECTED_BUGS } from "../api/injected-bugs.js";
 import { startsToReport } from "../boot/boot.js";
-import type { NodeOptions } from "../compose.js";
+import type { NodeOptions } from "../compose/parts.js";
 import { loadHints } from "../handoff/load-hints.js";
 import { AssignmentTable } from "../membership/assignment-table.js";
 import { wallMsOf } from "../membership/cluster-clock.js";
