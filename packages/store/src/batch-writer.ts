@@ -167,11 +167,12 @@ export class BatchWriter {
     const at = slab.take(length);
     assert(group.base + at === offset, "a record lies in the file where the index says");
     slab.bytes.fill(0, at + HEAD_BYTES + key.length + value.length, at + length);
-    const { kind } = fields;
+    const { kind, high, low } = fields;
     const head = this.#headOf(fields, key.length, value.length, isLast, group.base);
     encodeRecord(this.#options.hash64, slab.bytes, slab.view, at, segment.id, offset, head, key, value);
     segment.end += length;
-    if (kind === kinds.put && !isCold) this.#options.cache.add(segment.id, offset / UNIT_BYTES, key, value);
+    if (kind === kinds.put && !isCold)
+      this.#options.cache.add({ high, low, segment: segment.id, offset: offset / UNIT_BYTES }, key, value);
     else if (isPinned(kind)) segment.pin(length / UNIT_BYTES);
     return isFact(kind) ? -1 : listRecord(segment, fields, fingerprint, offset, length);
   }

@@ -3,8 +3,9 @@
  */
 import type { Hash64 } from "./format/hash.js";
 import { decodeHead, HEAD_BYTES, keyOf, kinds, recordBytes, UNIT_BYTES, valueOf } from "./format/record.js";
+import type { KeyIndex } from "./index/key-index.js";
 import type { RecordCache } from "./record-cache.js";
-import type { Segment, SegmentSet } from "./segment.js";
+import type { Segment } from "./segment.js";
 
 const BLOCK_BYTES = 128 * 1024;
 
@@ -14,13 +15,15 @@ export class BlockReader {
 
   constructor(
     readonly hash64: Hash64,
-    readonly segments: SegmentSet,
+    readonly index: KeyIndex,
     readonly cache: RecordCache,
   ) {}
 
   /** Only if the cache has room for the block or for the whole store: otherwise the block's other records would displace some that are used more. */
   isWorthwhile({ isClosed }: Segment): boolean {
-    return isClosed && (this.cache.hasRoomFor(BLOCK_BYTES) || this.segments.totalBytes <= this.cache.generationBytes);
+    return (
+      isClosed && (this.cache.hasRoomFor(BLOCK_BYTES) || this.index.segments.totalBytes <= this.cache.generationBytes)
+    );
   }
 
   /** Reads the block with this position, in bytes. Returns whether that takes a read of the file. */
@@ -36,15 +39,15 @@ export class BlockReader {
     this.#waiting.set(name, waiting);
     segment.read(from, Math.min(BLOCK_BYTES, segment.end - from), (bytes) => {
       this.#waiting.delete(name);
-      if (bytes !== undefined) this.#keep(segment.id, from, bytes);
+      if (bytes !== undefined) this.#keep(segment, from, bytes);
       for (const each of waiting) each();
     });
     return true;
   }
 
-  /** Caches the records that lie in the block as a whole and are intact. The others are read one by one. */
-  #keep(segment: number, from: number, bytes: Uint8Array): void {
-    const { hash64, cache } = this;
+  /** Caches the live records that lie in the block as a whole and are intact. The others are read one by one. */
+  #keep({ id: segment, slot }: Segment, from: number, bytes: Uint8Array): void {
+    const { hash64, cache, index } = this;
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     let at = 0;
     while (at + HEAD_BYTES <= bytes.length) {
@@ -53,9 +56,11 @@ export class BlockReader {
       // The block may begin within a record: the next one begins at one of the next units.
       const length = head === undefined ? UNIT_BYTES : recordBytes(head.keyLength, head.valueLength);
       const isWhole = head?.kind === kinds.put && at + length <= bytes.length;
-      if (isWhole && !cache.has(segment, offset / UNIT_BYTES)) {
-        const value = valueOf(hash64, bytes, view, at, head);
-        if (value !== undefined) cache.add(segment, offset / UNIT_BYTES, keyOf(bytes, at, head), value);
+      if (isWhole) {
+        const id = { high: head.hashHigh, low: head.hashLow, segment, offset: offset / UNIT_BYTES };
+        const isLive = index.tableOf(head.partition)?.pointsTo(id.high, id.low, slot, id.offset) === true;
+        const value = !isLive || cache.has(id) ? undefined : valueOf(hash64, bytes, view, at, head);
+        if (value !== undefined) cache.add(id, keyOf(bytes, at, head), value);
       }
       at += length;
     }

@@ -76,7 +76,7 @@ function recoveryProblems({ losses, report }: Recovered): string[] {
 
 function* checkRecords(state: Recovered, hash64: Hash64): Task<readonly DamagedRecord[]> {
   const { index, segments } = state;
-  const reader = new RecordReader({ hash64, segments, cache: new RecordCache(0), unflushed: () => undefined });
+  const reader = new RecordReader({ hash64, index, segments, cache: new RecordCache(0), unflushed: () => undefined });
   const damaged: DamagedRecord[] = [];
   for (const partition of index.partitions) {
     const entries = index.all(partition);

@@ -1,5 +1,6 @@
 /** Maintains the segments in the background: prepares the next one, writes index files, merges, and keeps disk space free for merging. */
 import { assert } from "@kvorum/core";
+import type { RecordCache } from "./record-cache.js";
 import { WriteThrottle } from "./write-throttle.js";
 import type { Disk, DiskError } from "./disk.js";
 import type { Hash64 } from "./format/hash.js";
@@ -19,6 +20,7 @@ export interface CompactorOptions {
   readonly encodeName: (name: string) => Uint8Array;
   readonly index: KeyIndex;
   readonly segments: SegmentSet;
+  readonly cache: RecordCache;
   readonly files: SegmentFiles;
   readonly segmentBytes: number;
   readonly spaceTarget: number;

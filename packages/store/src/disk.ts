@@ -15,8 +15,8 @@ export type Unlock = (done: () => void) => void;
 export interface DiskFile {
   /** Appends at the end. The caller must not change the bytes until `done`. After an error, any part of them may be in the file. */
   append(bytes: Uint8Array, done: Done): void;
-  /** Gives fewer bytes at the end of the file, and undefined when the read fails. */
-  read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void): void;
+  /** Gives fewer bytes at the end of the file, and undefined when the read fails. `room`: memory that may be used for the result. */
+  read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void, room?: Uint8Array): void;
   /** Makes all earlier appends and truncations durable. After an error, any of them may be lost, even if a later flush succeeds. */
   flush(done: Done): void;
   /** Cuts the file at `length`; the next append begins there. */

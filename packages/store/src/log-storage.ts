@@ -97,10 +97,11 @@ export class LogStorage implements Storage {
 
   /** The value if it is cached, `absent` if there is no record, undefined if only {@link get} can tell. Allocates no objects, because nearly all reads end here. */
   peek(key: RecordKey): Uint8Array | "absent" | undefined {
-    const { index, reader, writer, fingerprint } = this.#parts;
+    const { index, reader, writer } = this.#parts;
     if (writer.hasFailed) return undefined;
     const table = index.tableOf(key.partition);
-    const at = table?.find(high32(key.hash), low32(key.hash), fingerprint(key.key)) ?? -1;
+    // The fingerprint is not needed, because the cache compares the whole key.
+    const at = table?.find(high32(key.hash), low32(key.hash)) ?? -1;
     if (table === undefined || at < 0) return "absent";
     return isDamaged(table.words, at) ? undefined : reader.cached(table.words, at, key.key);
   }

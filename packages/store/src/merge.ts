@@ -13,13 +13,16 @@ import { ENTRY_WORDS, FLAG_DAMAGED, SIZE_MAX, word } from "./index/partition-tab
 import { LiveList } from "./live-list.js";
 import { headOf, MergeOutput, NOTHING, type OutputOptions } from "./merge-output.js";
 import { PinnedCopier } from "./merge-pinned.js";
+import type { RecordCache } from "./record-cache.js";
+import { idAt } from "./record-reader.js";
 import type { Segment, SegmentSet } from "./segment.js";
 import { wait, type Task } from "./task.js";
-import { Window } from "./window.js";
+import { Window, WINDOW_BYTES } from "./window.js";
 
 export interface MergeOptions extends OutputOptions {
   readonly encodeName: (name: string) => Uint8Array;
   readonly segments: SegmentSet;
+  readonly cache: RecordCache;
   /** Calls `done` when all batches applied so far have settled; with false if the store has failed. */
   readonly barrier: (done: (isWhole: boolean) => void) => void;
 }
@@ -117,7 +120,7 @@ export class Merge {
   }
 
   *#copyEntries(input: Segment, live: LiveList): Task<DiskError | undefined> {
-    const window = new Window(input, input.end);
+    const window = new Window(input, input.end, new Uint8Array(Math.min(input.end, WINDOW_BYTES)));
     const { words } = live;
     for (const at of live.inOrder()) {
       const partition = live.partitionAt(at);
@@ -195,10 +198,11 @@ export class Merge {
   }
 
   #switch({ partition, entry, offset, isDamaged }: Copy): void {
-    const { index } = this.#options;
-    const { slot } = this.#output.segment;
+    const { index, cache, segments } = this.#options;
+    const { id, slot } = this.#output.segment;
     if (!isDamaged) {
-      index.move(partition, nameAt(entry, 0), entry, slot, offset / UNIT_BYTES);
+      const isMoved = index.move(partition, nameAt(entry, 0), entry, slot, offset / UNIT_BYTES);
+      if (isMoved) cache.move(idAt(segments, entry, 0), id, offset / UNIT_BYTES);
       return;
     }
     if (!index.isAs(partition, entry, 0)) return;

@@ -99,7 +99,7 @@ function compose(options: LogOptions, state: Recovered, files: SegmentFiles, act
     return room.subarray(0, primitives.text.encodeInto(name, room, 0));
   };
   const compactor = new Compactor({
-    ...{ disk, hash64, encodeName, index, segments, files, segmentBytes, spaceTarget, reserveBytes, pace },
+    ...{ disk, hash64, encodeName, index, cache, segments, files, segmentBytes, spaceTarget, reserveBytes, pace },
   });
   const writer: LogWriter = new LogWriter(
     {
@@ -114,7 +114,7 @@ function compose(options: LogOptions, state: Recovered, files: SegmentFiles, act
     { sequence: state.sequence, facts: state.facts },
   );
   const unflushed = writer.unflushed.bind(writer);
-  const reader = new RecordReader({ hash64, segments, cache, unflushed });
+  const reader = new RecordReader({ hash64, index, segments, cache, unflushed });
   const { losses, report } = state;
   const storage = new LogStorage({ index, writer, reader, compactor, files, fingerprint, losses, report, unlock });
   return { storage, writer, compactor };

@@ -1,8 +1,20 @@
 /**
- * A cache of recently written and read records, bounded in bytes. It has two generations; a record that is read from the older one moves to the
- * younger. Of each record it holds the key and the value: their checksums were verified before they came here.
+ * A cache of recently written and read records, bounded in bytes. It has two generations; a record that is read from the
+ * older one moves to the younger. Of each record it holds the key and the value: their checksums were verified before they
+ * came here.
+ *
+ * A record is found by its key's hash, and the next record of the key takes its room. So keys that are written often do
+ * not displace the others. A record is only returned if it has the position in the log that the caller asks for.
  */
 import { PlaceTable } from "./place-table.js";
+
+/** Names a record: the two halves of its key's hash, its segment's number, and its offset there in units of 16 bytes. */
+export interface RecordId {
+  readonly high: number;
+  readonly low: number;
+  readonly segment: number;
+  readonly offset: number;
+}
 
 /** The key and, behind it, the value. Valid until the next call. */
 export interface CachedRecord {
@@ -23,40 +35,46 @@ export class RecordCache {
   }
 
   /** This does not count as a use of the record, because a scan reads each record once. */
-  get(segment: number, offset: number): CachedRecord | undefined {
-    return this.#young.get(segment, offset) ?? this.#old.get(segment, offset);
+  get(id: RecordId): CachedRecord | undefined {
+    return this.#young.get(id) ?? this.#old.get(id);
   }
 
   /** The value of a cached record, or undefined if the record belongs to another key. Valid until the next call. */
-  value(segment: number, offset: number, key: Uint8Array): Uint8Array | undefined {
-    const young = this.#young.value(segment, offset, key);
+  value(id: RecordId, key: Uint8Array): Uint8Array | undefined {
+    const young = this.#young.value(id, key);
     if (young !== undefined) return young;
-    const old = this.#old.value(segment, offset, key);
+    const old = this.#old.value(id, key);
     // The record was used again, so it moves to the younger generation. But do not make room for it there: that would clear the older one.
-    if (old !== undefined && this.#young.fits(key.length + old.length)) this.#young.add(segment, offset, key, old);
+    if (old !== undefined) this.#young.add(id, key, old);
     return old;
   }
 
-  has(segment: number, offset: number): boolean {
-    return this.#young.has(segment, offset) || this.#old.has(segment, offset);
+  has(id: RecordId): boolean {
+    return this.#young.find(id) >= 0 || this.#old.find(id) >= 0;
   }
 
   /** Whether the cached record's key begins with these bytes; undefined if the record is not cached. This does not count as a use of the record. */
-  beginsWith(segment: number, offset: number, prefix: Uint8Array): boolean | undefined {
-    return this.#young.beginsWith(segment, offset, prefix) ?? this.#old.beginsWith(segment, offset, prefix);
+  beginsWith(id: RecordId, prefix: Uint8Array): boolean | undefined {
+    return this.#young.beginsWith(id, prefix) ?? this.#old.beginsWith(id, prefix);
   }
 
   /** Whether so many bytes of records can be added without forgetting others. */
   hasRoomFor(bytes: number): boolean {
-    return this.#young.fits(bytes) || this.#old.isEmpty;
+    return this.#young.fits(bytes) || this.#old.used === 0;
   }
 
-  add(segment: number, offset: number, key: Uint8Array, value: Uint8Array): void {
-    const length = key.length + value.length;
+  add(id: RecordId, key: Uint8Array, value: Uint8Array): void {
     // A record that fills more than an eighth of a generation would evict too many others.
-    if (length + LENGTHS_BYTES > this.generationBytes >>> 3) return;
-    if (!this.#young.fits(length)) this.#rotate();
-    this.#young.add(segment, offset, key, value);
+    if (HEAD_BYTES + key.length + value.length > this.generationBytes >>> 3) return;
+    if (this.#young.add(id, key, value)) return;
+    this.#rotate();
+    this.#young.add(id, key, value);
+  }
+
+  /** A merge has copied the record to another position. */
+  move(id: RecordId, segment: number, offset: number): void {
+    this.#young.move(id, segment, offset);
+    this.#old.move(id, segment, offset);
   }
 
   /** Needed when positions in the log may be written again with other records. */
@@ -73,71 +91,109 @@ export class RecordCache {
   }
 }
 
-/** The lengths of the value and of the key are stored in front of them. */
-const LENGTHS_BYTES = 6;
+/** What is stored in front of a key and its value. `spare`: the number of unused bytes behind them. */
+const head = { segment: 0, offset: 4, valueLength: 8, keyLength: 12, spare: 14 } as const;
+const HEAD_BYTES = 16;
+const SPARE_BYTES_MAX = 0xffff;
+/** The next record of a key is often a little larger. So a record gets spare room, unless it is small and its key's first one. */
+const GROWTH_BYTES = 96;
+const GROWTH_FROM_BYTES = 8 * GROWTH_BYTES;
 
 class Generation {
   readonly #slab: Uint8Array;
   readonly #view: DataView;
   readonly #places = new PlaceTable();
-  #used = 0;
+  used = 0;
 
   constructor(bytes: number) {
     this.#slab = new Uint8Array(bytes);
     this.#view = new DataView(this.#slab.buffer);
   }
 
-  get isEmpty(): boolean {
-    return this.#used === 0;
-  }
-
   fits(length: number): boolean {
-    return this.#used + LENGTHS_BYTES + length <= this.#slab.length;
+    return this.used + HEAD_BYTES + length <= this.#slab.length;
   }
 
-  has(segment: number, offset: number): boolean {
-    return this.#places.get(segment, offset) >= 0;
+  /** Returns where the record's head begins, or -1. */
+  find({ high, low, segment, offset }: RecordId): number {
+    const view = this.#view;
+    const at = this.#places.get(high, low);
+    return at >= 0 && view.getUint32(at + head.segment) === segment && view.getUint32(at + head.offset) === offset
+      ? at
+      : -1;
   }
 
-  get(segment: number, offset: number): CachedRecord | undefined {
-    const at = this.#places.get(segment, offset);
+  get(id: RecordId): CachedRecord | undefined {
+    const at = this.find(id);
     if (at < 0) return undefined;
-    const keyLength = this.#view.getUint16(at + 4);
-    const from = at + LENGTHS_BYTES;
-    return { keyLength, bytes: this.#slab.subarray(from, from + keyLength + this.#view.getUint32(at)) };
+    return { keyLength: this.#keyLength(at), bytes: this.#bytes(at + HEAD_BYTES, this.#length(at)) };
   }
 
-  value(segment: number, offset: number, key: Uint8Array): Uint8Array | undefined {
-    const at = this.#places.get(segment, offset);
-    if (at < 0 || this.#view.getUint16(at + 4) !== key.length || !this.#keyBeginsWith(at, key)) return undefined;
-    const from = at + LENGTHS_BYTES + key.length;
-    return this.#slab.subarray(from, from + this.#view.getUint32(at));
+  value(id: RecordId, key: Uint8Array): Uint8Array | undefined {
+    const at = this.find(id);
+    if (at < 0 || this.#keyLength(at) !== key.length || !this.#keyBeginsWith(at, key)) return undefined;
+    return this.#bytes(at + HEAD_BYTES + key.length, this.#view.getUint32(at + head.valueLength));
   }
 
-  beginsWith(segment: number, offset: number, prefix: Uint8Array): boolean | undefined {
-    const at = this.#places.get(segment, offset);
-    return at < 0 ? undefined : this.#view.getUint16(at + 4) >= prefix.length && this.#keyBeginsWith(at, prefix);
+  beginsWith(id: RecordId, prefix: Uint8Array): boolean | undefined {
+    const at = this.find(id);
+    return at < 0 ? undefined : this.#keyLength(at) >= prefix.length && this.#keyBeginsWith(at, prefix);
   }
 
-  add(segment: number, offset: number, key: Uint8Array, value: Uint8Array): void {
-    const at = this.#used;
-    this.#view.setUint32(at, value.length);
-    this.#view.setUint16(at + 4, key.length);
-    this.#slab.set(key, at + LENGTHS_BYTES);
-    this.#slab.set(value, at + LENGTHS_BYTES + key.length);
-    this.#used += LENGTHS_BYTES + key.length + value.length;
-    this.#places.set(segment, offset, at);
+  /** Returns false if there is no room. */
+  add(id: RecordId, key: Uint8Array, value: Uint8Array): boolean {
+    const view = this.#view;
+    const length = key.length + value.length;
+    let at = this.#places.get(id.high, id.low);
+    let room = at < 0 ? -1 : this.#length(at) + view.getUint16(at + head.spare);
+    if (room < length) {
+      room = at < 0 && length < GROWTH_FROM_BYTES ? length : length + GROWTH_BYTES;
+      if (!this.fits(room)) return false;
+      at = this.used;
+      this.used += HEAD_BYTES + room;
+      this.#places.set(id.high, id.low, at);
+    }
+    this.#setPosition(at, id.segment, id.offset);
+    view.setUint32(at + head.valueLength, value.length);
+    view.setUint16(at + head.keyLength, key.length);
+    view.setUint16(at + head.spare, Math.min(room - length, SPARE_BYTES_MAX));
+    this.#slab.set(key, at + HEAD_BYTES);
+    this.#slab.set(value, at + HEAD_BYTES + key.length);
+    return true;
+  }
+
+  move(id: RecordId, segment: number, offset: number): void {
+    const at = this.find(id);
+    if (at >= 0) this.#setPosition(at, segment, offset);
   }
 
   clear(): void {
     this.#places.clear();
-    this.#used = 0;
+    this.used = 0;
+  }
+
+  #setPosition(at: number, segment: number, offset: number): void {
+    this.#view.setUint32(at + head.segment, segment);
+    this.#view.setUint32(at + head.offset, offset);
+  }
+
+  #bytes(from: number, length: number): Uint8Array {
+    return this.#slab.subarray(from, from + length);
+  }
+
+  #keyLength(at: number): number {
+    return this.#view.getUint16(at + head.keyLength);
+  }
+
+  /** Of key and value together. */
+  #length(at: number): number {
+    return this.#keyLength(at) + this.#view.getUint32(at + head.valueLength);
   }
 
   /** Compares from the end, because the keys of a bucket often begin alike. */
   #keyBeginsWith(at: number, prefix: Uint8Array): boolean {
     const slab = this.#slab;
-    const from = at + LENGTHS_BYTES;
+    const from = at + HEAD_BYTES;
     for (let i = prefix.length - 1; i >= 0; i--) if (slab[from + i] !== prefix[i]) return false;
     return true;
   }

@@ -6,8 +6,9 @@ import { compareBytes, CopyPool, type ReadOutcome } from "@kvorum/core";
 import { BlockReader } from "./block-reader.js";
 import type { Hash64 } from "./format/hash.js";
 import { decodeHead, HEAD_BYTES, keyOf, kinds, recordBytes, UNIT_BYTES, valueOf } from "./format/record.js";
+import type { KeyIndex } from "./index/key-index.js";
 import { SIZE_MAX, word } from "./index/partition-table.js";
-import type { RecordCache } from "./record-cache.js";
+import type { RecordCache, RecordId } from "./record-cache.js";
 import type { Segment, SegmentSet } from "./segment.js";
 
 const ABSENT: ReadOutcome = { kind: "absent" };
@@ -21,6 +22,7 @@ export interface ReadRecord {
 
 export interface ReaderOptions {
   readonly hash64: Hash64;
+  readonly index: KeyIndex;
   readonly segments: SegmentSet;
   readonly cache: RecordCache;
   /** Returns bytes of a group that is not flushed yet. */
@@ -36,7 +38,7 @@ export class RecordReader {
 
   constructor(options: ReaderOptions) {
     this.#options = options;
-    this.#blocks = new BlockReader(options.hash64, options.segments, options.cache);
+    this.#blocks = new BlockReader(options.hash64, options.index, options.cache);
   }
 
   /**
@@ -44,17 +46,13 @@ export class RecordReader {
    * the record was written or read, and need not be verified again.
    */
   cached(entry: Uint32Array, at: number, key: Uint8Array): Uint8Array | undefined {
-    const { cache, segments } = this.#options;
-    const { id } = segments.at((entry[at + word.slotAndSize] as number) >>> 16);
-    return cache.value(id, entry[at + word.offset] as number, key);
+    return this.#options.cache.value(idAt(this.#options.segments, entry, at), key);
   }
 
   /** False if the record is cached and its key begins otherwise. Then a scan for the prefix need not check and copy it. */
   mayBeginWith(prefix: Uint8Array, entry: Uint32Array, at: number): boolean {
     if (prefix.length === 0) return true;
-    const { cache, segments } = this.#options;
-    const { id } = segments.at((entry[at + word.slotAndSize] as number) >>> 16);
-    return cache.beginsWith(id, entry[at + word.offset] as number, prefix) ?? true;
+    return this.#options.cache.beginsWith(idAt(this.#options.segments, entry, at), prefix) ?? true;
   }
 
   /** Copies a value that {@link cached} returned, for a caller that keeps it. */
@@ -64,9 +62,7 @@ export class RecordReader {
 
   /** A copy of the entry's record, or undefined if it is not cached. */
   cachedCopy(entry: Uint32Array, at: number): ReadRecord | undefined {
-    const { cache, segments } = this.#options;
-    const { id } = segments.at((entry[at + word.slotAndSize] as number) >>> 16);
-    const cached = cache.get(id, entry[at + word.offset] as number);
+    const cached = this.#options.cache.get(idAt(this.#options.segments, entry, at));
     if (cached === undefined) return undefined;
     const bytes = this.#copies.copy(cached.bytes);
     return { key: bytes.subarray(0, cached.keyLength), value: bytes.subarray(cached.keyLength) };
@@ -85,9 +81,8 @@ export class RecordReader {
     const cached = this.cachedCopy(entry, at);
     if (cached !== undefined) return done(cached);
     const units = slotAndSize & SIZE_MAX;
-    const hash = [entry[at + word.hashHigh], entry[at + word.hashLow]];
-    const parse = (bytes: Uint8Array | undefined): ReadRecord | undefined =>
-      bytes && this.#parse(bytes, segment.id, offset, hash);
+    const id = idAt(this.#options.segments, entry, at);
+    const parse = (bytes: Uint8Array | undefined): ReadRecord | undefined => bytes && this.#parse(bytes, id);
     const unflushed =
       units >= SIZE_MAX ? undefined : this.#options.unflushed(segment, offset * UNIT_BYTES, units * UNIT_BYTES);
     // Copy it: the buffer is reused by the next group.
@@ -97,7 +92,7 @@ export class RecordReader {
       this.#readFile(segment, offset, units, (bytes) => {
         const record = parse(bytes);
         const isKept = !isOneOfMany || cache.hasRoomFor(units * UNIT_BYTES);
-        if (record !== undefined && isKept) cache.add(segment.id, offset, record.key, record.value);
+        if (record !== undefined && isKept) cache.add(id, record.key, record.value);
         done(record);
       });
     if (!isOneOfMany || !this.#blocks.isWorthwhile(segment)) return readOne();
@@ -110,12 +105,7 @@ export class RecordReader {
   }
 
   /** Returns undefined if the record at this position is damaged, or has another hash than its entry in the index. */
-  #parse(
-    bytes: Uint8Array,
-    segment: number,
-    offset: number,
-    [high, low]: readonly (number | undefined)[],
-  ): ReadRecord | undefined {
+  #parse(bytes: Uint8Array, { high, low, segment, offset }: RecordId): ReadRecord | undefined {
     const { hash64 } = this.#options;
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     const head = decodeHead(hash64, bytes, view, 0, { segment, offset: offset * UNIT_BYTES });
@@ -147,6 +137,16 @@ export class RecordReader {
       read(length, done);
     });
   }
+}
+
+/** Names the record of an index entry, whose words begin at `at`. */
+export function idAt(segments: SegmentSet, entry: Uint32Array, at: number): RecordId {
+  return {
+    high: entry[at + word.hashHigh] as number,
+    low: entry[at + word.hashLow] as number,
+    segment: segments.at((entry[at + word.slotAndSize] as number) >>> 16).id,
+    offset: entry[at + word.offset] as number,
+  };
 }
 
 /** If the record belongs to another key with the same hash and fingerprint, the answer is "damaged" (don't know), not "absent". */

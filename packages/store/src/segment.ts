@@ -66,14 +66,15 @@ export class Segment {
     this.pinnedUnits += units;
   }
 
-  read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void): void {
+  read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void, room?: Uint8Array): void {
     if (this.file === undefined) return done(undefined);
     this.#readers++;
-    this.file.read(at, length, (bytes) => {
+    const take = (bytes: Uint8Array | undefined): void => {
       this.#readers--;
       done(bytes);
       if (this.#readers === 0) this.#onIdle?.();
-    });
+    };
+    this.file.read(at, length, take, room);
   }
 
   /** Closes the file when the last read has ended. */

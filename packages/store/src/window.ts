@@ -2,10 +2,10 @@
 import type { Task } from "./task.js";
 import { wait } from "./task.js";
 
-const WINDOW_BYTES = 1024 * 1024;
+export const WINDOW_BYTES = 1024 * 1024;
 
 export interface Readable {
-  read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void): void;
+  read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void, room?: Uint8Array): void;
 }
 
 export class Window {
@@ -16,6 +16,8 @@ export class Window {
     readonly file: Readable,
     /** Bytes from here on are ignored. */
     readonly end: number,
+    /** Memory for all pieces in turn. A new buffer for each makes V8 collect its whole heap several times a second. */
+    readonly room?: Uint8Array,
   ) {}
 
   /** Gives `length` bytes from `at`, fewer at the end, none when the read fails. Valid until the next call. */
@@ -24,7 +26,7 @@ export class Window {
     const isHere = at >= this.#from && at + wanted <= this.#from + this.#bytes.length;
     if (!isHere && wanted > 0) {
       const size = Math.min(Math.max(wanted, WINDOW_BYTES), this.end - at);
-      const bytes = yield* wait<Uint8Array | undefined>((done) => this.file.read(at, size, done));
+      const bytes = yield* wait<Uint8Array | undefined>((done) => this.file.read(at, size, done, this.room));
       this.#bytes = bytes ?? new Uint8Array(0);
       this.#from = at;
     }

@@ -109,8 +109,8 @@ class NodeFile implements DiskFile {
     more(0);
   }
 
-  read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void): void {
-    const bytes = new Uint8Array(length);
+  read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void, room?: Uint8Array): void {
+    const bytes = room !== undefined && room.length >= length ? room.subarray(0, length) : new Uint8Array(length);
     const more = (from: number): void => {
       fs.read(this.descriptor, bytes, from, length - from, at + from, (error, read) => {
         if (error) return done(undefined);

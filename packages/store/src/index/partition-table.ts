@@ -60,8 +60,8 @@ export class PartitionTable {
     return this.#words;
   }
 
-  /** Returns where the entry's words begin, or -1. */
-  find(hashHigh: number, hashLow: number, fingerprint: number): number {
+  /** Returns where the entry's words begin, or -1. Without a fingerprint, the first entry with this hash is meant. */
+  find(hashHigh: number, hashLow: number, fingerprint?: number): number {
     const words = this.#words;
     if (this.#count === 0) return -1;
     for (let at = this.#home(hashHigh, hashLow) * ENTRY_WORDS; at < words.length; at += ENTRY_WORDS) {
@@ -72,9 +72,20 @@ export class PartitionTable {
       const low = words[at + word.hashLow] as number;
       if (low < hashLow) continue;
       if (low > hashLow) return -1;
-      if (words[at + word.fingerprint] === fingerprint) return at;
+      if (fingerprint === undefined || words[at + word.fingerprint] === fingerprint) return at;
     }
     return -1;
+  }
+
+  /** Whether an entry with this hash has its record at this position. */
+  pointsTo(hashHigh: number, hashLow: number, slot: number, offset: number): boolean {
+    const words = this.#words;
+    for (let at = this.#home(hashHigh, hashLow) * ENTRY_WORDS; at < words.length; at += ENTRY_WORDS) {
+      const slotHere = (words[at + word.slotAndSize] as number) >>> 16;
+      if (slotHere === 0 || (words[at] as number) > hashHigh) break;
+      if (slotHere === slot && words[at + word.offset] === offset) return true;
+    }
+    return false;
   }
 
   /** Adds an entry, with its words at `from`. The key must not be in the table. */

@@ -1,0 +1,21 @@
+/** The cache of records: what it keeps while a few keys are written often, and that it never returns an earlier record of a key. */
+import { Rng, type RecordKey } from "@kvorum/core";
+import { SimulatedDisk } from "@kvorum/store";
+import { expect, it } from "vitest";
+import { opened } from "./log-on.js";
+
+const keyOf = (i: number): RecordKey => ({ partition: 0, hash: BigInt(i) << 40n, key: Uint8Array.of(i) });
+
+it("keeps all keys while a few are written again and again with other sizes, and merges move the rest", async () => {
+  const rng = new Rng(1);
+  const storage = await opened(new SimulatedDisk({ rng, answer: (answer) => void setImmediate(answer) }));
+  const values: Uint8Array[] = [];
+  for (let step = 0; step < 1_000; step++) {
+    const i = step < 200 && step % 10 === 0 ? step / 10 : rng.below(3);
+    const value = (values[i] = new Uint8Array(1 + rng.below(200)).fill(step));
+    await new Promise((done) => storage.apply({ records: [{ ...keyOf(i), value }] }, done));
+    values.forEach((expected, each) => expect(String(storage.peek(keyOf(each)))).toBe(String(expected)));
+  }
+  expect(storage.stats().mergedBytes).toBeGreaterThan(0);
+  await new Promise<void>((done) => storage.close(done));
+});
