@@ -4,7 +4,7 @@
  *
  * These values belong to this node alone: they are in no hash tree, and no transfer, read or repair uses them.
  */
-import { MalformedError, Reader, Writer } from "../../base/bytes.js";
+import { high32, joined, low32, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { HASH_MAX, type RecordWrite, type Storage } from "../../ports/storage.js";
@@ -128,10 +128,11 @@ export class OverwrittenValues {
       }
       return true;
     };
-    storage.scan(this.#partition, hash, hash, take, () => done(versions));
+    storage.scan(this.#partition, storedHash(hash), storedHash(hash), take, () => done(versions));
   }
 
-  #write({ hash, id }: KeyId, record: Uint8Array): readonly RecordWrite[] {
+  #write({ hash: keyHash, id }: KeyId, record: Uint8Array): readonly RecordWrite[] {
+    const hash = storedHash(keyHash);
     const partition = this.#partition;
     const nowMs = this.#options.environment.clock.wallMs();
     const writes: RecordWrite[] = [];
@@ -187,4 +188,12 @@ export class OverwrittenValues {
     const pauseMs = records.length < REMOVE_AT_ONCE ? REMOVE_EVERY_MS : 1_000;
     this.#cancel = clock.after(pauseMs, () => this.#removeOld());
   }
+}
+
+/**
+ * A key's hash with its halves exchanged. The store's index needs hashes that are spread evenly. The upper bits of these
+ * keys are not: they name the few partitions whose writes this node coordinates.
+ */
+function storedHash(keyHash: bigint): bigint {
+  return joined(low32(keyHash), high32(keyHash));
 }
