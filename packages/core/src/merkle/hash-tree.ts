@@ -43,7 +43,7 @@ export class HashTree {
 
   /** Whether the tree should be rebuilt with more leaves. */
   get isCrowded(): boolean {
-    return this.level < LEVEL_MAX && this.#keys > CROWDED_KEYS * 2 ** this.#leafBits;
+    return this.level < LEVEL_MAX && this.#keys > CROWDED_KEYS * (1 << this.#leafBits);
   }
 
   get root(): Sum {
@@ -87,6 +87,6 @@ export class HashTree {
 
   #leafOf(hash: bigint): number {
     const top = high32(hash) >>> (32 - this.level * BITS_PER_LEVEL);
-    return top & (2 ** this.#leafBits - 1);
+    return top & ((1 << this.#leafBits) - 1);
   }
 }
