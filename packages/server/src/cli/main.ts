@@ -16,7 +16,12 @@ import { buildProgram, usageMistake } from "./program.js";
 const services: Services = {
   startCommand: [process.execPath, process.argv[1] ?? "", "start"],
   untilServing: async (...asked) => (await import("./dev-serving.js")).untilServing(...asked),
-  runNode: async (config, log) => (await import("../runtime/run-node.js")).runNode(config, log),
+  runNode: async (config, log) => {
+    const node = await (await import("../runtime/run-node.js")).runNode(config, log);
+    // After the start: with other flags, Node.js compiles the modules of its own that it loads from then on.
+    (await import("../runtime/tune-v8.js")).tuneV8();
+    return node;
+  },
   runBench: async (options, output) => {
     // The client would warn of updates that overwrite what was read. This workload does so on purpose.
     process.removeAllListeners("warning");

@@ -1,0 +1,18 @@
+/** Settings of V8 for a process that runs one node and nothing else. An embedded node leaves those of its program alone. */
+import { setFlagsFromString } from "node:v8";
+
+/** V8 reads each of these when it needs it, so they may be changed after its start. docs/performance.md has the measurements. */
+const FLAGS = [
+  // The path of a request is compiled again whenever a new kind of request comes. With V8's default of 920, that takes seconds of processor time.
+  "--max-inlined-bytecode-size-cumulative=250",
+  // The heap is small and most memory is in buffers, which would start a full collection after every few megabytes.
+  "--heap-growing-percent=200",
+  // Few young objects survive. Waiting for other threads on a busy machine takes longer than copying them.
+  "--no-parallel-scavenge",
+];
+
+/** Flags that the operator has given to Node.js keep their values. */
+export function tuneV8(): void {
+  const given = process.execArgv.join(" ").replaceAll("_", "-");
+  for (const flag of FLAGS) if (!given.includes(flag.replace(/^--(no-)?|=.*/g, ""))) setFlagsFromString(flag);
+}
