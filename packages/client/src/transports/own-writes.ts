@@ -7,6 +7,7 @@ import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../requ
 import type { ReadResult } from "../read-result.js";
 import { warn } from "../warnings.js";
 import { TransportAround } from "./around.js";
+import { LastReads } from "./last-reads.js";
 import { Recent } from "./recent.js";
 import type { Transport } from "./transport.js";
 
@@ -25,8 +26,8 @@ const NO_CONTEXT = new Uint8Array(0);
 export class OwnWritesTransport extends TransportAround {
   /** By `bucket/key`. */
   readonly #writes: Recent<OwnWrite>;
-  /** Whether the program has read a key, and not written it since. Undefined after the warning was given. */
-  #read: Recent<boolean> | undefined;
+  /** Keys that the program has read, and not written since. Undefined after the warning was given. */
+  #read: LastReads | undefined = new LastReads();
   #begun = 0;
 
   constructor(
@@ -35,25 +36,24 @@ export class OwnWritesTransport extends TransportAround {
   ) {
     super(inner);
     this.#writes = new Recent(keysMax);
-    this.#read = new Recent(keysMax);
   }
 
   override get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
     const reading = this.inner.get(bucket, key, options);
-    return this.#read === undefined ? reading : reading.then((read) => this.#noteRead(`${bucket}/${key}`, read));
+    return this.#read === undefined ? reading : reading.then((read) => this.#noteRead(bucket, key, read));
   }
 
   override put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     const name = `${bucket}/${key}`;
     const isAlone = options.context === undefined && options.ifAbsent !== true;
-    if (this.#isReadBefore(name) && isAlone) this.#warn(name);
+    if (this.#read?.delete(bucket, key) === true && isAlone) this.#warn(name);
     const each = isAlone ? { ...options, own: this.#writes.get(name)?.context ?? NO_CONTEXT } : options;
     return this.#noteWrite(name, this.inner.put(bucket, key, value, each));
   }
 
   override delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
     const name = `${bucket}/${key}`;
-    this.#isReadBefore(name);
+    this.#read?.delete(bucket, key);
     return this.#noteWrite(name, this.inner.delete(bucket, key, options));
   }
 
@@ -67,16 +67,9 @@ export class OwnWritesTransport extends TransportAround {
     });
   }
 
-  #noteRead(name: string, read: ReadResult): ReadResult {
-    if (read.siblings.length > 0) this.#read?.set(name, true);
+  #noteRead(bucket: string, key: string, read: ReadResult): ReadResult {
+    if (read.siblings.length > 0) this.#read?.add(bucket, key);
     return read;
-  }
-
-  /** Whether the program has read the key since its last write. The write that asks is the next one. */
-  #isReadBefore(name: string): boolean {
-    const isRead = this.#read?.get(name) === true;
-    if (isRead) this.#read?.set(name, false);
-    return isRead;
   }
 
   #warn(name: string): void {

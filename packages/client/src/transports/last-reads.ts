@@ -1,0 +1,31 @@
+/**
+ * The keys that a program has read last. Every read is noted, so this must cost next to nothing: a key has one of a fixed
+ * number of places, and a later key may take it.
+ */
+const PLACES = 1_024;
+
+export class LastReads {
+  readonly #buckets = new Array<string>(PLACES);
+  readonly #keys = new Array<string | undefined>(PLACES);
+
+  add(bucket: string, key: string): void {
+    const place = placeOf(key);
+    this.#buckets[place] = bucket;
+    this.#keys[place] = key;
+  }
+
+  /** Returns whether the key was here. */
+  delete(bucket: string, key: string): boolean {
+    // A write asks before its key has been checked.
+    const place = placeOf(typeof key === "string" ? key : "");
+    const isHere = this.#keys[place] === key && this.#buckets[place] === bucket;
+    if (isHere) this.#keys[place] = undefined;
+    return isHere;
+  }
+}
+
+function placeOf(key: string): number {
+  let place = 0;
+  for (let at = 0; at < key.length; at++) place = (place * 31 + key.charCodeAt(at)) % PLACES;
+  return place;
+}
