@@ -23,6 +23,8 @@ export interface Question<T> {
   readonly message: Message;
   /** The owners of this partition are asked first. */
   readonly partition: number;
+  /** For a write, a hash of its key. */
+  readonly writtenKey?: number;
   /**
    * Whether the request may be sent again although an earlier attempt may have arrived: true for reads, and for writes with an
    * idempotency key (SPEC, I72).
@@ -43,7 +45,9 @@ export interface Asked<T> {
 export interface Dispatcher {
   readonly closed: boolean;
   nowMs(): number;
-  next(partition: number, tried: readonly Member[]): Member | undefined;
+  next(question: Question<unknown>, tried: readonly Member[]): Member | undefined;
+  /** The call has its result. */
+  ended(question: Question<unknown>): void;
   /** Reports that a member could not answer or does not own the partition any more. The client then requests a new ring. */
   doubtRing(): void;
 }
@@ -97,6 +101,7 @@ export class Call<T> implements Waiter {
     if (value === undefined) return this.fail(this.#error("protocol", `${message.kind} is no answer to this request`));
     if (this.#settled) return;
     this.#settled = true;
+    this.dispatcher.ended(this.asked.question);
     this.settle.resolve(value);
   }
 
@@ -119,6 +124,7 @@ export class Call<T> implements Waiter {
   fail(reason: unknown): void {
     if (this.#settled) return;
     this.#settled = true;
+    this.dispatcher.ended(this.asked.question);
     this.settle.reject(reason);
   }
 
@@ -127,7 +133,7 @@ export class Call<T> implements Waiter {
     let full = false;
     const { trace } = this.asked;
     for (;;) {
-      const member = (this.#member = this.dispatcher.next(this.asked.question.partition, this.#tried));
+      const member = (this.#member = this.dispatcher.next(this.asked.question, this.#tried));
       if (member === undefined) return this.fail(full ? this.#overloaded() : this.#unreachable());
       const result = member.request(this.#message, leftMs, this);
       if (result === "taken") {

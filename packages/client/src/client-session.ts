@@ -72,6 +72,8 @@ export class ClientSession implements Dispatcher {
   readonly #timeoutMs: number;
   readonly #ringMaxAgeMs: number;
   readonly #keepAlive = new KeepAlive(() => this.#isAwaited());
+  /** By the hash of a key: its last write, until that has ended, and the member that got it. */
+  readonly #writing = new Map<number, { readonly question: Question<unknown>; readonly member: Member | undefined }>();
   #ringAskedMs = 0;
   #askingRing = false;
   #ringDoubted = false;
@@ -165,8 +167,24 @@ export class ClientSession implements Dispatcher {
     return this.#clock.monotonicMs();
   }
 
-  next(partition: number, tried: readonly Member[]): Member | undefined {
-    return this.#router.choose(partition, tried);
+  /**
+   * Writes of one key that overlap in time go to the same member, where each replaces the one before. At two coordinators
+   * they would become siblings, although one program has written them.
+   */
+  next(question: Question<unknown>, tried: readonly Member[]): Member | undefined {
+    const { partition, writtenKey } = question;
+    if (writtenKey === undefined) return this.#router.choose(partition, tried);
+    const last = this.#writing.get(writtenKey)?.member;
+    const member =
+      last?.ready === true && !last.refuses && !tried.includes(last) ? last : this.#router.choose(partition, tried);
+    this.#writing.set(writtenKey, { question, member });
+    return member;
+  }
+
+  ended(question: Question<unknown>): void {
+    const { writtenKey } = question;
+    if (writtenKey !== undefined && this.#writing.get(writtenKey)?.question === question)
+      this.#writing.delete(writtenKey);
   }
 
   doubtRing(): void {

@@ -38,6 +38,11 @@ export class Member {
     return this.#refusedUntilMs === 0 ? this.pending : this.pending + this.#refusedLoad();
   }
 
+  /** Whether the member has just refused a request. */
+  get refuses(): boolean {
+    return this.load > this.pending;
+  }
+
   /** The member refused a request for now. The router prefers others for a while. */
   refused(): void {
     this.#refusedUntilMs = this.peer.clock.monotonicMs() + REFUSED_MS;

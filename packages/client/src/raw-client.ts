@@ -10,6 +10,7 @@ import {
   keyIdOf,
   keyProblem,
   limits,
+  low32,
   operationTag,
   operationTagOf,
   ttlProblem,
@@ -150,7 +151,7 @@ export class RawClient implements Transport {
     return this.session.close();
   }
 
-  #write({ id, partition }: KeyId, write: Write, options: PutOptions): Promise<WriteResult> {
+  #write({ id, hash, partition }: KeyId, write: Write, options: PutOptions): Promise<WriteResult> {
     const operation = operationOf(this.session.primitives, id, write, options);
     const { w, sloppy = true, ifAbsent = false, explain, own } = options;
     const { writer } = this.session;
@@ -159,7 +160,8 @@ export class RawClient implements Transport {
     const told = { operation, writer, hops: 0, explain };
     const message = { kind: "put", id, ...write, context, replacesOwn, w, sloppy, ifAbsent, ...told } as const;
     const isRepeatable = operation !== undefined;
-    return this.session.ask({ message, partition, isRepeatable, accept: writeResultOf }, options);
+    const writtenKey = low32(hash) >>> 2;
+    return this.session.ask({ message, partition, writtenKey, isRepeatable, accept: writeResultOf }, options);
   }
 
   /** Applies the members' limit here, because a member closes the connection of a client that exceeds it. */

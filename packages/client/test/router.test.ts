@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from "vitest";
 import { RawClient } from "@kvorum/client/internal";
 import { FakeClock } from "./fake-clock.js";
-import { got, startNodes, type FakeNode } from "./fake-node.js";
+import { got, putDone, startNodes, type FakeNode } from "./fake-node.js";
 
 const cleanups: (() => Promise<void>)[] = [];
 afterEach(async () => {
@@ -70,4 +70,16 @@ test("a member that refuses requests at once does not get all of them, although 
   for (let i = 0; i < 30; i++) await client.get("b", "k").catch(() => {});
   expect(refused).toBe(2);
   expect(asked[0] + asked[1] + asked[2]).toBe(1 + 58);
+});
+
+test("writes of one key that overlap go to one owner, however many they are", async () => {
+  const { client, nodes } = await connectedToThree();
+  const asked = new Set<FakeNode>();
+  for (const node of nodes)
+    node.behaviour = ({ reply }) => {
+      asked.add(node);
+      reply(putDone());
+    };
+  await Promise.all(Array.from({ length: 100 }, () => client.put("b", "k", nothing)));
+  expect(asked.size).toBe(1);
 });
