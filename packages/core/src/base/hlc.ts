@@ -21,6 +21,14 @@ export function stampAt(wallMs: number): Stamp {
   return (Math.min(wallMs, WALL_MS_MAX) * TICKS_PER_MS) as Stamp;
 }
 
+/**
+ * The highest stamp that a gossiped fact may have at this time. No clock gives a higher one, however wrong it is. The limit
+ * rises with every millisecond, so a later fact can exceed each one that was accepted.
+ */
+export function factStampMax(wallMs: number): Stamp {
+  return (stampAt(WALL_MS_MAX) + wallMs) as Stamp;
+}
+
 export function stampMs(stamp: Stamp): number {
   return Math.floor(stamp / TICKS_PER_MS);
 }

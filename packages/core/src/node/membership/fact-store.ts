@@ -84,7 +84,7 @@ export class FactStore {
     storage.scanMeta(ownPrefix, readOwn, () => {
       storage.scanMeta(originPrefix, readOrigin, () => {
         const judge = {
-          entry: (key: string, value: Uint8Array) => factProblem(primitives, key, value),
+          entry: (key: string, value: Uint8Array) => factProblem(primitives, key, value, options.wallMs()),
           isPossibleBoot: (count: number) => count <= bootsMax(options.wallMs()),
           start: (mark: Uint8Array | undefined) => options.proof.judge(mark),
         };

@@ -3,7 +3,7 @@
  * file defines and encodes them.
  */
 import { MalformedError, Reader, Writer } from "../../base/bytes.js";
-import { readStamp, type Stamp } from "../../base/hlc.js";
+import { factStampMax, readStamp, STAMP_MAX, type Stamp } from "../../base/hlc.js";
 import { readToken, tokenProblem } from "../../access/token-record.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem, memberProblem } from "../../base/names.js";
@@ -49,6 +49,7 @@ export const versionKey = "state/version";
 const statePrefix = "state/";
 
 export const FACT_VERSION = 1;
+const TOO_LATE = "a stamp that no clock gives";
 const ADDRESS_CHARS_MAX = 300;
 const VERSION_PATTERN = /^[A-Za-z0-9.+-]{1,64}$/;
 const ZONE_PATTERN = /^[A-Za-z0-9._-]{1,64}$/;
@@ -99,32 +100,40 @@ export interface BacklogFact {
 /**
  * What is wrong with an entry that a member gossips, or undefined. Authors check their own entries with this function
  * before they publish them, and all others before they store them or pass them on (I160). What this version does not
- * know (another key, a later version of a fact) is passed on, and has no effect here.
+ * know (another key, a later version of a fact) is passed on, and has no effect here. `wallMs`: when the entry
+ * arrived from another member.
  */
-export function factProblem(primitives: Primitives, key: string, value: Uint8Array): string | undefined {
+export function factProblem(
+  primitives: Primitives,
+  key: string,
+  value: Uint8Array,
+  wallMs?: number,
+): string | undefined {
   if (value.length > limits.gossipValueBytesMax) return `a value of ${value.length} bytes`;
   if (key.startsWith(factPrefix) || key.startsWith(statePrefix)) {
     if (value.length === 0) return "an empty value";
     if (value[0] !== FACT_VERSION) return undefined;
   }
   try {
-    return problemIn(primitives, key, value);
+    return problemIn(primitives, key, value, wallMs === undefined ? STAMP_MAX : factStampMax(wallMs));
   } catch (error) {
     if (error instanceof MalformedError) return error.message;
     throw error;
   }
 }
 
-function problemIn(primitives: Primitives, key: string, value: Uint8Array): string | undefined {
+function problemIn(primitives: Primitives, key: string, value: Uint8Array, stampMax: number): string | undefined {
   const reader = new Reader(primitives.text, value, 1);
   if (key.startsWith(memberPrefix)) {
     const event = decodeMembershipEvent(reader);
+    if (event.stamp > stampMax) return TOO_LATE;
     // Under another key every member would publish the event again, in its author's place.
     if (key !== memberPrefix + membershipEventId(event)) return "a membership event under the key of another";
     return memberProblem(event.name) ?? ("zone" in event ? zoneProblem(event.zone) : undefined);
   }
   if (key.startsWith(bucketPrefix)) {
     const fact = readBucketFact(reader);
+    if (fact.stamp > stampMax) return TOO_LATE;
     return bucketProblem(key.slice(bucketPrefix.length)) ?? ttlProblem(fact.ttlSeconds ?? 0);
   }
   if (key.startsWith(tokenPrefix)) return tokenProblem(readToken(reader, key.slice(tokenPrefix.length)));

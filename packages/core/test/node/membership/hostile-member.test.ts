@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { Reader, Writer } from "../../../src/base/bytes.js";
-import { STAMP_MAX, type Stamp } from "../../../src/base/hlc.js";
+import { factStampMax, STAMP_MAX, stampMs, type Stamp } from "../../../src/base/hlc.js";
 import { seal } from "../../../src/base/sealed.js";
 import { decodeOrigin, encodeGossip, encodeOrigin } from "../../../src/gossip/codec.js";
 import type { Entry, GossipMessage, OriginSnapshot } from "../../../src/gossip/messages.js";
@@ -107,12 +107,29 @@ function instanceOf(cluster: TestCluster, name: string): number {
 const bucketFact = { stamp: 1 as Stamp, conflicts: "lww", r: 1, w: 1 } as const;
 const address = { name: "evil", address: "evil:1", http: "evil:2", starts: [] };
 
+function settingsAt(stamp: Stamp): Entry {
+  return { key: `${bucketPrefix}b`, value: encodeBucketFact(testPrimitives, { ...bucketFact, stamp }), version: 1 };
+}
+
+it("settings of a bucket with the highest stamp that is accepted can be replaced", () => {
+  const cluster = TestCluster.of(3);
+  const stamp = factStampMax(stampMs(cluster.stampNow()));
+  expect(new Hostile(cluster).publish("n1", [settingsAt(stamp)])).toBe(false);
+  cluster.timeline.run(1_000);
+  expect(cluster.node("n2").bucketConfig("b").conflicts).toBe("lww");
+  cluster.wait((done) => cluster.node("n2").setBucketConfig("b", { conflicts: "siblings" }, done));
+  cluster.timeline.run(1_000);
+  for (const name of ["n1", "n2", "n3"]) expect(cluster.node(name).bucketConfig("b").conflicts).toBe("siblings");
+});
+
 describe("an invalid fact in gossip", () => {
   const invalid: readonly [string, Entry][] = [
     ["a member's name that is not UTF-8", memberEntry({ name: PLACEHOLDER })],
     ["a member's name that can't be one", memberEntry({ name: "a b" })],
     ["a zone that can't be one", memberEntry({ zone: "../.." })],
     ["a stamp after which there is no other", memberEntry({ stamp: Number.MAX_SAFE_INTEGER as Stamp })],
+    ["an event that no later one could follow", memberEntry({ stamp: STAMP_MAX as Stamp })],
+    ["settings that no later ones could replace", settingsAt(STAMP_MAX as Stamp)],
     ["an event under another's key", { ...memberEntry({}), key: `${memberPrefix}1.2` }],
     ["bytes that are no event", { ...memberEntry({}), value: Uint8Array.of(1, 1, 1) }],
     ["no bytes", { ...memberEntry({}), value: new Uint8Array() }],
