@@ -55,6 +55,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   readonly #outboundOptions: FrameConnectionOptions;
   readonly #inboundOptions: FrameConnectionOptions;
   readonly #peers = new Map<Address, TcpPeer>();
+  /** Second connections, which carry only gossip: see {@link TcpPeer.isCrowded}. */
+  readonly #gossipPeers = new Map<Address, TcpPeer>();
   /** All open connections, with the time when each was opened: those that send no greeting in time are closed. */
   readonly #sessions = new Map<TcpSession, number>();
   readonly #frames = frameStats();
@@ -117,7 +119,9 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   send(to: Address, envelope: Envelope): SendResult {
     if (this.#whenClosed !== undefined) return "closed";
     const clusterId = this.clusterId();
-    const session = this.#sessionTo(to, clusterId);
+    const overtakes = envelope.message.kind === "gossip" && this.#peers.get(to)?.isCrowded() === true;
+    const own = overtakes ? this.#sessionTo(this.#gossipPeers, to, clusterId) : undefined;
+    const session = own ?? this.#sessionTo(this.#peers, to, clusterId);
     const result = session?.send(clusterId, envelope) ?? "closed";
     if (result !== "taken") this.#counts.framesRefused++;
     return result;
@@ -246,14 +250,18 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
    * handler would count those as lost too.
    */
   #lose(session: TcpSession): void {
+    // No request waits on a connection for gossip.
+    this.#gossipPeers.get(session.address)?.leave(session, this.#clock.monotonicMs());
     const isCurrent = this.#peers.get(session.address)?.leave(session, this.#clock.monotonicMs()) === true;
     if (isCurrent && this.#whenClosed === undefined) {
+      // What has broken one connection may have left the other one silent.
+      this.#gossipPeers.get(session.address)?.session?.pipe.destroy("the connection for requests has ended");
       this.#options.handler.lost(session.address, session.mayHaveArrived);
     }
   }
 
-  #sessionTo(address: Address, clusterId: bigint): TcpSession | undefined {
-    const peer = this.#peers.get(address) ?? this.#meet(address);
+  #sessionTo(peers: Map<Address, TcpPeer>, address: Address, clusterId: bigint): TcpSession | undefined {
+    const peer = peers.get(address) ?? this.#meet(peers, address);
     const session = peer?.session;
     if (session?.pipe.open === true && session.greetedAs === clusterId) return session;
     if (peer === undefined || !peer.mayDial(this.#clock.monotonicMs())) return undefined;
@@ -264,11 +272,11 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     return next;
   }
 
-  #meet(address: Address): TcpPeer | undefined {
+  #meet(peers: Map<Address, TcpPeer>, address: Address): TcpPeer | undefined {
     const target = parseAddress(address);
     if (target === undefined || target.port === 0) return undefined;
     const peer = new TcpPeer(address, target, this.#limits, this.#options.tls);
-    this.#peers.set(address, peer);
+    peers.set(address, peer);
     return peer;
   }
 
@@ -312,7 +320,9 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
         session.pipe.destroy("no greeting came");
       } else session.pipe.check(nowMs);
     }
-    for (const peer of this.#peers.values()) if (peer.isForgettable(nowMs)) this.#peers.delete(peer.address);
+    for (const peers of [this.#peers, this.#gossipPeers]) {
+      for (const peer of peers.values()) if (peer.isForgettable(nowMs)) peers.delete(peer.address);
+    }
     this.#cancelSweep = this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep());
   }
 

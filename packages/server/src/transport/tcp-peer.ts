@@ -12,8 +12,11 @@ export interface RedialLimits {
   readonly redialMaxMs: number;
 }
 
+const CROWDED_BYTES = 256 * 1024;
+
 export class TcpPeer {
   session: TcpSession | undefined;
+  #movedBytes = 0;
   #failures = 0;
   #notBeforeMs = 0;
   #isSecure: boolean;
@@ -41,6 +44,18 @@ export class TcpPeer {
    */
   mayDial(nowMs: number): boolean {
     return nowMs >= this.#notBeforeMs;
+  }
+
+  /**
+   * Whether much data waits on the connection, or has passed since the last call. A heartbeat could wait behind it for so
+   * long that this node seems down, so gossip takes a connection of its own (I199).
+   */
+  isCrowded(): boolean {
+    if (this.session?.isAdmitted !== true) return false;
+    const { socket, queuedBytes } = this.session.pipe;
+    const before = this.#movedBytes;
+    this.#movedBytes = socket.bytesRead + socket.bytesWritten;
+    return queuedBytes >= CROWDED_BYTES || this.#movedBytes - before >= CROWDED_BYTES;
   }
 
   /** Whether this object can be deleted: it has no connection, and the last failure was long ago. */
