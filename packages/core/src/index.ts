@@ -20,6 +20,7 @@ export * from "./base/pending-requests.js";
 export type * from "./ports/clock.js";
 export * from "./ports/image.js";
 export * from "./ports/faults.js";
+export * from "./ports/hangup.js";
 export * from "./ports/held-frames.js";
 export * from "./ports/log.js";
 export * from "./ports/memory-network.js";

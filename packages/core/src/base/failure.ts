@@ -84,3 +84,6 @@ export function fail(
 ): { readonly ok: false; readonly failure: Failure } {
   return { ok: false, failure: { ...more, code, detail, effect } };
 }
+
+/** Ends a read or a list whose connection has closed. No client ever receives it. */
+export const CLIENT_GONE = fail("stopping", "the client is gone");

@@ -213,6 +213,10 @@ export const limits = {
    * A node with more work than time accepts fewer, but never less than this: what one client or import sends at once.
    */
   requestsInFlightMin: 512,
+  /** The values of writes from the peer port that a node works on, and what may wait for its disk. Above either, it refuses writes for a moment. */
+  peerWritesBytesMax: 48 * 1024 * 1024,
+  unflushedBytesMax: 64 * 1024 * 1024,
+  writeRetryMs: 100,
   /** A read or write waits at most this long for a node to begin with it. */
   requestWaitMs: 300,
   requestTimeoutMs: 5_000,
@@ -316,7 +320,7 @@ export const limits = {
   listLimitDefault: 1_000,
   listLimitMax: 10_000,
   /** How many pages of lists a node collects at once for its clients, and how many more may wait. */
-  pagesAtOnceMax: 8,
+  pagesAtOnceMax: 4,
   pagesWaitingMax: 64,
 
   httpHeaderBytesMax: 32 * 1024,

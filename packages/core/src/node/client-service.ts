@@ -2,6 +2,7 @@
 import { fail, ok, type Outcome } from "../base/failure.js";
 import { limits } from "../base/limits.js";
 import { bucketProblem } from "../base/names.js";
+import type { Hangup } from "../ports/hangup.js";
 import type { ClientBucketSaid, ClientRequest } from "../wire/client-messages.js";
 import type { Message } from "../wire/messages.js";
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, NodeApi } from "./api/api.js";
@@ -11,19 +12,26 @@ const NO_STATE = new Uint8Array();
 
 type Reply = (outcome: Outcome<Message>) => void;
 
-/** Answers once, with what the node says or with what is wrong with the request. */
-export function serveClient(api: NodeApi, request: ClientRequest, timeoutMs: number, reply: Reply): void {
+/** Answers once, with what the node says or with what is wrong with the request. A list of keys stops at `hangup`. */
+export function serveClient(
+  api: NodeApi,
+  request: ClientRequest,
+  timeoutMs: number,
+  reply: Reply,
+  hangup?: Hangup,
+): void {
   const problem = problemOf(request);
   if (problem !== undefined) return reply(fail("bad-parameter", problem));
+  const whileOpen = hangup && { isWanted: () => !hangup.hasHappened };
   switch (request.kind) {
     case "client-list": {
       const { bucket, prefix, limit, cursor } = request;
-      const query = { bucket, prefix, limit, ...(cursor !== "" && { cursor }) };
+      const query = { bucket, prefix, limit, ...whileOpen, ...(cursor !== "" && { cursor }) };
       return api.listKeys(query, timeoutMs, answered(reply, keysListed));
     }
     case "client-states": {
       const { bucket, prefix, limit, cursor } = request;
-      const query = { bucket, prefix, limit, withStates: true, ...(cursor !== "" && { cursor }) };
+      const query = { bucket, prefix, limit, withStates: true, ...whileOpen, ...(cursor !== "" && { cursor }) };
       return api.listKeys(query, timeoutMs, answered(reply, statesListed));
     }
     case "client-conflicts": {

@@ -19,6 +19,7 @@ import type { Membership } from "./membership/membership.js";
 import type { Placements } from "./membership/placements.js";
 import type { Rebalancing } from "./rebalancing/rebalancing.js";
 import type { TransferService } from "./rebalancing/transfer-service.js";
+import { DISK_BACKLOGGED, type WatchedStorage } from "./replica/watched-storage.js";
 import { commandProblem } from "./requests/command-check.js";
 import type { ReplicaService } from "./requests/replica-service.js";
 import type { Calls } from "./rpc/calls.js";
@@ -31,6 +32,7 @@ type Answer = (message: Message) => void;
 export interface DispatcherOptions {
   readonly environment: Environment;
   readonly api: NodeApi;
+  readonly storage: Pick<WatchedStorage, "isBacklogged">;
   readonly calls: Calls;
   readonly membership: Membership;
   readonly placements: Placements;
@@ -76,6 +78,8 @@ export class Dispatcher {
     const message: Message = passed;
     if (link.hello.role === "member") this.#check(message);
     const isMember = link.hello.role === "member" && !this.#isRemoved(link.hello, message);
+    if (isMember && this.#options.storage.isBacklogged && bringsWrite(message))
+      return answer(messageOf(DISK_BACKLOGGED));
     switch (message.kind) {
       case "fetch":
       case "digest":
@@ -133,14 +137,20 @@ export class Dispatcher {
         return;
       case "get":
       case "put":
-        return this.#command(message, link.hello, deadlineMs, answer);
+        return this.#command(message, link, deadlineMs, answer);
       case "client-list":
       case "client-conflicts":
       case "client-bucket":
       case "client-set-bucket":
       case "client-puts":
       case "client-states":
-        return serveClient(this.#options.api, message, deadlineMs, (outcome) => answer(messageOf(outcome)));
+        return serveClient(
+          this.#options.api,
+          message,
+          deadlineMs,
+          (outcome) => answer(messageOf(outcome)),
+          link.hangup,
+        );
       case "gossip":
         if (isMember) membership.receive(message, link);
         return;
@@ -216,14 +226,20 @@ export class Dispatcher {
     return membership.memberTable.refusalOf(name, instance) !== undefined;
   }
 
-  #command(command: GetCommand | PutCommand, from: Hello, deadlineMs: number, answer: Answer): void {
+  #command(command: GetCommand | PutCommand, { hello: from, hangup }: Link, deadlineMs: number, answer: Answer): void {
     const { environment, api } = this.#options;
     const door = from.role === "member" ? "member" : "client";
     const problem = commandProblem(environment.primitives, command);
     // A member has checked the command before it forwarded it.
     if (problem !== undefined && door === "member") throw invalid(command, problem);
     if (problem !== undefined) return answer(messageOf(fail("bad-parameter", problem)));
-    const request = api.request(command.id, { door, timeoutMs: deadlineMs, explain: command.explain === true });
+    const request = api.request(command.id, {
+      door,
+      timeoutMs: deadlineMs,
+      explain: command.explain === true,
+      caller: from.name,
+      hangup: command.kind === "get" ? hangup : undefined,
+    });
     if (command.kind === "get") api.get(request, command, (outcome) => answer(messageOf(outcome)));
     else api.put(request, command, (outcome) => answer(messageOf(outcome)));
   }
@@ -233,6 +249,11 @@ export class Dispatcher {
     if (refusal !== undefined) return answer(messageOf(refusal));
     this.#options.admission.admit(join, token, answer);
   }
+}
+
+/** Coordinators go on sending these while this node does not answer. Repairs and transfers wait for each answer. */
+function bringsWrite({ kind }: Message): boolean {
+  return kind === "store" || kind === "stores" || kind === "store-hint";
 }
 
 function invalid(message: Message, problem: string): MalformedError {

@@ -112,6 +112,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.dispatcher = new Dispatcher({
       environment,
       api: this,
+      storage,
       calls,
       membership,
       placements,
@@ -242,11 +243,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   put(request: Request, command: PutCommand, reply: api.Reply<PutDone>): void {
     request.operation = command.value === undefined ? "delete" : "put";
-    this.#intake.take(request, reply, (answer) => this.#coordinator.put(request, command, answer));
+    const bytes = command.value?.length ?? 0;
+    this.#intake.takeWrite(request, bytes, reply, (answer) => this.#coordinator.put(request, command, answer));
   }
 
   putMany(batch: ClientPuts, timeoutMs: number, reply: api.Reply<readonly PutResult[]>): void {
-    this.#intake.takeTimed(timeoutMs, reply, (_, answer) => this.#coordinator.putMany(batch, answer));
+    this.#intake.takeBatch(batch, timeoutMs, reply, (answer) => this.#coordinator.putMany(batch, answer));
   }
 
   listKeys(query: KeyQuery, timeoutMs: number, reply: api.Reply<api.KeyPage>): void {

@@ -4,6 +4,7 @@
  */
 import type { Certified } from "../wire/handshake.js";
 import type { Envelope, Hello, Message, Proof } from "../wire/messages.js";
+import type { Hangup } from "./hangup.js";
 
 /** `host:port` at which a node accepts connections of members and clients. */
 export type Address = string;
@@ -19,6 +20,7 @@ export interface Link {
   readonly hello: Hello;
   /** Undefined without TLS, or without a certificate. */
   readonly certified?: Certified | undefined;
+  readonly hangup: Hangup;
   /** Answers the request `requestId` on the same connection. Like any frame, the answer is lost if the connection is. */
   reply(requestId: number, message: Message): void;
 }
@@ -45,7 +47,7 @@ export interface NetworkHandler {
 /**
  * Sends frames in order for each address and at most once. If a frame is lost, so are all later ones on that
  * connection. Frames sent in one turn of the event loop leave together. Each address has a bounded queue; frames that
- * do not fit are refused.
+ * do not fit are refused. Gossip may overtake other frames.
  */
 export interface Network {
   /** Returns `taken`, or why the frame was refused: `full` if the queue to that address is, `closed` if it can't be reached now. */

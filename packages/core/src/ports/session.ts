@@ -7,6 +7,7 @@ import { fail } from "../base/failure.js";
 import type { AllowedFrames, Frame } from "../wire/frame.js";
 import { Handshake, type Certified, type Host } from "../wire/handshake.js";
 import type { Envelope, Hello, Message } from "../wire/messages.js";
+import { Hangup } from "./hangup.js";
 import type { HeldFrames } from "./held-frames.js";
 import type { Address, Link, SendResult } from "./network.js";
 import { framesFrom } from "./senders.js";
@@ -58,6 +59,7 @@ export interface SessionOwner<P extends Pipe> extends Host {
 export class Session<P extends Pipe> implements Link, PipeHandler {
   readonly pipe: P;
   readonly handshake: Handshake;
+  readonly hangup = new Hangup();
   /** The id of the cluster in this side's greeting. */
   readonly greetedAs: bigint;
   #refused = false;
@@ -156,6 +158,7 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
 
   closed(reason: string, malformed: boolean): void {
     this.owner.ended(this, reason, malformed);
+    this.hangup.happen();
   }
 
   #sayNext(): void {

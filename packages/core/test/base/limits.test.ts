@@ -13,6 +13,8 @@ test("all budgets of memory together fit into 1 GiB", () => {
   const page = limits.listLimitMax * (limits.bucketBytesMax + 1 + limits.keyBytesMax);
   const budgets = {
     peerPort: limits.peerBytesMax,
+    peerWrites: limits.peerWritesBytesMax,
+    unflushed: limits.unflushedBytesMax,
     http: limits.httpBytesMax,
     consoles: limits.httpEventStreamsMax * EVENTS_BYTES,
     cache: limits.storeCacheBytes,

@@ -1,5 +1,5 @@
 /** The metrics of requests over the peer protocol. */
-import type { Envelope, Hello, Message } from "@kvorum/core";
+import { Hangup, type Envelope, type Hello, type Message } from "@kvorum/core";
 import { expect, it } from "vitest";
 import { testPrimitives } from "../../../core/test/primitives.js";
 import type { NodeMetrics } from "../../src/doors/metrics/node-metrics.js";
@@ -21,7 +21,7 @@ it("each value that a batch has stored counts as a put", () => {
       entries: [],
     };
     const envelope = { requestId: 1, deadlineMs: 1_000, message: batch } as Envelope;
-    meter.link(envelope, { hello, reply: () => {} }).reply(1, message);
+    meter.link(envelope, { hello, hangup: new Hangup(), reply: () => {} }).reply(1, message);
   };
   answer({ kind: "client-puts-said", results: ["stored", "alone", "stored", "unknown"] });
   expect(counted).toEqual(["put ok", "put ok"]);

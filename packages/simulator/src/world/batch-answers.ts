@@ -20,6 +20,7 @@ export function reporting(batch: ClientPuts, link: Link, about: BatchAnswers): L
   const needed = batch.entries.map(({ key }) => neededFor(keyIn(batch, key, about.node), about));
   return {
     hello: link.hello,
+    hangup: link.hangup,
     reply: (requestId, reply) => {
       link.reply(requestId, reply);
       if (reply.kind !== "client-puts-said") return;

@@ -327,6 +327,7 @@ export class Member {
       message.hops > 0 || this.#node?.ownsPartition(this.#node.keyOfId(id).partition) === true;
     starter.receive(envelope, {
       hello: link.hello,
+      hangup: link.hangup,
       reply: (requestId, reply) => {
         link.reply(requestId, reply);
         // If no owner can be reached, a member that owns nothing of the key coordinates as a fallback.

@@ -5,6 +5,7 @@
 import { assert } from "../../base/assert.js";
 import type { FailureCode } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
+import type { Hangup } from "../../ports/hangup.js";
 import type { Placement } from "../../ring/placement.js";
 import type { Trace, TracedAnswer, TracedHint, TracedQuestion } from "../../base/trace.js";
 
@@ -20,6 +21,10 @@ export interface RequestOptions {
   readonly explain?: boolean;
   /** The name of the request in the log. */
   readonly requestId?: string | undefined;
+  /** Who has sent it, for the log: the name of a token, a program or a member. */
+  readonly caller?: string | undefined;
+  /** For a read: it stops when this happens. A write is always completed. */
+  readonly hangup?: Hangup | undefined;
 }
 
 /**
@@ -47,13 +52,14 @@ export class Request {
   answeredAtMs = 0;
   failure: FailureCode | undefined;
   requestId: string | undefined;
+  caller: string | undefined;
+  hangup: Hangup | undefined;
   /** Owners that received a read repair, and hints that were stored; undefined if there were none. */
   repaired: string[] | undefined;
   hints: TracedHint[] | undefined;
   /** If the request was forwarded: the trace that its coordinator returned. */
   passedOn: Trace | undefined;
-  /** Ends a read early. */
-  onCancel: (() => void) | undefined;
+
   /** The number of parts of the request that have not ended: the answer, and each read and write that it needs. */
   #open = 1;
 
@@ -87,9 +93,9 @@ export class Request {
     }
   }
 
-  /** The client of a read is gone: no more members are asked, and the answers are released. A write is completed. */
-  cancel(): void {
-    this.onCancel?.();
+  /** Whether this is a read whose client is gone. */
+  get isCancelled(): boolean {
+    return this.hangup?.hasHappened === true;
   }
 
   /** Begins a part of the request, which may last longer than the answer takes. */

@@ -23,7 +23,7 @@ export interface RequestParts {
 /** `refusal` returns the error for requests while this node can't serve any. */
 export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> | undefined): RequestParts {
   const { self, identity, settings, primitives, log, faults, injectedBugs } = parts.environment;
-  const { clock, deadlines, budget, peers, membership, placements, assignments } = parts;
+  const { clock, storage, deadlines, budget, peers, membership, placements, assignments } = parts;
   const { replica, states, stats, hints, overwritten } = parts;
   const replicaService = new ReplicaService({
     settings,
@@ -40,7 +40,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
   });
   const coordinator = coordinatorOf(parts);
   const requestLog = new RequestLog({ self, clock, log, primitives, deadlines });
-  const intake = new Intake({ clock, settings, placements, budget, requestLog, faults, refusal });
+  const intake = new Intake({ clock, settings, placements, budget, storage, requestLog, faults, refusal });
   const listing = { self, identity, clock, primitives, peers, membership, placements };
   const lister = new KeyLister(listing, replicaService, (id, deadlineAtMs, done) => {
     const request = intake.request(id, { door: "node", timeoutMs: deadlineAtMs - clock.monotonicMs() });

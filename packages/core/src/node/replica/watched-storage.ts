@@ -3,6 +3,8 @@
  * heartbeats, so gossip tells the others of the disk as well (I78). After a failed flush the node ends, also if the write came from background work (I30).
  */
 import { assert } from "../../base/assert.js";
+import { fail } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Faults } from "../../ports/faults.js";
 import type {
@@ -18,6 +20,15 @@ import type {
   StoredRecord,
 } from "../../ports/storage.js";
 
+export const DISK_BACKLOGGED = fail(
+  "overloaded",
+  "too many bytes wait for this node's disk; try again shortly, or ask another node",
+  "none",
+  { retryAfterMs: limits.writeRetryMs },
+);
+/** What a record that waits for the disk takes in memory besides its value: its head, its callbacks, its request. */
+const RECORD_BYTES = 1024;
+
 export class WatchedStorage implements Storage {
   readonly #inner: Storage;
   readonly #clock: Clock;
@@ -25,6 +36,7 @@ export class WatchedStorage implements Storage {
   #isFull = false;
   /** Batches applied and not durable yet. */
   #pending = 0;
+  #pendingBytes = 0;
   /** When a batch last became durable. If none has since, when the first of the pending ones was applied. */
   #progressMs = 0;
   #hasFailed = false;
@@ -51,19 +63,26 @@ export class WatchedStorage implements Storage {
     return this.#isFull;
   }
 
+  /** So much waits for the disk that the node must take no further writes: behind a disk that hangs, they would fill its memory (I198). */
+  get isBacklogged(): boolean {
+    return this.#pendingBytes >= limits.unflushedBytesMax;
+  }
+
   apply(batch: Batch, done: (error: StorageError | undefined) => void): void {
     if (this.#pending++ === 0) this.#progressMs = this.#clock.monotonicMs();
     let isSettled = false;
     // Asked now, so that the callback does not keep the batch in memory until it is flushed.
-    const isOfValues = hasValue(batch);
+    const bytes = bytesOfValues(batch);
+    this.#pendingBytes += bytes;
     this.#inner.apply(batch, (error) => {
       assert(!isSettled, "a batch becomes durable, or fails, once");
       isSettled = true;
       this.#pending--;
+      this.#pendingBytes -= bytes;
       this.#progressMs = this.#clock.monotonicMs();
       if (error === "failed") this.#failed();
       else if (error === "full") this.#refused();
-      else if (this.#isFull && isOfValues) this.#setFull(false);
+      else if (this.#isFull && bytes > 0) this.#setFull(false);
       done(error);
     });
   }
@@ -133,6 +152,8 @@ export class WatchedStorage implements Storage {
   }
 }
 
-function hasValue({ records = [] }: Batch): boolean {
-  return records.some(({ value }) => value !== undefined);
+function bytesOfValues({ records = [] }: Batch): number {
+  let bytes = 0;
+  for (const { value } of records) if (value !== undefined) bytes += RECORD_BYTES + value.length;
+  return bytes;
 }

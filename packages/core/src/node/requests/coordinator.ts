@@ -3,7 +3,7 @@
  * not own the key, it forwards the request once, to an owner. If no owner answers, it coordinates a sloppy request
  * itself, as a fallback (§4.6).
  */
-import { fail, ok, type Failure } from "../../base/failure.js";
+import { CLIENT_GONE, fail, ok, type Failure } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { IdempotencyMemory } from "../../replication/idempotency-memory.js";
@@ -48,6 +48,7 @@ export class Coordinator {
   }
 
   get(request: Request, command: GetCommand, done: Reply<Got>): void {
+    if (request.isCancelled) return done(CLIENT_GONE);
     if (command.local) return this.#getLocal(request, done);
     const read = (): void => this.#get(request, command, done);
     if (this.#isOwner(request)) return read();

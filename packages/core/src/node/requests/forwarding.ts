@@ -6,7 +6,7 @@
  * alive, this node coordinates a sloppy request itself (Dynamo §4.6), and gives the write an operation id if the client
  * gave none.
  */
-import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
+import { CLIENT_GONE, fail, ok, type Failure, type Outcome } from "../../base/failure.js";
 import { OPERATION_ID_BYTES } from "../../versions/operation.js";
 import type { TracedAnswer } from "../../base/trace.js";
 import type { GetCommand, Got, Message, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
@@ -95,6 +95,7 @@ export class Forwarding {
       passed.reply(isUnknown ? { ok: false, failure: { ...outcome.failure, effect: "unknown" } } : outcome);
     };
     const attempt = (index: number): void => {
+      if (request.isCancelled) return reply(CLIENT_GONE);
       const leftMs = deadlineAtMs - this.node.clock.monotonicMs();
       const owner = owners[index];
       if (owner === undefined || leftMs <= 0) {

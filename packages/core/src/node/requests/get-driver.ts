@@ -4,7 +4,7 @@
  * A sloppy read also asks fallbacks if fewer than R owners seem alive or answer. quorum/get-accumulator.ts counts the
  * replies.
  */
-import { fail, ok, type Outcome } from "../../base/failure.js";
+import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
@@ -48,6 +48,7 @@ export type ReadDone = (outcome: Outcome<ReadResult>) => void;
 /** Reads the key from its owners. If a replica reports a newer assignment, starts again with the new owners. */
 export function readKey(node: ReadParts, order: ReadOrder, done: ReadDone): void {
   const { request, r } = order;
+  if (request.isCancelled) return done(CLIENT_GONE);
   request.placement = node.placements.of(request.key.partition);
   const plan = readPlan(request.placement, r, node.identity.replicas);
   if (!plan.ok) return done(plan);
@@ -78,6 +79,7 @@ export class GetDriver {
   readonly #fetched = new Set<string>();
   /** Members that were too busy to answer. */
   readonly #busy = new Set<string>();
+  readonly #unwatch: (() => void) | undefined;
   #deadlineAtMs: number;
   #deadline: Deadline;
   #patience: Deadline | undefined;
@@ -103,7 +105,10 @@ export class GetDriver {
     this.#fallbacks = new Fallbacks(node, key.partition, order.sloppy);
     this.#epoch = node.epochs.enter();
     order.request.enter();
-    order.request.onCancel = () => this.#expire();
+    // A client may leave as soon as it has its answer. Read repair goes on then.
+    this.#unwatch = order.request.hangup?.watch(() => {
+      if (!this.#answered) this.#expire();
+    });
     this.#deadlineAtMs = deadlineAtMs;
     this.#deadline = node.deadlines.at(deadlineAtMs, () => this.#expire());
   }
@@ -124,6 +129,7 @@ export class GetDriver {
     };
     request.calls.push(call);
     this.node.replica.read(request.key, (held) => {
+      if (this.#finished) return;
       call.endedAtMs = this.node.clock.monotonicMs();
       call.answer = held.kind;
       if (!this.#isOwner()) this.#accumulator.addFallback(this.node.self);
@@ -351,6 +357,7 @@ export class GetDriver {
   }
 
   #leave(): void {
+    this.#unwatch?.();
     this.node.epochs.leave(this.#epoch);
     this.order.request.leave();
   }

@@ -5,12 +5,14 @@
 import { fail, type Failure, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import type { Faults } from "../../ports/faults.js";
+import type { ClientPuts } from "../../wire/client-messages.js";
 import type { Got, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import { Request, type RequestOptions } from "../api/request.js";
 import type { NodeSettings } from "../api/settings.js";
 import type { ClusterClock } from "../membership/cluster-clock.js";
 import type { Placements } from "../membership/placements.js";
+import { DISK_BACKLOGGED, type WatchedStorage } from "../replica/watched-storage.js";
 import type { Budget } from "../rpc/budget.js";
 import { InFlight } from "./in-flight.js";
 import type { RequestLog } from "./request-log.js";
@@ -20,6 +22,7 @@ export interface IntakeOptions {
   readonly settings: NodeSettings;
   readonly placements: Placements;
   readonly budget: Budget;
+  readonly storage: Pick<WatchedStorage, "isBacklogged">;
   readonly requestLog: RequestLog;
   readonly faults: Faults;
   /** The error for requests while this node can't serve any, else undefined. */
@@ -27,11 +30,19 @@ export interface IntakeOptions {
 }
 
 const PAGE_RETRY_MS = 1_000;
+const TOO_MANY_BYTES = fail(
+  "overloaded",
+  "this node works on too many bytes of writes; try again shortly, or ask another node",
+  "none",
+  { retryAfterMs: limits.writeRetryMs },
+);
 
 export class Intake {
   readonly #options: IntakeOptions;
   readonly #inFlight: InFlight;
   readonly #onOver: (request: Request) => void;
+  /** The values of the writes from the peer port that are not answered. */
+  #writeBytes = 0;
   /** The number of pages that are being collected, and those that wait. */
   #pages = 0;
   readonly #waitingPages: (() => void)[] = [];
@@ -47,7 +58,7 @@ export class Intake {
     return this.#inFlight.count;
   }
 
-  request(id: Uint8Array, { door, timeoutMs, explain = false, requestId }: RequestOptions): Request {
+  request(id: Uint8Array, { door, timeoutMs, explain = false, requestId, caller, hangup }: RequestOptions): Request {
     const { clock, settings, placements } = this.#options;
     const key = placements.keyOf(id);
     const startedAtMs = clock.monotonicMs();
@@ -56,6 +67,8 @@ export class Intake {
     const placement = placements.of(key.partition);
     const request = new Request(key, placement, door, startedAtMs, deadlineAtMs, slowAtMs, explain, this.#onOver);
     request.requestId = requestId;
+    request.caller = caller;
+    request.hangup = hangup;
     return request;
   }
 
@@ -69,6 +82,36 @@ export class Intake {
     });
   }
 
+  /** Like {@link take}, for a write of so many bytes. Those of HTTP count towards its own budget, and those of an embedding program are its own memory. */
+  takeWrite(request: Request, bytes: number, reply: Reply<PutDone>, begin: (answer: Reply<PutDone>) => void): void {
+    const held = request.door === "client" || request.door === "member" ? bytes : 0;
+    const refusal = this.#writeRefusal(held);
+    if (refusal === undefined) this.take(request, this.#holding(held, reply), begin);
+    else this.#answering(request, reply)(refusal);
+  }
+
+  /** The same for many writes in one message. */
+  takeBatch<T>({ entries }: ClientPuts, timeoutMs: number, reply: Reply<T>, begin: (answer: Reply<T>) => void): void {
+    const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+    const refusal = this.#writeRefusal(bytes);
+    if (refusal === undefined) this.#takeTimed(timeoutMs, this.#holding(bytes, reply), (_, answer) => begin(answer));
+    else reply(refusal);
+  }
+
+  #writeRefusal(bytes: number): Outcome<never> | undefined {
+    if (this.#options.storage.isBacklogged) return DISK_BACKLOGGED;
+    return this.#writeBytes + bytes > limits.peerWritesBytesMax ? TOO_MANY_BYTES : undefined;
+  }
+
+  /** Counts the bytes until the returned function answers their request. */
+  #holding<T>(bytes: number, reply: Reply<T>): Reply<T> {
+    this.#writeBytes += bytes;
+    return (outcome) => {
+      this.#writeBytes -= bytes;
+      reply(outcome);
+    };
+  }
+
   /**
    * Starts a request for a page of keys or conflicts. A page takes much more memory and time than the message that asks for it. So only a few are collected at
    * once, some wait their turn, and further ones are refused.
@@ -79,7 +122,7 @@ export class Intake {
       const detail = `${this.#pages + this.#waitingPages.length} lists are collected or wait already; try again shortly, or ask another node`;
       return reply(fail("overloaded", detail, "none", { retryAfterMs: PAGE_RETRY_MS }));
     }
-    this.takeTimed(timeoutMs, reply, (leftMs, answer) => {
+    this.#takeTimed(timeoutMs, reply, (leftMs, answer) => {
       const untilMs = clock.monotonicMs() + leftMs;
       const end: Reply<T> = (outcome) => {
         this.#pages--;
@@ -109,8 +152,8 @@ export class Intake {
     next();
   }
 
-  /** The same for requests that are not about one key. `begin` also gets the remaining time. */
-  takeTimed<T>(timeoutMs: number, reply: Reply<T>, begin: (leftMs: number, answer: Reply<T>) => void): void {
+  /** Starts a request that is not about one key. `begin` also gets the remaining time. */
+  #takeTimed<T>(timeoutMs: number, reply: Reply<T>, begin: (leftMs: number, answer: Reply<T>) => void): void {
     const { clock } = this.#options;
     const answer = this.enter(reply);
     if (answer === undefined) return;

@@ -4,7 +4,7 @@
  */
 import { compareBytes, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { decodeBase64url, encodeBase64url } from "../../base/base64url.js";
-import { fail, ok, type Outcome } from "../../base/failure.js";
+import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import { namesOf } from "../../base/key-id.js";
 import { majority } from "../../quorum/needed.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
@@ -33,7 +33,6 @@ export interface KeyQuery {
   readonly withinMs?: number;
 }
 
-const GONE = fail("stopping", "the client is gone");
 const STEPS_AT_ONCE = 32;
 /** The number of partitions that are asked before their turn. */
 const AHEAD_MAX = 16;
@@ -139,7 +138,7 @@ class Listing {
 
   run(place: Place): void {
     const { node } = this.lister;
-    if (this.query.isWanted?.() === false) return this.reply(GONE);
+    if (this.query.isWanted?.() === false) return this.reply(CLIENT_GONE);
     const wanted = this.query.limit - this.#keys.length;
     if (place.partition >= node.identity.partitions) return this.#finish(undefined);
     // At least one partition is listed, so that a client that goes on reaches the end.

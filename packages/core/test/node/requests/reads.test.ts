@@ -4,6 +4,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { limits } from "../../../src/base/limits.js";
+import { Hangup } from "../../../src/ports/hangup.js";
 import { encodeAssignments } from "../../../src/ring/assignment-codec.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
@@ -206,12 +207,13 @@ describe("a replica that cannot know whether it has the newest version", () => {
     for (const name of ["n2", "n3"]) cluster.cut("n1", name);
     const node = cluster.node("n1");
     const id = cluster.id("b", "k");
-    const request = node.request(id, { door: "http", timeoutMs: 5_000 });
+    const hangup = new Hangup();
+    const request = node.request(id, { door: "http", timeoutMs: 5_000, hangup });
     const replies: boolean[] = [];
     const command = { kind: "get", id, r: "all", sloppy: false, local: false, hops: 0 } as const;
     node.get(request, command, ({ ok }) => replies.push(ok));
     cluster.timeline.run(1);
-    request.cancel();
+    hangup.happen();
     expect([replies, node.statesInFlight, node.requestsInFlight]).toEqual([[false], 0, 0]);
   });
 
@@ -220,6 +222,7 @@ describe("a replica that cannot know whether it has the newest version", () => {
     const key = ["a", "b", "c", "d", "e", "f"].find((each) => !cluster.owners(each).includes("n5")) as string;
     const answers: unknown[] = [];
     const link = {
+      hangup: new Hangup(),
       hello: { kind: "hello", role: "member", name: "n1", instance: 1, process: 0 } as const,
       reply: (_: number, message: unknown) => void answers.push(message),
     };

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { ok } from "../../../src/base/failure.js";
 import type { NodeSettings } from "../../../src/node/api/settings.js";
+import { Hangup } from "../../../src/ports/hangup.js";
 import { decodeRecord } from "../../../src/replication/record.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
@@ -203,6 +204,7 @@ describe("a tombstone that is marked for removal", () => {
       const { epoch = 0, phase = 3 } = node?.placement(place.partition) ?? {};
       const owners = { epoch, phase };
       const link = {
+        hangup: new Hangup(),
         hello: { kind: "hello", role: "member", name: "n9", instance: 9, process: 0 },
         reply: () => {},
       } as const;

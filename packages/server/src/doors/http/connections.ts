@@ -8,7 +8,7 @@
  */
 import type { Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { MemoryBudget, type Clock, type MemoryAccount } from "@kvorum/core";
+import { Hangup, MemoryBudget, type Clock, type MemoryAccount } from "@kvorum/core";
 
 const POLL_MS = 10;
 /** The memory that Node uses for an open connection, and for a request that has not begun (measured, rounded up). */
@@ -149,8 +149,7 @@ export class Connection {
   /** Requests that the client has sent before it received the previous answer. */
   readonly #waiting: Begin[] = [];
   #isBusy = false;
-  /** Called once if the client disconnects before the running request is answered. */
-  onGone: (() => void) | undefined;
+  readonly hangup = new Hangup();
 
   constructor(
     readonly socket: Socket,
@@ -189,7 +188,6 @@ export class Connection {
    * memory of this request and its answer, are free again.
    */
   answered(response: ServerResponse, heldBytes: number): void {
-    this.onGone = undefined;
     const unreadBytes = response.writableLength;
     if (unreadBytes === 0 && this.#waiting.length === 0) return this.#end(heldBytes);
     // From now on the node waits for the client to read the answer, whose memory is already counted.
@@ -200,9 +198,7 @@ export class Connection {
   closed(): void {
     this.account.close();
     this.#waiting.length = 0;
-    const { onGone } = this;
-    this.onGone = undefined;
-    onGone?.();
+    this.hangup.happen();
   }
 
   #begin(begin: Begin): void {

@@ -40,8 +40,15 @@ function get(exchange: Exchange, target: Target): void {
   door.metrics.hotKeys.saw(id, false);
   exchange.ask<Got>(
     (reply) => {
-      const asked = door.node.request(id, { door: "http", timeoutMs, explain, requestId: exchange.id });
-      exchange.connection.onGone = () => asked.cancel();
+      const { hangup } = exchange.connection;
+      const asked = door.node.request(id, {
+        door: "http",
+        timeoutMs,
+        explain,
+        requestId: exchange.id,
+        caller: exchange.caller.name,
+        hangup,
+      });
       door.node.get(asked, { kind: "get", id, r, sloppy, local, hops: 0, explain }, reply);
     },
     (got) => answerRead(exchange, names, got, asEnvelope ? "envelope" : siblings),
@@ -103,7 +110,13 @@ function submit(
     idempotencyKey === undefined ? undefined : node.operationOf(ownKey(exchange, idempotencyKey), write, attempt);
   exchange.ask<PutDone>(
     (reply) => {
-      const asked = node.request(id, { door: "http", timeoutMs, explain, requestId: exchange.id });
+      const asked = node.request(id, {
+        door: "http",
+        timeoutMs,
+        explain,
+        requestId: exchange.id,
+        caller: exchange.caller.name,
+      });
       node.put(asked, { kind: "put", ...write, operation }, reply);
     },
     (done) =>

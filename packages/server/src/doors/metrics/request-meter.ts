@@ -36,6 +36,7 @@ export class RequestMeter {
     const startedMs = this.clock.monotonicMs();
     return {
       hello: link.hello,
+      hangup: link.hangup,
       certified: link.certified,
       reply: (id, answer) => {
         const failure = answer.kind === "failed" ? answer.failure : undefined;
