@@ -3,7 +3,7 @@
  * it runs only while a call or connection waits.
  */
 import {
-  limits,
+  sharedLimits,
   MalformedError,
   NO_CLUSTER,
   type Address,
@@ -87,7 +87,7 @@ export class ClientSession implements Dispatcher {
   ) {
     this.#clock = options.clock ?? systemClock;
     this.writer = options.name;
-    this.#timeoutMs = checkTimeout(options.timeoutMs ?? limits.requestTimeoutMs);
+    this.#timeoutMs = checkTimeout(options.timeoutMs ?? sharedLimits.requestTimeoutMs);
     this.#ringMaxAgeMs = options.ringMaxAgeMs ?? RING_MAX_AGE_MS;
     const peer = {
       hello: {
@@ -98,8 +98,8 @@ export class ClientSession implements Dispatcher {
       frames: {
         slabs: new SlabPool(primitives.text),
         turn: new SendTurn(),
-        frameBytesMax: limits.frameBytesMax,
-        queueBytesMax: limits.peerQueueBytesMax,
+        frameBytesMax: sharedLimits.frameBytesMax,
+        queueBytesMax: sharedLimits.peerQueueBytesMax,
       },
       secure: options.tls && secureContextOf(options.tls),
       clusterId: NO_CLUSTER,
@@ -262,8 +262,8 @@ export class ClientSession implements Dispatcher {
 
 /** @throws ValidationError for an invalid timeout. */
 export function checkTimeout(timeoutMs: number): number {
-  if (timeoutMs >= 1 && timeoutMs <= limits.requestTimeoutMaxMs) return timeoutMs;
-  throw new ValidationError("bad-parameter", `a timeout is 1-${limits.requestTimeoutMaxMs} ms, not ${timeoutMs}`);
+  if (timeoutMs >= 1 && timeoutMs <= sharedLimits.requestTimeoutMaxMs) return timeoutMs;
+  throw new ValidationError("bad-parameter", `a timeout is 1-${sharedLimits.requestTimeoutMaxMs} ms, not ${timeoutMs}`);
 }
 
 function ringOf(message: Message): RingCache | undefined {

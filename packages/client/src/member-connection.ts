@@ -3,7 +3,7 @@ import type { SecureContext } from "node:tls";
 import {
   framesFrom,
   Handshake,
-  limits,
+  sharedLimits,
   NO_CLUSTER,
   PendingRequests,
   type Address,
@@ -75,7 +75,7 @@ export class MemberConnection {
       closed: (reason, malformed) => this.#closed(reason, malformed),
     });
     // Members accept only small frames from clients, but may send larger ones: a key can have many siblings.
-    this.#frames.receivedFrameBytesMax = limits.frameBytesMax;
+    this.#frames.receivedFrameBytesMax = sharedLimits.frameBytesMax;
     this.#frames.allow(framesFrom("stranger"));
     this.#frames.send(peer.clusterId, { requestId: 0, deadlineMs: 0, message: peer.hello });
   }
@@ -109,7 +109,8 @@ export class MemberConnection {
    * for TCP's timeout. Call it a few times a second while a request or the greeting is awaited.
    */
   check(nowMs: number): void {
-    if (!this.#greeted && nowMs - this.#dialledMs >= limits.helloTimeoutMs) return this.destroy("no greeting came");
+    if (!this.#greeted && nowMs - this.#dialledMs >= sharedLimits.helloTimeoutMs)
+      return this.destroy("no greeting came");
     const { bytesReceived } = this.#frames.stats;
     if (this.#quietSinceMs === undefined || bytesReceived !== this.#bytesSeen) this.#quietSinceMs = nowMs;
     this.#bytesSeen = bytesReceived;

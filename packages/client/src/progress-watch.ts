@@ -2,7 +2,7 @@
  * Decides when a connection has made no progress for too long: it does not connect, or its peer reads nothing, sends nothing, or does
  * not close. It is checked at intervals, so sending a frame does not read a clock.
  */
-import { limits } from "@kvorum/core";
+import { sharedLimits } from "@kvorum/core";
 
 /** The defaults are in core's limits. */
 export interface ProgressLimits {
@@ -39,10 +39,10 @@ export class ProgressWatch {
   /** Returns what is overdue, as a text for people, or undefined. `awaitedMs`: how long an answer may take; 0 if none is expected. */
   check(nowMs: number, dialling: boolean, waiting: boolean, sentBytes: number, awaitedMs: number): string | undefined {
     const {
-      dialTimeoutMs = limits.dialTimeoutMs,
-      stallTimeoutMs = limits.stallTimeoutMs,
-      idleTimeoutMs = limits.idleTimeoutMs,
-      lingerMs = limits.lingerMs,
+      dialTimeoutMs = sharedLimits.dialTimeoutMs,
+      stallTimeoutMs = sharedLimits.stallTimeoutMs,
+      idleTimeoutMs = sharedLimits.idleTimeoutMs,
+      lingerMs = sharedLimits.lingerMs,
     } = this.limits;
     this.#openedMs ??= this.#movedMs = this.#sentMs = nowMs;
     const hasSent = sentBytes !== this.#sentBytes;

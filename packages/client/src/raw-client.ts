@@ -9,7 +9,7 @@ import {
   expiresProblem,
   keyIdOf,
   keyProblem,
-  limits,
+  sharedLimits,
   low32,
   operationTag,
   operationTagOf,
@@ -60,7 +60,7 @@ export class RawClient implements Transport {
   static async connect(seeds: readonly Address[], options: ClientOptions = {}): Promise<RawClient> {
     if (seeds.length === 0) throw new ValidationError("bad-parameter", "at least one seed is needed, as HOST:PORT");
     for (const seed of seeds) parseAddress(seed);
-    const { signal, timeoutMs = limits.requestTimeoutMs } = options;
+    const { signal, timeoutMs = sharedLimits.requestTimeoutMs } = options;
     const session = new ClientSession(await createPrimitives(), [...new Set(seeds)], options);
     try {
       signal?.throwIfAborted();
@@ -239,8 +239,8 @@ export function operationOf(
 /** @throws ValidationError for a key that nodes would refuse. */
 function checkIdempotencyKey(idempotencyKey: string): void {
   const bytes = utf8Length(idempotencyKey);
-  if (bytes > 0 && bytes <= limits.idempotencyKeyBytesMax) return;
-  const detail = `an idempotency key is 1-${limits.idempotencyKeyBytesMax} bytes of UTF-8, not ${bytes}`;
+  if (bytes > 0 && bytes <= sharedLimits.idempotencyKeyBytesMax) return;
+  const detail = `an idempotency key is 1-${sharedLimits.idempotencyKeyBytesMax} bytes of UTF-8, not ${bytes}`;
   throw new ValidationError("bad-parameter", detail);
 }
 

@@ -1,5 +1,5 @@
 /** A typed bucket: its codec converts values to bytes, and its resolver merges conflicting versions in the client (Dynamo §4.4). */
-import { limits, type Trace } from "@kvorum/core";
+import { sharedLimits, type Trace } from "@kvorum/core";
 import type { Codec } from "../codecs/codec.js";
 import { contextText } from "../context-text.js";
 import { ValidationError } from "../errors.js";
@@ -139,7 +139,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    */
   getMany(keys: Iterable<string>, options: ReadOptions = NO_OPTIONS): Promise<GetOutcome<Found>[]> {
     const paced = this.#paced();
-    return inLanes([...keys], limits.clientBatchInFlightMax, async (key) => {
+    return inLanes([...keys], sharedLimits.clientBatchInFlightMax, async (key) => {
       try {
         return { key, ok: true, found: await paced.get(key, options) };
       } catch (error) {
@@ -170,7 +170,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     options: Omit<PutOptions, "context" | "idempotencyKey"> = {},
   ): Promise<PutOutcome[]> {
     const paced = this.#paced();
-    return inLanes([...entries], limits.clientBatchInFlightMax, async ({ key, value, context }) => {
+    return inLanes([...entries], sharedLimits.clientBatchInFlightMax, async ({ key, value, context }) => {
       try {
         return { key, ok: true, ...(await paced.put(key, value, { ...options, context })) };
       } catch (error) {
@@ -343,7 +343,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   }
 
   #deadline({ timeout, signal }: CallOptions): Deadline {
-    return new Deadline(timeout ?? this.#options.timeout ?? limits.requestTimeoutMs, { signal, closed: this.#closed });
+    return new Deadline(timeout ?? this.#options.timeout ?? sharedLimits.requestTimeoutMs, {
+      signal,
+      closed: this.#closed,
+    });
   }
 
   #reading(each: ReadOptions): RawGetOptions {

@@ -2,7 +2,7 @@
  * Lists over the whole cluster, page by page. The next page is requested when the program has consumed the last one, so memory holds one
  * page.
  */
-import { limits } from "@kvorum/core";
+import { sharedLimits } from "@kvorum/core";
 import type { Transport } from "../transports/transport.js";
 import { at } from "./error-at.js";
 import { checkOptions } from "./option-check.js";
@@ -27,7 +27,7 @@ export async function* keysOf(
   options: KeysOptions,
 ): AsyncGenerator<string, void, undefined> {
   checkOptions(options);
-  const { prefix = "", pageSize = limits.listLimitDefault, timeout, signal } = options;
+  const { prefix = "", pageSize = sharedLimits.listLimitDefault, timeout, signal } = options;
   let cursor: string | undefined;
   do {
     signal?.throwIfAborted();
@@ -55,7 +55,7 @@ export async function* conflictsOf(
   let cursor: string | undefined;
   do {
     signal?.throwIfAborted();
-    const query = { bucket, limit: limits.listLimitDefault, cursor };
+    const query = { bucket, limit: sharedLimits.listLimitDefault, cursor };
     const page = await at(bucket ?? "conflicts", transport.listConflicts(query, { timeoutMs: timeout, signal }));
     yield* page.conflicts;
     cursor = page.cursor ?? undefined;

@@ -3,7 +3,7 @@
  * without this check `w: 0` would be a write that no replica has to store, and a value that the protocol cannot encode would break a
  * connection that other calls share.
  */
-import { expiresProblem, limits, quorumArgProblem, tokenIdOf, ttlProblem, writerProblem } from "@kvorum/core";
+import { expiresProblem, sharedLimits, quorumArgProblem, tokenIdOf, ttlProblem, writerProblem } from "@kvorum/core";
 import { ValidationError } from "../errors.js";
 
 type Check = (value: unknown, name: string) => string | undefined;
@@ -21,9 +21,12 @@ const isText: Check = (value, name) =>
 
 const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["signal", (value) => (isSignal(value) ? undefined : `signal is an AbortSignal, not ${shown(value)}`)],
-  ["timeout", (value) => (isNumber(value, 1, limits.requestTimeoutMaxMs) ? undefined : timeoutWords(value))],
+  ["timeout", (value) => (isNumber(value, 1, sharedLimits.requestTimeoutMaxMs) ? undefined : timeoutWords(value))],
   ["hedge", (value) => (isNumber(value, 0, Infinity) ? undefined : `hedge is milliseconds, not ${shown(value)}`)],
-  ["pageSize", (value) => (isCount(value) ? undefined : `pageSize is 1-${limits.listLimitMax}, not ${shown(value)}`)],
+  [
+    "pageSize",
+    (value) => (isCount(value) ? undefined : `pageSize is 1-${sharedLimits.listLimitMax}, not ${shown(value)}`),
+  ],
   // The cast is safe: `ttlProblem` reports everything that is not a whole number.
   ["ttl", (value) => ttlProblem(value as number)],
   ["expires", (value) => expiresProblem(value as number)],
@@ -61,7 +64,7 @@ function isNumber(value: unknown, least: number, most: number): boolean {
 }
 
 function isCount(value: unknown): boolean {
-  return Number.isInteger(value) && isNumber(value, 1, limits.listLimitMax);
+  return Number.isInteger(value) && isNumber(value, 1, sharedLimits.listLimitMax);
 }
 
 /** Checks for the methods that we use instead of the class: an AbortSignal of another realm (a vm context, an iframe) is valid too. */
@@ -76,7 +79,7 @@ function isSignal(value: unknown): boolean {
 }
 
 function timeoutWords(value: unknown): string {
-  return `a timeout is 1-${limits.requestTimeoutMaxMs} ms, not ${shown(value)}`;
+  return `a timeout is 1-${sharedLimits.requestTimeoutMaxMs} ms, not ${shown(value)}`;
 }
 
 function shown(value: unknown): string {

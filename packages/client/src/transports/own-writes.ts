@@ -2,7 +2,7 @@
  * Remembers the contexts of this client's own writes, so that a put without a context replaces them, and nothing that
  * others wrote (SPEC, I110). So a program that writes a key repeatedly leaves one version.
  */
-import { limits } from "@kvorum/core";
+import { sharedLimits } from "@kvorum/core";
 import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 import { warn } from "../warnings.js";
@@ -32,7 +32,7 @@ export class OwnWritesTransport extends TransportAround {
 
   constructor(
     inner: Transport,
-    readonly keysMax: number = limits.clientOwnWritesMax,
+    readonly keysMax: number = sharedLimits.clientOwnWritesMax,
   ) {
     super(inner);
     this.#writes = new Recent(keysMax);

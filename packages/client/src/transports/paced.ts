@@ -2,7 +2,7 @@
  * The transport of one batch. Each call waits until the values of those before it have left enough room in memory. Its timeout begins
  * only when it is sent, so calls at the end of a long batch do not time out while they wait.
  */
-import { limits } from "@kvorum/core";
+import { sharedLimits } from "@kvorum/core";
 import type { ReadResult } from "../read-result.js";
 import type { GetOptions, PutOptions, WriteResult } from "../request-options.js";
 import { ByteWindow } from "../waits/byte-window.js";
@@ -20,7 +20,7 @@ export class PacedTransport extends TransportAround {
   #reads = 0;
   #readBytes = 0;
 
-  constructor(inner: Transport, bytesMax: number = limits.clientBatchBytesMax) {
+  constructor(inner: Transport, bytesMax: number = sharedLimits.clientBatchBytesMax) {
     super(inner);
     this.#window = new ByteWindow(bytesMax);
   }

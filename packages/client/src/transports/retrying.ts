@@ -2,7 +2,7 @@
  * The retry policy, around any transport. It repeats requests that failed with a temporary error, with a growing pause, until the call's
  * deadline. Every write has an idempotency key, so a retry never writes twice (SPEC, I72).
  */
-import { limits, type BucketChange, type BucketConfig, type ConflictPage, type KeyPage } from "@kvorum/core";
+import { sharedLimits, type BucketChange, type BucketConfig, type ConflictPage, type KeyPage } from "@kvorum/core";
 import { getRandomValues } from "node:crypto";
 import { checkTimeout } from "../client-session.js";
 import { KvorumError, OverloadedError, TimeoutError, type Wait } from "../errors.js";
@@ -41,15 +41,15 @@ interface CallTime {
 export class RetryingTransport extends TransportAround {
   readonly #name = getRandomValues(new Uint8Array(OPERATION_ID_BYTES - COUNTER_BYTES));
   readonly #window = new CallWindow({
-    callsMax: limits.clientCallsInFlightMax,
-    patienceMs: limits.clientCallsWaitMs,
+    callsMax: sharedLimits.clientCallsInFlightMax,
+    patienceMs: sharedLimits.clientCallsWaitMs,
   });
   #writes = 0;
 
   constructor(
     inner: Transport,
     /** Timeout of calls that set none. */
-    readonly timeoutMs: number = limits.requestTimeoutMs,
+    readonly timeoutMs: number = sharedLimits.requestTimeoutMs,
   ) {
     super(inner);
     checkTimeout(timeoutMs);

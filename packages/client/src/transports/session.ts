@@ -3,7 +3,7 @@
  * (Terry et al. 1994). Core's {@link SessionMemory}, which the simulator uses too, remembers and compares; this file
  * waits and retries within the call's timeout.
  */
-import { limits, peekContext, SessionMemory, type Knowledge } from "@kvorum/core";
+import { sharedLimits, peekContext, SessionMemory, type Knowledge } from "@kvorum/core";
 import { KvorumError } from "../errors.js";
 import { nodeText } from "../primitives.js";
 import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
@@ -18,7 +18,7 @@ const PAUSE_MAX_MS = 250;
 export class SessionTransport extends TransportAround {
   readonly #memory: SessionMemory;
 
-  constructor(inner: Transport, keysMax: number = limits.clientSessionKeysMax) {
+  constructor(inner: Transport, keysMax: number = sharedLimits.clientSessionKeysMax) {
     super(inner);
     this.#memory = new SessionMemory(keysMax);
   }
@@ -28,7 +28,7 @@ export class SessionTransport extends TransportAround {
     // Taken when the read begins. A write that ends during the read may be too late for it, so the read need not
     // contain it.
     const known = this.#memory.known(name);
-    const endMs = performance.now() + (options.timeoutMs ?? limits.requestTimeoutMs);
+    const endMs = performance.now() + (options.timeoutMs ?? sharedLimits.requestTimeoutMs);
     const read = await this.inner.get(bucket, key, options);
     const isEnough = this.#memory.judge(known, knowledgeOf(read), false) === "shows-enough";
     const enough = isEnough ? read : await this.#askAll(bucket, key, known, options, endMs);

@@ -3,13 +3,11 @@
  * never drops data because of a limit.
  */
 
-export const limits = {
+/** Those that clients need as well. They stand apart so that a bundle of the client does not contain the others. */
+export const sharedLimits = {
   bucketBytesMax: 64,
   keyBytesMax: 1024,
   valueBytesMax: 1024 * 1024,
-  /** The highest value that an operator may set `valueBytesMax` and `siblingsBytesMax` to. */
-  valueBytesCeiling: 16 * 1024 * 1024,
-  contentTypeBytesMax: 255,
   /** The length of the name that a writer may store with a version, in Unicode characters. */
   writerCharsMax: 64,
   /** The longest time to live of a value: a hundred years. */
@@ -17,68 +15,14 @@ export const limits = {
   /** The latest moment at which a value can expire, in milliseconds since the epoch. */
   expiresAtMsMax: 4_000_000_000_000_000,
   idempotencyKeyBytesMax: 255,
-  /**
-   * Overwritten values of last-write-wins buckets: how long they are kept by default, how many of one key, how many
-   * of them from any one minute, how large they are together (the newest may be larger), and how much a node keeps of all keys, in total and per second.
-   * Each counts as 1 KiB at least.
-   */
-  lwwHistoryMs: 24 * 3_600_000,
-  overwrittenVersionsMax: 16,
-  overwrittenPerMinuteMax: 8,
-  overwrittenKeyBytesMax: 1024 * 1024,
-  overwrittenBytesMax: 128 * 1024 * 1024,
-  overwrittenBytesPerSecond: 256 * 1024,
-
-  /** Keys with more siblings are counted in a metric. */
-  siblingsWarn: 25,
-  /** A put without a context is refused if the key has this many siblings. */
-  siblingsMax: 256,
-  /**
-   * The total size of a key's siblings, without the largest of them, above which a put without a context is refused. So
-   * one more value always fits.
-   */
-  siblingsBytesMax: 8 * 1024 * 1024,
-  /** The size of a key's encoded state above which a client's write is refused. */
-  stateBytesMax: 40 * 1024 * 1024,
   /** The length of a context in its base64url form. */
   contextCharsMax: 8192,
-  /** The encoded size of a version vector above which a coordinator removes actors that write no more. */
-  vectorBytesMax: 5_000,
   /**
    * The number of chains in one lifetime of a key, and of runs of equal counters among them, at which its coordinator
    * starts a new lifetime.
    */
   chainsMax: 65_536,
   chainRunsMax: 256,
-  /**
-   * How long a client may retry a write, and how many replaced writes a replica remembers in memory to recognise such
-   * retries (a power of two).
-   */
-  operationMemoryMs: 10 * 60_000,
-  operationsRememberedMax: 512 * 1024,
-  /** For how long after its start a node makes up for the operations that it has forgotten (operation-memory.ts). */
-  operationMemoryFreshMs: 2_000,
-  /** How many idempotency keys a node remembers, in order to refuse the reuse of one for another write. */
-  idempotencyMemoryMax: 100_000,
-
-  /**
-   * The error of a wall clock beyond which its member does not stamp writes. Stamps further ahead than this come from a
-   * wrong clock.
-   */
-  clockSkewMaxMs: 60_000,
-  /** The year 2200. Stamps end in 2248; a clock that shows a later time than this is treated as showing this time. */
-  wallMsMax: 7_258_118_400_000,
-  /**
-   * After the clock jumped ahead, or was wrong, by more than this, nothing expires or is reaped for this long: the new
-   * time may be wrong.
-   */
-  leapHeldMs: 24 * 3_600_000,
-  /** Wall clocks that differ by less than this are considered equal. Gossip can't measure differences much more exactly. */
-  clocksApartMs: 2_000,
-  /** How long a starting node waits for the other members' clocks. */
-  clockWaitMs: 1_000,
-  /** If no pending write became durable for this long, the disk counts as stalled, and fallbacks replace its member. */
-  diskStallMs: 2_000,
 
   /** Large enough for a key's merged state after three owners accepted writes without hearing from each other. */
   frameBytesMax: 128 * 1024 * 1024,
@@ -105,20 +49,6 @@ export const limits = {
   putsAtOnceMax: 1_024,
   writersNamedMax: 64,
   /**
-   * Replies that the other side of a connection has not read: above the first limit no more requests are read from it,
-   * above the second it is closed.
-   */
-  replyQueueBytesPause: 8 * 1024 * 1024,
-  replyQueueBytesMax: 64 * 1024 * 1024,
-  /**
-   * Memory of all inbound connections of the peer port together, and how much of it one address may use while others
-   * need memory.
-   */
-  peerBytesMax: 256 * 1024 * 1024,
-  peerShareBytesMax: 192 * 1024 * 1024,
-  /** Inbound connections from members and clients; further ones are refused. */
-  peerConnectionsMax: 4_096,
-  /**
    * How long the other side of a connection may take to accept it, to greet, to read any of what was sent, to send
    * anything, and to close.
    */
@@ -127,182 +57,11 @@ export const limits = {
   stallTimeoutMs: 10_000,
   idleTimeoutMs: 5 * 60_000,
   lingerMs: 1_000,
-  /** The pause after a failed attempt to connect; doubled after each further one. */
-  redialMinMs: 25,
-  redialMaxMs: 1_000,
-  /** How long a request that can no longer succeed waits for pending replies, so that its error reports how many arrived. */
-  failureGraceMs: 200,
-  /**
-   * How long an answered read waits for the remaining replies in order to repair these members too, and how many bytes
-   * such reads may hold. Above that, they repair only the members that have answered.
-   */
-  readRepairWaitMs: 1_000,
-  /** How long a member may take to confirm a read repair. */
-  repairAnswerMs: 5_000,
-  readRepairBytesMax: 64 * 1024 * 1024,
-  /** How many hints a node stores, and the total size of the hinted states. Above either, it refuses to serve as a fallback. */
-  hintsMax: 500_000,
-  hintBytesMax: 16 * 1024 * 1024 * 1024,
-  /**
-   * How many bytes answered writes may hold while they wait for owners that have not replied. Above that, hints for
-   * these owners are stored at once.
-   */
-  hintWaitsBytesMax: 16 * 1024 * 1024,
-  /** How long an answered write waits for these owners before it stores hints for them. */
-  hintWaitMs: 2_000,
-  /** How long an owner may be silent before a fallback is asked too, and how many fallbacks one request may ask. */
-  fallbackAfterMs: 500,
-  fallbacksMax: 8,
-  /**
-   * How many hints are handed over to one member at once, how long each may take, and how long a stopping node
-   * continues to hand over.
-   */
-  handoffsAtOnce: 16,
-  handoffTimeoutMs: 5_000,
-  handoffStopMs: 2_000,
-  handoffIntervalMs: 10_000,
-  hintRedirectAfterMs: 3 * 3_600_000,
-  /**
-   * All background work together: the lowest and highest speed, the step by which it rises, and the bytes that may be
-   * sent without a pause.
-   */
-  backgroundBytesPerSecondMin: 512 * 1024,
-  backgroundBytesPerSecondMax: 64 * 1024 * 1024,
-  backgroundBytesPerSecondStep: 2 * 1024 * 1024,
-  backgroundBurstBytes: 1024 * 1024,
-  /** How often that speed is adjusted. */
-  backgroundWindowMs: 250,
-  /** How often a node compares its hash trees with those of other owners; varied by up to a quarter. */
-  antiEntropyIntervalMs: 60_000,
-  /** How long a node waits with a comparison after a member returned, so that hints are handed over first. */
-  exchangeAfterReturnMs: 2_000,
-  /** The time between the two comparisons of keys that differ, in which writes in flight arrive. */
-  exchangePauseMs: 200,
-  /** An exchange ends when the other side was silent for this long. */
-  exchangeSilenceMs: 10_000,
-  /** The longest pause before an exchange is tried again that failed or found the other side busy, and the number of attempts. */
-  exchangeRetryMs: 500,
-  exchangeTriesMax: 20,
-  /** How many differing keys are collected before they are repaired, and the approximate size of a tree's node in a message. */
-  exchangeKeysAtOnce: 1_024,
-  exchangeNodeBytes: 160,
-  /** How many keys one request may name by their hashes, and how many entries of an index one reply contains. */
-  hashesAtOnce: 16 * 1024,
-  indexEntriesMax: 4_096,
-  /** How many bytes and keys one repair message contains. A single larger state is sent alone. */
-  repairBytesAtOnce: 256 * 1024,
-  repairKeysAtOnce: 128,
-  /**
-   * How many damaged records may wait for repair; if there are more, their partitions are synced anew. Each repair
-   * counts as this many bytes of background work, and other owners get this long to answer.
-   */
-  damagedKeysMax: 65_536,
-  recordRepairBytes: 4 * 1024,
-  recordRepairAskMs: 5_000,
-  /** The pause before the next attempt to repair a record; doubled after each attempt. */
-  recordRepairRetryMinMs: 1_000,
-  recordRepairRetryMaxMs: 60_000,
-  /**
-   * After this many attempts in which some owner's copy was damaged or incomplete too, the readable copies are accepted
-   * as all that is left.
-   */
-  recordRepairRoundsMax: 3,
-  /** How many client requests a node processes at once; more are refused. */
-  requestsInFlightMax: 4096,
-  /**
-   * A node with more work than time accepts fewer, but never less than this: what one client or import sends at once.
-   */
-  requestsInFlightMin: 512,
-  /** The values of writes from the peer port that a node works on, and what may wait for its disk. Above either, it refuses writes for a moment. */
-  peerWritesBytesMax: 48 * 1024 * 1024,
-  unflushedBytesMax: 64 * 1024 * 1024,
-  writeRetryMs: 100,
   /** A read or write waits at most this long for a node to begin with it. */
   requestWaitMs: 300,
   requestTimeoutMs: 5_000,
   slowRequestMs: 500,
   requestTimeoutMaxMs: 120_000,
-
-  /** The size at which the log starts a new segment; less on a small disk. */
-  segmentBytes: 64 * 1024 * 1024,
-  /** The size of the log's cache of recently written and read records. */
-  storeCacheBytes: 256 * 1024 * 1024,
-  /**
-   * The log's size in relation to its live data. Above the first value segments are merged, faster the closer it gets
-   * to the second; writes are delayed before it exceeds the second.
-   */
-  storeSpaceTarget: 1.6,
-  storeSpaceMax: 2,
-  /**
-   * A log of up to this many segments may exceed that relation: one segment is being written, one is the target of a
-   * merge, and one is about to be deleted.
-   */
-  storeSegmentsLeast: 4,
-  /** How fast merging copies while there is enough space, and how much it copies without a pause. */
-  mergeBytesPerSecond: 16 * 1024 * 1024,
-  mergeSliceBytes: 128 * 1024,
-  /** How many damaged segments are kept for inspection. */
-  quarantinedSegmentsMax: 4,
-
-  /** The scrub reads this much and then pauses: about 2,500 records of 1 KiB a second. It reads all records about once a day. */
-  scrubRecordsAtOnce: 64,
-  scrubBytesAtOnce: 256 * 1024,
-  scrubPauseMs: 25,
-  scrubIntervalMs: 24 * 60 * 60_000,
-
-  /** How many partitions one member moves to other owners at once. While a partition moves, its writes go to two sets of owners. */
-  partitionsChangingMax: 256,
-  /**
-   * How often a node looks for tombstones to reap, how many of one partition it handles at once, and how long other
-   * members may take for each step.
-   */
-  reapIntervalMs: 10_000,
-  reapBatchMax: 1_024,
-  reapStepMs: 5_000,
-  /** How long a restarted node waits for other members to confirm that its data folder is not an old copy. */
-  cloneCheckMs: 3_000,
-  /**
-   * When the risk report names owners that were not compared (in rounds of anti-entropy) and tombstones that wait for
-   * longer than retries explain.
-   */
-  comparedStaleRounds: 10,
-  tombstoneOldMs: 15 * 60_000,
-  /** How long the risk report shows a fault whose cause is gone. */
-  faultShownMs: 3_600_000,
-  /** How long after its sender gave it up a message may still arrive: twice as long as a connection may stall. */
-  messageLifeMs: 20_000,
-
-  gossipIntervalMs: 1_000,
-  gossipMessageBytesMax: 16 * 1024,
-  gossipFanout: 3,
-  /** In one of so many rounds, a member gets all that the other one publishes, and not only what is new. */
-  gossipCheckRounds: 8,
-  /** Keys of gossiped entries are printable ASCII. Key and value together must fit in half a message. */
-  gossipKeyBytesMax: 255,
-  gossipValueBytesMax: 4 * 1024,
-  /** Buckets with their own configuration. Each configuration is gossiped to every member and stored there. */
-  bucketsConfiguredMax: 4_096,
-  /** Tokens that are valid at the same time. Each is gossiped to every member and stored there. */
-  tokensMax: 4_096,
-  /** How many entries one node gossips: more than one assignment for each partition of the largest ring. */
-  gossipEntriesMax: 128 * 1024,
-  /** The size of all that one node gossips, and the number of instances of which a node stores what they gossip. */
-  gossipOriginBytesMax: 8 * 1024 * 1024,
-  gossipOriginsMax: 4_096,
-  /** How many starts beyond one for each second since 1970 are believed: reinstated and restored members skip numbers. */
-  bootsAheadMax: 16 * 1024 * 1024,
-  /** Assignments of partitions: how many owners a set has, the last epoch, and how far the next one known may be ahead. */
-  ownersMax: 16,
-  assignmentEpochMax: 2 ** 40,
-  epochStepsAheadMax: 1_024,
-  partitionsMax: 65_536,
-  /** How many earlier starts a member names that no other has confirmed. */
-  startsMax: 16,
-  /** How many heartbeat intervals of each member the failure detector remembers. */
-  heartbeatSamplesMax: 64,
-  /** How long a member may be silent before it is reported as suspect, and as down. */
-  suspectAfterMs: 5_000,
-  downAfterMs: 15_000,
 
   /** How many calls a client has in flight at once. Further ones wait in the client. */
   clientCallsInFlightMax: 512,
@@ -319,31 +78,279 @@ export const limits = {
 
   listLimitDefault: 1_000,
   listLimitMax: 10_000,
-  /** How many pages of lists a node collects at once for its clients, and how many more may wait. */
-  pagesAtOnceMax: 4,
-  pagesWaitingMax: 64,
-
-  httpHeaderBytesMax: 32 * 1024,
-  /** The size of a configuration sent over HTTP. */
-  httpDocumentBytesMax: 64 * 1024,
-  httpConnectionsMax: 10_000,
-  /** Open pages of the console, each of which gets live data over a connection of its own. */
-  httpEventStreamsMax: 100,
-  /** Memory of all connections of the HTTP door: half-read requests, and answers that wait to be read. One address may hold its share while others need room. */
-  httpBytesMax: 160 * 1024 * 1024,
-  httpShareBytesMax: 80 * 1024 * 1024,
-  /** Requests that a connection may send ahead of the one that it has no answer to yet. */
-  httpPipelinedMax: 1_024,
-  /** A request's head must have come within this time, and the whole request within the second. */
-  httpHeadTimeoutMs: 20_000,
-  httpReceiveTimeoutMs: 120_000,
-  httpIdleTimeoutMs: 65_000,
-  /**
-   * If a request is answered before its whole body arrived: how much of the rest is read and discarded, and how long a
-   * pause may be, before the connection is closed.
-   */
-  httpLingerBytesMax: 64 * 1024 * 1024,
-  httpLingerIdleMs: 2_000,
-  /** How long a stopping node waits for requests in progress. */
-  httpStopGraceMs: 10_000,
 } as const;
+
+/** All limits. They are the result of a marked call so that bundlers leave them out where they are not used. */
+export const limits = /* @__PURE__ */ (() =>
+  Object.freeze({
+    ...sharedLimits,
+    /** The highest value that an operator may set `valueBytesMax` and `siblingsBytesMax` to. */
+    valueBytesCeiling: 16 * 1024 * 1024,
+    contentTypeBytesMax: 255,
+    /**
+     * Overwritten values of last-write-wins buckets: how long they are kept by default, how many of one key, how many
+     * of them from any one minute, how large they are together (the newest may be larger), and how much a node keeps of all keys, in total and per second.
+     * Each counts as 1 KiB at least.
+     */
+    lwwHistoryMs: 24 * 3_600_000,
+    overwrittenVersionsMax: 16,
+    overwrittenPerMinuteMax: 8,
+    overwrittenKeyBytesMax: 1024 * 1024,
+    overwrittenBytesMax: 128 * 1024 * 1024,
+    overwrittenBytesPerSecond: 256 * 1024,
+
+    /** Keys with more siblings are counted in a metric. */
+    siblingsWarn: 25,
+    /** A put without a context is refused if the key has this many siblings. */
+    siblingsMax: 256,
+    /**
+     * The total size of a key's siblings, without the largest of them, above which a put without a context is refused. So
+     * one more value always fits.
+     */
+    siblingsBytesMax: 8 * 1024 * 1024,
+    /** The size of a key's encoded state above which a client's write is refused. */
+    stateBytesMax: 40 * 1024 * 1024,
+    /** The encoded size of a version vector above which a coordinator removes actors that write no more. */
+    vectorBytesMax: 5_000,
+    /**
+     * How long a client may retry a write, and how many replaced writes a replica remembers in memory to recognise such
+     * retries (a power of two).
+     */
+    operationMemoryMs: 10 * 60_000,
+    operationsRememberedMax: 512 * 1024,
+    /** For how long after its start a node makes up for the operations that it has forgotten (operation-memory.ts). */
+    operationMemoryFreshMs: 2_000,
+    /** How many idempotency keys a node remembers, in order to refuse the reuse of one for another write. */
+    idempotencyMemoryMax: 100_000,
+
+    /**
+     * The error of a wall clock beyond which its member does not stamp writes. Stamps further ahead than this come from a
+     * wrong clock.
+     */
+    clockSkewMaxMs: 60_000,
+    /** The year 2200. Stamps end in 2248; a clock that shows a later time than this is treated as showing this time. */
+    wallMsMax: 7_258_118_400_000,
+    /**
+     * After the clock jumped ahead, or was wrong, by more than this, nothing expires or is reaped for this long: the new
+     * time may be wrong.
+     */
+    leapHeldMs: 24 * 3_600_000,
+    /** Wall clocks that differ by less than this are considered equal. Gossip can't measure differences much more exactly. */
+    clocksApartMs: 2_000,
+    /** How long a starting node waits for the other members' clocks. */
+    clockWaitMs: 1_000,
+    /** If no pending write became durable for this long, the disk counts as stalled, and fallbacks replace its member. */
+    diskStallMs: 2_000,
+    /**
+     * Replies that the other side of a connection has not read: above the first limit no more requests are read from it,
+     * above the second it is closed.
+     */
+    replyQueueBytesPause: 8 * 1024 * 1024,
+    replyQueueBytesMax: 64 * 1024 * 1024,
+    /**
+     * Memory of all inbound connections of the peer port together, and how much of it one address may use while others
+     * need memory.
+     */
+    peerBytesMax: 256 * 1024 * 1024,
+    peerShareBytesMax: 192 * 1024 * 1024,
+    /** Inbound connections from members and clients; further ones are refused. */
+    peerConnectionsMax: 4_096,
+    /** The pause after a failed attempt to connect; doubled after each further one. */
+    redialMinMs: 25,
+    redialMaxMs: 1_000,
+    /** How long a request that can no longer succeed waits for pending replies, so that its error reports how many arrived. */
+    failureGraceMs: 200,
+    /**
+     * How long an answered read waits for the remaining replies in order to repair these members too, and how many bytes
+     * such reads may hold. Above that, they repair only the members that have answered.
+     */
+    readRepairWaitMs: 1_000,
+    /** How long a member may take to confirm a read repair. */
+    repairAnswerMs: 5_000,
+    readRepairBytesMax: 64 * 1024 * 1024,
+    /** How many hints a node stores, and the total size of the hinted states. Above either, it refuses to serve as a fallback. */
+    hintsMax: 500_000,
+    hintBytesMax: 16 * 1024 * 1024 * 1024,
+    /**
+     * How many bytes answered writes may hold while they wait for owners that have not replied. Above that, hints for
+     * these owners are stored at once.
+     */
+    hintWaitsBytesMax: 16 * 1024 * 1024,
+    /** How long an answered write waits for these owners before it stores hints for them. */
+    hintWaitMs: 2_000,
+    /** How long an owner may be silent before a fallback is asked too, and how many fallbacks one request may ask. */
+    fallbackAfterMs: 500,
+    fallbacksMax: 8,
+    /**
+     * How many hints are handed over to one member at once, how long each may take, and how long a stopping node
+     * continues to hand over.
+     */
+    handoffsAtOnce: 16,
+    handoffTimeoutMs: 5_000,
+    handoffStopMs: 2_000,
+    handoffIntervalMs: 10_000,
+    hintRedirectAfterMs: 3 * 3_600_000,
+    /**
+     * All background work together: the lowest and highest speed, the step by which it rises, and the bytes that may be
+     * sent without a pause.
+     */
+    backgroundBytesPerSecondMin: 512 * 1024,
+    backgroundBytesPerSecondMax: 64 * 1024 * 1024,
+    backgroundBytesPerSecondStep: 2 * 1024 * 1024,
+    backgroundBurstBytes: 1024 * 1024,
+    /** How often that speed is adjusted. */
+    backgroundWindowMs: 250,
+    /** How often a node compares its hash trees with those of other owners; varied by up to a quarter. */
+    antiEntropyIntervalMs: 60_000,
+    /** How long a node waits with a comparison after a member returned, so that hints are handed over first. */
+    exchangeAfterReturnMs: 2_000,
+    /** The time between the two comparisons of keys that differ, in which writes in flight arrive. */
+    exchangePauseMs: 200,
+    /** An exchange ends when the other side was silent for this long. */
+    exchangeSilenceMs: 10_000,
+    /** The longest pause before an exchange is tried again that failed or found the other side busy, and the number of attempts. */
+    exchangeRetryMs: 500,
+    exchangeTriesMax: 20,
+    /** How many differing keys are collected before they are repaired, and the approximate size of a tree's node in a message. */
+    exchangeKeysAtOnce: 1_024,
+    exchangeNodeBytes: 160,
+    /** How many keys one request may name by their hashes, and how many entries of an index one reply contains. */
+    hashesAtOnce: 16 * 1024,
+    indexEntriesMax: 4_096,
+    /** How many bytes and keys one repair message contains. A single larger state is sent alone. */
+    repairBytesAtOnce: 256 * 1024,
+    repairKeysAtOnce: 128,
+    /**
+     * How many damaged records may wait for repair; if there are more, their partitions are synced anew. Each repair
+     * counts as this many bytes of background work, and other owners get this long to answer.
+     */
+    damagedKeysMax: 65_536,
+    recordRepairBytes: 4 * 1024,
+    recordRepairAskMs: 5_000,
+    /** The pause before the next attempt to repair a record; doubled after each attempt. */
+    recordRepairRetryMinMs: 1_000,
+    recordRepairRetryMaxMs: 60_000,
+    /**
+     * After this many attempts in which some owner's copy was damaged or incomplete too, the readable copies are accepted
+     * as all that is left.
+     */
+    recordRepairRoundsMax: 3,
+    /** How many client requests a node processes at once; more are refused. */
+    requestsInFlightMax: 4096,
+    /**
+     * A node with more work than time accepts fewer, but never less than this: what one client or import sends at once.
+     */
+    requestsInFlightMin: 512,
+    /** The values of writes from the peer port that a node works on, and what may wait for its disk. Above either, it refuses writes for a moment. */
+    peerWritesBytesMax: 48 * 1024 * 1024,
+    unflushedBytesMax: 64 * 1024 * 1024,
+    writeRetryMs: 100,
+
+    /** The size at which the log starts a new segment; less on a small disk. */
+    segmentBytes: 64 * 1024 * 1024,
+    /** The size of the log's cache of recently written and read records. */
+    storeCacheBytes: 256 * 1024 * 1024,
+    /**
+     * The log's size in relation to its live data. Above the first value segments are merged, faster the closer it gets
+     * to the second; writes are delayed before it exceeds the second.
+     */
+    storeSpaceTarget: 1.6,
+    storeSpaceMax: 2,
+    /**
+     * A log of up to this many segments may exceed that relation: one segment is being written, one is the target of a
+     * merge, and one is about to be deleted.
+     */
+    storeSegmentsLeast: 4,
+    /** How fast merging copies while there is enough space, and how much it copies without a pause. */
+    mergeBytesPerSecond: 16 * 1024 * 1024,
+    mergeSliceBytes: 128 * 1024,
+    /** How many damaged segments are kept for inspection. */
+    quarantinedSegmentsMax: 4,
+
+    /** The scrub reads this much and then pauses: about 2,500 records of 1 KiB a second. It reads all records about once a day. */
+    scrubRecordsAtOnce: 64,
+    scrubBytesAtOnce: 256 * 1024,
+    scrubPauseMs: 25,
+    scrubIntervalMs: 24 * 60 * 60_000,
+
+    /** How many partitions one member moves to other owners at once. While a partition moves, its writes go to two sets of owners. */
+    partitionsChangingMax: 256,
+    /**
+     * How often a node looks for tombstones to reap, how many of one partition it handles at once, and how long other
+     * members may take for each step.
+     */
+    reapIntervalMs: 10_000,
+    reapBatchMax: 1_024,
+    reapStepMs: 5_000,
+    /** How long a restarted node waits for other members to confirm that its data folder is not an old copy. */
+    cloneCheckMs: 3_000,
+    /**
+     * When the risk report names owners that were not compared (in rounds of anti-entropy) and tombstones that wait for
+     * longer than retries explain.
+     */
+    comparedStaleRounds: 10,
+    tombstoneOldMs: 15 * 60_000,
+    /** How long the risk report shows a fault whose cause is gone. */
+    faultShownMs: 3_600_000,
+    /** How long after its sender gave it up a message may still arrive: twice as long as a connection may stall. */
+    messageLifeMs: 20_000,
+
+    gossipIntervalMs: 1_000,
+    gossipMessageBytesMax: 16 * 1024,
+    gossipFanout: 3,
+    /** In one of so many rounds, a member gets all that the other one publishes, and not only what is new. */
+    gossipCheckRounds: 8,
+    /** Keys of gossiped entries are printable ASCII. Key and value together must fit in half a message. */
+    gossipKeyBytesMax: 255,
+    gossipValueBytesMax: 4 * 1024,
+    /** Buckets with their own configuration. Each configuration is gossiped to every member and stored there. */
+    bucketsConfiguredMax: 4_096,
+    /** Tokens that are valid at the same time. Each is gossiped to every member and stored there. */
+    tokensMax: 4_096,
+    /** How many entries one node gossips: more than one assignment for each partition of the largest ring. */
+    gossipEntriesMax: 128 * 1024,
+    /** The size of all that one node gossips, and the number of instances of which a node stores what they gossip. */
+    gossipOriginBytesMax: 8 * 1024 * 1024,
+    gossipOriginsMax: 4_096,
+    /** How many starts beyond one for each second since 1970 are believed: reinstated and restored members skip numbers. */
+    bootsAheadMax: 16 * 1024 * 1024,
+    /** Assignments of partitions: how many owners a set has, the last epoch, and how far the next one known may be ahead. */
+    ownersMax: 16,
+    assignmentEpochMax: 2 ** 40,
+    epochStepsAheadMax: 1_024,
+    partitionsMax: 65_536,
+    /** How many earlier starts a member names that no other has confirmed. */
+    startsMax: 16,
+    /** How many heartbeat intervals of each member the failure detector remembers. */
+    heartbeatSamplesMax: 64,
+    /** How long a member may be silent before it is reported as suspect, and as down. */
+    suspectAfterMs: 5_000,
+    downAfterMs: 15_000,
+    /** How many pages of lists a node collects at once for its clients, and how many more may wait. */
+    pagesAtOnceMax: 4,
+    pagesWaitingMax: 64,
+
+    httpHeaderBytesMax: 32 * 1024,
+    /** The size of a configuration sent over HTTP. */
+    httpDocumentBytesMax: 64 * 1024,
+    httpConnectionsMax: 10_000,
+    /** Open pages of the console, each of which gets live data over a connection of its own. */
+    httpEventStreamsMax: 100,
+    /** Memory of all connections of the HTTP door: half-read requests, and answers that wait to be read. One address may hold its share while others need room. */
+    httpBytesMax: 160 * 1024 * 1024,
+    httpShareBytesMax: 80 * 1024 * 1024,
+    /** Requests that a connection may send ahead of the one that it has no answer to yet. */
+    httpPipelinedMax: 1_024,
+    /** A request's head must have come within this time, and the whole request within the second. */
+    httpHeadTimeoutMs: 20_000,
+    httpReceiveTimeoutMs: 120_000,
+    httpIdleTimeoutMs: 65_000,
+    /**
+     * If a request is answered before its whole body arrived: how much of the rest is read and discarded, and how long a
+     * pause may be, before the connection is closed.
+     */
+    httpLingerBytesMax: 64 * 1024 * 1024,
+    httpLingerIdleMs: 2_000,
+    /** How long a stopping node waits for requests in progress. */
+    httpStopGraceMs: 10_000,
+  } as const))();

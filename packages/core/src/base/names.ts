@@ -1,5 +1,5 @@
 /** Checks the names of buckets, keys and members, and says what is wrong with an invalid one. */
-import { limits } from "./limits.js";
+import { sharedLimits } from "./limits.js";
 
 /** Where nodes keep what people have decided about conflicts. It is in no list of buckets, and its own siblings are merged when they are read. */
 export const SYSTEM_BUCKET = "_kvorum";
@@ -14,14 +14,15 @@ const loneSurrogate = /[\uD800-\uDBFF](?![\uDC00-\uDFFF])|(?<![\uD800-\uDBFF])[\
 export function bucketProblem(bucket: string): string | undefined {
   if (typeof bucket !== "string") return `a bucket's name is a string, not ${String(bucket)}`;
   if (bucketPattern.test(bucket)) return undefined;
-  return `a bucket's name is 1-${limits.bucketBytesMax} of A-Z a-z 0-9 . _ -, not ${quote(bucket)}`;
+  return `a bucket's name is 1-${sharedLimits.bucketBytesMax} of A-Z a-z 0-9 . _ -, not ${quote(bucket)}`;
 }
 
 export function keyProblem(key: string): string | undefined {
   if (typeof key !== "string") return `a key is a string, not ${String(key)}`;
   const bytes = utf8Length(key);
   if (bytes === 0) return "the key is empty; a key is 1-1024 bytes of UTF-8";
-  if (bytes > limits.keyBytesMax) return `the key is ${bytes} bytes of UTF-8, and the limit is ${limits.keyBytesMax}`;
+  if (bytes > sharedLimits.keyBytesMax)
+    return `the key is ${bytes} bytes of UTF-8, and the limit is ${sharedLimits.keyBytesMax}`;
   if (bytes !== key.length && loneSurrogate.test(key))
     return "the key is not well-formed Unicode; encode it as UTF-8 and percent-encode that";
   return undefined;
@@ -36,7 +37,7 @@ export function memberProblem(name: string): string | undefined {
 export function writerProblem(name: string): string | undefined {
   if (typeof name !== "string") return `a writer's name is a string, not ${String(name)}`;
   if (writerPattern.test(name)) return undefined;
-  return `a writer's name is 1-${limits.writerCharsMax} printable characters, not ${quote(name)}`;
+  return `a writer's name is 1-${sharedLimits.writerCharsMax} printable characters, not ${quote(name)}`;
 }
 
 export function utf8Length(text: string): number {

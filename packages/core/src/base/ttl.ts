@@ -1,5 +1,5 @@
 /** How long a value lives before it expires: seconds given with the write, or the bucket's default, or without end. */
-import { limits } from "./limits.js";
+import { sharedLimits } from "./limits.js";
 
 /** The TTL of values that never expire, also where the bucket has a default TTL. */
 export const STAYS = 0;
@@ -8,24 +8,24 @@ export const STAYS = 0;
 export function parseTtl(text: string): number | undefined {
   if (text === "none" || text === "0") return STAYS;
   const seconds = /^[1-9]\d{0,11}$/.test(text) ? Number(text) : Number.NaN;
-  return seconds <= limits.ttlSecondsMax ? seconds : undefined;
+  return seconds <= sharedLimits.ttlSecondsMax ? seconds : undefined;
 }
 
 /** What is wrong with a TTL that a program passed; undefined if it is valid. {@link STAYS} is. */
 export function ttlProblem(ttlSeconds: number): string | undefined {
-  const isFine = Number.isSafeInteger(ttlSeconds) && ttlSeconds >= STAYS && ttlSeconds <= limits.ttlSecondsMax;
+  const isFine = Number.isSafeInteger(ttlSeconds) && ttlSeconds >= STAYS && ttlSeconds <= sharedLimits.ttlSecondsMax;
   return isFine ? undefined : `a TTL is ${TTL_WORDS}, not ${ttlSeconds}`;
 }
 
 /** What is wrong with a moment that a program passed for a value to expire; undefined if it is valid. One that is over is. */
 export function expiresProblem(expiresAtMs: number): string | undefined {
-  const isFine = Number.isSafeInteger(expiresAtMs) && expiresAtMs >= 1 && expiresAtMs <= limits.expiresAtMsMax;
+  const isFine = Number.isSafeInteger(expiresAtMs) && expiresAtMs >= 1 && expiresAtMs <= sharedLimits.expiresAtMsMax;
   return isFine ? undefined : `an expiry is ${EXPIRES_WORDS}, not ${expiresAtMs}`;
 }
 
 export const EXPIRES_WORDS = "a moment in whole milliseconds since the epoch";
 
-export const TTL_WORDS = `a whole number of seconds up to ${limits.ttlSecondsMax}, 0 for never`;
+export const TTL_WORDS = `a whole number of seconds up to ${sharedLimits.ttlSecondsMax}, 0 for never`;
 
 /** When a value written at `nowMs` expires, in milliseconds since the epoch; undefined if it never does. */
 export function expiryAt(

@@ -2,7 +2,7 @@
  * Which messages each side of a connection may send, and how large they may be. A frame that is not allowed is refused
  * by its header, before its payload is buffered or decoded.
  */
-import { limits } from "../base/limits.js";
+import { sharedLimits } from "../base/limits.js";
 import type { AllowedFrames } from "../wire/frame.js";
 import { numberOf } from "../wire/message-codecs.js";
 import type { Hello, MessageKind } from "../wire/messages.js";
@@ -18,8 +18,8 @@ export type Sender = "stranger" | "challenged" | Hello["role"] | "answering";
 type Size = "small" | "list" | "any";
 
 const bytesMax: Readonly<Record<Size, number>> = {
-  small: limits.smallFrameBytesMax,
-  list: limits.listFrameBytesMax,
+  small: sharedLimits.smallFrameBytesMax,
+  list: sharedLimits.listFrameBytesMax,
   any: Infinity,
 };
 
@@ -118,7 +118,7 @@ export function framesFrom(sender: Sender): AllowedFrames {
   const frames: (number | undefined)[] = [];
   for (const [kind, [size, senders]] of Object.entries(rules)) {
     const isUnknown = sender === "stranger" || sender === "challenged";
-    const most = isUnknown ? limits.helloBytesMax : bytesMax[size];
+    const most = isUnknown ? sharedLimits.helloBytesMax : bytesMax[size];
     if (senders.includes(sender)) frames[numberOf(kind as MessageKind)] = most;
   }
   allowed.set(sender, frames);

@@ -4,7 +4,7 @@
  * docs/formats/key-state.md).
  */
 import { MalformedError, Reader, Writer } from "../base/bytes.js";
-import { limits } from "../base/limits.js";
+import { sharedLimits } from "../base/limits.js";
 import type { Primitives } from "../base/primitives.js";
 import { scratchFor } from "../base/scratch.js";
 import { readStamp, type Stamp } from "../base/hlc.js";
@@ -16,7 +16,7 @@ const TOKEN_VERSION = 1;
 const HASH_BYTES = 16;
 /** Enough for a stamp and a few actors. V8 keeps buffers up to this size on its own heap, where they are cheapest. */
 const BODY_BYTES_USUAL = 64;
-const TOKEN_BYTES_MAX = Math.floor((limits.contextCharsMax * 3) / 4);
+const TOKEN_BYTES_MAX = Math.floor((sharedLimits.contextCharsMax * 3) / 4);
 
 /** Used instead of a token: the write replaces the versions that a quorum has now. No real token is this short. */
 export const CURRENT_CONTEXT: Uint8Array = Uint8Array.of(0);

@@ -4,7 +4,7 @@
  */
 import { MalformedError, Reader, Writer } from "../base/bytes.js";
 import { readStamp, type Stamp } from "../base/hlc.js";
-import { limits } from "../base/limits.js";
+import { sharedLimits } from "../base/limits.js";
 import { noText } from "../base/no-text.js";
 import { COUNTER_MAX, type Dot } from "./actor.js";
 import { OPERATION_ID_BYTES } from "./operation.js";
@@ -76,6 +76,7 @@ function decodeOne(reader: Reader): PastOperation {
   const n = reader.uvarint();
   // Larger numbers would not fit into PAST_BYTES_MAX, for which the memory of operations has room.
   const isInRange = actor.boot <= COUNTER_MAX && actor.birth <= COUNTER_MAX && n > 0 && n <= COUNTER_MAX;
-  if (!isInRange || actor.chain >= limits.chainsMax) throw new MalformedError("a past operation with an invalid dot");
+  if (!isInRange || actor.chain >= sharedLimits.chainsMax)
+    throw new MalformedError("a past operation with an invalid dot");
   return { operation, dot: { actor, n }, stamp };
 }

@@ -1,7 +1,7 @@
 /** Encodes version vectors, grouped by instance. Equal vectors give equal bytes (docs/formats/key-state.md). */
 import { MalformedError } from "../base/bytes.js";
 import type { Reader, Writer } from "../base/bytes.js";
-import { limits } from "../base/limits.js";
+import { sharedLimits } from "../base/limits.js";
 import { COUNTER_MAX } from "./actor.js";
 import type { ChainRuns } from "./chain-runs.js";
 import { VersionVector } from "./version-vector.js";
@@ -100,7 +100,8 @@ function decodeRuns(reader: Reader): ChainRuns {
     const counter = decodeCounter(reader);
     chains += length;
     if (length === 0 || counter === previous) throw new MalformedError("runs of chains that are not canonical");
-    if (chains > limits.chainsMax) throw new MalformedError(`more than ${limits.chainsMax} chains of one lifetime`);
+    if (chains > sharedLimits.chainsMax)
+      throw new MalformedError(`more than ${sharedLimits.chainsMax} chains of one lifetime`);
     previous = counter;
     runs[2 * i] = length;
     runs[2 * i + 1] = counter;

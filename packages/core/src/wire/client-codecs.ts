@@ -1,7 +1,7 @@
 /** Encodes clients' requests other than reads and writes of single keys (client-messages.ts): kinds 80 to 90. */
 import { assert } from "../base/assert.js";
 import { MalformedError } from "../base/bytes.js";
-import { limits } from "../base/limits.js";
+import { sharedLimits } from "../base/limits.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import { putResults, type ClientReply, type ClientRequest } from "./client-messages.js";
 import {
@@ -157,7 +157,7 @@ export const clientCodecs: { readonly [K in (ClientRequest | ClientReply)["kind"
       contentType: reader.string(),
       writer: reader.string(),
       firstId: reader.raw(OPERATION_ID_BYTES),
-      entries: readList(reader, () => ({ key: reader.blob(), value: reader.blob() }), limits.putsAtOnceMax),
+      entries: readList(reader, () => ({ key: reader.blob(), value: reader.blob() }), sharedLimits.putsAtOnceMax),
     }),
   },
   "client-puts-said": {

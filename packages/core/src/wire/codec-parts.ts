@@ -1,7 +1,7 @@
 /** Encodings shared by several messages: enumerations, flags, quorums and lists. docs/formats/frame.md describes them. */
 import { assert } from "../base/assert.js";
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
-import { limits } from "../base/limits.js";
+import { sharedLimits } from "../base/limits.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import type { MessageKind, MessageOf, OperationTag, PutCommand } from "./messages.js";
 
@@ -72,7 +72,7 @@ export function writeList<T>(writer: Writer, items: readonly T[], write: (item: 
  * `most`: how many items a correct sender may send. An item of two bytes takes 250 in memory once it is decoded, so the size of a frame alone limits neither
  * memory nor time (I168).
  */
-export function readList<T>(reader: Reader, read: () => T, most: number = limits.listItemsMax): T[] {
+export function readList<T>(reader: Reader, read: () => T, most: number = sharedLimits.listItemsMax): T[] {
   const items: T[] = [];
   for (let left = reader.count(1, most); left > 0; left--) items.push(read());
   return items;

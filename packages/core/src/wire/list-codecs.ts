@@ -1,6 +1,6 @@
 /** Encodes requests about many keys at once: kinds 17 to 22. */
 import type { Reader, Writer } from "../base/bytes.js";
-import { limits } from "../base/limits.js";
+import { sharedLimits } from "../base/limits.js";
 import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf, type MessageCodec } from "./codec-parts.js";
 import { conflictOrders, conflictScopes, type ConflictEntry } from "./messages.js";
 
@@ -56,7 +56,7 @@ export const listCodecs: { readonly [K in ListKind]: MessageCodec<K> } = {
     },
     read: (reader) => ({
       kind: "inventoried",
-      buckets: readList(reader, () => ({ name: reader.string(), keys: reader.uvarint() }), limits.inventoryMax),
+      buckets: readList(reader, () => ({ name: reader.string(), keys: reader.uvarint() }), sharedLimits.inventoryMax),
     }),
   },
   conflicts: {
@@ -122,6 +122,6 @@ function readConflict(reader: Reader): ConflictEntry {
     sinceMs: reader.uvarint(),
     content: reader.string(),
     reason: reader.string(),
-    writers: readList(reader, () => reader.string(), limits.writersNamedMax),
+    writers: readList(reader, () => reader.string(), sharedLimits.writersNamedMax),
   };
 }

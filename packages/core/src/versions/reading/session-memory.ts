@@ -2,7 +2,7 @@
  * Session guarantees: read your writes, and monotonic reads (I75; Terry et al. 1994). A session remembers, for each key
  * it used, the version vector of everything it has seen. A read that covers less must be repeated with more replicas.
  */
-import { limits } from "../../base/limits.js";
+import { sharedLimits } from "../../base/limits.js";
 import { VersionVector } from "../version-vector.js";
 
 /** What an answer, or the session, has seen of a key. */
@@ -24,7 +24,7 @@ export class SessionMemory {
   /** By `bucket/key`, least recently used first. */
   readonly #known = new Map<string, Knowledge>();
 
-  constructor(readonly keysMax: number = limits.clientSessionKeysMax) {}
+  constructor(readonly keysMax: number = sharedLimits.clientSessionKeysMax) {}
 
   /** The number of remembered keys. */
   get size(): number {
