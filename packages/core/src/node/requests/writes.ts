@@ -291,11 +291,15 @@ export class Writes {
 
   #known({ command, request }: WriteOrder, state: KeyState): KnownOperation | undefined {
     if (command.operation === undefined) return undefined;
-    const uses = [...operationsOf(state), ...this.node.replica.operations.find(request.key.hash, command.operation.id)];
-    const known = findOperation(uses, command.operation, this.node.clock.wallMs() - limits.operationMemoryMs);
-    // Another replica may remember the first attempt although this state has never contained it. To confirm the state
-    // would then confirm a write that is on one disk only. So the write is done again.
-    return known?.kind === "same" && !state.vector.covers(known.dot) ? undefined : known;
+    const named = [...operationsOf(state)];
+    const remembered = this.node.replica.operations.find(request.key.hash, command.operation.id);
+    const sinceMs = this.node.clock.wallMs() - limits.operationMemoryMs;
+    const known = findOperation([...named, ...remembered], command.operation, sinceMs);
+    if (known?.kind !== "same" || state.vector.covers(known.dot)) return known;
+    // Another replica may remember an attempt that this state has never contained. To confirm the state would then confirm
+    // a write that is on one disk only. So the write is done again, unless the state has contained another attempt.
+    const contained = remembered.filter(({ dot }) => state.vector.covers(dot));
+    return findOperation([...named, ...contained], command.operation, Infinity);
   }
 }
 

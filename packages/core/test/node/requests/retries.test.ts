@@ -2,8 +2,10 @@
  * A client repeats a write that was replaced in the meantime. The retry must not undo the later writes, and these need
  * not carry any data for it.
  */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { limits } from "../../../src/base/limits.js";
+import { OperationMemory } from "../../../src/versions/operation-memory.js";
+import { operationsOf } from "../../../src/versions/retries.js";
 import type { OperationTag } from "../../../src/wire/messages.js";
 import type { ConflictMode } from "../../../src/versions/key-state.js";
 import { TestCluster } from "../cluster.js";
@@ -54,4 +56,24 @@ describe.each<ConflictMode>(["siblings", "lww"])("a retry of a write that was re
     write(cluster, "n3", "first", "first", 2);
     expect(cluster.values("n1", KEY)).toEqual(["later 9"]);
   });
+});
+
+it.each([
+  ["n1", "n3"],
+  ["n3", "n1"],
+])("a retry through %s is recognised although %s remembers a second attempt", (here, there) => {
+  const cluster = TestCluster.of(3, 1, { hints: false, antiEntropy: false, readRepair: false });
+  const others = [here, "n2"];
+  for (const name of others) cluster.cut(there, name);
+  for (const name of [here, there]) {
+    const operation = cluster.node(name).operationOf("first", cluster.putCommand(KEY, "first"), 1);
+    const first = cluster.put(name, KEY, "first", { operation, w: 1 });
+    cluster.put(name, KEY, `later ${name}`, { context: first.ok ? first.value.context : NOTHING, w: 1 });
+  }
+  // As an answer to `recall` brings it, without the state.
+  const memory = vi.spyOn(OperationMemory.prototype, "find");
+  onTestFinished(() => memory.mockRestore());
+  memory.mockReturnValue([...operationsOf(cluster.stateOf(cluster.get(there, KEY, { local: true })))]);
+  write(cluster, here, "first", "first", 2);
+  expect(cluster.values(here, KEY)).toEqual([`later ${here}`]);
 });
