@@ -4,16 +4,19 @@
  */
 import { low32 } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { PutResult } from "../../wire/client-messages.js";
 import type { StateGiven } from "../../wire/shared/shared-messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { Hints } from "../handoff/hints.js";
+import type { Deadline, Deadlines } from "../rpc/deadlines.js";
 import type { OtherOwner } from "./owners-at-rest.js";
 import type { Asker, SharedCall, SharedCalls } from "./shared-calls.js";
 
 /** What all batches share. */
 export interface BatchDesk {
+  readonly deadlines: Deadlines;
   readonly hints: Hints;
   readonly epochs: InFlightEpochs;
   readonly shared: SharedCalls<BatchPart, readonly StoredStatus[]>;
@@ -67,6 +70,8 @@ export class RunningBatch {
   /** Replies that have not come, with that of this node's disk. */
   #waiting = 1;
   #isAnswered = false;
+  /** Ends the wait for this node's own disk. Calls to others have a timer of their own. */
+  #diskWait: Deadline | undefined;
   /** The states count as in flight until they can no longer be sent. Until then no tombstone is removed (I50). */
   readonly #inFlight;
 
@@ -103,6 +108,8 @@ export class RunningBatch {
 
   /** Sends the states to the other owners. */
   send(): void {
+    const { deadlines } = this.desk;
+    this.#diskWait = deadlines.at(deadlines.clock.monotonicMs() + limits.diskStallMs, () => this.answer());
     this.desk.waiting += this.#taken;
     this.#waiting += this.#parts.size;
     for (const [other, part] of this.#parts) this.desk.shared.ask(other, part);
@@ -110,6 +117,7 @@ export class RunningBatch {
 
   /** This node's disk has taken all writes, or none. */
   stored(status: StoredStatus): void {
+    this.#diskWait?.cancel();
     this.#isOwnDurable = status === "durable";
     if (this.#isOwnDurable) for (let at = 0; at < this.#durable.length; at++) this.#confirmed(at);
     this.#proceed();

@@ -49,7 +49,7 @@ export class ShortBatches {
       answersIn: (reply) => (reply.kind === "stores-said" ? [reply.statuses] : undefined),
       patienceMs: limits.hintWaitMs,
     });
-    this.#desk = { hints, epochs, shared, waiting: 0 };
+    this.#desk = { deadlines: options.deadlines, hints, epochs, shared, waiting: 0 };
   }
 
   /** Answers when each write is on W disks, or when it can't be expected soon. */

@@ -4,6 +4,7 @@
  */
 import { ok, type Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
+import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
 import type { InFlightEpoch, InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { LifetimeMark } from "../../replication/record.js";
@@ -14,6 +15,7 @@ import type { Request } from "../api/request.js";
 import type { Hints } from "../handoff/hints.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
+import type { Deadline, Deadlines } from "../rpc/deadlines.js";
 import type { OtherOwner } from "./owners-at-rest.js";
 import type { Asker, SharedCall, SharedCalls } from "./shared-calls.js";
 import { tellCalls } from "./told-calls.js";
@@ -33,6 +35,7 @@ export interface WriteDesk {
   readonly clock: Clock;
   readonly replica: Replica;
   readonly states: States;
+  readonly deadlines: Deadlines;
   readonly hints: Hints;
   readonly epochs: InFlightEpochs;
   readonly shared: SharedCalls<ShortWrite, StoredStatus>;
@@ -71,6 +74,8 @@ export class ShortWrite implements Asker<StoredStatus>, StateGiven {
   #own: StoredStatus | undefined;
   #ownEndedAtMs = 0;
   #isAnswered = false;
+  /** Set while only this node's own disk is missing. Calls to others have a timer of their own. */
+  #diskWait: Deadline | undefined;
   /** Whether the write has ended or continues on the general way. */
   #isOver = false;
   /** The state counts as in flight until it can no longer be sent. Until then no tombstone is removed (I50). */
@@ -103,11 +108,13 @@ export class ShortWrite implements Asker<StoredStatus>, StateGiven {
     this.#waiting = others.length;
     for (const other of others) shared.ask(other, this);
     replica.replace(this.request.key, record, this.body, lifetime, (status) => {
+      this.#diskWait?.cancel();
       this.#own = status;
       this.#ownEndedAtMs = clock.monotonicMs();
       if (status === "durable") this.#durable++;
       this.#proceed(this.#ownEndedAtMs);
     });
+    this.#watchDisk(this.startedAtMs);
   }
 
   take(from: OtherOwner, status: StoredStatus | undefined, nowMs: number): void {
@@ -115,10 +122,16 @@ export class ShortWrite implements Asker<StoredStatus>, StateGiven {
     if (status === "durable") this.#durable++;
     else (this.#missed ??= []).push(from.name);
     this.#proceed(nowMs);
+    this.#watchDisk(nowMs);
   }
 
   late(): void {
     if (!this.#isAnswered && !this.#isOver) this.#goGeneral();
+  }
+
+  #watchDisk(nowMs: number): void {
+    if (this.#waiting > 0 || this.#isAnswered || this.#isOver) return;
+    this.#diskWait = this.desk.deadlines.at(nowMs + limits.fallbackAfterMs, () => this.late());
   }
 
   #proceed(nowMs: number): void {

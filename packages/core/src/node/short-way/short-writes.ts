@@ -49,7 +49,7 @@ export class ShortWrites {
   readonly #copies = new CopyPool();
 
   constructor(options: ShortWritesOptions) {
-    const { self, clock, calls, replica, states, hints, epochs } = options;
+    const { self, clock, calls, deadlines, replica, states, hints, epochs } = options;
     this.#options = options;
     this.#writer = new Writer(states.primitives.text, 4_096);
     const shared = new SharedCalls<ShortWrite, StoredStatus>({
@@ -60,7 +60,7 @@ export class ShortWrites {
       answersIn: (reply) => (reply.kind === "stores-said" ? reply.statuses : undefined),
       patienceMs: limits.hintWaitMs,
     });
-    this.#desk = { self, clock, replica, states, hints, epochs, shared, waiting: 0 };
+    this.#desk = { self, clock, deadlines, replica, states, hints, epochs, shared, waiting: 0 };
   }
 
   /** Returns false if the request must take the general way. `needed`: how many owners must have the state on disk. */

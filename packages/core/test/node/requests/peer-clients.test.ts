@@ -77,6 +77,14 @@ it("a member whose disk hangs holds a limited amount of writes, and gets the oth
   cluster.timeline.until(() => held() === most + 3, 30_000, "the hints", 100);
 });
 
+it.each([1, 3])("a write that needs its coordinator's hanging disk ends in time, with %i members", (members) => {
+  const cluster = TestCluster.of(members);
+  cluster.member("n1").storage.flushMs = 60_000;
+  expect(cluster.put("n1", "k", "v", { w: "all" })).toMatchObject({
+    failure: { code: "quorum-not-met", effect: "unknown" },
+  });
+});
+
 describe("requests of clients over the peer protocol", () => {
   it.each([
     ["no bucket", "key"],
