@@ -3,7 +3,7 @@
  * file defines and encodes them.
  */
 import { MalformedError, Reader, Writer } from "../../base/bytes.js";
-import { factStampMax, readStamp, STAMP_MAX, type Stamp } from "../../base/hlc.js";
+import { factStampMax, readStamp, type Stamp } from "../../base/hlc.js";
 import { readToken, tokenProblem } from "../../access/token-record.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem, memberProblem } from "../../base/names.js";
@@ -49,6 +49,8 @@ export const versionKey = "state/version";
 const statePrefix = "state/";
 
 export const FACT_VERSION = 1;
+/** For stored facts and this node's own: later than each time at which one can have been accepted. */
+const ANY_TIME_MS = 2 * limits.wallMsMax;
 const TOO_LATE = "a stamp that no clock gives";
 const ADDRESS_CHARS_MAX = 300;
 const VERSION_PATTERN = /^[A-Za-z0-9.+-]{1,64}$/;
@@ -107,7 +109,7 @@ export function factProblem(
   primitives: Primitives,
   key: string,
   value: Uint8Array,
-  wallMs?: number,
+  wallMs: number = ANY_TIME_MS,
 ): string | undefined {
   if (value.length > limits.gossipValueBytesMax) return `a value of ${value.length} bytes`;
   if (key.startsWith(factPrefix) || key.startsWith(statePrefix)) {
@@ -115,7 +117,7 @@ export function factProblem(
     if (value[0] !== FACT_VERSION) return undefined;
   }
   try {
-    return problemIn(primitives, key, value, wallMs === undefined ? STAMP_MAX : factStampMax(wallMs));
+    return problemIn(primitives, key, value, factStampMax(wallMs));
   } catch (error) {
     if (error instanceof MalformedError) return error.message;
     throw error;
