@@ -47,7 +47,7 @@ export interface NetworkHandler {
 /**
  * Sends frames in order for each address and at most once. If a frame is lost, so are all later ones on that
  * connection. Frames sent in one turn of the event loop leave together. Each address has a bounded queue; frames that
- * do not fit are refused. Gossip may overtake other frames.
+ * do not fit are refused. Gossip may overtake other frames, and then arrives twice.
  */
 export interface Network {
   /** Returns `taken`, or why the frame was refused: `full` if the queue to that address is, `closed` if it can't be reached now. */

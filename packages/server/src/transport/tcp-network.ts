@@ -120,8 +120,9 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     if (this.#whenClosed !== undefined) return "closed";
     const clusterId = this.clusterId();
     const overtakes = envelope.message.kind === "gossip" && this.#peers.get(to)?.isCrowded() === true;
-    const own = overtakes ? this.#sessionTo(this.#gossipPeers, to, clusterId) : undefined;
-    const session = own ?? this.#sessionTo(this.#peers, to, clusterId);
+    // It also takes the usual way, so nothing depends on the second connection. Gossip may arrive twice.
+    if (overtakes) this.#sessionTo(this.#gossipPeers, to, clusterId)?.send(clusterId, envelope);
+    const session = this.#sessionTo(this.#peers, to, clusterId);
     const result = session?.send(clusterId, envelope) ?? "closed";
     if (result !== "taken") this.#counts.framesRefused++;
     return result;

@@ -17,7 +17,7 @@ test("gossip overtakes the data that waits for the same member", async () => {
   for (let i = 0; i < 50; i++)
     send({ kind: "store", id: new Uint8Array(3), body, complete: false, epoch: 1, phase: 3 });
   send(gossip);
-  await world.until(() => b.received.length === 52);
-  expect(b.received.findLastIndex(({ envelope }) => envelope.message.kind === "gossip")).toBeLessThan(40);
+  await world.until(() => b.received.length === 53);
+  expect(b.received.slice(1).findIndex(({ envelope }) => envelope.message.kind === "gossip")).toBeLessThan(40);
   expect(a.losses).toEqual([]);
 });
