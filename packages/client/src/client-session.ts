@@ -72,8 +72,8 @@ export class ClientSession implements Dispatcher {
   readonly #timeoutMs: number;
   readonly #ringMaxAgeMs: number;
   readonly #keepAlive = new KeepAlive(() => this.#isAwaited());
-  /** By the hash of a key: its last write, until that has ended, and the member that got it. */
-  readonly #writing = new Map<number, { readonly question: Question<unknown>; readonly member: Member | undefined }>();
+  /** By the hash of a key: how many writes of it have not ended, and the member that got the last one. */
+  readonly #writing = new Map<number, { count: number; member: Member | undefined }>();
   #ringAskedMs = 0;
   #askingRing = false;
   #ringDoubted = false;
@@ -171,20 +171,17 @@ export class ClientSession implements Dispatcher {
    * Writes of one key that overlap in time go to the same member, where each replaces the one before. At two coordinators
    * they would become siblings, although one program has written them.
    */
-  next(question: Question<unknown>, tried: readonly Member[]): Member | undefined {
-    const { partition, writtenKey } = question;
+  next({ partition, writtenKey }: Question<unknown>, tried: readonly Member[]): Member | undefined {
     if (writtenKey === undefined) return this.#router.choose(partition, tried);
-    const last = this.#writing.get(writtenKey)?.member;
-    const member =
-      last?.ready === true && !last.refuses && !tried.includes(last) ? last : this.#router.choose(partition, tried);
-    this.#writing.set(writtenKey, { question, member });
-    return member;
+    const writes = this.#writing.get(writtenKey) ?? { count: 0, member: undefined };
+    if (tried.length === 0 && writes.count++ === 0) this.#writing.set(writtenKey, writes);
+    return (writes.member = this.#router.choose(partition, tried, writes.member));
   }
 
-  ended(question: Question<unknown>): void {
-    const { writtenKey } = question;
-    if (writtenKey !== undefined && this.#writing.get(writtenKey)?.question === question)
-      this.#writing.delete(writtenKey);
+  ended({ writtenKey }: Question<unknown>): void {
+    if (writtenKey === undefined) return;
+    const writes = this.#writing.get(writtenKey);
+    if (writes !== undefined && --writes.count === 0) this.#writing.delete(writtenKey);
   }
 
   doubtRing(): void {

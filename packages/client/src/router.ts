@@ -51,10 +51,13 @@ export class Router {
    * Returns the next member to ask about `partition` that is not in `tried`; undefined if all have been tried. The order of preference:
    * owners that have greeted, other members that have greeted, members that have not, members that failed recently. Among owners it takes
    * the first one, unless it has many more pending requests than the next: a slow member gets less work. Among others it takes the one with
-   * the fewest pending requests, or of several the one that was asked longest ago.
+   * the fewest pending requests, or of several the one that was asked longest ago. `favourite` comes before all, if it is an owner that
+   * takes requests.
    */
-  choose(partition: number, tried: readonly Member[]): Member | undefined {
+  choose(partition: number, tried: readonly Member[], favourite?: Member): Member | undefined {
     const owners = this.#ownersOf(partition);
+    if (favourite?.ready === true && !favourite.refuses && owners.includes(favourite) && !tried.includes(favourite))
+      return favourite;
     const chosen =
       pick(owners, tried, "ready", PREFERENCE) ??
       pick(this.#anyone, tried, "ready") ??

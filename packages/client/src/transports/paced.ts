@@ -9,8 +9,8 @@ import { ByteWindow } from "../waits/byte-window.js";
 import { TransportAround } from "./around.js";
 import type { Transport } from "./transport.js";
 
-/** Number of parallel reads until the first answer tells how large the values are. */
-const FIRST_READS = 8;
+/** Number of parallel reads until the first answer tells how large the values are. Each may have 16 MiB. */
+const FIRST_READS = 2;
 /** Values differ in size, so each read reserves this many times the mean size. */
 const READ_MARGIN = 2;
 
