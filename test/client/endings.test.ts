@@ -63,8 +63,9 @@ describe.concurrent("an embedded node", () => {
       `await texts.put("k", "v"); for await (const key of texts.keys()) await texts.get(key);`,
     ],
     ["closes while it writes", `void texts.put("k", "v").catch(() => {}); await node.close();`],
-    ["is told of its node's end until it closes it", `void node.failed; await moment(); await node.close();`],
-    ["is told of its node's leave until it closes it", `void node.departed; await moment(); await node.close();`],
+    ["is told of its node's end until it closes it", `void moment().then(() => node.close()); await node.failed;`],
+    ["is told of its node's leave until it closes it", `void moment().then(() => node.close()); await node.departed;`],
+    ["asks for its node's end after it has closed it", `await node.close(); await node.failed; await node.departed;`],
   ])("%s", async ([, program]) => {
     expect(await embedded(program as string)).toBe("end\n");
   });

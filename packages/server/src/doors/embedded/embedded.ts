@@ -2,7 +2,7 @@
  * The buckets of `@kvorum/client` over a node in the same process. Requests are function calls to the node instead of
  * frames over TCP.
  */
-import { KeepAlive, Kvorum, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
+import { keptAlive, Kvorum, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
 import type { ClientDefaults } from "@kvorum/client";
 import { limits, type Primitives } from "@kvorum/core";
 
@@ -24,45 +24,38 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
   readonly address: string | undefined;
   /** The HTTP address; undefined if the node does not serve HTTP. */
   readonly http: string | undefined;
-  readonly #node: EmbeddedNode;
-  /** Keeps the process alive while the program waits for `failed` or `departed`, which do not do so themselves. */
-  readonly #keepAlive: KeepAlive;
+  readonly #failed: Promise<Error | undefined>;
+  readonly #departed: Promise<"departed" | undefined>;
 
   /** @internal */
   constructor(node: EmbeddedNode, defaults: ClientDefaults) {
     const { api, primitives } = node;
     const timeoutMs = defaults.timeout ?? limits.requestTimeoutMs;
-    let isOver = false;
-    const over = (): void => void (isOver = true);
-    const close = (): Promise<void> => {
-      over();
-      return node.stop();
-    };
+    let onClosed = (): void => {};
+    const closed = new Promise<undefined>((resolve) => (onClosed = () => resolve(undefined)));
+    const close = (): Promise<void> => node.stop().finally(onClosed);
     super(stackOver(new NodeTransport({ api, primitives, timeoutMs, close }), timeoutMs), defaults);
-    this.#node = node;
-    this.#keepAlive = new KeepAlive(() => !isOver);
-    void Promise.race([node.failed, node.departed]).then(over);
+    this.#failed = Promise.race([node.failed, node.departed.then(() => undefined), closed]);
+    this.#departed = Promise.race([node.departed, node.failed.then(() => undefined), closed]);
     this.address = node.peerAddress === "" ? undefined : node.peerAddress;
     this.http = node.httpAddress === "" ? undefined : node.httpAddress;
   }
 
   /**
    * Resolves with the reason when the node cannot continue, for example because its disk failed. It never rejects. The
-   * program should then call `close`. Reading this property keeps the process alive until the promise resolves or
-   * `close` is called. After `close` it does not resolve any more: a program that waits for it until its end should race
-   * it with its own signal to stop, or Node.js ends it with exit code 13.
+   * program should then call `close`. It resolves with undefined if the node ends in another way: it was closed, or
+   * has left its cluster. Reading this property keeps the process alive until then.
    */
-  get failed(): Promise<Error> {
-    this.#keepAlive.begin();
-    return this.#node.failed;
+  get failed(): Promise<Error | undefined> {
+    return keptAlive(this.#failed);
   }
 
   /**
    * Resolves when this member has left its cluster, as an operator asked, and has given its data to the others. The
-   * program should then call `close`. Like `failed`, this keeps the process alive.
+   * program should then call `close`. Like `failed`, this keeps the process alive, and resolves with undefined
+   * if the node ends in another way.
    */
-  get departed(): Promise<"departed"> {
-    this.#keepAlive.begin();
-    return this.#node.departed;
+  get departed(): Promise<"departed" | undefined> {
+    return keptAlive(this.#departed);
   }
 }
