@@ -35,7 +35,7 @@ export { decodeGossip, encodeGossip } from "./gossip/codec.js";
 export { adminPrefixes, factProblem } from "./node/membership/facts.js";
 export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
 export type * from "./node/api/api.js";
-export { Request, type Door, type RequestOptions } from "./node/api/request.js";
+export { Request, type Door, type RequestObserver, type RequestOptions } from "./node/api/request.js";
 export { clusterIdText } from "./node/api/identity.js";
 export { bucketChangeProblem } from "./node/api/bucket-change.js";
 export type { Access } from "./node/access/access.js";

@@ -23,7 +23,7 @@ import { RiskReport } from "./admin/risk-report.js";
 import { MembersHistory } from "./admin/value-history.js";
 import { clusterView, digestsView, placeView, ringView } from "./admin/views.js";
 import type * as api from "./api/api.js";
-import type { Request, RequestOptions } from "./api/request.js";
+import type { Request, RequestObserver, RequestOptions } from "./api/request.js";
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
 import { NodeParts, type NodeOptions } from "./compose/parts.js";
 import { composeRequests } from "./compose/requests.js";
@@ -167,6 +167,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     storage.apply({}, () => {
       storage.apply({ meta: [encodeBoot(environment.primitives, this.#parts.shutdownRecord())] }, () => done());
     });
+  }
+
+  /** Tells `observer` of all reads and writes from now on. */
+  observeRequests(observer: RequestObserver | undefined): void {
+    this.#intake.observer = observer;
   }
 
   // ── For tools and tests ──

@@ -35,6 +35,7 @@ import { addDiskMetrics } from "../doors/metrics/disk-metrics.js";
 import { NodeMetrics } from "../doors/metrics/node-metrics.js";
 import { addPeerMetrics } from "../doors/metrics/peer-metrics.js";
 import { RequestMeter } from "../doors/metrics/request-meter.js";
+import { spanObserver } from "../doors/metrics/spans.js";
 import { SlowRequests } from "../doors/traffic/slow-requests.js";
 import { loadEngine, type OpenedStorage } from "../storage/open-storage.js";
 import { reinstateCommand } from "../tools/reinstate-folder.js";
@@ -211,6 +212,7 @@ async function startOn(
     const first = await Promise.race([composed.received, fatal.received]);
     if (first instanceof Error) throw first;
     node = first.node;
+    node.observeRequests(spanObserver(config.name, primitives));
     const access = starter.access as Access;
     if (config.auth) {
       const isFounder = node.membership.memberTable.members().length === 1;

@@ -43,6 +43,9 @@ export interface CallRecord {
   isCounted?: true;
 }
 
+/** Is told of each read and write when it begins. It may return a function that gets the trace when the request has ended. */
+export type RequestObserver = (request: Request) => ((trace: Trace) => void) | undefined;
+
 export class Request {
   /** All calls to members, in their order. */
   readonly calls: CallRecord[] = [];
@@ -54,6 +57,7 @@ export class Request {
   requestId: string | undefined;
   caller: string | undefined;
   hangup: Hangup | undefined;
+  onTrace: ReturnType<RequestObserver>;
   /** Owners that received a read repair, and hints that were stored; undefined if there were none. */
   repaired: string[] | undefined;
   hints: TracedHint[] | undefined;
@@ -77,9 +81,9 @@ export class Request {
     readonly onOver: (request: Request) => void,
   ) {}
 
-  /** Whether the trace will be used: the client asked for it, or the request is slow and will be logged. */
+  /** Whether the trace will be used: the client or an observer asked for it, or the request is slow and will be logged. */
   isTold(nowMs: number): boolean {
-    return this.isExplained || nowMs >= this.slowAtMs;
+    return this.isExplained || this.onTrace !== undefined || nowMs >= this.slowAtMs;
   }
 
   /**

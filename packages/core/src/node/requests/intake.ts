@@ -8,7 +8,7 @@ import type { Faults } from "../../ports/faults.js";
 import type { ClientPuts } from "../../wire/client-messages.js";
 import type { Got, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
-import { Request, type RequestOptions } from "../api/request.js";
+import { Request, type RequestObserver, type RequestOptions } from "../api/request.js";
 import type { NodeSettings } from "../api/settings.js";
 import type { ClusterClock } from "../membership/cluster-clock.js";
 import type { Placements } from "../membership/placements.js";
@@ -38,6 +38,7 @@ const TOO_MANY_BYTES = fail(
 );
 
 export class Intake {
+  observer: RequestObserver | undefined;
   readonly #options: IntakeOptions;
   readonly #inFlight: InFlight;
   readonly #onOver: (request: Request) => void;
@@ -175,6 +176,7 @@ export class Intake {
   /** Client latency throttles background work. Failed requests are excluded: they measure the client's timeout, not this node's load. */
   #answering<T extends Got | PutDone>(request: Request, reply: Reply<T>): Reply<T> {
     const { clock, budget, requestLog } = this.#options;
+    request.onTrace = this.observer?.(request);
     const answer = request.isExplained ? requestLog.explaining(request, reply) : reply;
     return (outcome) => {
       if (request.answeredAtMs === 0) request.answeredAtMs = clock.monotonicMs();

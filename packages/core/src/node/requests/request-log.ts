@@ -1,6 +1,6 @@
 /**
  * Reports the path of a finished request: in the answer if the client asked for it (`explain`), and in the log if the
- * request was slow. For all other requests, this costs two comparisons.
+ * request was slow. For all other requests, this costs three comparisons.
  */
 import { ok, type Outcome } from "../../base/failure.js";
 import { namesOf } from "../../base/key-id.js";
@@ -48,6 +48,7 @@ export class RequestLog {
   /** Called when the request and all its repairs and hints are finished. */
   over(request: Request): void {
     if (request.answeredAtMs >= request.slowAtMs) this.#logSlow(request);
+    request.onTrace?.(this.traceOf(request));
     if (request.isExplained) this.#held.get(request)?.();
   }
 

@@ -1,0 +1,54 @@
+/** OpenTelemetry: a span for each read and write that a node handles, by whichever door, with a child for each replica that it asked. */
+import { namesOf, type Primitives, type Request, type RequestObserver, type Trace } from "@kvorum/core";
+import {
+  context,
+  isSpanContextValid,
+  ROOT_CONTEXT,
+  SpanKind,
+  SpanStatusCode,
+  trace,
+  type Span,
+  type Tracer,
+} from "@opentelemetry/api";
+import { version } from "../../version.js";
+
+/** Undefined if the process has registered no tracer provider. Requests cost nothing more then. */
+export function spanObserver(self: string, primitives: Primitives): RequestObserver | undefined {
+  const tracer = trace.getTracer("kvorum", version);
+  // This span never ends, so it is not exported.
+  if (!isSpanContextValid(tracer.startSpan("probe", { root: true }).spanContext())) return undefined;
+  return (request) => {
+    const { operation, door, key, startedAtMs } = request;
+    // The peer protocol carries no trace context. What is active when its bytes arrive belongs to another request.
+    const hasParent = door === "http" || door === "embedded";
+    const kind = hasParent ? SpanKind.INTERNAL : SpanKind.SERVER;
+    const span = tracer.startSpan(
+      `kvorum ${operation}`,
+      { kind, startTime: startedAtMs },
+      hasParent ? context.active() : ROOT_CONTEXT,
+    );
+    if (!span.isRecording()) return undefined;
+    // The key is left out: it may be personal data.
+    span.setAttributes({
+      "db.system.name": "kvorum",
+      "db.operation.name": operation,
+      "db.collection.name": namesOf(primitives, key.id).bucket,
+      "kvorum.node": self,
+      "kvorum.door": door,
+      "kvorum.partition": key.partition,
+    });
+    return (path) => endSpan(tracer, span, request, path);
+  };
+}
+
+/** The times of a request are those of `performance.now()`, which OpenTelemetry accepts as they are. */
+function endSpan(tracer: Tracer, span: Span, { startedAtMs, answeredAtMs, failure }: Request, path: Trace): void {
+  const parent = trace.setSpan(ROOT_CONTEXT, span);
+  for (const { node, role, asked, askedMs, answeredMs, gaveUpMs, answer, counted } of path.replicas) {
+    const attributes = { "kvorum.node": node, "kvorum.role": role, "kvorum.answer": answer, "kvorum.counted": counted };
+    const child = tracer.startSpan(`replica ${asked}`, { attributes, startTime: startedAtMs + askedMs }, parent);
+    child.end(startedAtMs + (answeredMs ?? gaveUpMs ?? path.answeredMs));
+  }
+  if (failure !== undefined) span.setAttribute("error.type", failure).setStatus({ code: SpanStatusCode.ERROR });
+  span.end(answeredAtMs);
+}
