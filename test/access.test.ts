@@ -103,6 +103,32 @@ describe("over HTTP", () => {
   });
 });
 
+it("a refusal takes as long for a key or token that exists as for one that does not", async () => {
+  const foreign = await create("timed", ALL, "theirs");
+  await cluster().node(0).http.put(kv("mine", "large"), "v".repeat(500_000));
+  const nearlyRight = admin().replace(/.$/, (last) => (last === "0" ? "1" : "0"));
+  const timeOf = async ([token, path]: Question): Promise<number> => {
+    const startMs = performance.now();
+    await ask(token, "GET", path);
+    return performance.now() - startMs;
+  };
+  type Question = readonly [token: string, path: string];
+  /** In which share of 400 pairs `a` took longer. That is about a half if they are alike, however fast or busy the machine is. */
+  const slowerShare = async (a: Question, b: Question): Promise<number> => {
+    let slower = 0;
+    for (let i = 0; i < 200; i++) {
+      if ((await timeOf(a)) > (await timeOf(b))) slower++;
+      if ((await timeOf(b)) < (await timeOf(a))) slower++;
+    }
+    return slower / 400;
+  };
+  const [there, missing] = [kv("mine", "large"), kv("none", "other")];
+  expect(Math.abs((await slowerShare([foreign, there], [foreign, missing])) - 0.5)).toBeLessThan(0.15);
+  expect(Math.abs((await slowerShare([nearlyRight, there], [WRONG, there])) - 0.5)).toBeLessThan(0.15);
+  // The comparison does notice a node that looks at the key.
+  expect(await slowerShare([admin(), there], [foreign, there])).toBeGreaterThan(0.65);
+});
+
 const roles = { member: 0, joiner: 1, client: 2 } as const;
 
 const SILENCE_MS = 300;

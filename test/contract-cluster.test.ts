@@ -1,12 +1,12 @@
 /** The HTTP interface to the cluster on three real nodes: members, ring, explain, health, metrics, the OpenAPI description and the console's page. */
 import { describe, expect, it } from "vitest";
-import { Cluster, useCluster, type ClusterView } from "./support/cluster.js";
+import { Cluster, useContractCluster, type ClusterView } from "./support/cluster.js";
 import { expectProblem } from "./support/expect-problem.js";
 import { kv } from "./support/http.js";
 import { until } from "./support/until.js";
 
 // Nothing repairs replicas in the background, so a repair by `explain` itself would be seen.
-const cluster = useCluster({ flags: ["--no-read-repair", "--no-anti-entropy", "--no-hints"] });
+const cluster = useContractCluster({ flags: ["--no-read-repair", "--no-anti-entropy", "--no-hints"] });
 const http = (index = 0): Cluster["nodes"][number]["http"] => cluster().node(index).http;
 const names = ["n1", "n2", "n3"];
 

@@ -1,12 +1,12 @@
 /** The HTTP interface to keys, on three real nodes: names, values, contexts, siblings, the envelope, HEAD and DELETE. */
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { Cluster, useCluster } from "./support/cluster.js";
+import { Cluster, useContractCluster } from "./support/cluster.js";
 import { expectProblem } from "./support/expect-problem.js";
 import { bytesOf, contextOf, ENVELOPE, jsonOf, kv, type Envelope, type Reply } from "./support/http.js";
 import { until } from "./support/until.js";
 
-const cluster = useCluster();
+const cluster = useContractCluster();
 const http = (index = 0): Cluster["nodes"][number]["http"] => cluster().node(index).http;
 const valuesOf = (envelope: Envelope): string[] =>
   envelope.siblings.map((sibling) => bytesOf(sibling).toString()).toSorted();

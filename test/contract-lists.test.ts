@@ -3,12 +3,12 @@
  * bucket.
  */
 import { describe, expect, it } from "vitest";
-import { Cluster, useCluster } from "./support/cluster.js";
+import { Cluster, useContractCluster } from "./support/cluster.js";
 import { expectProblem } from "./support/expect-problem.js";
 import { contextOf, kv } from "./support/http.js";
 import { until } from "./support/until.js";
 
-const cluster = useCluster();
+const cluster = useContractCluster();
 const http = (index = 0): Cluster["nodes"][number]["http"] => cluster().node(index).http;
 
 interface KeyPage {

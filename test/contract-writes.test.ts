@@ -5,14 +5,14 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import type { Socket } from "node:net";
 import { describe, expect, it } from "vitest";
-import { Cluster, useCluster } from "./support/cluster.js";
+import { Cluster, useContractCluster } from "./support/cluster.js";
 import { expectProblem } from "./support/expect-problem.js";
 import { contextOf, jsonOf, kv, type Problem } from "./support/http.js";
 import { until } from "./support/until.js";
 
 const SIBLINGS_MAX = 4;
 const VALUE_BYTES_MAX = 65_536;
-const cluster = useCluster({
+const cluster = useContractCluster({
   flags: ["--siblings-max", String(SIBLINGS_MAX), "--value-bytes-max", String(VALUE_BYTES_MAX)],
 });
 const http = (index = 0): Cluster["nodes"][number]["http"] => cluster().node(index).http;
@@ -244,7 +244,8 @@ class Bare {
 
 describe("a value that is too large is 413 before it is read", () => {
   const tooLarge = { status: 413, problem: expect.objectContaining({ type: "urn:kvorum:too-large", effect: "none" }) };
-  const head = (lines: string): string => `PUT ${kv("large", "k")} HTTP/1.1\r\nHost: x\r\n${lines}\r\n\r\n`;
+  const head = (lines: string): string =>
+    `PUT ${kv("large", "k")} HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer ${http().token}\r\n${lines}\r\n\r\n`;
 
   it("a Content-Length above the limit is refused before any byte of the body is sent", async () => {
     const bare = await Bare.open();

@@ -5,7 +5,7 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH="$PWD/node_modules/.bin:$PATH"
 
-more=(addresses backup bench cluster-backup console/pages damage data-folder examples expiry faults flush founding growing kubernetes packages/one-file packages/packages packages/release repair simulation
+more=(addresses backup bench cluster-backup console/pages damage data-folder examples expiry faults flush founding growing kubernetes memory packages/one-file packages/packages packages/release repair simulation
   storage/faults storage/power rolling telemetry upgrade/upgrade)
 mode=${1:-}
 case "$mode" in
@@ -99,6 +99,8 @@ else
   [[ $mode == long ]] || for file in "${more[@]}"; do without+=("--exclude=test/$file.test.ts"); done
   step outside vitest run --project outside "${without[@]}"
 fi
+
+[[ $mode == short ]] || step secure env KVORUM_TEST_SECURE=1 vitest run --project outside test/contract-
 
 printf '%s\n' "${times[@]}"
 printf 'all passed, %d s\n' "$SECONDS"

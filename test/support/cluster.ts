@@ -173,6 +173,13 @@ export class Cluster {
   }
 }
 
+/** Like {@link useCluster}, with tokens and TLS if `KVORUM_TEST_SECURE` is set. test/run.sh runs the contract's tests both ways. */
+export function useContractCluster(options: ClusterOptions = {}): () => Cluster {
+  if (process.env["KVORUM_TEST_SECURE"] === undefined) return useCluster(options);
+  const flags = [...(options.flags ?? []), "--auth", "--join-token", `kvorum_${"1f".repeat(26)}`];
+  return useCluster({ ...options, flags, isSecure: true });
+}
+
 /** Starts one cluster for all tests of the calling file or block. */
 export function useCluster(options: ClusterOptions = {}): () => Cluster {
   let cluster: Cluster | undefined;

@@ -2,7 +2,7 @@
 import { Agent, request, type IncomingHttpHeaders } from "node:http";
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import { connect, type Socket } from "node:net";
-import type { SecureContextOptions } from "node:tls";
+import { connect as secureConnect, type SecureContextOptions } from "node:tls";
 
 export interface Reply {
   readonly status: number;
@@ -51,7 +51,7 @@ const SILENCE_MS = 60_000;
 /** A client of one node's HTTP address, with its own kept-alive connections. */
 export class Http {
   #agent = new Agent({ keepAlive: true, maxSockets: 64 });
-  #isSecure = false;
+  #tls: SecureContextOptions | undefined;
   /** Sent with every request, where the cluster asks for it. */
   token: string | undefined;
 
@@ -63,19 +63,19 @@ export class Http {
   /** Uses TLS from now on. `ca` is the certificate of the authority that the node's own one comes from. */
   secure(tls: SecureContextOptions): void {
     this.close();
-    this.#isSecure = true;
+    this.#tls = tls;
     this.#agent = new SecureAgent({ ...tls, keepAlive: true, maxSockets: 64 });
   }
 
   get url(): string {
-    return `${this.#isSecure ? "https" : "http"}://${this.host}:${this.port}`;
+    return `${this.#tls ? "https" : "http"}://${this.host}:${this.port}`;
   }
 
   /** Sends `target` exactly as written, with `..` and `%2F`. Rejects when there is no answer. */
   send(method: string, target: string, given: Headers = {}, body?: Uint8Array | string): Promise<Reply> {
     const headers = { ...(this.token !== undefined && { authorization: `Bearer ${this.token}` }), ...given };
     return new Promise((resolve, reject) => {
-      const outgoing = (this.#isSecure ? secureRequest : request)(
+      const outgoing = (this.#tls ? secureRequest : request)(
         { host: this.host, port: this.port, agent: this.#agent, method, path: target, headers, timeout: SILENCE_MS },
         (incoming) => {
           const chunks: Buffer[] = [];
@@ -121,7 +121,8 @@ export class Http {
 
   /** A bare connection, for requests that no HTTP client would send. */
   connect(): Socket {
-    return connect(this.port, this.host);
+    const { host, port } = this;
+    return this.#tls ? secureConnect({ ...this.#tls, host, port }) : connect(port, host);
   }
 
   close(): void {
