@@ -74,7 +74,7 @@ async function throughClient(bucket, method, count, keyOf) {
 async function measure(requests, rounds) {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-http-cost-"));
   const port = await freePorts();
-  const barePort = await freePorts();
+  const barePort = port + 10;
   const bare = fork(fileURLToPath(import.meta.url), ["--bare", `${barePort}`]);
   await once(bare, "message");
   const bin = fileURLToPath(new URL("../packages/server/bin/kvorum.js", import.meta.url));

@@ -19,11 +19,14 @@ export class BlockReader {
     readonly cache: RecordCache,
   ) {}
 
+  /** Whether the whole store fits into one generation of the cache. */
+  get fitsWhole(): boolean {
+    return this.index.segments.totalBytes <= this.cache.generationBytes;
+  }
+
   /** Only if the cache has room for the block or for the whole store: otherwise the block's other records would displace some that are used more. */
   isWorthwhile({ isClosed }: Segment): boolean {
-    return (
-      isClosed && (this.cache.hasRoomFor(BLOCK_BYTES) || this.index.segments.totalBytes <= this.cache.generationBytes)
-    );
+    return isClosed && (this.cache.hasRoomFor(BLOCK_BYTES) || this.fitsWhole);
   }
 
   /** Reads the block with this position, in bytes. Returns whether that takes a read of the file. */

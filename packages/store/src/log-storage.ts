@@ -24,7 +24,7 @@ import type { Compactor } from "./compactor.js";
 import { nameAt, type KeyIndex, type Name } from "./index/key-index.js";
 import { ENTRY_WORDS, FLAG_DAMAGED, word, type IsWanted } from "./index/partition-table.js";
 import type { LogWriter } from "./log-writer.js";
-import { ABSENT, DAMAGED, outcomeOf, type ReadRecord, type RecordReader } from "./record-reader.js";
+import { ABSENT, DAMAGED, outcomeOf, type ReadFor, type ReadRecord, type RecordReader } from "./record-reader.js";
 import { placeIn, type RecordPlace } from "./record-place.js";
 import type { RecoveryReport } from "./recovery/recover.js";
 import type { SegmentFiles } from "./segment-files.js";
@@ -131,6 +131,8 @@ export class LogStorage implements Storage {
   ): void {
     const entries = this.#parts.index.range(partition, fromHash, toHash, only && this.#isWantedBy(only));
     const hashes = this.#doubtfulHashes(partition, fromHash, toHash);
+    const isLong = entries.length > READS_AT_ONCE * ENTRY_WORDS;
+    const purpose = !isLong ? "key" : only === undefined ? "background" : "list";
     const end = (): void => done(scanned(hashes));
     const more = (from: number): void => {
       let at = from;
@@ -141,7 +143,7 @@ export class LogStorage implements Storage {
       }
       if (at >= entries.length) return end();
       const until = endOfPage(entries, at);
-      this.#readPage(partition, entries, at, until, hashes, (page) => {
+      this.#readPage(partition, entries, at, until, hashes, purpose, (page) => {
         for (const record of page) if (!visit(record)) return end();
         more(until);
       });
@@ -283,10 +285,11 @@ export class LogStorage implements Storage {
     from: number,
     until: number,
     hashes: bigint[],
+    purpose: ReadFor,
     done: (page: readonly StoredRecord[]) => void,
   ): void {
     const { index } = this.#parts;
-    const isLong = entries.length > READS_AT_ONCE * ENTRY_WORDS;
+
     const page: StoredRecord[] = [];
     let waiting = 1;
     const one = (): void => {
@@ -307,7 +310,7 @@ export class LogStorage implements Storage {
         one();
       };
       if (isDamaged(entry, 0)) take(undefined);
-      else this.#readAgain(partition, name, entry, take, isLong);
+      else this.#readAgain(partition, name, entry, take, purpose);
     }
     one();
   }
@@ -317,15 +320,15 @@ export class LogStorage implements Storage {
     name: Name,
     entry: Uint32Array,
     done: (record: ReadRecord | undefined) => void,
-    isOneOfMany: boolean,
+    purpose: ReadFor,
   ): void {
     const take = (record: ReadRecord | undefined): void => {
       if (record !== undefined || this.#foundDamage(partition, name, entry)) return done(record);
       const now = this.#parts.index.find(partition, name);
       if (now === undefined || isDamaged(now, 0)) return done(undefined);
-      this.#readAgain(partition, name, now, done, isOneOfMany);
+      this.#readAgain(partition, name, now, done, purpose);
     };
-    this.#parts.reader.read(entry, 0, take, isOneOfMany);
+    this.#parts.reader.read(entry, 0, take, purpose);
   }
 
   /** Marks a record as damaged after a failed read. Returns false when the index names another position by now: then the read was merely late. */

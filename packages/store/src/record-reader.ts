@@ -20,6 +20,12 @@ export interface ReadRecord {
   readonly value: Uint8Array;
 }
 
+/**
+ * Why a record is read. `list`: a client will need its neighbours in the log, too. `background`: so will the scrub, but
+ * that alone is no reason to fill the memory of an idle node.
+ */
+export type ReadFor = "key" | "list" | "background";
+
 export interface ReaderOptions {
   readonly hash64: Hash64;
   readonly index: KeyIndex;
@@ -68,13 +74,8 @@ export class RecordReader {
     return { key: bytes.subarray(0, cached.keyLength), value: bytes.subarray(cached.keyLength) };
   }
 
-  /** Gives undefined when the record is damaged. `isOneOfMany`: the caller will need its neighbours in the log, too. */
-  read(
-    entry: Uint32Array,
-    at: number,
-    done: (record: ReadRecord | undefined) => void,
-    isOneOfMany: boolean = false,
-  ): void {
+  /** Gives undefined when the record is damaged. */
+  read(entry: Uint32Array, at: number, done: (record: ReadRecord | undefined) => void, purpose: ReadFor = "key"): void {
     const slotAndSize = entry[at + word.slotAndSize] as number;
     const segment = this.#options.segments.at(slotAndSize >>> 16);
     const offset = entry[at + word.offset] as number;
@@ -88,14 +89,15 @@ export class RecordReader {
     // Copy it: the buffer is reused by the next group.
     if (unflushed !== undefined) return done(parse(this.#copies.copy(unflushed)));
     const { cache } = this.#options;
+    const isWanted = purpose === "list" || (purpose === "background" && this.#blocks.fitsWhole);
     const readOne = (): void =>
       this.#readFile(segment, offset, units, (bytes) => {
         const record = parse(bytes);
-        const isKept = !isOneOfMany || cache.hasRoomFor(units * UNIT_BYTES);
+        const isKept = purpose === "key" || (isWanted && cache.hasRoomFor(units * UNIT_BYTES));
         if (record !== undefined && isKept) cache.add(id, record.key, record.value);
         done(record);
       });
-    if (!isOneOfMany || !this.#blocks.isWorthwhile(segment)) return readOne();
+    if (!isWanted || !this.#blocks.isWorthwhile(segment)) return readOne();
     const isRead = this.#blocks.load(segment, offset * UNIT_BYTES, () => {
       const found = this.cachedCopy(entry, at);
       if (found === undefined) readOne();

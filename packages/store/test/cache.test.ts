@@ -1,5 +1,5 @@
 /** The cache of records: what it keeps while a few keys are written often, and that it never returns an earlier record of a key. */
-import { Rng, type RecordKey } from "@kvorum/core";
+import { HASH_MAX, Rng, type RecordKey } from "@kvorum/core";
 import { SimulatedDisk } from "@kvorum/store";
 import { expect, it } from "vitest";
 import { opened } from "./log-on.js";
@@ -17,5 +17,17 @@ it("keeps all keys while a few are written again and again with other sizes, and
     values.forEach((expected, each) => expect(String(storage.peek(keyOf(each)))).toBe(String(expected)));
   }
   expect(storage.stats().mergedBytes).toBeGreaterThan(0);
+  await new Promise<void>((done) => storage.close(done));
+});
+
+it("is not filled by the scrub of a store that is larger than it", async () => {
+  const disk = new SimulatedDisk({ rng: new Rng(1), answer: (answer) => void setImmediate(answer) });
+  const before = await opened(disk);
+  const records = Array.from({ length: 200 }, (_, i) => ({ ...keyOf(i), value: new Uint8Array(100) }));
+  await new Promise((done) => before.apply({ records }, done));
+  await new Promise<void>((done) => before.close(done));
+  const storage = await opened(disk);
+  await new Promise((done) => storage.scan(0, 0n, HASH_MAX, () => true, done));
+  expect(records.filter((key) => storage.peek(key) !== undefined)).toEqual([]);
   await new Promise<void>((done) => storage.close(done));
 });
