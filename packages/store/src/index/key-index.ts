@@ -1,6 +1,14 @@
 /** The index in memory: one table of entries for each partition, and all facts with their values. Also keeps each segment's count of live records. */
 import type { SegmentSet } from "../segment.js";
-import { ENTRY_WORDS, FLAG_DAMAGED, PartitionTable, SIZE_MAX, word, type IsWanted } from "./partition-table.js";
+import {
+  ENTRY_WORDS,
+  FLAG_DAMAGED,
+  PartitionTable,
+  SIZE_MAX,
+  word,
+  type Expected,
+  type IsWanted,
+} from "./partition-table.js";
 
 /** A fact about the node. `value` is undefined when the fact is damaged. */
 export interface Fact {
@@ -24,6 +32,8 @@ export class KeyIndex {
   readonly #facts = new Map<string, Fact>();
   /** While a store is opened, tables grow in larger steps, until {@link fit}. */
   isLoading = false;
+  /** While a store is opened: what the index files list, by partition. */
+  readonly expected = new Map<number, Expected>();
 
   constructor(readonly segments: SegmentSet) {}
 
@@ -74,8 +84,7 @@ export class KeyIndex {
 
   /** Adds or replaces an entry whose words begin at `from`. Returns true if it replaced one, which is copied into `before` at `beforeAt`. */
   put(partition: number, entry: Uint32Array, from = 0, before?: Uint32Array, beforeAt = 0): boolean {
-    let table = this.#tables.get(partition);
-    if (table === undefined) this.#tables.set(partition, (table = new PartitionTable()));
+    const table = this.#tables.get(partition) ?? this.#addTable(partition);
     const { hashHigh, hashLow, fingerprint } = word;
     const at = table.find(
       entry[from + hashHigh] as number,
@@ -192,7 +201,15 @@ export class KeyIndex {
 
   fit(): void {
     this.isLoading = false;
+    this.expected.clear();
     for (const table of this.#tables.values()) table.fit();
+  }
+
+  #addTable(partition: number): PartitionTable {
+    const table = new PartitionTable(this.expected.get(partition));
+    this.expected.delete(partition);
+    this.#tables.set(partition, table);
+    return table;
   }
 
   /** Returns the table's words and where the key's entry begins in them. */

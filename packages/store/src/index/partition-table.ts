@@ -38,6 +38,13 @@ const TWO_32 = 0x1_0000_0000;
 /** Tells by an entry's words, which begin at `at`, whether it is looked for. */
 export type IsWanted = (words: Uint32Array, at: number) => boolean;
 
+/** How many entries a table will get at most, and the upper halves of their lowest and highest hash. */
+export interface Expected {
+  count: number;
+  firstHigh: number;
+  lastHigh: number;
+}
+
 export class PartitionTable {
   #words = new Uint32Array(0);
   /** The number of home slots. Spare slots behind them take the overflow of the last ones. */
@@ -46,6 +53,14 @@ export class PartitionTable {
   #base = 0;
   #scale = 0;
   #count = 0;
+
+  /** With `expected`, the table has its size from the beginning. Growing step by step took half of a node's start. */
+  constructor(expected?: Expected) {
+    if (expected === undefined || expected.firstHigh === expected.lastHigh) return;
+    this.#slots = fittedSlots(expected.count);
+    this.#cover(expected.firstHigh, 0, expected.lastHigh, 0);
+    this.#words = new Uint32Array((this.#slots + spareSlots(this.#slots)) * ENTRY_WORDS);
+  }
 
   get count(): number {
     return this.#count;
@@ -127,7 +142,7 @@ export class PartitionTable {
 
   /** Shrinks the table to fit its entries, once a store is loaded. */
   fit(): void {
-    const slots = Math.max(SLOTS_MIN, Math.ceil((this.#count * GROWTH_FITTED) / LOAD_MAX));
+    const slots = fittedSlots(this.#count);
     if (slots < this.#slots) this.#rebuild(slots);
   }
 
@@ -164,7 +179,7 @@ export class PartitionTable {
     let end = at;
     while (end < words.length && words[end + word.slotAndSize] !== 0) end += ENTRY_WORDS;
     if (end >= words.length) return false;
-    words.copyWithin(at + ENTRY_WORDS, at, end);
+    if (end > at) words.copyWithin(at + ENTRY_WORDS, at, end);
     for (let i = 0; i < ENTRY_WORDS; i++) words[at + i] = entry[from + i] as number;
     return true;
   }
@@ -180,14 +195,15 @@ export class PartitionTable {
   #rebuild(slots: number, entry?: Uint32Array, from = 0): void {
     const entries = entry === undefined ? this.all() : withEntry(this.all(), entry, from);
     this.#slots = slots;
-    this.#fitRange(entries);
+    const last = entries.length - ENTRY_WORDS;
+    this.#cover(entries[0] ?? 0, entries[1] ?? 0, entries[last] ?? 0, entries[last + 1] ?? 0);
     const places = new Uint32Array(entries.length / ENTRY_WORDS);
     let next = 0;
     for (let i = 0; i < places.length; i++) {
       next = Math.max(next, this.#homeOf(entries, i * ENTRY_WORDS));
       places[i] = next++;
     }
-    const room = Math.max(slots, next) + 1 + (slots >>> 6);
+    const room = Math.max(slots, next) + spareSlots(slots);
     const words = new Uint32Array(room * ENTRY_WORDS);
     places.forEach((place, i) => {
       const at = i * ENTRY_WORDS;
@@ -196,15 +212,20 @@ export class PartitionTable {
     this.#words = words;
   }
 
-  #fitRange(entries: Uint32Array): void {
-    const last = entries.length - ENTRY_WORDS;
-    const [firstHigh, lastHigh] = [entries[0] ?? 0, entries[last] ?? 0];
-    const [firstLow, lastLow] = [entries[1] ?? 0, entries[last + 1] ?? 0];
+  #cover(firstHigh: number, firstLow: number, lastHigh: number, lastLow: number): void {
     const bits = firstHigh === lastHigh ? 32 + Math.clz32(firstLow ^ lastLow) : Math.clz32(firstHigh ^ lastHigh);
     const span = 2 ** (64 - bits);
     this.#base = Math.floor((firstHigh * TWO_32 + firstLow) / span) * span;
     this.#scale = this.#slots / span;
   }
+}
+
+function fittedSlots(count: number): number {
+  return Math.max(SLOTS_MIN, Math.ceil((count * GROWTH_FITTED) / LOAD_MAX));
+}
+
+function spareSlots(slots: number): number {
+  return 1 + (slots >>> 6);
 }
 
 /** Inserts in hash order, behind entries with the same hash. */

@@ -5,6 +5,21 @@ import { FLAG_DAMAGED, SIZE_MAX } from "../index/partition-table.js";
 import { nameAt, type KeyIndex } from "../index/key-index.js";
 import type { Segment } from "../segment.js";
 
+/** Tells the index what is about to be loaded, so that it makes its tables large enough at once. */
+export function expectEntries({ expected }: KeyIndex, { words, length }: EntryList): void {
+  for (let at = 0; at < length * LISTED_WORDS; at += LISTED_WORDS) {
+    const partitionAndKind = words[at + listed.partitionAndKind] as number;
+    if ((partitionAndKind & 0xffff) !== kinds.put) continue;
+    const high = words[at + listed.hashHigh] as number;
+    let known = expected.get(partitionAndKind >>> 16);
+    if (known === undefined)
+      expected.set(partitionAndKind >>> 16, (known = { count: 0, firstHigh: high, lastHigh: high }));
+    known.count++;
+    if (high < known.firstHigh) known.firstHigh = high;
+    if (high > known.lastHigh) known.lastHigh = high;
+  }
+}
+
 /** Returns true if the node had acknowledged all losses up to this segment. Writes the segment's current slot into the words of `entries`. */
 export function loadEntries(index: KeyIndex, segment: Segment, entries: EntryList): boolean {
   const { words } = entries;

@@ -20,7 +20,7 @@ import {
 import { KeyIndex } from "../index/key-index.js";
 import { SegmentSet, type Segment } from "../segment.js";
 import { wait, type Task } from "../task.js";
-import { loadEntries } from "./load-entries.js";
+import { expectEntries, loadEntries } from "./load-entries.js";
 import { scanSegment, type ScannedRecord, type SegmentScan } from "./scan-segment.js";
 import { listScan } from "./list-scan.js";
 import { judgeSegment, type SegmentVerdict } from "./segment-verdict.js";
@@ -142,6 +142,7 @@ function* recoverFrom(
     const one = yield* openSegment(disk, primitives, salt, id, names.has(indexFile(id)), report);
     if (one === "failed") return "failed";
     opened.push(one);
+    if (one.index !== undefined) expectEntries(index, one.index.entries);
   }
   const closedEnds = yield* readOpenings(opened, hash64);
   const losses = { records: isAdopted, facts: isAdopted };
