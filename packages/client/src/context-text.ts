@@ -3,8 +3,13 @@ import { ValidationError } from "./errors.js";
 
 const BASE64URL = /^[A-Za-z0-9_-]*$/;
 
+/** V8 keeps small arrays in its heap. To ask one for its `buffer` moves it out, which costs more than a copy to here. */
+const room = Buffer.alloc(256);
+
 export function contextText(context: Uint8Array): string {
-  return Buffer.from(context.buffer, context.byteOffset, context.length).toString("base64url");
+  if (context.length > room.length) return Buffer.from(context).toString("base64url");
+  room.set(context);
+  return room.toString("base64url", 0, context.length);
 }
 
 /** Checks only the form; the cluster checks whether the context belongs to the key. @throws ValidationError if `context` is malformed. */

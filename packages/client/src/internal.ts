@@ -25,3 +25,4 @@ export { RawSibling } from "./read-result.js";
 export { RetryingTransport } from "./transports/retrying.js";
 export { NodeTransport, type EmbeddedApi, type NodeTransportOptions } from "./transports/node-transport.js";
 export { warn } from "./warnings.js";
+export { contextText } from "./context-text.js";

@@ -159,6 +159,7 @@ function createApp(door: DoorContext): FastifyInstance {
     reply.hijack();
     refuseRoute(door, request.raw, reply.raw);
   });
+  serveKeysDirectly(app, door);
   greetExpectations(app.server);
   return app;
 }
@@ -173,11 +174,28 @@ function serve(app: FastifyInstance, door: DoorContext, route: Route): void {
     url: route.path,
     handler(request, reply) {
       reply.hijack();
-      enter(door, route, request.raw, reply.raw, (exchange) => {
-        if (door.connections.isStopping) throw new ProblemError("stopping", "this node is stopping; ask another one");
-        route.handle(exchange, parseTarget(request.raw.url as string));
-      });
+      handle(door, route, request.raw, reply.raw);
     },
+  });
+}
+
+function handle(door: DoorContext, route: Route, request: IncomingMessage, response: ServerResponse): void {
+  enter(door, route, request, response, (exchange) => {
+    if (door.connections.isStopping) throw new ProblemError("stopping", "this node is stopping; ask another one");
+    route.handle(exchange, parseTarget(request.url as string));
+  });
+}
+
+const ONE_KEY = /^\/v1\/kv\/[\w.-]+\/[^/?#%]+(?:\?|$)/;
+
+/** Nearly all requests are for one key. They need nothing of fastify, so they do not pass through it. */
+function serveKeysDirectly(app: FastifyInstance, door: DoorContext): void {
+  app.server.removeAllListeners("request").on("request", (request: IncomingMessage, response: ServerResponse) => {
+    const route = ONE_KEY.test(request.url as string)
+      ? kvRoutes.find(({ method }) => method === request.method)
+      : undefined;
+    if (route === undefined) app.routing(request, response);
+    else handle(door, route, request, response);
   });
 }
 

@@ -50,6 +50,7 @@ function authorize(exchange: Exchange, { needs, path }: Entry): void {
   const isOfBucket = caller !== everyone && caller !== undefined && path.includes("/:bucket");
   const bucket = isOfBucket ? bucketOf(parseTarget(request.url as string)) : undefined;
   const refusal = refusalOf(caller, needs, bucket);
+  if (caller === everyone && !AUDITED.includes(needs)) return;
   const about = { door: "http", by: caller?.name, from: request.socket.remoteAddress, method: request.method };
   if (caller === undefined || refusal !== undefined) {
     const code = refusal ?? "unauthorized";

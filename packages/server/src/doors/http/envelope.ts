@@ -3,6 +3,7 @@
  * context that covers them.
  */
 import { isUtf8 } from "node:buffer";
+import { contextText as textOf } from "@kvorum/client/internal";
 import { Reader, clockJson, compareAge, decodeState, formatDot, stampMs, valued } from "@kvorum/core";
 import type { Got, Origin, Primitives, Sibling, Trace } from "@kvorum/core";
 import type { KeyNames } from "./parameters.js";
@@ -59,7 +60,7 @@ export function envelopeOf({ bucket, key }: KeyNames, got: Got, siblings: readon
 
 /** The context as text for headers and envelopes; undefined if it is empty. */
 export function contextText(context: Uint8Array): string | undefined {
-  return context.length === 0 ? undefined : asBuffer(context).toString("base64url");
+  return context.length === 0 ? undefined : textOf(context);
 }
 
 /** The same memory as a Buffer, without a copy. */

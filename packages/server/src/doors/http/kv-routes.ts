@@ -3,7 +3,7 @@ import type { OutgoingHttpHeaders } from "node:http";
 import { stampMs, type Got, type PutCommand, type PutDone, type Sibling } from "@kvorum/core";
 import { readBody } from "./body.js";
 import { ownKey } from "./credentials.js";
-import { ENVELOPE_TYPE, asBuffer, contextText, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
+import { ENVELOPE_TYPE, contextText, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
 import type { Exchange } from "./exchange.js";
 import { keyNamesOf, quorumParametersOf } from "./parameters.js";
 import type { KeyNames, QuorumParameters, SiblingsAnswer } from "./parameters.js";
@@ -99,13 +99,34 @@ function writeOf(exchange: Exchange, target: Target): Write {
 function submit(
   exchange: Exchange,
   { id, headers, quorum }: Write,
-  what: Pick<PutCommand, "value" | "contentType" | "ifAbsent" | "ttlSeconds" | "expiresAtMs">,
+  {
+    value,
+    contentType,
+    ifAbsent,
+    ttlSeconds,
+    expiresAtMs,
+  }: Pick<PutCommand, "value" | "contentType" | "ifAbsent" | "ttlSeconds" | "expiresAtMs">,
 ): void {
   const { node, metrics } = exchange.door;
   metrics.hotKeys.saw(id, true);
   const { context, idempotencyKey, attempt, writer } = headers;
-  const { timeoutMs, explain } = quorum;
-  const write = { id, ...what, context, writer, w: quorum.w, sloppy: quorum.sloppy, hops: 0, explain };
+  const { w, sloppy, timeoutMs, explain } = quorum;
+  const write: PutCommand = {
+    kind: "put",
+    id,
+    value,
+    contentType,
+    ifAbsent,
+    ttlSeconds,
+    expiresAtMs,
+    context,
+    writer,
+    w,
+    sloppy,
+    hops: 0,
+    explain,
+    operation: undefined,
+  };
   const operation =
     idempotencyKey === undefined ? undefined : node.operationOf(ownKey(exchange, idempotencyKey), write, attempt);
   exchange.ask<PutDone>(
@@ -117,7 +138,7 @@ function submit(
         requestId: exchange.id,
         caller: exchange.caller.name,
       });
-      node.put(asked, { kind: "put", ...write, operation }, reply);
+      node.put(asked, operation === undefined ? write : { ...write, operation }, reply);
     },
     (done) =>
       done.trace === undefined ? exchange.send(204, writtenHeaders(done), undefined) : answerTrace(exchange, done),
@@ -165,7 +186,7 @@ function answerValue(exchange: Exchange, { value, contentType }: Sibling, header
   // Any client can store HTML. These headers prevent a browser from running it as a page of this node.
   headers["X-Content-Type-Options"] = "nosniff";
   headers["Content-Security-Policy"] = "sandbox";
-  exchange.send(200, headers, asBuffer(value));
+  exchange.send(200, headers, value);
 }
 
 function answerNothing(

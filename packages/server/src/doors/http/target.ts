@@ -24,7 +24,19 @@ export function parseTarget(url: string): Target {
   const at = url.startsWith("/") ? 0 : startOfPath(url);
   const mark = url.indexOf("?", at);
   const path = mark < 0 ? url.slice(at) : url.slice(at, mark);
-  return { path: path.split("/"), query: mark < 0 ? "" : url.slice(mark + 1) };
+  return { path: segmentsOf(path), query: mark < 0 ? "" : url.slice(mark + 1) };
+}
+
+/** As `path.split("/")`, which calls into V8's runtime and takes several times as long. */
+function segmentsOf(path: string): string[] {
+  const segments: string[] = [];
+  let from = 0;
+  for (let slash = path.indexOf("/"); slash >= 0; slash = path.indexOf("/", from)) {
+    segments.push(path.slice(from, slash));
+    from = slash + 1;
+  }
+  segments.push(path.slice(from));
+  return segments;
 }
 
 /** Decodes one segment of a path. `what` is its name in the error message. */
