@@ -232,13 +232,13 @@ export class LogStorage implements Storage {
 
   /** Accepts the entries that the filter may want, and the damaged ones: those count in every scan. */
   #isWantedBy({ tag, prefix }: ScanFilter): IsWanted {
-    const { reader } = this.#parts;
+    const mayBegin = this.#parts.reader.prefixes.mayBeginWith(prefix);
     let lastTag = -1;
     let isOfTag = false;
     return (entries, at) => {
       const tagHere = (entries[at + word.marks] as number) & TAG_MAX;
       if (tagHere !== lastTag) [lastTag, isOfTag] = [tagHere, tag(tagHere)];
-      return (isOfTag && reader.mayBeginWith(prefix, entries, at)) || isDamaged(entries, at);
+      return (isOfTag && mayBegin(entries, at)) || isDamaged(entries, at);
     };
   }
 

@@ -13,8 +13,7 @@ import { ENTRY_WORDS, FLAG_DAMAGED, SIZE_MAX, word } from "./index/partition-tab
 import { LiveList } from "./live-list.js";
 import { headOf, MergeOutput, NOTHING, type OutputOptions } from "./merge-output.js";
 import { PinnedCopier } from "./merge-pinned.js";
-import type { RecordCache } from "./record-cache.js";
-import { idAt } from "./record-reader.js";
+import { idAt, type RecordCache } from "./record-cache.js";
 import type { Segment, SegmentSet } from "./segment.js";
 import { wait, type Task } from "./task.js";
 import { Window, WINDOW_BYTES } from "./window.js";

@@ -6,7 +6,9 @@
  * A record is found by its key's hash, and the next record of the key takes its room. So keys that are written often do
  * not displace the others. A record is only returned if it has the position in the log that the caller asks for.
  */
+import { word } from "./index/partition-table.js";
 import { PlaceTable } from "./place-table.js";
+import type { SegmentSet } from "./segment.js";
 
 /** Names a record: the two halves of its key's hash, its segment's number, and its offset there in units of 16 bytes. */
 export interface RecordId {
@@ -14,6 +16,16 @@ export interface RecordId {
   readonly low: number;
   readonly segment: number;
   readonly offset: number;
+}
+
+/** Names the record of an index entry, whose words begin at `at`. */
+export function idAt(segments: SegmentSet, entry: Uint32Array, at: number): RecordId {
+  return {
+    high: entry[at + word.hashHigh] as number,
+    low: entry[at + word.hashLow] as number,
+    segment: segments.at((entry[at + word.slotAndSize] as number) >>> 16).id,
+    offset: entry[at + word.offset] as number,
+  };
 }
 
 /** The key and, behind it, the value. Valid until the next call. */
@@ -25,6 +37,8 @@ export interface CachedRecord {
 export class RecordCache {
   /** How many bytes can be added before older ones may be forgotten. */
   readonly generationBytes: number;
+  /** How often {@link clear} was called. */
+  clearings = 0;
   #young: Generation;
   #old: Generation;
 
@@ -58,6 +72,12 @@ export class RecordCache {
     return this.#young.beginsWith(id, prefix) ?? this.#old.beginsWith(id, prefix);
   }
 
+  /** Calls `visit` with the position of each cached record whose key does not begin with these bytes. */
+  visitOthers(prefix: Uint8Array, visit: (segment: number, offset: number) => void): void {
+    this.#young.visitOthers(prefix, visit);
+    this.#old.visitOthers(prefix, visit);
+  }
+
   /** Whether so many bytes of records can be added without forgetting others. */
   hasRoomFor(bytes: number): boolean {
     return this.#young.fits(bytes) || this.#old.used === 0;
@@ -79,6 +99,7 @@ export class RecordCache {
 
   /** Needed when positions in the log may be written again with other records. */
   clear(): void {
+    this.clearings++;
     this.#young.clear();
     this.#old.clear();
   }
@@ -137,7 +158,14 @@ class Generation {
 
   beginsWith(id: RecordId, prefix: Uint8Array): boolean | undefined {
     const at = this.find(id);
-    return at < 0 ? undefined : this.#keyLength(at) >= prefix.length && this.#keyBeginsWith(at, prefix);
+    return at < 0 ? undefined : this.#keyBeginsWith(at, prefix);
+  }
+
+  visitOthers(prefix: Uint8Array, visit: (segment: number, offset: number) => void): void {
+    const view = this.#view;
+    for (let at = 0; at < this.used; at += HEAD_BYTES + this.#room(at)) {
+      if (!this.#keyBeginsWith(at, prefix)) visit(view.getUint32(at + head.segment), view.getUint32(at + head.offset));
+    }
   }
 
   /** Returns false if there is no room. */
@@ -145,8 +173,8 @@ class Generation {
     const view = this.#view;
     const length = key.length + value.length;
     let at = this.#places.get(id.high, id.low);
-    let room = at < 0 ? -1 : this.#length(at) + view.getUint16(at + head.spare);
-    if (room < length) {
+    let room = at < 0 ? -1 : this.#room(at);
+    if (room < length || room - length > SPARE_BYTES_MAX) {
       room = at < 0 && length < GROWTH_FROM_BYTES ? length : length + GROWTH_BYTES;
       if (!this.fits(room)) return false;
       at = this.used;
@@ -156,7 +184,7 @@ class Generation {
     this.#setPosition(at, id.segment, id.offset);
     view.setUint32(at + head.valueLength, value.length);
     view.setUint16(at + head.keyLength, key.length);
-    view.setUint16(at + head.spare, Math.min(room - length, SPARE_BYTES_MAX));
+    view.setUint16(at + head.spare, room - length);
     this.#slab.set(key, at + HEAD_BYTES);
     this.#slab.set(value, at + HEAD_BYTES + key.length);
     return true;
@@ -190,8 +218,13 @@ class Generation {
     return this.#keyLength(at) + this.#view.getUint32(at + head.valueLength);
   }
 
+  #room(at: number): number {
+    return this.#length(at) + this.#view.getUint16(at + head.spare);
+  }
+
   /** Compares from the end, because the keys of a bucket often begin alike. */
   #keyBeginsWith(at: number, prefix: Uint8Array): boolean {
+    if (this.#keyLength(at) < prefix.length) return false;
     const slab = this.#slab;
     const from = at + HEAD_BYTES;
     for (let i = prefix.length - 1; i >= 0; i--) if (slab[from + i] !== prefix[i]) return false;

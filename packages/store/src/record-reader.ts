@@ -8,7 +8,8 @@ import type { Hash64 } from "./format/hash.js";
 import { decodeHead, HEAD_BYTES, keyOf, kinds, recordBytes, UNIT_BYTES, valueOf } from "./format/record.js";
 import type { KeyIndex } from "./index/key-index.js";
 import { SIZE_MAX, word } from "./index/partition-table.js";
-import type { RecordCache, RecordId } from "./record-cache.js";
+import { PrefixFilter } from "./prefix-filter.js";
+import { idAt, type RecordCache, type RecordId } from "./record-cache.js";
 import type { Segment, SegmentSet } from "./segment.js";
 
 const ABSENT: ReadOutcome = { kind: "absent" };
@@ -39,11 +40,13 @@ export class RecordReader {
   readonly #options: ReaderOptions;
   readonly #copies = new CopyPool();
   readonly #blocks: BlockReader;
+  readonly prefixes: PrefixFilter;
   /** How many reads needed a file. */
   fileReads = 0;
 
   constructor(options: ReaderOptions) {
     this.#options = options;
+    this.prefixes = new PrefixFilter(options.cache, options.segments);
     this.#blocks = new BlockReader(options.hash64, options.index, options.cache);
   }
 
@@ -53,12 +56,6 @@ export class RecordReader {
    */
   cached(entry: Uint32Array, at: number, key: Uint8Array): Uint8Array | undefined {
     return this.#options.cache.value(idAt(this.#options.segments, entry, at), key);
-  }
-
-  /** False if the record is cached and its key begins otherwise. Then a scan for the prefix need not check and copy it. */
-  mayBeginWith(prefix: Uint8Array, entry: Uint32Array, at: number): boolean {
-    if (prefix.length === 0) return true;
-    return this.#options.cache.beginsWith(idAt(this.#options.segments, entry, at), prefix) ?? true;
   }
 
   /** Copies a value that {@link cached} returned, for a caller that keeps it. */
@@ -139,16 +136,6 @@ export class RecordReader {
       read(length, done);
     });
   }
-}
-
-/** Names the record of an index entry, whose words begin at `at`. */
-export function idAt(segments: SegmentSet, entry: Uint32Array, at: number): RecordId {
-  return {
-    high: entry[at + word.hashHigh] as number,
-    low: entry[at + word.hashLow] as number,
-    segment: segments.at((entry[at + word.slotAndSize] as number) >>> 16).id,
-    offset: entry[at + word.offset] as number,
-  };
 }
 
 /** If the record belongs to another key with the same hash and fingerprint, the answer is "damaged" (don't know), not "absent". */

@@ -34,8 +34,9 @@ export interface KeyQuery {
 }
 
 const STEPS_AT_ONCE = 32;
-/** The number of partitions that are asked before their turn. */
+/** The number of partitions that are asked before their turn; more of them if their pages are short. */
 const AHEAD_MAX = 16;
+const AHEAD_SHORT = { keysMax: 256, partitionsMax: 64 };
 /**
  * The number of keys that are read at once because their owners disagree. A page may be full of such keys, and each
  * read holds the key's whole state in memory.
@@ -169,7 +170,8 @@ class Listing {
     const wanted = this.query.limit - this.#keys.length;
     if (this.#partitionsDone === 0) return;
     const needed = Math.ceil((wanted * this.#partitionsDone) / Math.max(1, this.#keys.length));
-    const last = Math.min(identity.partitions - 1, partition + Math.min(needed, AHEAD_MAX) - 1);
+    const most = wanted <= AHEAD_SHORT.keysMax ? AHEAD_SHORT.partitionsMax : AHEAD_MAX;
+    const last = Math.min(identity.partitions - 1, partition + Math.min(needed, most) - 1);
     for (let next = partition + 1; next <= last; next++) {
       if (this.#ahead.has(next)) continue;
       const ahead: Ahead = { pages: undefined, take: undefined };
@@ -194,7 +196,7 @@ class Listing {
     const wanted = this.query.limit - this.#keys.length;
     const owners = node.placements.of(place.partition).reads;
     const message: ListKeys = { kind: "list", ...place, prefix: this.#prefix, limit: wanted };
-    const self = (answer: (listed: Listed) => void): void =>
+    const own = (answer: (listed: Listed) => void): void =>
       door.list(
         message,
         (listed) => {
@@ -202,6 +204,8 @@ class Listing {
         },
         this.query.withStates === true ? this.#bodyOf : undefined,
       );
+    // This node reads its own keys when the requests have left, so that all owners work at the same time.
+    const self: typeof own = owners.length === 1 ? own : (answer) => void node.clock.after(0, () => own(answer));
     const now = node.clock.monotonicMs();
     const firstUntilMs = now + (this.deadlineAtMs - now) * FIRST_TRY_SHARE;
     node.peers.gather(this.#quorumOf(owners), message, firstUntilMs, self, (replies) => {
