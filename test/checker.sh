@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# `bash test/checker.sh helm|promtool` prints the path of a program that checks files in deploy/. Where it is missing, it is installed for the tests alone,
-# into node_modules: helm from conda-forge, by micromamba, and promtool from Debian's package prometheus. Ends with another code than 0 if that fails.
+# `bash test/checker.sh NAME` prints the path of a program that checks files in deploy/. Where it is missing, it is installed for the tests alone,
+# into node_modules: the programs of Kubernetes from conda-forge, by micromamba, and promtool from Debian's package prometheus. Ends with another code than 0 if that fails.
 set -euo pipefail
 name=$1
 command -v "$name" && exit 0
@@ -10,8 +10,12 @@ if [[ ! -x $tools/$name ]]; then
   work=$(mktemp -d "$tools/XXXXXX")
   trap 'rm -rf "$work"' EXIT
   cd "$work"
+  from_conda() { timeout 60 micromamba create -y -q -p "$work/usr" -c conda-forge "$1" >&2; }
   case "$name" in
-    helm) timeout 60 micromamba create -y -q -p "$work/usr" -c conda-forge kubernetes-helm >&2 ;;
+    helm) from_conda kubernetes-helm ;;
+    kubectl) from_conda kubernetes-client ;;
+    kube-apiserver) from_conda kubernetes-server ;;
+    etcd) from_conda etcd ;;
     promtool)
       timeout 60 apt-get download -qq prometheus >&2 || { timeout 60 apt-get update -qq && timeout 60 apt-get download -qq prometheus; } >&2
       dpkg -x prometheus_*.deb .

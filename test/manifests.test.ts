@@ -1,9 +1,13 @@
 /** The files in `deploy/` start nodes: their settings exist, and have allowed values. */
-import { readFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { parse } from "yaml";
-import { kvorum } from "./support/program.js";
+import { Net } from "./support/netns.js";
+import { kvorum, spawnKvorum, type ProgramOptions } from "./support/program.js";
+import { until } from "./support/until.js";
 
 const read = (name: string): Promise<string> =>
   readFile(fileURLToPath(new URL(`../deploy/${name}`, import.meta.url)), "utf8");
@@ -44,6 +48,43 @@ it("compose.yaml starts three members that find each other and keep their data",
     expect([service.volumes, service.read_only]).toEqual([[`${name}:/data`], true]);
   }
   expect(Object.keys(volumes)).toEqual(["n1", "n2", "n3"]);
+});
+
+it("the members of compose.yaml, each with a network of its own, do what docs/guide/containers.md asks of them", async () => {
+  const { services } = parse(await read("compose.yaml"), { merge: true }) as {
+    readonly services: Readonly<Record<string, { environment: Record<string, string> }>>;
+  };
+  const net = new Net(Object.keys(services));
+  onTestFinished(() => net.destroy());
+  const folder = await mkdtemp(join(tmpdir(), "kvorum-compose-"));
+  onTestFinished(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }));
+  await writeFile(join(folder, "hosts"), net.hosts.map(({ address, name }) => `${address} ${name}\n`).join(""));
+  // In place of Docker's name server.
+  const withNames = [
+    "unshare",
+    "--mount",
+    "sh",
+    "-c",
+    'mount --bind "$0" /etc/hosts && exec "$@"',
+    join(folder, "hosts"),
+  ];
+  const containers = new Map<string, ProgramOptions>();
+  for (const { name, enter } of net.hosts) {
+    const env = { ...(await imageEnvironment()), ...services[name]?.environment, KVORUM_DATA: join(folder, name) };
+    containers.set(name, { env, wrapper: [...enter, ...withNames] });
+    const member = spawnKvorum(["start"], containers.get(name));
+    onTestFinished(() => void member.kill("SIGKILL"));
+  }
+  for (const [name, inside] of containers)
+    await until(`${name} is healthy`, async () => (await kvorum(["health"], inside)).code === 0);
+  const page = await read("../docs/guide/containers.md");
+  let printed = "";
+  for (const [, name = "", command = ""] of page.matchAll(/^docker compose .* exec (\w+) kvorum (.*)$/gm)) {
+    const { code, stdout, stderr } = await kvorum(command.replaceAll("'", "").split(" "), containers.get(name));
+    expect(code, stderr).toBe(0);
+    printed = stdout.toString();
+  }
+  expect(JSON.parse(printed)).toEqual({ items: ["book"] });
 });
 
 it("the container of docs/guide/containers.md has settings that exist", async () => {

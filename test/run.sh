@@ -97,6 +97,8 @@ else
   step chromium browser_is_there
   without=()
   [[ $mode == long ]] || for file in "${more[@]}"; do without+=("--exclude=test/$file.test.ts"); done
+  # It installs Kubernetes.
+  [[ $mode == long ]] || without+=("--exclude=test/guide-kubernetes.test.ts")
   step outside vitest run --project outside "${without[@]}"
 fi
 

@@ -3,12 +3,19 @@ import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
 
+type Name = "helm" | "promtool" | "kubectl" | "kube-apiserver" | "etcd";
 type Checker = (args: readonly string[], input?: string) => SpawnSyncReturns<string>;
 
-/** Finds or installs the program, and returns a function that runs it. If it cannot be had, skips the test, with the reason. */
-export function checker(name: "helm" | "promtool", { skip }: TestContext): Checker {
+/** Finds or installs the program, and returns its path. If it cannot be had, skips the test, with the reason. */
+export function installed(name: Name, { skip }: TestContext): string {
   const script = fileURLToPath(new URL("../checker.sh", import.meta.url));
   const { status, stdout, stderr } = spawnSync("bash", [script, name], { encoding: "utf8" });
   if (status !== 0) skip(`${name} is missing and could not be installed: ${stderr.trim().split("\n").at(-1)}`);
-  return (args, input = "") => spawnSync(stdout.trim(), args, { input, encoding: "utf8" });
+  return stdout.trim();
+}
+
+/** Returns a function that runs the program. */
+export function checker(name: Name, context: TestContext): Checker {
+  const path = installed(name, context);
+  return (args, input = "") => spawnSync(path, args, { input, encoding: "utf8" });
 }
