@@ -334,7 +334,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   ready(): boolean {
     const { boot, clock, membership, storage } = this.#parts;
-    const isKnown = membership.memberTable.isMember(this.self) && !boot.isInQuestion && clock.isKnown;
+    const { memberTable } = membership;
+    const isKnown = memberTable.isMember(this.self) && !memberTable.isIncomplete && !boot.isInQuestion && clock.isKnown;
     const isWriting = storage.stalledMs < limits.diskStallMs && !storage.isFull;
     return this.#refusal() === undefined && isKnown && isWriting;
   }

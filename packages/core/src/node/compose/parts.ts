@@ -148,6 +148,8 @@ export class NodeParts {
     });
     const { buckets, membership } = this;
     const { memberTable } = membership;
+    if (facts.damaged > 0 || facts.skipped.length > 0)
+      memberTable.suspectLoss(assignments.all().flatMap(({ assignment }) => [...assignment.from, ...assignment.to]));
     this.peers = new Peers({ self, clock, calls, deadlines, calleeOf: (name) => memberTable.callee(name) });
     this.placements = new Placements({
       environment,

@@ -34,6 +34,9 @@ export class MemberTable {
   /** Events that this node is publishing instead of their author. */
   readonly #republishing = new Set<string>();
 
+  /** Owners whose joins this node has lost with a damaged record. */
+  #lost: readonly string[] = [];
+
   constructor(options: MemberTableOptions) {
     this.#options = options;
     const { primitives, identity } = options.environment;
@@ -48,6 +51,24 @@ export class MemberTable {
 
   isMember(name: string): boolean {
     return this.#members.has(name);
+  }
+
+  /** Whether an owner that an assignment names still counts as one, because it was not removed. */
+  readonly isCounted = (name: string): boolean => this.#members.has(name) || this.#lost.includes(name);
+
+  /** Whether members are missing from the ring, until gossip brings their joins again. */
+  get isIncomplete(): boolean {
+    return this.#lost.length > 0;
+  }
+
+  /**
+   * Stored facts were unreadable. So those of these owners that are no members may have been lost and not removed. Without
+   * them, this node would form quorums alone and take their partitions (I200).
+   */
+  suspectLoss(owners: readonly string[]): void {
+    const isRemoved = (name: string): boolean =>
+      this.ring.events.some((event) => event.kind === "removed" && event.name === name);
+    this.#lost = [...new Set(owners)].filter((name) => !this.isMember(name) && !isRemoved(name));
   }
 
   members(): readonly Member[] {
@@ -152,6 +173,7 @@ export class MemberTable {
     const { ring } = this;
     this.#members = new Map(ring.members.map((member) => [member.name, member]));
     this.#names = new Map(ring.members.map(({ name, instance }) => [instance, name]));
+    this.suspectLoss(this.#lost);
     this.#options.onRing(ring);
   }
 

@@ -102,7 +102,7 @@ export class Placements {
 
   #compute(partition: number, record: Assignment): KnownPlacement {
     const { memberTable, environment } = this.#options;
-    const placement = placementOf(record, (name) => memberTable.isMember(name));
+    const placement = placementOf(record, memberTable.isCounted);
     const found = { record, placement, isOwn: placement.all.includes(environment.self) };
     this.#known[partition] = found;
     return found;

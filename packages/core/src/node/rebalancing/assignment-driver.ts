@@ -116,7 +116,9 @@ export class AssignmentDriver {
   }
 
   #run(): void {
-    const { table } = this.#options;
+    const { table, memberTable } = this.#options;
+    // The next change of the ring starts another run.
+    if (memberTable.isIncomplete) return;
     const next: PartitionAssignment[] = [];
     const toTell = new Map<string, ToTell[]>();
     let opened = this.#countOpen();

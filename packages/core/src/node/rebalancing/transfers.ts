@@ -138,7 +138,7 @@ export class Transfers {
     if (record.epoch !== epoch || record.phase !== 1 || this.hasConfirmed(partition, epoch)) return;
     if (this.#merges.get(partition)?.epoch === epoch) return;
     const isSyncing = record.from.includes(self) && !synced.has(partition);
-    const sources = sourcesOf(record, self, (name) => memberTable.isMember(name));
+    const sources = sourcesOf(record, self, memberTable.isCounted);
     this.#dropMerge(partition, epoch);
     if (injectedBugs.has("serves-before-data")) return this.#addMerge(partition, epoch, [], isSyncing);
     this.#addMerge(partition, epoch, isSyncing ? this.#others(partition) : sources, isSyncing);
@@ -169,7 +169,7 @@ export class Transfers {
       // A new owner waits until the author tells it to start. If it has started, it no longer waits for sources that
       // were removed from the cluster.
       if (merge !== undefined && merge.epoch !== record.epoch) this.#dropMerge(partition);
-      this.#narrow(partition, (name) => memberTable.isMember(name));
+      this.#narrow(partition, memberTable.isCounted);
     } else if (!synced.has(partition)) {
       const others = this.#others(partition);
       if (merge === undefined || (merge.epoch !== 0 && merge.epoch !== record.epoch)) {
@@ -181,7 +181,7 @@ export class Transfers {
       this.#narrow(partition, (name) => others.includes(name));
     } else if (merge !== undefined) {
       if (merge.epoch !== record.epoch) this.#dropMerge(partition);
-      else this.#narrow(partition, (name) => memberTable.isMember(name));
+      else this.#narrow(partition, memberTable.isCounted);
     }
   }
 

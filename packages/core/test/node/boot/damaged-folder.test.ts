@@ -20,6 +20,27 @@ describe("a node whose data folder is damaged", () => {
     }
   });
 
+  it("does not take owners for removed whose joins it has lost", () => {
+    const cluster = TestCluster.of(2);
+    // n2 records the join of n3, and n1 has recorded those of both others.
+    cluster.members.set("n3", cluster.launchAs("n3", "n3:7401", cluster.emptyStorage(), ["n2:7401"]));
+    cluster.settle();
+    const founder = cluster.node("n1").membership.memberTable.instanceOf("n1") as number;
+    cluster.stop("n3");
+    expect(cluster.put("n1", "k", "v").ok).toBe(true);
+    expect(cluster.member("n3").storage.damageMeta(`origin/${founder.toString(16).padStart(12, "0")}`)).toBe(1);
+    for (const name of ["n1", "n2"]) cluster.cut("n3", name);
+    cluster.restart("n3");
+    cluster.timeline.run(5_000);
+    expect(cluster.node("n3").ready()).toBe(false);
+    expect(cluster.get("n3", "k")).toMatchObject({ failure: { code: "quorum-not-met" } });
+    expect(cluster.put("n3", "other", "v")).toMatchObject({ failure: { code: "quorum-not-met" } });
+    for (const name of ["n1", "n2"]) cluster.heal("n3", name);
+    cluster.settle();
+    expect(cluster.values("n3", "k")).toEqual(["v"]);
+    expect(cluster.node("n3").ready()).toBe(true);
+  });
+
   it("starts if only others' facts or its own address are damaged, and gets them again by gossip", () => {
     const cluster = TestCluster.of(3);
     cluster.put("n2", "k", "v", { w: "all" });
