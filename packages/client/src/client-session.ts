@@ -172,6 +172,8 @@ export class ClientSession implements Dispatcher {
    * they would become siblings, although one program has written them.
    */
   next({ partition, writtenKey }: Question<unknown>, tried: readonly Member[]): Member | undefined {
+    // Beside writes, a key is best read where it is written: the other owners are often a moment behind.
+    if (writtenKey === undefined && this.#writing.size === 0) return this.#router.chooseReader(partition, tried);
     if (writtenKey === undefined) return this.#router.choose(partition, tried);
     const writes = this.#writing.get(writtenKey) ?? { count: 0, member: undefined };
     if (tried.length === 0 && writes.count++ === 0) this.#writing.set(writtenKey, writes);

@@ -89,6 +89,10 @@ export class MemberConnection {
     return this.#greeted && this.open;
   }
 
+  get isGathering(): boolean {
+    return this.greeted && this.#frames.queuedBytes > 0;
+  }
+
   get pending(): number {
     return this.#waiters.size;
   }

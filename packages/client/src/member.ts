@@ -53,6 +53,11 @@ export class Member {
     return this.#connection?.greeted === true;
   }
 
+  /** Whether requests are about to be sent to the member. */
+  get isGathering(): boolean {
+    return this.#connection?.isGathering === true;
+  }
+
   /** Connecting: the greeting has not arrived yet. */
   get dialling(): boolean {
     return this.#connection?.open === true && !this.#connection.greeted;

@@ -15,6 +15,8 @@ const NOBODY: readonly Member[] = [];
  * coordinator, which orders them, instead of becoming siblings or being merged.
  */
 const PREFERENCE = 16;
+/** Reads join others only up to so many pending requests, so that several members work at the same time. */
+const SHARED_LOAD_MAX = 32;
 
 export class Router {
   readonly #members = new Map<Address, Member>();
@@ -24,6 +26,7 @@ export class Router {
   /** Members that own nothing, and seeds. Each accepts any request and forwards it. */
   #anyone: readonly Member[];
   #turn = 0;
+  #lastReader: Member | undefined;
 
   constructor(
     readonly peer: ClientPeer,
@@ -68,6 +71,17 @@ export class Router {
     if (chosen !== undefined) chosen.lastTurn = ++this.#turn;
     for (const owner of owners) if (!owner.ready) owner.prepare();
     return chosen;
+  }
+
+  /**
+   * Like {@link choose}, for a read. With TLS, each message costs more. So the read joins the last one if that
+   * has not left yet, and the two also share their messages between the owners.
+   */
+  chooseReader(partition: number, tried: readonly Member[]): Member | undefined {
+    const last = this.peer.secure && this.#lastReader;
+    const hasRoom = last?.isGathering === true && last.load < SHARED_LOAD_MAX && tried.length === 0;
+    if (hasRoom && this.#ownersOf(partition).includes(last)) return last;
+    return (this.#lastReader = this.choose(partition, tried));
   }
 
   get members(): readonly Member[] {

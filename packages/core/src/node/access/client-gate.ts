@@ -2,8 +2,7 @@
 import type { AccessControl } from "../../access/access-control.js";
 import { everyone, refusalOf, refusalTexts, scopeOf, type Caller, type Needs } from "../../access/rights.js";
 import { fail, type Outcome } from "../../base/failure.js";
-import { SLASH } from "../../base/key-id.js";
-import type { Primitives } from "../../base/primitives.js";
+import { BucketNames, SLASH } from "../../base/key-id.js";
 import type { Log } from "../../ports/log.js";
 import type { Link } from "../../ports/network.js";
 import type { ClientRequest } from "../../wire/client-messages.js";
@@ -32,14 +31,14 @@ export function isFromClient(message: Message): message is FromClient {
 
 export class ClientGate {
   readonly #access: AccessControl;
-  readonly #primitives: Primitives;
+  readonly #buckets: BucketNames;
   readonly #log: Log;
   /** By the greeting of their connection. */
   readonly #callers = new WeakMap<Hello, Caller>();
 
   constructor({ access, primitives, log }: Pick<Environment, "access" | "primitives" | "log">) {
     this.#access = access;
-    this.#primitives = primitives;
+    this.#buckets = new BucketNames(primitives);
     this.#log = log;
   }
 
@@ -49,9 +48,10 @@ export class ClientGate {
    */
   pass(message: FromClient, { hello: from, certified }: Link): FromClient | Outcome<never> {
     if (!this.#access.isRequired) return message;
-    const caller = this.#callers.get(from) ?? this.#access.identify(credentialOf(from, certified));
+    const known = this.#callers.get(from);
+    const caller = known ?? this.#access.identify(credentialOf(from, certified));
     if (caller === everyone) return message;
-    if (caller !== undefined) this.#callers.set(from, caller);
+    if (caller !== undefined && caller !== known) this.#callers.set(from, caller);
     const isOverAll = message.kind === "client-conflicts" && message.bucket === "";
     if (isOverAll && caller?.isValid === true) {
       const scope = scopeOf(caller, ["list"], undefined);
@@ -75,8 +75,7 @@ export class ClientGate {
   #bucketOf(message: FromClient): string | undefined {
     if ("bucket" in message) return message.bucket;
     if (!("id" in message)) return undefined;
-    const slash = message.id.indexOf(SLASH);
     // An id without a slash names no bucket, and no right covers it.
-    return slash < 0 ? "" : this.#primitives.text.decode(message.id, 0, slash);
+    return message.id.includes(SLASH) ? this.#buckets.of(message.id) : "";
   }
 }
