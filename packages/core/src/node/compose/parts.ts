@@ -151,12 +151,7 @@ export class NodeParts {
     if (facts.damaged > 0 || facts.skipped.length > 0)
       memberTable.suspectLoss(assignments.all().flatMap(({ assignment }) => [...assignment.from, ...assignment.to]));
     this.peers = new Peers({ self, clock, calls, deadlines, calleeOf: (name) => memberTable.callee(name) });
-    this.placements = new Placements({
-      environment,
-      table: assignments,
-      memberTable,
-      synced: options.synced,
-    });
+    this.placements = new Placements({ environment, table: assignments, memberTable, synced: options.synced });
     const { peers, placements } = this;
 
     // replica
