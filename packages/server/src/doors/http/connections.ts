@@ -208,12 +208,15 @@ export class Connection {
   }
 
   #end(heldBytes: number): void {
-    this.#isBusy = false;
     this.account.release(heldBytes);
     const next = this.#waiting.shift();
+    this.#isBusy = next !== undefined;
     if (next === undefined) return this.account.wait("nothing", this.clock.monotonicMs());
     this.account.release(WAITING_REQUEST_BYTES);
-    // The client has disconnected: its next request is not carried out.
-    if (!this.socket.destroyed) this.#begin(next);
+    // In a later turn, so that a client with many requests ahead does not keep all others waiting.
+    setImmediate(() => {
+      // The client has disconnected: its next request is not carried out.
+      if (!this.socket.destroyed) this.#begin(next);
+    });
   }
 }
