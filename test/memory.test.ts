@@ -1,7 +1,7 @@
 /** A real node stays within 1 GB while its cache is full and both of its ports are flooded at once (I153, I198). */
 import { readFile } from "node:fs/promises";
 import type { Socket } from "node:net";
-import { bytes, connect } from "@kvorum/client";
+import { bytes, connect, type Kvorum } from "@kvorum/client";
 import { expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
@@ -22,10 +22,8 @@ function deaf(...parts: readonly (string | Uint8Array)[]): Socket {
 }
 
 /** Writes and reads 64 MiB each, all at once. The node may refuse any of it. */
-async function greedy(): Promise<void> {
-  const client = await connect(cluster().node(0).peer, { timeout: 10_000 });
+async function greedy(client: Kvorum, name: number): Promise<void> {
   const bucket = client.bucket("large", { codec: bytes() });
-  const name = Math.random();
   await Promise.allSettled([
     ...times(64, (at) => bucket.put(`${name}-${at}`, VALUE)),
     ...times(64, (at) => bucket.get(`k${at}`).then(() => {})),
@@ -34,14 +32,15 @@ async function greedy(): Promise<void> {
 }
 
 it("needs less than 1 GB under floods at both ports, and serves on", async () => {
-  const { http, pid } = cluster().node(0);
+  const { http, peer, pid } = cluster().node(0);
   for (let at = 0; at < 300; at++) expect((await http.put(kv("large", `k${at}`), VALUE)).status).toBe(204);
+  const clients = await Promise.all(times(12, () => connect(peer, { timeout: 10_000 })));
   const head = (method: string): string => `${method} ${kv("large", "k0")} HTTP/1.1\r\nHost: localhost\r\n`;
   const sockets = [
     ...times(100, () => deaf(`${head("GET")}\r\n`.repeat(500))),
     ...times(300, () => deaf(`${head("PUT")}Content-Length: ${VALUE.length}\r\n\r\n`, VALUE.subarray(1))),
   ];
-  await Promise.all(times(12, greedy));
+  await Promise.all(clients.map(greedy));
   for (const socket of sockets) socket.destroy();
   await until("it takes writes", async () => (await http.put(kv("large", "after"), VALUE)).status === 204);
   const [, peakKiB] = /VmHWM:\s*(\d+)/.exec(await readFile(`/proc/${pid}/status`, "utf8")) ?? [];
