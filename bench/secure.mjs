@@ -3,8 +3,8 @@
  * What tokens and TLS cost: two clusters of three nodes on this machine, one with both and one without, under the same load in turns. Usage, after
  * `npm run build`: node bench/secure.mjs [WORKLOAD [SECONDS [ROUNDS]]]
  *
- * Prints the best round of each: operations a second, and the nodes' processor time for one operation. Other work on the machine only makes a round slower.
- * Rounds of a second or two measure mostly how connections are opened.
+ * Prints the medians of many short rounds on connections that stay open. The speed of a virtual machine changes from second to second, so each
+ * round is compared with the other cluster's round beside it.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -14,12 +14,20 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { connect } from "@kvorum/client";
+import { clientTarget } from "../packages/server/dist/bench/client-target.js";
+import { loadRecords } from "../packages/server/dist/bench/load-records.js";
+import { runLoad } from "../packages/server/dist/bench/load.js";
+import { ValueSource, Workload } from "../packages/server/dist/bench/workloads.js";
 
-const [workload = "a", seconds = "6", rounds = "3"] = process.argv.slice(2);
+const [workload = "a", seconds = "0.5", rounds = "21"] = process.argv.slice(2);
 const bin = fileURLToPath(new URL("../packages/server/bin/kvorum.js", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "kvorum-secure-"));
 const NAMES = ["n1", "n2", "n3"];
 const TICKS_PER_SECOND = 100;
+const RECORDS = 20_000;
+const VALUE_BYTES = 1_024;
+const IN_FLIGHT = 64;
 const processes = [];
 
 /** Runs a command of kvorum, and returns what it prints. */
@@ -61,7 +69,7 @@ async function cluster(name, flagsOf, envOf = () => ({})) {
   }
   const env = envOf(url);
   while (!JSON.parse(await kvorum(["status", "--json"], env)).settled) await sleep(200);
-  return { name, nodes, env, rate: 0, cpuMicros: Infinity };
+  return { name, nodes, env, rates: [], cpuMicros: [] };
 }
 
 /** The processor time that a process has used so far, in seconds. */
@@ -71,8 +79,19 @@ function cpuOf({ pid }) {
 }
 
 const cpuOfAll = ({ nodes }) => nodes.reduce((sum, node) => sum + cpuOf(node), 0);
-const bench = async (env, ...more) =>
-  JSON.parse(await kvorum(["bench", "--workload", workload, "--records", "20000", "--json", ...more], env));
+const median = (numbers) => numbers.toSorted((a, b) => a - b)[numbers.length >> 1];
+
+/** Fills a cluster, and returns a function that loads it for so many milliseconds. */
+async function loadOf({ env }) {
+  const { members } = JSON.parse(await kvorum(["status", "--json"], env));
+  const tls = env.KVORUM_TLS && { ca: readFileSync(env.KVORUM_TLS) };
+  const client = await connect(members[0].address, { token: env.KVORUM_TOKEN, tls });
+  await client.configure("bench", { conflicts: "lww" });
+  const [target, values] = [clientTarget(client, "bench", VALUE_BYTES), new ValueSource(VALUE_BYTES, 0)];
+  await loadRecords(target, RECORDS, values, IN_FLIGHT);
+  const load = { target, values, workload: new Workload(workload, RECORDS, 1), concurrency: IN_FLIGHT, warmupMs: 0 };
+  return (durationMs) => runLoad({ ...load, durationMs });
+}
 
 try {
   execFileSync(process.execPath, [bin, "certs", "init", "--dir", folder], { stdio: "ignore" });
@@ -94,22 +113,25 @@ try {
       }),
     ),
   ];
-  for (const { env } of clusters) await bench(env, "--seconds", "1", "--warmup", "3");
+  for (const each of clusters) {
+    each.load = await loadOf(each);
+    await each.load(4_000);
+  }
   for (let round = 0; round < Number(rounds); round++) {
     for (const each of round % 2 === 0 ? clusters : clusters.toReversed()) {
       const before = cpuOfAll(each);
-      const { ops, opsPerSecond } = await bench(each.env, "--no-load", "--warmup", "1", "--seconds", seconds);
-      each.cpuMicros = Math.min(each.cpuMicros, (1e6 * (cpuOfAll(each) - before)) / ops);
-      each.rate = Math.max(each.rate, opsPerSecond);
+      const { ops, opsPerSecond } = await each.load(seconds * 1_000);
+      each.cpuMicros.push((1e6 * (cpuOfAll(each) - before)) / ops);
+      each.rates.push(opsPerSecond);
     }
   }
-  for (const { name, rate, cpuMicros } of clusters)
+  for (const { name, rates, cpuMicros } of clusters)
     console.log(
-      `${name}: ${rate.toFixed(0)} operations a second, ${cpuMicros.toFixed(0)} µs of the nodes' processor time for each`,
+      `${name}: ${median(rates).toFixed(0)} operations a second, ${median(cpuMicros).toFixed(0)} µs of the nodes' processor time for each`,
     );
   const [plain, secure] = clusters;
-  const ratios = [secure.rate / plain.rate, plain.cpuMicros / secure.cpuMicros].map((ratio) => ratio.toFixed(2));
-  console.log(`secure / plain: ${ratios[0]} of the rate, ${ratios[1]} for the same processor time`);
+  const ratio = median(secure.rates.map((rate, round) => rate / plain.rates[round]));
+  console.log(`secure / plain: ${ratio.toFixed(2)} of the rate`);
 } finally {
   for (const child of processes) child.kill("SIGKILL");
   await sleep(200);
