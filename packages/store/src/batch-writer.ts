@@ -6,6 +6,7 @@ import { assert, type Batch, type MetaWrite, type RecordWrite } from "@kvorum/co
 import { high32, low32, type Hash64 } from "./format/hash.js";
 import { encodePredecessor, type Predecessor } from "./format/predecessor.js";
 import {
+  emptyHead,
   encodeRecord,
   HEAD_BYTES,
   isFact,
@@ -36,7 +37,6 @@ export interface Counts {
 }
 
 const NOTHING = new Uint8Array(0);
-const NO_DIGEST = { digestHigh: 0, digestLow: 0, mark: 0, tag: 0 };
 
 export class BatchWriter {
   readonly #options: BatchWriterOptions;
@@ -44,10 +44,7 @@ export class BatchWriter {
   opening: Predecessor | undefined;
   #sequence: number;
   #facts: number;
-  readonly #head: { -readonly [Field in keyof Head]: Head[Field] } = {
-    ...{ kind: 0, isLast: false, isMoved: false, partition: 0, keyLength: 0, valueLength: 0, tag: 0, mark: 0 },
-    ...{ facts: 0, sequence: 0, hashHigh: 0, hashLow: 0, digestHigh: 0, digestLow: 0, proven: 0 },
-  };
+  readonly #head = emptyHead(kinds.put);
 
   constructor(options: BatchWriterOptions, opening: Predecessor | undefined, counts: Counts) {
     this.#options = options;
@@ -90,8 +87,7 @@ export class BatchWriter {
     if (before === undefined) return;
     this.opening = undefined;
     group.opens = before;
-    const fields = { ...NO_DIGEST, kind: kinds.opened, partition: 0, high: 0, low: 0 };
-    this.#append(group, fields, NOTHING, encodePredecessor(before), true);
+    this.#append(group, withoutValue(kinds.opened), NOTHING, encodePredecessor(before), true);
   }
 
   #record(group: Group, write: RecordWrite, isLast: boolean): void {
@@ -100,7 +96,7 @@ export class BatchWriter {
     const [high, low] = [high32(hash), low32(hash)];
     const name: Name = { high, low, fingerprint: fingerprint(key) };
     if (value === undefined) {
-      const fields = { ...NO_DIGEST, kind: kinds.remove, partition, high, low, digestLow: name.fingerprint };
+      const fields = withoutValue(kinds.remove, partition, high, low, name.fingerprint);
       this.#append(group, fields, key, NOTHING, isLast, name.fingerprint);
       group.undo.remove(index, partition, name);
       return;
@@ -125,7 +121,7 @@ export class BatchWriter {
     this.#open(group);
     // The record names its own position as the boundary. When a merge copies it into a later segment, it still removes only what was written before
     // this position.
-    const fields = { ...NO_DIGEST, kind: kinds.drop, partition, high: segment.id, low: segment.end / UNIT_BYTES };
+    const fields = withoutValue(kinds.drop, partition, segment.id, segment.end / UNIT_BYTES);
     this.#append(group, fields, NOTHING, NOTHING, isLast);
     group.undo.drop(this.#options.index, partition);
   }
@@ -139,7 +135,7 @@ export class BatchWriter {
     const offset = segment.end / UNIT_BYTES;
     const units = recordBytes(key.length, value?.length ?? 0) / UNIT_BYTES;
     this.#facts = (this.#facts + 1) >>> 0;
-    this.#append(group, { ...NO_DIGEST, kind, partition: 0, high: 0, low: 0 }, key, value ?? NOTHING, isLast);
+    this.#append(group, withoutValue(kind), key, value ?? NOTHING, isLast);
     const copy = value?.slice();
     segment.entries?.facts.push({ name, value: copy, offset, units });
     const fact = copy === undefined ? undefined : { value: copy, slot: segment.slot, offset, units };
@@ -147,7 +143,7 @@ export class BatchWriter {
   }
 
   #heard(group: Group, isLast: boolean): void {
-    this.#append(group, { ...NO_DIGEST, kind: kinds.heard, partition: 0, high: 0, low: 0 }, NOTHING, NOTHING, isLast);
+    this.#append(group, withoutValue(kinds.heard), NOTHING, NOTHING, isLast);
   }
 
   /** Writes a record into the group and lists it for the segment's index file. Returns where its words begin in that list. */
@@ -166,7 +162,8 @@ export class BatchWriter {
     const offset = segment.end;
     const at = slab.take(length);
     assert(group.base + at === offset, "a record lies in the file where the index says");
-    slab.bytes.fill(0, at + HEAD_BYTES + key.length + value.length, at + length);
+    for (let padding = at + HEAD_BYTES + key.length + value.length; padding < at + length; padding++)
+      slab.bytes[padding] = 0;
     const { kind, high, low } = fields;
     const head = this.#headOf(fields, key.length, value.length, isLast, group.base);
     encodeRecord(this.#options.hash64, slab.bytes, slab.view, at, segment.id, offset, head, key, value);
@@ -196,4 +193,9 @@ export class BatchWriter {
     head.proven = proven;
     return head;
   }
+}
+
+/** The fields of a record that is not a key's value. */
+function withoutValue(kind: number, partition = 0, high = 0, low = 0, digestLow = 0): RecordFields {
+  return { kind, partition, high, low, digestHigh: 0, digestLow, mark: 0, tag: 0 };
 }

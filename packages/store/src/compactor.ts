@@ -1,5 +1,5 @@
 /** Maintains the segments in the background: prepares the next one, writes index files, merges, and keeps disk space free for merging. */
-import { assert } from "@kvorum/core";
+import { assert, limits } from "@kvorum/core";
 import type { RecordCache } from "./record-cache.js";
 import { WriteThrottle } from "./write-throttle.js";
 import type { Disk, DiskError } from "./disk.js";
@@ -7,9 +7,17 @@ import type { Hash64 } from "./format/hash.js";
 import type { KeyIndex } from "./index/key-index.js";
 import type { Counts } from "./batch-writer.js";
 import type { LogWriter } from "./log-writer.js";
-import { Merge } from "./merge.js";
+import { Merge, type MergeOptions } from "./merge.js";
 import type { Pace } from "./merge-output.js";
-import { urgencyAt, planMerge, spaceBounds, type SegmentStats, type SpaceBounds } from "./merge-plan.js";
+import {
+  urgencyAt,
+  planMerge,
+  segmentBytesFor,
+  spaceBounds,
+  type MergeLimits,
+  type SegmentStats,
+  type SpaceBounds,
+} from "./merge-plan.js";
 import type { Segment, SegmentSet } from "./segment.js";
 import type { SegmentFiles } from "./segment-files.js";
 import { run, wait, type Task } from "./task.js";
@@ -23,6 +31,7 @@ export interface CompactorOptions {
   readonly cache: RecordCache;
   readonly files: SegmentFiles;
   readonly segmentBytes: number;
+  readonly segmentBytesMin: number;
   readonly spaceTarget: number;
   /** With no more free bytes than this, writes of values are refused, so that merging still has room to free some. */
   readonly reserveBytes: number;
@@ -41,6 +50,8 @@ const WRITES_LEAST = 1 / 4;
 
 export class Compactor {
   readonly #options: CompactorOptions;
+  /** One object for all merges. V8 gives each result of a spread a new shape, and would compile the merge again for it. */
+  readonly #mergeOptions: MergeOptions;
   #writer: LogWriter | undefined;
   #spare: Segment | undefined;
   #isMaking = false;
@@ -67,6 +78,13 @@ export class Compactor {
 
   constructor(options: CompactorOptions) {
     this.#options = options;
+    this.#mergeOptions = {
+      ...options,
+      barrier: (done) => this.#barrier(done),
+      counts: () => this.#counts(),
+      urgency: () => this.#urgency,
+      onStep: (bytes) => this.#stepped(bytes),
+    };
   }
 
   /** Called once the writer exists; the writer needs the compactor first. */
@@ -81,9 +99,25 @@ export class Compactor {
     return this.#freeBytes <= this.#options.reserveBytes;
   }
 
+  get #segmentBytes(): number {
+    const { segments, segmentBytesMin, segmentBytes } = this.#options;
+    return segmentBytesFor(segments.liveBytes, segmentBytesMin, segmentBytes);
+  }
+
+  get #limits(): MergeLimits {
+    const { segmentBytes, spaceTarget } = this.#options;
+    const allowedBytes = segmentBytes * limits.storeSegmentsLeast;
+    return {
+      segmentBytes: this.#segmentBytes,
+      allowedBytes,
+      spaceTarget,
+      isTight: this.isTight,
+      inputsMax: INPUTS_MAX,
+    };
+  }
+
   get #bounds(): SpaceBounds {
-    const { segmentBytes, spaceTarget, segments } = this.#options;
-    return spaceBounds(segments.liveBytes, { segmentBytes, spaceTarget, isTight: this.isTight });
+    return spaceBounds(this.#options.segments.liveBytes, this.#limits);
   }
 
   get #urgency(): number {
@@ -93,8 +127,8 @@ export class Compactor {
   /** For the throttle: how many bytes may be written for each byte that the merge copies, so that both fit. Infinite when writes need not wait. */
   #perCopied(bytes: number): number {
     if ((!this.#isMerging && this.#closings === 0) || this.#barriers > 0) return Number.POSITIVE_INFINITY;
-    const { segmentBytes, segments } = this.#options;
-    const room = this.#bounds.mostBytes - segments.totalBytes - segmentBytes * MARGIN_SHARE;
+    const { segments } = this.#options;
+    const room = this.#bounds.mostBytes - segments.totalBytes - this.#segmentBytes * MARGIN_SHARE;
     const left = this.#inputs.reduce((sum, { liveBytes }) => sum + liveBytes, 0);
     if (!this.#isCopying || left === 0) return room >= bytes ? Number.POSITIVE_INFINITY : 0;
     return Math.max(WRITES_LEAST, (room - left) / left);
@@ -107,7 +141,7 @@ export class Compactor {
   /** The segment for the next group: the prepared one when the current one is full. */
   nextSegment(current: Segment): Segment {
     const spare = this.#spare;
-    if (spare === undefined || (current.end < this.#options.segmentBytes && !this.#mustRotate)) return current;
+    if (spare === undefined || (current.end < this.#segmentBytes && !this.#mustRotate)) return current;
     this.#spare = undefined;
     this.#mustRotate = false;
     return spare;
@@ -131,7 +165,8 @@ export class Compactor {
   look(): void {
     const writer = this.#writer;
     if (writer === undefined || writer.hasFailed || this.#isClosing) return;
-    const { segmentBytes, segments } = this.#options;
+    const { segments } = this.#options;
+    const segmentBytes = this.#segmentBytes;
     if (this.#spare === undefined && !this.#isMaking && writer.active.end > segmentBytes * SPARE_AT) this.#makeSpare();
     const total = segments.totalBytes;
     const isDue = Math.abs(total - this.#lookedAtBytes) > segmentBytes * LOOK_SHARE || this.isTight;
@@ -205,15 +240,14 @@ export class Compactor {
   }
 
   #plan(): readonly number[] {
-    const { segmentBytes, spaceTarget, segments } = this.#options;
+    const { segments } = this.#options;
     const stats: SegmentStats[] = [];
     const active = { bytes: 0, liveBytes: 0 };
     for (const { id, bytes, liveBytes, pinnedBytes, isClosed } of segments.all) {
       if (isClosed) stats.push({ id, bytes, liveBytes, pinnedBytes });
       else [active.bytes, active.liveBytes] = [active.bytes + bytes, active.liveBytes + liveBytes];
     }
-    const { isTight } = this;
-    return planMerge(stats, active, { segmentBytes, spaceTarget, isTight, inputsMax: INPUTS_MAX });
+    return planMerge(stats, active, this.#limits);
   }
 
   *#merge(): Task<DiskError | undefined> {
@@ -234,12 +268,7 @@ export class Compactor {
     const inputs = this.#closed().filter(({ id }) => plan.includes(id));
     const output = yield* this.#rotate();
     if (typeof output === "string") return output;
-    const barrier = (done: (isWhole: boolean) => void): void => this.#barrier(done);
-    const shared = {
-      ...{ ...this.#options, barrier, counts: () => this.#counts(), urgency: () => this.#urgency },
-      onStep: (bytes: number) => this.#stepped(bytes),
-    };
-    const merge = new Merge(shared, inputs, output);
+    const merge = new Merge(this.#mergeOptions, inputs, output);
     this.#inputs = inputs;
     const error = yield* merge.run();
     if (error !== undefined && !output.isClosed) this.#unfinished = merge;

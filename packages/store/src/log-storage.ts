@@ -22,7 +22,7 @@ import { SEGMENT_HEADER_BYTES } from "./format/segment-header.js";
 import type { Settle } from "./group.js";
 import type { Compactor } from "./compactor.js";
 import { nameAt, type KeyIndex, type Name } from "./index/key-index.js";
-import { ENTRY_WORDS, FLAG_DAMAGED, word, type IsWanted } from "./index/partition-table.js";
+import { ENTRY_WORDS, isDamaged, word, type IsWanted } from "./index/partition-table.js";
 import type { LogWriter } from "./log-writer.js";
 import { ABSENT, DAMAGED, outcomeOf, type ReadFor, type ReadRecord, type RecordReader } from "./record-reader.js";
 import { placeIn, type RecordPlace } from "./record-place.js";
@@ -97,13 +97,8 @@ export class LogStorage implements Storage {
 
   /** The value if it is cached, `absent` if there is no record, undefined if only {@link get} can tell. Allocates no objects, because nearly all reads end here. */
   peek(key: RecordKey): Uint8Array | "absent" | undefined {
-    const { index, reader, writer } = this.#parts;
-    if (writer.hasFailed) return undefined;
-    const table = index.tableOf(key.partition);
-    // The fingerprint is not needed, because the cache compares the whole key.
-    const at = table?.find(high32(key.hash), low32(key.hash)) ?? -1;
-    if (table === undefined || at < 0) return "absent";
-    return isDamaged(table.words, at) ? undefined : reader.cached(table.words, at, key.key);
+    const { reader, writer } = this.#parts;
+    return writer.hasFailed ? undefined : reader.cached(key);
   }
 
   #read(key: RecordKey, done: (outcome: ReadOutcome) => void): void {
@@ -356,10 +351,6 @@ export class LogStorage implements Storage {
     }
     return [...hashes];
   }
-}
-
-function isDamaged(entries: Uint32Array, at: number): boolean {
-  return ((entries[at + word.marks] as number) & FLAG_DAMAGED) !== 0;
 }
 
 function entryAt(entries: Uint32Array, at: number): IndexEntry {

@@ -3,8 +3,19 @@ import { assert, limits } from "@kvorum/core";
 import type { Counts } from "./batch-writer.js";
 import type { DiskError } from "./disk.js";
 import type { Hash64 } from "./format/hash.js";
-import { encodeRecord, isFact, isPinned, kinds, recordBytes, UNIT_BYTES, type Head } from "./format/record.js";
+import {
+  emptyHead,
+  encodeRecord,
+  isFact,
+  isPinned,
+  kinds,
+  markMoved,
+  recordBytes,
+  UNIT_BYTES,
+  type Head,
+} from "./format/record.js";
 import type { KeyIndex } from "./index/key-index.js";
+import { word } from "./index/partition-table.js";
 import { listRecord } from "./list-record.js";
 import type { Segment } from "./segment.js";
 import type { SegmentFiles } from "./segment-files.js";
@@ -46,6 +57,8 @@ export class MergeOutput {
   readonly #options: OutputOptions;
   readonly #slab = new Slab();
   readonly #onFlushed: () => void;
+  /** How much a merge works on before it lets others have a turn. */
+  readonly sliceBytes: number;
   #flushed: Flushed;
   copiedBytes = 0;
 
@@ -57,6 +70,7 @@ export class MergeOutput {
   ) {
     this.#options = options;
     this.#onFlushed = onFlushed;
+    this.sliceBytes = Math.min(limits.mergeSliceBytes, options.segmentBytes / SLICES_LEAST);
     this.#flushed = flushedOf(segment);
   }
 
@@ -65,16 +79,42 @@ export class MergeOutput {
     return this.segment.end;
   }
 
-  add(from: Head, key: Uint8Array, value: Uint8Array, fingerprint: number): void {
-    const { segment } = this;
+  /** Whether a full slice has been collected. */
+  get isSliceFull(): boolean {
+    return this.#slab.used >= this.sliceBytes;
+  }
+
+  /** Encodes a new record. */
+  add(head: Head, key: Uint8Array, value: Uint8Array, fingerprint: number): void {
     const length = recordBytes(key.length, value.length);
-    const offset = segment.end;
     const at = this.#slab.take(length);
-    assert(this.#flushed.end + at === offset, "a copy lies in the file where the index will say");
-    this.#slab.bytes.fill(0, at, at + length);
-    const head = this.#headOf(from, offset - at);
     const { bytes, view } = this.#slab;
-    encodeRecord(this.#options.hash64, bytes, view, at, segment.id, offset, head, key, value);
+    bytes.fill(0, at, at + length);
+    encodeRecord(this.#options.hash64, bytes, view, at, this.segment.id, this.end, head, key, value);
+    this.#place(head, at, length, fingerprint);
+  }
+
+  /** Copies a record of another segment that has passed its checks. */
+  copy(head: Head, record: Uint8Array, fingerprint: number): void {
+    const length = recordBytes(head.keyLength, head.valueLength);
+    const at = this.#slab.take(length);
+    this.#slab.bytes.set(record, at);
+    this.#place(head, at, length, fingerprint);
+  }
+
+  /** Makes the record at `at` in the slab the next one of the segment. */
+  #place(head: Head, at: number, length: number, fingerprint: number): void {
+    const { segment } = this;
+    const { hash64, counts } = this.#options;
+    const offset = segment.end;
+    const proven = this.#flushed.end;
+    assert(proven + at === offset, "a copy lies in the file where the index will say");
+    markMoved(hash64, this.#slab.bytes, this.#slab.view, at, {
+      segment: segment.id,
+      offset,
+      proven,
+      facts: counts().facts,
+    });
     segment.end += length;
     if (isPinned(head.kind)) segment.pin(length / UNIT_BYTES);
     if (isFact(head.kind)) return;
@@ -82,36 +122,9 @@ export class MergeOutput {
     listRecord(segment, { kind, partition, high, low, digestHigh, digestLow, mark, tag }, fingerprint, offset, length);
   }
 
-  /** Written field by field: a spread followed by more fields costs a microsecond, and this runs for each record. */
-  #headOf(from: Head, proven: number): Head {
-    const { kind, partition, keyLength, valueLength, tag, mark, sequence } = from;
-    const { hashHigh, hashLow, digestHigh, digestLow } = from;
-    const { facts } = this.#options.counts();
-    const isLast = true;
-    const isMoved = true;
-    return {
-      kind,
-      isLast,
-      isMoved,
-      partition,
-      keyLength,
-      valueLength,
-      tag,
-      mark,
-      facts,
-      sequence,
-      hashHigh,
-      hashLow,
-      digestHigh,
-      digestLow,
-      proven,
-    };
-  }
-
   /** Flushes if a full slice has been collected. */
   *flushSlice(): Task<DiskError | undefined> {
-    const sliceBytes = Math.min(limits.mergeSliceBytes, this.#options.segmentBytes / SLICES_LEAST);
-    return this.#slab.used < sliceBytes ? undefined : yield* this.flush();
+    return this.isSliceFull ? yield* this.flush() : undefined;
   }
 
   *flush(): Task<DiskError | undefined> {
@@ -144,7 +157,7 @@ export class MergeOutput {
 
   /** Appends the record that marks the segment as complete, then writes its index file. */
   *seal(): Task<DiskError | undefined> {
-    this.add(headOf({ kind: kinds.sealed, keyLength: 0, valueLength: 0 }), NOTHING, NOTHING, 0);
+    this.add(emptyHead(kinds.sealed), NOTHING, NOTHING, 0);
     const error = yield* this.flush();
     if (error !== undefined) return error;
     const { files, index } = this.#options;
@@ -169,15 +182,12 @@ function flushedOf({ end, entries, pinnedRecords, pinnedUnits }: Segment): Flush
   return { end, entries: entries?.length ?? 0, facts: entries?.facts.length ?? 0, pinned };
 }
 
-/** The head of a record that the merge itself creates. */
-export function headOf(said: {
-  readonly kind: number;
-  readonly keyLength: number;
-  readonly valueLength: number;
-}): Head {
-  return {
-    ...said,
-    ...{ isLast: true, isMoved: true, partition: 0, tag: 0, mark: 0, facts: 0, sequence: 0, proven: 0 },
-    ...{ hashHigh: 0, hashLow: 0, digestHigh: 0, digestLow: 0 },
-  };
+/** The head of a record that stands in for a damaged one. Its entry, at `at` in `words`, has everything but the key's name. */
+export function headFromWords(words: Uint32Array, at: number, kind: number, partition: number): Head {
+  const head = emptyHead(kind);
+  head.partition = partition;
+  head.hashHigh = words[at + word.hashHigh] as number;
+  head.hashLow = words[at + word.hashLow] as number;
+  head.digestLow = words[at + word.fingerprint] as number;
+  return head;
 }

@@ -5,9 +5,9 @@
 import type { DiskError } from "./disk.js";
 import { LISTED_WORDS, listed, type EntryList } from "./format/entry-list.js";
 import type { Hash64 } from "./format/hash.js";
-import { decodeHead, keyOf, kinds, recordBytes, UNIT_BYTES, type Head } from "./format/record.js";
+import { decodeHead, emptyHead, keyOf, kinds, recordBytes, UNIT_BYTES } from "./format/record.js";
 import { nameAt, type KeyIndex } from "./index/key-index.js";
-import { headOf, NOTHING, type MergeOutput } from "./merge-output.js";
+import { headFromWords, NOTHING, type MergeOutput } from "./merge-output.js";
 import { word } from "./index/partition-table.js";
 import type { Segment, SegmentSet } from "./segment.js";
 import type { SegmentFiles } from "./segment-files.js";
@@ -83,7 +83,7 @@ export class PinnedCopier {
     const output = this.#output;
     const key = this.#options.encodeName(name);
     const offset = output.end / UNIT_BYTES;
-    output.add(headOf({ kind: kinds.removeFact, keyLength: key.length, valueLength: 0 }), key, NOTHING, 0);
+    output.add(emptyHead(kinds.removeFact, key.length), key, NOTHING, 0);
     const units = recordBytes(key.length, 0) / UNIT_BYTES;
     output.segment.entries?.facts.push({ name, value: undefined, offset, units });
   }
@@ -95,13 +95,4 @@ function* pinnedIn(entries: EntryList): Iterable<number> {
     const kind = (entries.words[at + listed.partitionAndKind] as number) & 0xffff;
     if (kind === kinds.remove || kind === kinds.drop || kind === kinds.heard) yield at;
   }
-}
-
-/** When the removal record itself is damaged, the index file still has everything but the key's name. */
-function headFromWords(words: Uint32Array, at: number, kind: number, partition: number): Head {
-  return {
-    ...headOf({ kind, keyLength: 0, valueLength: 0 }),
-    ...{ partition, hashHigh: words[at] as number, hashLow: words[at + 1] as number },
-    digestLow: words[at + listed.fingerprint] as number,
-  };
 }

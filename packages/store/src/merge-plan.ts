@@ -10,7 +10,10 @@ export interface SegmentStats {
 }
 
 export interface MergeLimits {
+  /** The size of new segments: see {@link segmentBytesFor}. */
   readonly segmentBytes: number;
+  /** The store may have this size however little of it is live. */
+  readonly allowedBytes: number;
   /** A merge starts when all bytes exceed the live bytes by this factor. */
   readonly spaceTarget: number;
   readonly inputsMax: number;
@@ -27,11 +30,23 @@ export interface SpaceBounds {
 
 export function spaceBounds(
   liveBytes: number,
-  { segmentBytes, spaceTarget, isTight }: Omit<MergeLimits, "inputsMax">,
+  { segmentBytes, allowedBytes, spaceTarget, isTight }: Omit<MergeLimits, "inputsMax">,
 ): SpaceBounds {
   const most = Math.max(fixed.storeSpaceMax, spaceTarget);
-  const mostBytes = Math.max(liveBytes * most, isTight ? 0 : segmentBytes * fixed.storeSegmentsLeast);
-  return { startBytes: (mostBytes * spaceTarget) / most, mostBytes };
+  const allowed = isTight ? 0 : allowedBytes;
+  const mostBytes = Math.max(liveBytes * most, allowed);
+  // The later a merge starts, the less it must copy. It needs one segment for its copies and one for the writes meanwhile.
+  return { startBytes: Math.max((mostBytes * spaceTarget) / most, allowed - 2 * segmentBytes), mostBytes };
+}
+
+const SEGMENTS_OF_LIVE_DATA = 8;
+
+/**
+ * Segments grow with the live data. Among a few large ones, a merge would find none that is mostly dead. Many small
+ * ones would cost a large store too many merges, each of which reads the whole index.
+ */
+export function segmentBytesFor(liveBytes: number, least: number, most: number): number {
+  return Math.min(most, Math.max(least, liveBytes / SEGMENTS_OF_LIVE_DATA));
 }
 
 /** How urgent merging is: 0 at the size where it starts, 1 from half-way to the limit on. */

@@ -7,11 +7,19 @@
  */
 import { assert } from "@kvorum/core";
 import type { DiskError } from "./disk.js";
-import { decodeHead, keyOf, kinds, recordBytes, UNIT_BYTES, valueOf, type Head } from "./format/record.js";
-import { nameAt } from "./index/key-index.js";
-import { ENTRY_WORDS, FLAG_DAMAGED, SIZE_MAX, word } from "./index/partition-table.js";
+import {
+  decodeHead,
+  emptyHead,
+  kinds,
+  recordBytes,
+  UNIT_BYTES,
+  valueOf,
+  type Head,
+  type Place,
+} from "./format/record.js";
+import { ENTRY_WORDS, FLAG_DAMAGED, isDamaged, SIZE_MAX, word } from "./index/partition-table.js";
 import { LiveList } from "./live-list.js";
-import { headOf, MergeOutput, NOTHING, type OutputOptions } from "./merge-output.js";
+import { headFromWords, MergeOutput, NOTHING, type OutputOptions } from "./merge-output.js";
 import { PinnedCopier } from "./merge-pinned.js";
 import { idAt, type RecordCache } from "./record-cache.js";
 import type { Segment, SegmentSet } from "./segment.js";
@@ -28,8 +36,9 @@ export interface MergeOptions extends OutputOptions {
 
 /** An entry whose copy is in the output but not flushed yet. */
 interface Copy {
-  readonly partition: number;
-  readonly entry: Uint32Array;
+  readonly live: LiveList;
+  /** Where the entry begins in the words of that list. */
+  readonly at: number;
   readonly offset: number;
   readonly isDamaged: boolean;
 }
@@ -40,11 +49,7 @@ interface FactCopy {
   readonly units: number;
 }
 
-interface WholeRecord {
-  readonly head: Head;
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-}
+const NO_WORDS = new Uint32Array(0);
 
 export class Merge {
   readonly #options: MergeOptions;
@@ -103,11 +108,13 @@ export class Merge {
   *#copyLive(): Task<DiskError | undefined> {
     const { index } = this.#options;
     const bySlot = new Map<number, LiveList>(this.#inputs.map(({ slot }) => [slot, new LiveList()]));
+    let lookedAtBytes = 0;
     for (const partition of [...index.partitions]) {
-      const entries = index.all(partition);
-      for (let at = 0; at < entries.length; at += ENTRY_WORDS) {
-        bySlot.get((entries[at + word.slotAndSize] as number) >>> 16)?.add(partition, entries, at);
-      }
+      const entries = index.tableOf(partition)?.words ?? NO_WORDS;
+      addBySlot(bySlot, partition, entries);
+      lookedAtBytes += entries.byteLength;
+      if (lookedAtBytes < this.#output.sliceBytes) continue;
+      lookedAtBytes = 0;
       yield* this.#output.breathe(0);
     }
     for (const input of this.#inputs) {
@@ -122,33 +129,41 @@ export class Merge {
     const window = new Window(input, input.end, new Uint8Array(Math.min(input.end, WINDOW_BYTES)));
     const { words } = live;
     for (const at of live.inOrder()) {
-      const partition = live.partitionAt(at);
-      if (!this.#options.index.isAs(partition, words, at)) continue;
-      const entry = words.slice(at, at + ENTRY_WORDS);
-      const found = yield* this.#recordOf(window, input, entry);
-      const offset = this.#output.end;
-      if (found === undefined) this.#addMarker(partition, entry);
-      else this.#output.add(found.head, found.key, found.value, entry[word.fingerprint] as number);
-      this.#copies.push({ partition, entry, offset, isDamaged: found === undefined });
-      const error = yield* this.#output.flushSlice();
+      if (!this.#options.index.isAs(live.partitionAt(at), words, at)) continue;
+      const offset = (words[at + word.offset] as number) * UNIT_BYTES;
+      const indexedBytes = ((words[at + word.slotAndSize] as number) & SIZE_MAX) * UNIT_BYTES;
+      if (!window.has(offset, indexedBytes)) yield* window.moveTo(offset, indexedBytes);
+      const head = this.#headAt(window, { segment: input.id, offset }, words, at);
+      // The index does not have the whole size of a large record.
+      const length = head === undefined ? 0 : recordBytes(head.keyLength, head.valueLength);
+      if (!window.has(offset, length)) yield* window.moveTo(offset, length);
+      const to = this.#output.end;
+      const isCopied = head !== undefined && this.#copy(window, offset, head, words[at + word.fingerprint] as number);
+      if (!isCopied) this.#addMarker(live, at);
+      this.#copies.push({ live, at, offset: to, isDamaged: !isCopied });
+      const error = this.#output.isSliceFull ? yield* this.#output.flush() : undefined;
       if (error !== undefined) return error;
     }
     return undefined;
   }
 
-  *#recordOf(window: Window, input: Segment, entry: Uint32Array): Task<WholeRecord | undefined> {
-    const { hash64 } = this.#options;
-    const at = (entry[word.offset] as number) * UNIT_BYTES;
-    const units = (entry[word.slotAndSize] as number) & SIZE_MAX;
-    if (((entry[word.marks] as number) & FLAG_DAMAGED) !== 0) return undefined;
-    let bytes = yield* window.at(at, units * UNIT_BYTES);
-    let view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    const head = decodeHead(hash64, bytes, view, 0, { segment: input.id, offset: at });
-    if (head?.kind !== kinds.put || head.hashHigh !== entry[0] || head.hashLow !== entry[1]) return undefined;
-    bytes = yield* window.at(at, recordBytes(head.keyLength, head.valueLength));
-    view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    const value = valueOf(hash64, bytes, view, 0, head);
-    return value === undefined ? undefined : { head, key: keyOf(bytes, 0, head), value };
+  /** The head of the record of the entry at `at`; undefined if it is damaged. */
+  #headAt({ bytes, view, from }: Window, place: Place, words: Uint32Array, at: number): Head | undefined {
+    if (isDamaged(words, at)) return undefined;
+    const head = decodeHead(this.#options.hash64, bytes, view, place.offset - from, place);
+    const isOfEntry =
+      head?.kind === kinds.put &&
+      head.hashHigh === words[at + word.hashHigh] &&
+      head.hashLow === words[at + word.hashLow];
+    return isOfEntry ? head : undefined;
+  }
+
+  /** Returns false, and copies nothing, if the value is damaged. */
+  #copy({ bytes, view, from }: Window, offset: number, head: Head, fingerprint: number): boolean {
+    const at = offset - from;
+    if (valueOf(this.#options.hash64, bytes, view, at, head) === undefined) return false;
+    this.#output.copy(head, bytes.subarray(at, at + recordBytes(head.keyLength, head.valueLength)), fingerprint);
+    return true;
   }
 
   *#copyFacts(input: Segment): Task<DiskError | undefined> {
@@ -162,7 +177,7 @@ export class Merge {
       const isDamaged = fact.value === undefined;
       const place = { offset: output.end / UNIT_BYTES, units: recordBytes(key.length, value.length) / UNIT_BYTES };
       const kind = isDamaged ? kinds.damagedFact : kinds.putFact;
-      output.add(headOf({ kind, keyLength: key.length, valueLength: value.length }), key, value, 0);
+      output.add(emptyHead(kind, key.length, value.length), key, value, 0);
       output.segment.entries?.facts.push({ name, value: fact.value, isDamaged, ...place });
       this.#facts.push({ name, ...place });
       const error = yield* output.flushSlice();
@@ -172,12 +187,8 @@ export class Merge {
   }
 
   /** Writes a marker in place of a damaged record, so that its key still reads as damaged after the segment is deleted. */
-  #addMarker(partition: number, entry: Uint32Array): void {
-    const head: Head = {
-      ...headOf({ kind: kinds.damaged, keyLength: 0, valueLength: 0 }),
-      ...{ partition, hashHigh: entry[0] as number, hashLow: entry[1] as number },
-      digestLow: entry[word.fingerprint] as number,
-    };
+  #addMarker(live: LiveList, at: number): void {
+    const head = headFromWords(live.words, at, kinds.damaged, live.partitionAt(at));
     this.#output.add(head, NOTHING, NOTHING, head.digestLow);
     this.damagedRecords++;
   }
@@ -196,19 +207,28 @@ export class Merge {
     this.#facts = [];
   }
 
-  #switch({ partition, entry, offset, isDamaged }: Copy): void {
+  #switch({ live, at, offset, isDamaged }: Copy): void {
     const { index, cache, segments } = this.#options;
     const { id, slot } = this.#output.segment;
+    const { words } = live;
+    const partition = live.partitionAt(at);
     if (!isDamaged) {
-      const isMoved = index.move(partition, nameAt(entry, 0), entry, slot, offset / UNIT_BYTES);
-      if (isMoved) cache.move(idAt(segments, entry, 0), id, offset / UNIT_BYTES);
+      const isMoved = index.move(partition, words, at, slot, offset / UNIT_BYTES);
+      if (isMoved) cache.move(idAt(segments, words, at), id, offset / UNIT_BYTES);
       return;
     }
-    if (!index.isAs(partition, entry, 0)) return;
-    const marker = entry.slice();
+    if (!index.isAs(partition, words, at)) return;
+    const marker = words.slice(at, at + ENTRY_WORDS);
     marker[word.offset] = offset / UNIT_BYTES;
     marker[word.slotAndSize] = (slot << 16) | (recordBytes(0, 0) / UNIT_BYTES);
-    marker[word.marks] = (entry[word.marks] as number) | FLAG_DAMAGED;
+    marker[word.marks] = (marker[word.marks] as number) | FLAG_DAMAGED;
     index.put(partition, marker);
+  }
+}
+
+/** Adds each entry of a table to the list of its segment, if that has one. Empty places have the slot 0, which no segment has. */
+function addBySlot(lists: ReadonlyMap<number, LiveList>, partition: number, entries: Uint32Array): void {
+  for (let at = 0; at < entries.length; at += ENTRY_WORDS) {
+    lists.get((entries[at + word.slotAndSize] as number) >>> 16)?.add(partition, entries, at);
   }
 }

@@ -27,6 +27,8 @@ export interface LogOptions {
   readonly defer: (run: () => void) => void;
   readonly pace: Pace;
   readonly segmentBytes: number;
+  /** The size of segments while the store is small. By default all have `segmentBytes`. */
+  readonly segmentBytesMin?: number;
   readonly cacheBytes: number;
   /** A merge starts when all bytes exceed the live bytes by this factor. */
   readonly spaceTarget: number;
@@ -100,6 +102,7 @@ function compose(options: LogOptions, state: Recovered, files: SegmentFiles, act
   };
   const compactor = new Compactor({
     ...{ disk, hash64, encodeName, index, cache, segments, files, segmentBytes, spaceTarget, reserveBytes, pace },
+    segmentBytesMin: options.segmentBytesMin ?? segmentBytes,
   });
   const writer: LogWriter = new LogWriter(
     {

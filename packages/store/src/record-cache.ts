@@ -5,6 +5,9 @@
  *
  * A record is found by its key's hash, and the next record of the key takes its room. So keys that are written often do
  * not displace the others. A record is only returned if it has the position in the log that the caller asks for.
+ *
+ * The cache also remembers that the index has named a record as the current one of its key, until the index changes that
+ * entry. So most reads need not look into the index.
  */
 import { word } from "./index/partition-table.js";
 import { PlaceTable } from "./place-table.js";
@@ -53,14 +56,27 @@ export class RecordCache {
     return this.#young.get(id) ?? this.#old.get(id);
   }
 
-  /** The value of a cached record, or undefined if the record belongs to another key. Valid until the next call. */
-  value(id: RecordId, key: Uint8Array): Uint8Array | undefined {
-    const young = this.#young.value(id, key);
+  /** The value that {@link confirm} has returned for this key, unless {@link doubt} was called since. Valid until the next call. */
+  current(partition: number, high: number, low: number, key: Uint8Array): Uint8Array | undefined {
+    return this.#young.current(partition, high, low, key);
+  }
+
+  /**
+   * Returns the value of the record that the index has for a key now; undefined if it is not cached or belongs to another key. Valid until
+   * the next call.
+   */
+  confirm(partition: number, id: RecordId, key: Uint8Array): Uint8Array | undefined {
+    const young = this.#young.confirm(partition, id, key);
     if (young !== undefined) return young;
-    const old = this.#old.value(id, key);
+    const old = this.#old.value(this.#old.find(id), key);
     // The record was used again, so it moves to the younger generation. But do not make room for it there: that would clear the older one.
     if (old !== undefined) this.#young.add(id, key, old);
     return old;
+  }
+
+  /** Must be called when the index changes or removes an entry with this hash. */
+  doubt(high: number, low: number): void {
+    this.#young.doubt(high, low);
   }
 
   has(id: RecordId): boolean {
@@ -112,9 +128,13 @@ export class RecordCache {
   }
 }
 
-/** What is stored in front of a key and its value. `spare`: the number of unused bytes behind them. */
-const head = { segment: 0, offset: 4, valueLength: 8, keyLength: 12, spare: 14 } as const;
-const HEAD_BYTES = 16;
+/**
+ * What is stored in front of a key and its value. `spare`: the number of unused bytes behind them. `currentIn`: the partition in
+ * which the index has confirmed the record, or {@link NOWHERE}.
+ */
+const head = { segment: 0, offset: 4, valueLength: 8, keyLength: 12, spare: 14, currentIn: 16 } as const;
+const HEAD_BYTES = 20;
+const NOWHERE = -1;
 const SPARE_BYTES_MAX = 0xffff;
 /** The next record of a key is often a little larger. So a record gets spare room, unless it is small and its key's first one. */
 const GROWTH_BYTES = 96;
@@ -150,8 +170,24 @@ class Generation {
     return { keyLength: this.#keyLength(at), bytes: this.#bytes(at + HEAD_BYTES, this.#length(at)) };
   }
 
-  value(id: RecordId, key: Uint8Array): Uint8Array | undefined {
+  current(partition: number, high: number, low: number, key: Uint8Array): Uint8Array | undefined {
+    const at = this.#places.get(high, low);
+    return at >= 0 && this.#view.getInt32(at + head.currentIn) === partition ? this.value(at, key) : undefined;
+  }
+
+  confirm(partition: number, id: RecordId, key: Uint8Array): Uint8Array | undefined {
     const at = this.find(id);
+    if (at >= 0) this.#view.setInt32(at + head.currentIn, partition);
+    return this.value(at, key);
+  }
+
+  doubt(high: number, low: number): void {
+    const at = this.#places.get(high, low);
+    if (at >= 0) this.#view.setInt32(at + head.currentIn, NOWHERE);
+  }
+
+  /** `at`: what {@link find} has returned. */
+  value(at: number, key: Uint8Array): Uint8Array | undefined {
     if (at < 0 || this.#keyLength(at) !== key.length || !this.#keyBeginsWith(at, key)) return undefined;
     return this.#bytes(at + HEAD_BYTES + key.length, this.#view.getUint32(at + head.valueLength));
   }
@@ -185,6 +221,7 @@ class Generation {
     view.setUint32(at + head.valueLength, value.length);
     view.setUint16(at + head.keyLength, key.length);
     view.setUint16(at + head.spare, room - length);
+    view.setInt32(at + head.currentIn, NOWHERE);
     this.#slab.set(key, at + HEAD_BYTES);
     this.#slab.set(value, at + HEAD_BYTES + key.length);
     return true;

@@ -2,12 +2,12 @@
  * Reads a record at the position that the index gives: from memory if possible, else from the file. Records that fail a checksum are reported as
  * damaged.
  */
-import { compareBytes, CopyPool, type ReadOutcome } from "@kvorum/core";
+import { compareBytes, CopyPool, type ReadOutcome, type RecordKey } from "@kvorum/core";
 import { BlockReader } from "./block-reader.js";
-import type { Hash64 } from "./format/hash.js";
+import { high32, low32, type Hash64 } from "./format/hash.js";
 import { decodeHead, HEAD_BYTES, keyOf, kinds, recordBytes, UNIT_BYTES, valueOf } from "./format/record.js";
 import type { KeyIndex } from "./index/key-index.js";
-import { SIZE_MAX, word } from "./index/partition-table.js";
+import { isDamaged, SIZE_MAX, word } from "./index/partition-table.js";
 import { PrefixFilter } from "./prefix-filter.js";
 import { idAt, type RecordCache, type RecordId } from "./record-cache.js";
 import type { Segment, SegmentSet } from "./segment.js";
@@ -46,16 +46,26 @@ export class RecordReader {
 
   constructor(options: ReaderOptions) {
     this.#options = options;
+    options.index.onChange = (high, low) => options.cache.doubt(high, low);
     this.prefixes = new PrefixFilter(options.cache, options.segments);
     this.#blocks = new BlockReader(options.hash64, options.index, options.cache);
   }
 
   /**
-   * The value of a cached record, valid until the next call; undefined if the record is not cached or belongs to another key. The checksum was verified when
+   * The key's value if it is cached, valid until the next call; `absent` if there is no record; otherwise undefined. The checksum was verified when
    * the record was written or read, and need not be verified again.
    */
-  cached(entry: Uint32Array, at: number, key: Uint8Array): Uint8Array | undefined {
-    return this.#options.cache.value(idAt(this.#options.segments, entry, at), key);
+  cached({ partition, hash, key }: RecordKey): Uint8Array | "absent" | undefined {
+    const { cache, index, segments } = this.#options;
+    const high = high32(hash);
+    const low = low32(hash);
+    const current = cache.current(partition, high, low, key);
+    if (current !== undefined) return current;
+    const table = index.tableOf(partition);
+    // The fingerprint is not needed, because the cache compares the whole key.
+    const at = table?.find(high, low) ?? -1;
+    if (table === undefined || at < 0) return "absent";
+    return isDamaged(table.words, at) ? undefined : cache.confirm(partition, idAt(segments, table.words, at), key);
   }
 
   /** Copies a value that {@link cached} returned, for a caller that keeps it. */

@@ -9,8 +9,10 @@ export interface Readable {
 }
 
 export class Window {
-  #bytes: Uint8Array = new Uint8Array(0);
-  #from = 0;
+  /** The piece that was read last, and where it begins in the file. */
+  bytes: Uint8Array = new Uint8Array(0);
+  view = new DataView(this.bytes.buffer);
+  from = 0;
 
   constructor(
     readonly file: Readable,
@@ -22,14 +24,22 @@ export class Window {
 
   /** Gives `length` bytes from `at`, fewer at the end, none when the read fails. Valid until the next call. */
   *at(at: number, length: number): Task<Uint8Array> {
-    const wanted = Math.min(length, this.end - at);
-    const isHere = at >= this.#from && at + wanted <= this.#from + this.#bytes.length;
-    if (!isHere && wanted > 0) {
-      const size = Math.min(Math.max(wanted, WINDOW_BYTES), this.end - at);
-      const bytes = yield* wait<Uint8Array | undefined>((done) => this.file.read(at, size, done, this.room));
-      this.#bytes = bytes ?? new Uint8Array(0);
-      this.#from = at;
-    }
-    return this.#bytes.subarray(at - this.#from, at - this.#from + Math.max(0, wanted));
+    if (!this.has(at, length)) yield* this.moveTo(at, length);
+    return this.bytes.subarray(at - this.from, at - this.from + Math.max(0, Math.min(length, this.end - at)));
+  }
+
+  /** Whether the piece contains as many of these bytes as the file has. */
+  has(at: number, length: number): boolean {
+    const until = Math.min(at + length, this.end);
+    return until <= at || (at >= this.from && until <= this.from + this.bytes.length);
+  }
+
+  /** Reads a piece that begins with these bytes. It is empty if the read fails. */
+  *moveTo(at: number, length: number): Task<void> {
+    const size = Math.min(Math.max(length, WINDOW_BYTES), this.end - at);
+    const bytes = yield* wait<Uint8Array | undefined>((done) => this.file.read(at, size, done, this.room));
+    this.bytes = bytes ?? new Uint8Array(0);
+    this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length);
+    this.from = at;
   }
 }

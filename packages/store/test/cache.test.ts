@@ -20,6 +20,24 @@ it("keeps all keys while a few are written again and again with other sizes, and
   await new Promise<void>((done) => storage.close(done));
 });
 
+it("returns no record that the index has given up, however that happened", async () => {
+  const storage = await opened(new SimulatedDisk({ rng: new Rng(1), answer: (answer) => void setImmediate(answer) }));
+  const key = keyOf(1);
+  const changes = [
+    { records: [{ ...key, value: undefined }] },
+    { records: [{ ...key, value: Uint8Array.of(2), isCold: true as const }] },
+    { records: [{ ...key, value: new Uint8Array(3_000) }] },
+    { drops: [0] },
+  ];
+  for (const change of changes) {
+    await new Promise((done) => storage.apply({ records: [{ ...key, value: Uint8Array.of(1) }] }, done));
+    expect([storage.peek(key), storage.peek({ ...key, partition: 1 })]).toEqual([Uint8Array.of(1), "absent"]);
+    await new Promise((done) => storage.apply(change, done));
+    expect(storage.peek(key)).not.toEqual(Uint8Array.of(1));
+  }
+  await new Promise<void>((done) => storage.close(done));
+});
+
 it("is not filled by the scrub of a store that is larger than it", async () => {
   const disk = new SimulatedDisk({ rng: new Rng(1), answer: (answer) => void setImmediate(answer) });
   const before = await opened(disk);

@@ -1,8 +1,8 @@
 /** Which segments are merged, tested on numbers: when merging starts, what is taken first, and how much is copied at once when space is short. */
 import { describe, expect, it } from "vitest";
-import { urgencyAt, planMerge, spaceBounds, type SegmentStats } from "../src/merge-plan.js";
+import { urgencyAt, planMerge, segmentBytesFor, spaceBounds, type SegmentStats } from "../src/merge-plan.js";
 
-const LIMITS = { segmentBytes: 100_000, spaceTarget: 1.6, inputsMax: 16, isTight: false };
+const LIMITS = { segmentBytes: 100_000, allowedBytes: 400_000, spaceTarget: 1.6, inputsMax: 16, isTight: false };
 const NO_BYTES = { bytes: 0, liveBytes: 0 };
 
 const segments = (...live: readonly number[]): readonly SegmentStats[] =>
@@ -13,6 +13,13 @@ describe("space bounds", () => {
     expect(spaceBounds(1_000_000, LIMITS)).toEqual({ startBytes: 1_600_000, mostBytes: 2_000_000 });
     expect(spaceBounds(10, LIMITS)).toEqual({ startBytes: 320_000, mostBytes: 400_000 });
     expect(spaceBounds(10, { ...LIMITS, isTight: true })).toEqual({ startBytes: 16, mostBytes: 20 });
+  });
+
+  it("let a store with small segments merge later, within the same limit", () => {
+    expect([0, 400_000, 9_000_000].map((live) => segmentBytesFor(live, 25_000, 100_000))).toEqual([
+      25_000, 50_000, 100_000,
+    ]);
+    expect(spaceBounds(10, { ...LIMITS, segmentBytes: 25_000 })).toEqual({ startBytes: 350_000, mostBytes: 400_000 });
   });
 
   it("make merging more urgent, the more data is dead", () => {

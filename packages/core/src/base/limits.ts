@@ -246,8 +246,9 @@ export const limits = /* @__PURE__ */ (() =>
     unflushedBytesMax: 64 * 1024 * 1024,
     writeRetryMs: 100,
 
-    /** The size at which the log starts a new segment; less on a small disk. */
+    /** The size at which the log starts a new segment: in a large store, and in a small one. Less on a small disk. */
     segmentBytes: 64 * 1024 * 1024,
+    segmentBytesMin: 16 * 1024 * 1024,
     /** The size of the log's cache of recently written and read records. */
     storeCacheBytes: 256 * 1024 * 1024,
     /**
@@ -257,7 +258,7 @@ export const limits = /* @__PURE__ */ (() =>
     storeSpaceTarget: 1.6,
     storeSpaceMax: 2,
     /**
-     * A log of up to this many segments may exceed that relation: one segment is being written, one is the target of a
+     * A log of up to this many large segments may exceed that relation: one segment is being written, one is the target of a
      * merge, and one is about to be deleted.
      */
     storeSegmentsLeast: 4,

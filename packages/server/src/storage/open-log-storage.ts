@@ -30,6 +30,7 @@ export async function openLogStorage({ path, primitives, sizes }: LogStorageOpti
   const options: LogOptions = {
     ...{ disk: new NodeDisk(path), primitives, segmentBytes, reserveBytes: segmentBytes, pace },
     ...{ cacheBytes: limits.storeCacheBytes, spaceTarget: limits.storeSpaceTarget },
+    segmentBytesMin: limits.segmentBytesMin,
     salt: () => new DataView(getRandomValues(new Uint8Array(8)).buffer).getBigUint64(0),
     defer: gatherBatches(),
     ...sizes,

@@ -67,6 +67,29 @@ export interface Head {
   readonly proven: number;
 }
 
+export type OpenHead = { -readonly [Field in keyof Head]: Head[Field] };
+
+/** A head to fill in. It has the same shape in V8 as a decoded one, which keeps the code that reads heads fast. */
+export function emptyHead(kind: number, keyLength = 0, valueLength = 0): OpenHead {
+  return {
+    kind,
+    isLast: false,
+    isMoved: false,
+    partition: 0,
+    keyLength,
+    valueLength,
+    tag: 0,
+    mark: 0,
+    facts: 0,
+    sequence: 0,
+    hashHigh: 0,
+    hashLow: 0,
+    digestHigh: 0,
+    digestLow: 0,
+    proven: 0,
+  };
+}
+
 export interface Place {
   readonly segment: number;
   readonly offset: number;
@@ -110,6 +133,22 @@ export function encodeRecord(
   target.set(value, at + HEAD_BYTES + key.length);
   view.setBigUint64(at + 56, hash64(value));
   view.setUint32(at, headCheck(hash64, target, at, key.length));
+}
+
+/** Changes the copy of a record at `at` into the record that a merge writes at `place`. The value and its checksum stay as they are. */
+export function markMoved(
+  hash64: Hash64,
+  target: Uint8Array,
+  view: DataView,
+  at: number,
+  { segment, offset, proven, facts }: Place & Pick<Head, "proven" | "facts">,
+): void {
+  view.setUint32(at + 4, segment);
+  view.setUint32(at + 8, offset / UNIT_BYTES);
+  view.setUint32(at + 12, proven / UNIT_BYTES);
+  target[at + 17] = FLAG_LAST | FLAG_MOVED;
+  view.setUint32(at + 28, facts);
+  view.setUint32(at, headCheck(hash64, target, at, view.getUint16(at + 20)));
 }
 
 /** Returns the head if the record was written for this position and its key is intact, else undefined. The value may still be damaged. */

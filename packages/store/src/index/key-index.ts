@@ -3,6 +3,7 @@ import type { SegmentSet } from "../segment.js";
 import {
   ENTRY_WORDS,
   FLAG_DAMAGED,
+  isDamaged,
   PartitionTable,
   SIZE_MAX,
   word,
@@ -34,6 +35,8 @@ export class KeyIndex {
   isLoading = false;
   /** While a store is opened: what the index files list, by partition. */
   readonly expected = new Map<number, Expected>();
+  /** Is told the hash of each entry that is replaced, moved, removed or marked as damaged. */
+  onChange: (high: number, low: number) => void = () => {};
 
   constructor(readonly segments: SegmentSet) {}
 
@@ -68,11 +71,7 @@ export class KeyIndex {
   /** Whether the index still has this entry at the same position in the log. */
   isAs(partition: number, entry: Uint32Array, from: number): boolean {
     const { words, at } = this.#lookup(partition, entry, from);
-    if (at < 0) return false;
-    return (
-      words[at + word.offset] === entry[from + word.offset] &&
-      words[at + word.slotAndSize] === entry[from + word.slotAndSize]
-    );
+    return at >= 0 && isSamePlace(words, at, entry, from);
   }
 
   /** The offset of the key's live record if it lies in this segment, else -1. */
@@ -153,14 +152,9 @@ export class KeyIndex {
   }
 
   /** Points an entry to the copy that a merge made. Returns false if the key was written since. */
-  move(partition: number, name: Name, from: Uint32Array, slot: number, offset: number): boolean {
-    const table = this.#tables.get(partition);
-    const at = table?.find(name.high, name.low, name.fingerprint) ?? -1;
-    if (table === undefined || at < 0) return false;
-    const { words } = table;
-    if (words[at + word.offset] !== from[word.offset] || words[at + word.slotAndSize] !== from[word.slotAndSize]) {
-      return false;
-    }
+  move(partition: number, entry: Uint32Array, from: number, slot: number, offset: number): boolean {
+    const { words, at } = this.#lookup(partition, entry, from);
+    if (at < 0 || !isSamePlace(words, at, entry, from)) return false;
     this.#lose(words, at);
     words[at + word.offset] = offset;
     words[at + word.slotAndSize] = ((slot << 16) | ((words[at + word.slotAndSize] as number) & SIZE_MAX)) >>> 0;
@@ -174,8 +168,8 @@ export class KeyIndex {
     const at = table?.find(name.high, name.low, name.fingerprint) ?? -1;
     if (table === undefined || at < 0) return false;
     const { words } = table;
-    const isSame = words[at + word.offset] === seen[word.offset] && words[at + 6] === seen[6];
-    if (!isSame || ((words[at + word.marks] as number) & FLAG_DAMAGED) !== 0) return false;
+    if (!isSamePlace(words, at, seen, 0) || isDamaged(words, at)) return false;
+    this.onChange(name.high, name.low);
     words[at + word.marks] = (words[at + word.marks] as number) | FLAG_DAMAGED;
     this.segments.at((words[at + word.slotAndSize] as number) >>> 16).isDamaged = true;
     return true;
@@ -231,6 +225,7 @@ export class KeyIndex {
   }
 
   #lose(words: Uint32Array, at: number): void {
+    this.onChange(words[at + word.hashHigh] as number, words[at + word.hashLow] as number);
     const slotAndSize = words[at + word.slotAndSize] as number;
     this.segments.at(slotAndSize >>> 16).lose(slotAndSize & SIZE_MAX);
   }
@@ -242,6 +237,11 @@ export function nameAt(words: Uint32Array, at: number): Name {
     low: words[at + word.hashLow] as number,
     fingerprint: words[at + word.fingerprint] as number,
   };
+}
+
+/** Whether two entries name the same position in the log. */
+function isSamePlace(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {
+  return a[aAt + word.offset] === b[bAt + word.offset] && a[aAt + word.slotAndSize] === b[bAt + word.slotAndSize];
 }
 
 function copyEntry(from: Uint32Array, at: number, to: Uint32Array, toAt: number): void {

@@ -27,6 +27,11 @@ export const word = {
 export const FLAG_DAMAGED = 1 << 16;
 export const SIZE_MAX = 0xffff;
 
+/** Whether the record of the entry at `at` is known to be damaged. */
+export function isDamaged(words: Uint32Array, at: number): boolean {
+  return ((words[at + word.marks] as number) & FLAG_DAMAGED) !== 0;
+}
+
 const LOAD_MAX = 0.92;
 /** Growing by 1.12 leaves a load of 0.82. While a store is opened, tables grow in larger steps and are fitted at the end. */
 const GROWTH = 1.12;
