@@ -39,8 +39,10 @@ export class Writer {
 
   /** Makes room for `extra` more bytes. */
   reserve(extra: number): void {
-    const needed = this.length + extra;
-    if (needed <= this.#bytes.length) return;
+    if (this.length + extra > this.#bytes.length) this.#grow(this.length + extra);
+  }
+
+  #grow(needed: number): void {
     const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
     grown.set(this.#bytes.subarray(0, this.length));
     this.#bytes = grown;

@@ -22,9 +22,12 @@ export function partitionOf(hash: bigint, partitions: number): number {
 }
 
 export function keyIdOf(primitives: Primitives, partitions: number, bucket: string, key: string): KeyId {
-  const text = `${bucket}/${key}`;
-  const room = text.length * 3 <= scratch.length ? scratch : new Uint8Array(text.length * 3);
-  return keyIdOfBytes(primitives, partitions, room.slice(0, primitives.text.encodeInto(text, room, 0)));
+  const { text } = primitives;
+  const bytesMax = (bucket.length + 1 + key.length) * 3;
+  const room = bytesMax <= scratch.length ? scratch : new Uint8Array(bytesMax);
+  const slash = text.encodeInto(bucket, room, 0);
+  room[slash] = SLASH;
+  return keyIdOfBytes(primitives, partitions, room.slice(0, slash + 1 + text.encodeInto(key, room, slash + 1)));
 }
 
 export function keyIdOfBytes(primitives: Primitives, partitions: number, id: Uint8Array): KeyId {

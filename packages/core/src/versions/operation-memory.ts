@@ -15,14 +15,12 @@ const LENGTH_AT = 8;
 const BYTES_AT = 9;
 const SLOT_BYTES = BYTES_AT + PAST_BYTES_MAX;
 const SLOTS_FIRST = 1024;
-/** The number of slots for each hash chain. */
-const SLOTS_A_CHAIN = 2;
 
 export class OperationMemory {
   #slots = new Uint8Array(SLOTS_FIRST * SLOT_BYTES);
   #view = new DataView(this.#slots.buffer);
   /** By hash chain: the number of its newest operation; 0 for an empty chain. */
-  #heads = new Uint32Array(SLOTS_FIRST / SLOTS_A_CHAIN);
+  #heads = new Uint32Array(SLOTS_FIRST);
   /** By slot: the number of the next older operation in the same chain. */
   #next = new Uint32Array(SLOTS_FIRST);
   /**
@@ -132,7 +130,7 @@ export class OperationMemory {
   #grow(): void {
     const [slots, capacity] = [this.#slots, this.#capacity];
     this.#next = new Uint32Array(capacity * 2);
-    this.#heads = new Uint32Array((capacity * 2) / SLOTS_A_CHAIN);
+    this.#heads = new Uint32Array(capacity * 2);
     this.#slots = new Uint8Array(slots.length * 2);
     this.#view = new DataView(this.#slots.buffer);
     for (let number = 1; number <= capacity; number++) {

@@ -74,12 +74,12 @@ export function encodeState(writer: Writer, state: KeyState): void {
  * MalformedError for bytes that {@link encodeState} would not have written
  */
 export function decodeState(reader: Reader): KeyState {
-  const { format, ...header } = decodeHeader(reader);
+  const header = decodeHeader(reader);
   const vector = decodeVector(reader);
   const siblings = decodeSiblings(reader, vector);
   const state = { siblings, vector };
   const isExpiring = siblings.some(({ expiresAtMs }) => expiresAtMs !== undefined);
-  if (isExpiring !== (format === FORMAT.EXPIRING)) throw new MalformedError("a state in the wrong format");
+  if (isExpiring !== (header.format === FORMAT.EXPIRING)) throw new MalformedError("a state in the wrong format");
   const values = valued(state);
   const isTrue = values.length === header.valued && sameItems(expiriesOf(values), header.expiries, compareNumbers);
   if (!isTrue) throw new MalformedError("a header that does not match the versions");

@@ -30,6 +30,8 @@ export interface PlacementsOptions {
 export class Placements {
   readonly #options: PlacementsOptions;
   #known: (KnownPlacement | undefined)[];
+  /** Equal placements are one object. There are few of them, so they stay in the processor's cache. */
+  readonly #shared = new Map<string, Placement>();
   /** Whether the data folder may still be an old copy (boot/clone-check.ts). Until then no partition counts as merged. */
   isFolderInQuestion = false;
 
@@ -102,7 +104,11 @@ export class Placements {
 
   #compute(partition: number, record: Assignment): KnownPlacement {
     const { memberTable, environment } = this.#options;
-    const placement = placementOf(record, memberTable.isCounted);
+    const computed = placementOf(record, memberTable.isCounted);
+    const text = JSON.stringify(computed);
+    const placement = this.#shared.get(text) ?? computed;
+    if (this.#shared.size >= this.#known.length) this.#shared.clear();
+    this.#shared.set(text, placement);
     const found = { record, placement, isOwn: placement.all.includes(environment.self) };
     this.#known[partition] = found;
     return found;

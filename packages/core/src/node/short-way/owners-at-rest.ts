@@ -22,7 +22,6 @@ export class OtherOwner implements Callee {
 }
 
 interface Known {
-  readonly placement: Placement;
   /** Undefined if the owners are changing, or if this node is not one of them. */
   readonly others: readonly OtherOwner[] | undefined;
 }
@@ -41,14 +40,13 @@ export interface OwnersAtRestOptions {
 
 export class OwnersAtRest {
   readonly #options: OwnersAtRestOptions;
-  readonly #known: (Known | undefined)[];
+  readonly #known = new WeakMap<Placement, Known>();
   readonly #members = new Map<string, OtherOwner>();
   readonly #isOpen: boolean;
 
   constructor(options: OwnersAtRestOptions) {
     this.#options = options;
-    const { identity, injectedBugs } = options.environment;
-    this.#known = Array.from({ length: identity.partitions }, () => undefined);
+    const { injectedBugs } = options.environment;
     // The other injected bugs are in the code of the general way, so with them all requests take that.
     this.#isOpen = injectedBugs.size === 0 || injectedBugs.has("short-way-takes-newer-in-part");
   }
@@ -58,10 +56,10 @@ export class OwnersAtRest {
     const { partition } = key;
     // The request may have waited since it was created, and the owners may have changed.
     if (!this.#isOpen || this.#options.placements.of(partition) !== placement) return undefined;
-    let known = this.#known[partition];
-    if (known?.placement !== placement) {
-      known = { placement, others: this.#othersIn(placement) };
-      this.#known[partition] = known;
+    let known = this.#known.get(placement);
+    if (known === undefined) {
+      known = { others: this.#othersIn(placement) };
+      this.#known.set(placement, known);
     }
     const { others } = known;
     if (others === undefined) return undefined;

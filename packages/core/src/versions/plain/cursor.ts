@@ -31,17 +31,18 @@ export class Cursor {
 
   /** Like `Reader.uvarint`: accepts only the shortest encoding, up to 2^53 - 1. */
   uvarint(): number {
+    if (this.at < 0) return 0;
+    const byte = this.bytes[this.at++] ?? 0x80;
+    return byte < 0x80 ? byte : this.#restOfUvarint(byte);
+  }
+
+  /** Apart, so that the common case of one byte is short enough to be inlined. */
+  #restOfUvarint(first: number): number {
     const { bytes } = this;
     let { at } = this;
-    if (at < 0) return 0;
-    let byte = bytes[at++] ?? 0x80;
-    if (byte < 0x80) {
-      this.at = at;
-      return byte;
-    }
-    let value = byte & 0x7f;
+    let value = first & 0x7f;
     for (let scale = 0x80; at < bytes.length && scale < 0x80 ** 8; scale *= 0x80) {
-      byte = bytes[at++] as number;
+      const byte = bytes[at++] as number;
       value += (byte & 0x7f) * scale;
       if (byte >= 0x80) continue;
       this.at = byte === 0 || !Number.isSafeInteger(value) ? -1 : at;
