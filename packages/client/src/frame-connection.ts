@@ -56,6 +56,9 @@ export interface HeldMemory {
 /** Smaller changes are not reported, so that ordinary requests cost nothing. */
 const REPORTED_BYTES = 32 * 1024;
 
+/** So many frames are worth a system call. They leave without waiting for the end of the turn, so that the other side can begin. */
+const FRAMES_ENOUGH = 12;
+
 /** Counters that several connections may share. Bytes count when the kernel has accepted them. */
 export interface FrameStats {
   bytesSent: number;
@@ -77,6 +80,8 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   #queuedBytes = 0;
   #takenBytes = 0;
   #flushComes = false;
+  /** The number of frames since the last write to the socket. */
+  #gathered = 0;
   #paused = false;
   #state: "open" | "ending" | "closed" = "open";
   #reason = "closed by the other side";
@@ -146,6 +151,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     }
     this.#queuedBytes += slab.length - start;
     this.stats.framesSent++;
+    if (++this.#gathered === FRAMES_ENOUGH) process.nextTick(this.#flush);
     if (this.#awaitedMs === 0) this.#awaitedMs = envelope.deadlineMs;
     if (slab.length >= SLAB_BYTES_FULL) {
       this.#full.push(slab);
@@ -233,6 +239,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     }
     if (slab === this.#filling) this.#filling = undefined;
     this.#flying = slab;
+    this.#gathered = 0;
     this.socket.write(slab.view(), this.#written);
   };
 

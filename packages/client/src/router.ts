@@ -74,11 +74,11 @@ export class Router {
   }
 
   /**
-   * Like {@link choose}, for a read. With TLS, each message costs more. So the read joins the last one if that
-   * has not left yet, and the two also share their messages between the owners.
+   * Like {@link choose}, for a read. It joins the last one if that has not left yet: a message costs as much as several
+   * reads, and the two also share their messages between the owners.
    */
   chooseReader(partition: number, tried: readonly Member[]): Member | undefined {
-    const last = this.peer.secure && this.#lastReader;
+    const last = this.#lastReader;
     const hasRoom = last?.isGathering === true && last.load < SHARED_LOAD_MAX && tried.length === 0;
     if (hasRoom && this.#ownersOf(partition).includes(last)) return last;
     return (this.#lastReader = this.choose(partition, tried));

@@ -61,7 +61,7 @@ describe("a request", () => {
     for (const node of nodes) node.ring = ring;
     const client = await connected(nodes);
     const answeredBy = async (): Promise<number[]> => {
-      const places = Array.from({ length: 30 }, async (_, i) => (await client.get("b", `k${i}`)).context[0] as number);
+      const places = Array.from({ length: 40 }, async (_, i) => (await client.get("b", `k${i}`)).context[0] as number);
       return [...new Set(await Promise.all(places))].sort((a, b) => a - b);
     };
     expect(await answeredBy()).toEqual([0, 1]);

@@ -111,13 +111,13 @@ export class RetryingTransport extends TransportAround {
   #run<T, O extends Asked>(wait: Wait, options: O, run: Attempt<T, O>): Promise<T> {
     const timeoutMs = options.timeoutMs === undefined ? this.timeoutMs : checkTimeout(options.timeoutMs);
     const call = { wait, timeoutMs, endMs: performance.now() + timeoutMs };
-    if (this.#window.tryEnter()) return this.#runNow(options, call, run);
+    if (this.#window.tryEnter()) return this.#runNow(options, call, run, timeoutMs);
     const entered = this.#window.enter(timeoutMs, { signal: options.signal, closed: this.closed });
-    return entered.then(() => this.#runNow(options, call, run));
+    return entered.then(() => this.#runNow(options, call, run, call.endMs - performance.now()));
   }
 
-  #runNow<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>): Promise<T> {
-    const first = run({ ...options, timeoutMs: attemptMs(Math.max(LEFT_MIN_MS, call.endMs - performance.now())) });
+  #runNow<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, leftMs: number): Promise<T> {
+    const first = run({ ...options, timeoutMs: attemptMs(Math.max(LEFT_MIN_MS, leftMs)) });
     return first.then(
       (value) => {
         this.#window.leave();
