@@ -43,7 +43,8 @@ export interface EnvelopeDocument {
  * the last number. The coordinator has already removed expired ones.
  */
 export function siblingsOf(primitives: Primitives, { body }: Got): readonly Sibling[] {
-  return body.length === 0 ? [] : valued(decodeState(new Reader(primitives.text, body))).toSorted(compareAge);
+  const siblings = body.length === 0 ? [] : valued(decodeState(new Reader(primitives.text, body)));
+  return siblings.length < 2 ? siblings : siblings.toSorted(compareAge);
 }
 
 export function envelopeOf({ bucket, key }: KeyNames, got: Got, siblings: readonly Sibling[]): EnvelopeDocument {

@@ -186,11 +186,18 @@ export class Exchange {
     if (door.connections.isStopping || door.connections.isLeaving) headers["Connection"] = "close";
     if (this.#isStillTalking()) {
       answerAndLinger(request, response, { status, headers, body }, door.limits);
-    } else {
-      response.writeHead(status, headers);
-      response.end(body);
+      return this.#close(result);
     }
-    this.#close(result);
+    response.writeHead(status, headers);
+    this.#open = false;
+    const end = (): void => {
+      response.end(body);
+      this.#close(result);
+    };
+    // A system call between two reads would displace their code from the processor's caches, so their answers leave together at the end of
+    // the turn. Those of writes come together anyway, after a flush.
+    if (this.operation === "get") setImmediate(end);
+    else end();
   }
 
   #holdAnswer(bytes: number): boolean {
