@@ -116,7 +116,7 @@ export class Call<T> implements Waiter {
     this.dispatcher.doubtRing();
     this.#mayHaveArrived = true;
     const { timeoutMs } = this.asked;
-    const wait = this.#message.kind === "put" ? "write" : "read";
+    const wait = this.#isWrite ? "write" : "read";
     this.fail(new TimeoutError(wait, timeoutMs, { effect: this.#effect() }));
   }
 
@@ -177,8 +177,12 @@ export class Call<T> implements Waiter {
     this.#dispatch(leftMs);
   }
 
+  get #isWrite(): boolean {
+    return this.#message.kind === "put" || this.#message.kind === "client-puts";
+  }
+
   #effect(): "none" | "unknown" {
-    return this.#mayHaveArrived && this.#message.kind === "put" ? "unknown" : "none";
+    return this.#mayHaveArrived && this.#isWrite ? "unknown" : "none";
   }
 
   #error(code: "protocol", message: string): KvorumError {

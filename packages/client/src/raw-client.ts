@@ -29,6 +29,7 @@ import {
   type PutDone,
 } from "@kvorum/core";
 import { parseAddress } from "./address.js";
+import { GatheredPuts } from "./bulk/gathered-puts.js";
 import { KvorumError, ValidationError } from "./errors.js";
 import { firstRing } from "./first-ring.js";
 import { createPrimitives, nodeText } from "./primitives.js";
@@ -46,11 +47,13 @@ const DEFAULT_CONTENT_TYPE = "application/octet-stream";
 const NO_CONTEXT = new Uint8Array(0);
 
 export class RawClient implements Transport {
-  /** For the requests that only some programs need (bulk-requests.ts). */
+  /** For the requests that only some programs need (bulk/). */
   readonly session: ClientSession;
+  readonly #gathered: GatheredPuts;
 
   private constructor(session: ClientSession) {
     this.session = session;
+    this.#gathered = new GatheredPuts(session);
   }
 
   /**
@@ -86,10 +89,17 @@ export class RawClient implements Transport {
   put(bucket: string, key: string, value: Uint8Array, options: PutOptions = {}): Promise<WriteResult> {
     return promising(() => {
       const { context = NO_CONTEXT, contentType = DEFAULT_CONTENT_TYPE } = options;
-      const expiry = expiryOf(options);
+      const { ttlSeconds, expiresAtMs } = expiryOf(options);
       const address = this.keyOf(bucket, key);
       this.#checkSize(value);
-      return this.#write(address, { value, contentType, ...expiry, context }, options);
+      const write = { value, contentType, ttlSeconds, expiresAtMs, context };
+      const gathered = this.#gathered.add(bucket, address, value, options);
+      if (gathered === undefined) return this.#write(address, write, options);
+      const endMs = this.session.nowMs() + (options.timeoutMs ?? sharedLimits.requestTimeoutMs);
+      return gathered.then(
+        (result) =>
+          result ?? this.#write(address, write, { ...options, timeoutMs: Math.max(1, endMs - this.session.nowMs()) }),
+      );
     });
   }
 
@@ -157,8 +167,24 @@ export class RawClient implements Transport {
     const { writer } = this.session;
     const context = own ?? write.context;
     const replacesOwn = own !== undefined;
-    const told = { operation, writer, hops: 0, explain };
-    const message = { kind: "put", id, ...write, context, replacesOwn, w, sloppy, ifAbsent, ...told } as const;
+    const { value, contentType, ttlSeconds, expiresAtMs } = write;
+    const message: PutCommand = {
+      kind: "put",
+      id,
+      value,
+      contentType,
+      ttlSeconds,
+      expiresAtMs,
+      context,
+      replacesOwn,
+      w,
+      sloppy,
+      ifAbsent,
+      operation,
+      writer,
+      hops: 0,
+      explain,
+    };
     const isRepeatable = operation !== undefined;
     const writtenKey = low32(hash) >>> 2;
     return this.session.ask({ message, partition, writtenKey, isRepeatable, accept: writeResultOf }, options);

@@ -41,6 +41,14 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
    * known.
    */
   readonly own?: Uint8Array | undefined;
+  /** The put may share a message with others of this group. */
+  readonly group?: PutGroup | undefined;
+}
+
+/** The puts of one `putMany`, which have different keys. */
+export interface PutGroup {
+  /** False once most values of a shared message needed a put of their own. */
+  isWorthwhile: boolean;
 }
 
 export interface WriteResult {

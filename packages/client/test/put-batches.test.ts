@@ -3,7 +3,7 @@ import { keyIdOf, type ClientPuts, type Message, type PutResult } from "@kvorum/
 import { expect, it } from "vitest";
 import { testPrimitives } from "../../core/test/primitives.js";
 import { OverloadedError, UnreachableError } from "../src/errors.js";
-import { PutBatches } from "../src/put-batches.js";
+import { PutBatches } from "../src/bulk/put-batches.js";
 import type { RawClient } from "../src/raw-client.js";
 import type { RetryingTransport } from "../src/transports/retrying.js";
 
@@ -29,8 +29,8 @@ function fakes(answer: (batch: number) => readonly PutResult[]) {
     closed: new AbortController().signal,
     session: {
       ask: async ({ message, accept }: Asked) => {
-        batches.push(message.entries.map((_, at) => numberIn(message.firstId) + at));
-        return accept({ kind: "client-puts-said", results: answer(batches.length) });
+        batches.push(message.entries.map(({ operationId }) => numberIn(operationId)));
+        return accept({ kind: "client-puts-said", results: answer(batches.length), receipts: [] });
       },
     },
   } as unknown as RawClient;
@@ -92,7 +92,7 @@ it("a batch has the values for one member, and ends before a later write of the 
   const { all, add, batches, ended } = fakes(() => ["stored", "stored"]);
   for (const [at, key] of ["a", "b", "c", "d"].entries()) add(key, at);
   await all.ended("c");
-  expect([batches, ended]).toEqual([[[0, 1]], ["a", "c"]]);
+  expect([batches, ended]).toEqual([[[0, 2]], ["a", "c"]]);
   await all.end();
   expect(ended).toEqual(["a", "c", "b", "d"]);
 });

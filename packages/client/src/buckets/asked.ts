@@ -44,5 +44,6 @@ export function writingOf(each: PutOptions, bucket: BucketDefaults, contentType:
     operationId: undefined,
     attempt: undefined,
     own: undefined,
+    group: undefined,
   };
 }

@@ -3,7 +3,12 @@ import { sharedLimits, type Trace } from "@kvorum/core";
 import type { Codec } from "../codecs/codec.js";
 import { contextText } from "../context-text.js";
 import { ValidationError } from "../errors.js";
-import type { GetOptions as RawGetOptions, PutOptions as RawPutOptions, WriteResult } from "../request-options.js";
+import type {
+  GetOptions as RawGetOptions,
+  PutGroup,
+  PutOptions as RawPutOptions,
+  WriteResult,
+} from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 import { lastWriteWins, type LwwAdvice } from "../resolvers/lww.js";
 import { Undecided, type Resolver } from "../resolvers/resolver.js";
@@ -55,6 +60,8 @@ export type PutOutcome =
  * not update the same key at once.
  */
 const turns = new Turns();
+/** Fewer values gain nothing by sharing messages. */
+const GROUP_MIN = 16;
 
 /**
  * Create it with `kv.bucket(name, …)`, which sends nothing. `Found` is the type that reads return: {@link Resolved} if the bucket has a
@@ -163,14 +170,18 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
 
   /**
    * Writes many keys. The result has one entry for each, in the order of `entries`; an entry that fails does not reject the whole call.
-   * Paced like {@link getMany}.
+   * Paced like {@link getMany}. Small values of new keys share their messages and flushes.
    */
   putMany(
     entries: Iterable<Entry<T>>,
     options: Omit<PutOptions, "context" | "idempotencyKey"> = {},
   ): Promise<PutOutcome[]> {
-    const paced = this.#paced();
-    return inLanes([...entries], sharedLimits.clientBatchInFlightMax, async ({ key, value, context }) => {
+    const all = [...entries];
+    // Two writes of one key must keep their order, which only single puts do.
+    const paced = this.#paced({
+      isWorthwhile: all.length >= GROUP_MIN && new Set(all.map(({ key }) => key)).size === all.length,
+    });
+    return inLanes(all, sharedLimits.clientBatchInFlightMax, async ({ key, value, context }) => {
       try {
         return { key, ok: true, ...(await paced.put(key, value, { ...options, context })) };
       } catch (error) {
@@ -338,8 +349,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   }
 
   /** The same bucket over a transport that limits how many calls of one batch run at once. */
-  #paced(): Bucket<T, Found> {
-    return new Bucket<T, Found>(this.name, new PacedTransport(this.#transport), this.#options, this.#lwwAdvice);
+  #paced(group?: PutGroup): Bucket<T, Found> {
+    return new Bucket<T, Found>(this.name, new PacedTransport(this.#transport, group), this.#options, this.#lwwAdvice);
   }
 
   #deadline({ timeout, signal }: CallOptions): Deadline {

@@ -4,7 +4,7 @@
  */
 import { sharedLimits } from "@kvorum/core";
 import type { ReadResult } from "../read-result.js";
-import type { GetOptions, PutOptions, WriteResult } from "../request-options.js";
+import type { GetOptions, PutGroup, PutOptions, WriteResult } from "../request-options.js";
 import { ByteWindow } from "../waits/byte-window.js";
 import { TransportAround } from "./around.js";
 import type { Transport } from "./transport.js";
@@ -20,7 +20,11 @@ export class PacedTransport extends TransportAround {
   #reads = 0;
   #readBytes = 0;
 
-  constructor(inner: Transport, bytesMax: number = sharedLimits.clientBatchBytesMax) {
+  constructor(
+    inner: Transport,
+    readonly group?: PutGroup,
+    bytesMax: number = sharedLimits.clientBatchBytesMax,
+  ) {
     super(inner);
     this.#window = new ByteWindow(bytesMax);
   }
@@ -37,7 +41,7 @@ export class PacedTransport extends TransportAround {
   override put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     return this.#paced(
       () => value.length,
-      () => this.inner.put(bucket, key, value, options),
+      () => this.inner.put(bucket, key, value, { ...options, group: this.group }),
     );
   }
 

@@ -42,11 +42,7 @@ export function serveClient(
     case "client-bucket":
       return reply(ok(bucketSaid(api.bucketConfig(request.bucket))));
     case "client-puts":
-      return api.putMany(
-        request,
-        timeoutMs,
-        answered(reply, (results) => ({ kind: "client-puts-said", results })),
-      );
+      return api.putMany(request, timeoutMs, reply);
     case "client-set-bucket": {
       const { bucket, r, w, conflicts, ttl } = request;
       const change: BucketChange = {

@@ -9,7 +9,7 @@ import type { Address, NetworkHandler } from "../ports/network.js";
 import type { Placement } from "../ring/placement.js";
 import type { Ring } from "../ring/ring.js";
 import { FOREIGN_CLUSTER, OWN_PROCESS } from "../wire/handshake.js";
-import type { ClientPuts, PutResult } from "../wire/client-messages.js";
+import type { ClientPuts, ClientPutsSaid } from "../wire/client-messages.js";
 import type { GetCommand, Got, Hello, OperationTag, PutCommand, PutDone } from "../wire/messages.js";
 import { operationTag } from "../wire/operation-tag.js";
 import { Admission } from "./admin/admission.js";
@@ -252,7 +252,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#intake.takeWrite(request, bytes, reply, (answer) => this.#coordinator.put(request, command, answer));
   }
 
-  putMany(batch: ClientPuts, timeoutMs: number, reply: api.Reply<readonly PutResult[]>): void {
+  putMany(batch: ClientPuts, timeoutMs: number, reply: api.Reply<ClientPutsSaid>): void {
     this.#intake.takeBatch(batch, timeoutMs, reply, (answer) => this.#coordinator.putMany(batch, answer));
   }
 

@@ -1,4 +1,4 @@
-/** Encodes clients' requests other than reads and writes of single keys (client-messages.ts): kinds 80 to 90. */
+/** Encodes clients' requests other than reads and writes of single keys (client-messages.ts): kinds 80 to 92. */
 import { assert } from "../base/assert.js";
 import { MalformedError } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
@@ -139,16 +139,17 @@ export const clientCodecs: { readonly [K in (ClientRequest | ClientReply)["kind"
     }),
   },
   "client-puts": {
-    number: 87,
+    number: 91,
     write(writer, message) {
       writer.string(message.bucket);
       writer.string(message.contentType);
       writer.string(message.writer);
-      assert(message.firstId.length === OPERATION_ID_BYTES, "an operation id has 16 bytes");
-      writer.raw(message.firstId);
-      writeList(writer, message.entries, ({ key, value }) => {
+      writeFlags(writer, message.withReceipts);
+      writeList(writer, message.entries, ({ key, value, operationId }) => {
+        assert(operationId.length === OPERATION_ID_BYTES, "an operation id has 16 bytes");
         writer.blob(key);
         writer.blob(value);
+        writer.raw(operationId);
       });
     },
     read: (reader) => ({
@@ -156,16 +157,27 @@ export const clientCodecs: { readonly [K in (ClientRequest | ClientReply)["kind"
       bucket: reader.string(),
       contentType: reader.string(),
       writer: reader.string(),
-      firstId: reader.raw(OPERATION_ID_BYTES),
-      entries: readList(reader, () => ({ key: reader.blob(), value: reader.blob() }), sharedLimits.putsAtOnceMax),
+      withReceipts: readFlags(reader, 1)(0),
+      entries: readList(
+        reader,
+        () => ({ key: reader.blob(), value: reader.blob(), operationId: reader.raw(OPERATION_ID_BYTES) }),
+        sharedLimits.putsAtOnceMax,
+      ),
     }),
   },
   "client-puts-said": {
-    number: 88,
-    write: (writer, message) => writeList(writer, message.results, (result) => writeOneOf(writer, putResults, result)),
+    number: 92,
+    write(writer, message) {
+      writeList(writer, message.results, (result) => writeOneOf(writer, putResults, result));
+      writeList(writer, message.receipts, ({ context, needed }) => {
+        writer.blob(context);
+        writer.u8(needed);
+      });
+    },
     read: (reader) => ({
       kind: "client-puts-said",
       results: readList(reader, () => readOneOf(reader, putResults)),
+      receipts: readList(reader, () => ({ context: reader.blob(), needed: reader.u8() }), sharedLimits.putsAtOnceMax),
     }),
   },
   "client-states": {

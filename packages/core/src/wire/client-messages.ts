@@ -100,6 +100,8 @@ export interface ClientBucketSaid {
 export interface PutEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
+  /** 16 bytes. */
+  readonly operationId: Uint8Array;
 }
 
 /**
@@ -113,8 +115,8 @@ export interface ClientPuts {
   readonly contentType: string;
   /** The client's name, to be stored with each version; empty if it has none. */
   readonly writer: string;
-  /** The operation id of the first write: 16 bytes, of which the last 6 are a number. Each further write has the next number. */
-  readonly firstId: Uint8Array;
+  /** Whether the answer must contain receipts. An import needs none, and each one costs a keyed hash. */
+  readonly withReceipts: boolean;
   readonly entries: readonly PutEntry[];
 }
 
@@ -125,10 +127,18 @@ export interface ClientPuts {
 export const putResults = ["stored", "alone", "unknown"] as const;
 export type PutResult = (typeof putResults)[number];
 
+/** What the answer to a single put would say of a stored value: its context, and on how many disks it had to be. */
+export interface PutReceipt {
+  readonly context: Uint8Array;
+  readonly needed: number;
+}
+
 /** The results in the order of the entries. */
 export interface ClientPutsSaid {
   readonly kind: "client-puts-said";
   readonly results: readonly PutResult[];
+  /** If they were asked for: one for each result `stored`, in the same order. */
+  readonly receipts: readonly PutReceipt[];
 }
 
 export type ClientRequest = ClientList | ClientConflicts | ClientBucket | ClientSetBucket | ClientPuts | ClientStates;

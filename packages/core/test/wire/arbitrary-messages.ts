@@ -333,10 +333,16 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
   }),
   "client-puts": fc.record({
     ...{ kind: kind("client-puts"), bucket: text, contentType: text, writer: text },
-    firstId: fc.uint8Array({ minLength: 16, maxLength: 16 }),
-    entries: list(fc.record({ key: bytes(), value: bytes(2_000) })),
+    withReceipts: fc.boolean(),
+    entries: list(
+      fc.record({ key: bytes(), value: bytes(2_000), operationId: fc.uint8Array({ minLength: 16, maxLength: 16 }) }),
+    ),
   }),
-  "client-puts-said": fc.record({ kind: kind("client-puts-said"), results: list(fc.constantFrom(...putResults)) }),
+  "client-puts-said": fc.record({
+    kind: kind("client-puts-said"),
+    results: list(fc.constantFrom(...putResults)),
+    receipts: list(fc.record({ context: bytes(), needed: byte })),
+  }),
   "client-states": fc.record({ kind: kind("client-states"), bucket: text, prefix: text, limit: natural, cursor: text }),
   "client-states-said": fc.record({
     ...{ kind: kind("client-states-said"), cursor: text },

@@ -119,7 +119,7 @@ describe("invalid bytes", () => {
   });
 
   test("a list of more tiny items than any sender sends is refused before they are decoded", () => {
-    const values = { bucket: "b", contentType: "", writer: "", firstId: new Uint8Array(16) };
+    const values = { bucket: "b", contentType: "", writer: "", withReceipts: false };
     const nothing = new Uint8Array();
     const lists: readonly (readonly [most: number, message: (count: number) => Message])[] = [
       [
@@ -129,7 +129,11 @@ describe("invalid bytes", () => {
       [limits.inventoryMax, (count) => ({ kind: "inventoried", buckets: many(count, { name: "", keys: 0 }) })],
       [
         limits.putsAtOnceMax,
-        (count) => ({ kind: "client-puts", ...values, entries: many(count, { key: nothing, value: nothing }) }),
+        (count) => ({
+          kind: "client-puts",
+          ...values,
+          entries: many(count, { key: nothing, value: nothing, operationId: new Uint8Array(16) }),
+        }),
       ],
     ];
     for (const [most, message] of lists) {

@@ -20,7 +20,7 @@ import type {
   PlaceView,
   PutCommand,
   PutDone,
-  PutResult,
+  ClientPutsSaid,
   RemovalView,
   RepairView,
   Reports,
@@ -169,8 +169,8 @@ export class FakeNode implements NodeApi {
     this.#answer(reply, () => this.put_);
   }
 
-  putMany({ entries }: ClientPuts, _timeoutMs: number, reply: Reply<readonly PutResult[]>): void {
-    reply(ok(entries.map(() => "stored")));
+  putMany({ entries }: ClientPuts, _timeoutMs: number, reply: Reply<ClientPutsSaid>): void {
+    reply(ok({ kind: "client-puts-said", results: entries.map(() => "stored"), receipts: [] }));
   }
 
   listKeys(query: List, _timeoutMs: number, reply: Reply<KeyPage>): void {

@@ -17,13 +17,13 @@ it("each value that a batch has stored counts as a put", () => {
       bucket: "b",
       contentType: "",
       writer: "",
-      firstId: new Uint8Array(16),
+      withReceipts: false,
       entries: [],
     };
     const envelope = { requestId: 1, deadlineMs: 1_000, message: batch } as Envelope;
     meter.link(envelope, { hello, hangup: new Hangup(), reply: () => {} }).reply(1, message);
   };
-  answer({ kind: "client-puts-said", results: ["stored", "alone", "stored", "unknown"] });
+  answer({ kind: "client-puts-said", results: ["stored", "alone", "stored", "unknown"], receipts: [] });
   expect(counted).toEqual(["put ok", "put ok"]);
   answer({ kind: "failed", failure: { code: "overloaded", detail: "", effect: "none" } });
   expect(counted).toEqual(["put ok", "put ok", "put overloaded"]);

@@ -43,11 +43,11 @@ export function load(all: Company, loaded: readonly Loaded[], firstId: Uint8Arra
   };
   if (first === undefined || node === undefined) return finish(loaded.map(() => "alone"));
   const message: ClientPuts = {
-    ...{ kind: "client-puts", bucket: first.step.bucket, contentType: "text/plain", writer: "", firstId },
-    entries: loaded.map(({ step }) => {
+    ...{ kind: "client-puts", bucket: first.step.bucket, contentType: "text/plain", writer: "", withReceipts: true },
+    entries: loaded.map(({ step }, at) => {
       const key = new Uint8Array(step.key.length);
       world.primitives.text.encodeInto(step.key, key, 0);
-      return { key, value: encodeValue(world.primitives, step.tag, step.filler) };
+      return { key, value: encodeValue(world.primitives, step.tag, step.filler), operationId: numbered(firstId, at) };
     }),
   };
   world.request(first.operation.client, node, message, first.step.timeoutMs, (reply) =>

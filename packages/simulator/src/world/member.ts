@@ -312,10 +312,8 @@ export class Member {
     }
     const node = this.#node;
     if (message.kind === "client-puts" && node !== undefined) {
-      const { chronicle, shape } = world;
       const isRunning = (): boolean => this.#node === node;
-      const about = { chronicle, disk: this.disk, node, replicas: shape.replicas, isRunning };
-      return starter.receive(envelope, reporting(message, link, about));
+      return starter.receive(envelope, reporting(message, link, { chronicle: world.chronicle, node, isRunning }));
     }
     if (message.kind !== "put" && message.kind !== "get") return starter.receive(envelope, link);
     const isClient = link.hello.role === "client";

@@ -7,7 +7,7 @@ import type { RiskView } from "../../replication/risk.js";
 import type { ConflictReason, ContentKind } from "../../versions/reading/conflict.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import type { Sibling } from "../../versions/sibling.js";
-import type { ClientPuts, PutResult } from "../../wire/client-messages.js";
+import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { ConflictOrder, GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Request, RequestOptions } from "./request.js";
 
@@ -352,7 +352,7 @@ export interface NodeApi {
   put(request: Request, command: PutCommand, reply: Reply<PutDone>): void;
 
   /** Writes many small values at once. The results say which keys need a put of their own. */
-  putMany(batch: ClientPuts, timeoutMs: number, reply: Reply<readonly PutResult[]>): void;
+  putMany(batch: ClientPuts, timeoutMs: number, reply: Reply<ClientPutsSaid>): void;
 
   /** Keys of a bucket over the whole cluster; `cursor` is an earlier page's. */
   listKeys(

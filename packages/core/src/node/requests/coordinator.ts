@@ -7,7 +7,7 @@ import { CLIENT_GONE, fail, ok, type Failure } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { IdempotencyMemory } from "../../replication/idempotency-memory.js";
-import type { ClientPuts, PutResult } from "../../wire/client-messages.js";
+import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
@@ -98,7 +98,7 @@ export class Coordinator {
     this.#forwarding.put(request, command, done, this.#mayCoordinateAsFallback(command) ? write : undefined);
   }
 
-  putMany(batch: ClientPuts, reply: Reply<readonly PutResult[]>): void {
+  putMany(batch: ClientPuts, reply: Reply<ClientPutsSaid>): void {
     this.node.shortBatches.write(batch, reply);
   }
 

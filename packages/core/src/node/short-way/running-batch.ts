@@ -75,11 +75,11 @@ export class RunningBatch {
   /** The states count as in flight until they can no longer be sent. Until then no tombstone is removed (I50). */
   readonly #inFlight;
 
-  /** `results` has `alone` for each value. It is filled and passed to `done` once. */
+  /** `results` has `alone` for each value. `done` is called once, when it is filled. */
   constructor(
     readonly desk: BatchDesk,
     readonly results: PutResult[],
-    readonly done: (results: readonly PutResult[]) => void,
+    readonly done: () => void,
   ) {
     this.#needed = new Uint8Array(results.length);
     this.#durable = new Uint8Array(results.length);
@@ -135,7 +135,7 @@ export class RunningBatch {
   answer(): void {
     if (this.#isAnswered) return;
     this.#isAnswered = true;
-    this.done(this.results);
+    this.done();
   }
 
   #confirmed(place: number): void {

@@ -8,7 +8,7 @@ import { ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { utf8Length, writerProblem } from "../../base/names.js";
 import { neededReplies } from "../../quorum/needed.js";
-import type { ClientPuts, PutResult } from "../../wire/client-messages.js";
+import type { ClientPuts, ClientPutsSaid, PutEntry, PutReceipt, PutResult } from "../../wire/client-messages.js";
 import type { PutCommand } from "../../wire/messages.js";
 import { operationTagOf } from "../../wire/operation-tag.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
@@ -28,10 +28,11 @@ export interface ShortBatchesOptions extends ShortWritesOptions {
 
 /** Of all batches together, at most this many writes may wait for owners or for this node's disk. */
 const WAITING_MAX = 65_536;
-const OPERATION_ID_BYTES = 16;
-/** Where the number in an operation id begins. */
-const COUNT_AT = OPERATION_ID_BYTES - 6;
 const NO_CONTEXT = new Uint8Array();
+
+interface Created extends NewKey {
+  readonly receipt: PutReceipt | undefined;
+}
 
 export class ShortBatches {
   readonly #options: ShortBatchesOptions;
@@ -53,44 +54,51 @@ export class ShortBatches {
   }
 
   /** Answers when each write is on W disks, or when it can't be expected soon. */
-  write(batch: ClientPuts, done: (outcome: Outcome<readonly PutResult[]>) => void): void {
+  write(batch: ClientPuts, done: (outcome: Outcome<ClientPutsSaid>) => void): void {
     const { replica } = this.#options;
     const { entries, contentType, writer } = batch;
     const results: PutResult[] = entries.map(() => "alone");
     const isValid =
       utf8Length(contentType) <= limits.contentTypeBytesMax && (writer === "" || writerProblem(writer) === undefined);
-    if (!isValid || this.#desk.waiting + entries.length > WAITING_MAX) return done(ok(results));
-    const running = new RunningBatch(this.#desk, results, (all) => done(ok(all)));
+    const receipts: (PutReceipt | undefined)[] = [];
+    const answer = (): void => {
+      const ofStored = receipts.filter((_, at) => results[at] === "stored").filter((receipt) => receipt !== undefined);
+      done(ok({ kind: "client-puts-said", results, receipts: ofStored }));
+    };
+    if (!isValid || this.#desk.waiting + entries.length > WAITING_MAX) return answer();
+    const running = new RunningBatch(this.#desk, results, answer);
     const created: NewKey[] = [];
     for (const [at, id] of this.#idsOf(batch).entries()) {
       const one = this.#create(batch, at, id, running);
       if (one !== undefined) created.push(one);
+      if (batch.withReceipts) receipts.push(one?.receipt);
     }
     running.send();
     replica.newKeys.write(created, (status) => running.stored(status));
   }
 
   /** The record of one new key; undefined if the key needs a put of its own. That put also tells the client what is invalid. */
-  #create(batch: ClientPuts, at: number, id: Uint8Array, running: RunningBatch): NewKey | undefined {
-    const { environment, placements, ownersAtRest, clock, replica, buckets, shortWrites } = this.#options;
+  #create(batch: ClientPuts, at: number, id: Uint8Array, running: RunningBatch): Created | undefined {
+    const { environment, placements, ownersAtRest, clock, replica, buckets, states, shortWrites } = this.#options;
     const { primitives, settings, identity } = environment;
-    const value = batch.entries[at]?.value ?? NO_CONTEXT;
-    if (value.length > settings.valueBytesMax || idProblem(primitives, id) !== undefined) return undefined;
+    const entry = batch.entries[at] as PutEntry;
+    if (entry.value.length > settings.valueBytesMax || idProblem(primitives, id) !== undefined) return undefined;
     const key = placements.keyOf(id);
     const placement = placements.of(key.partition);
     const others = ownersAtRest.othersOf({ key, placement }, clock.monotonicMs());
     if (others === undefined || running.hasSeen(key) || replica.glance(key) !== "absent") return undefined;
     const needed = neededReplies(buckets.quorumsOf(id).w, identity.replicas, others.length + 1);
     if (needed.kind !== "needed" || needed.count > others.length + 1) return undefined;
-    const written = shortWrites.create(key, this.#commandOf(batch, at, id, value));
+    const written = shortWrites.create(key, this.#commandOf(batch, entry, id));
     if (written === undefined) return undefined;
-    const { body, lifetime } = written;
+    const { body, lifetime, stamp, vectorEnd } = written;
     running.add(at, key, needed.count, others, { id, body, epoch: placement.epoch, phase: placement.phase });
-    return { key, body, lifetime };
+    const context = batch.withReceipts ? states.sealEncoded(key, stamp, body.subarray(2, vectorEnd)) : undefined;
+    return { key, body, lifetime, receipt: context && { context, needed: needed.count } };
   }
 
   /** The put that the client would send for this value alone. */
-  #commandOf({ contentType, writer, firstId }: ClientPuts, at: number, id: Uint8Array, value: Uint8Array): PutCommand {
+  #commandOf({ contentType, writer }: ClientPuts, { value, operationId }: PutEntry, id: Uint8Array): PutCommand {
     const { primitives } = this.#options.environment;
     const content = { id, value, contentType, ttlSeconds: undefined, expiresAtMs: undefined, context: NO_CONTEXT };
     return {
@@ -105,7 +113,7 @@ export class ShortBatches {
       w: undefined,
       sloppy: true,
       ifAbsent: false,
-      operation: operationTagOf(primitives, operationIdAt(firstId, at), content, 1),
+      operation: operationTagOf(primitives, operationId, content, 1),
       writer: writer === "" ? undefined : writer,
       hops: 0,
       explain: undefined,
@@ -127,15 +135,4 @@ export class ShortBatches {
     const bytes = writer.view();
     return ends.map((end, at) => bytes.subarray(at === 0 ? 0 : ends[at - 1], end));
   }
-}
-
-function operationIdAt(firstId: Uint8Array, at: number): Uint8Array {
-  const id = firstId.slice();
-  let carry = at;
-  for (let place = OPERATION_ID_BYTES - 1; place >= COUNT_AT && carry > 0; place--) {
-    const sum = (id[place] as number) + carry;
-    id[place] = sum;
-    carry = Math.floor(sum / 256);
-  }
-  return id;
 }

@@ -56,7 +56,7 @@ describe("a client of the peer port", () => {
     expect(shop.ask({ kind: "client-set-bucket", bucket: "b", r: 1, w: 1, conflicts: "lww", ttl: undefined })).toBe(
       "forbidden",
     );
-    const batch = { contentType: "", writer: "", firstId: new Uint8Array(16), entries: [] };
+    const batch = { contentType: "", writer: "", withReceipts: false, entries: [] };
     const asked = ["b", "other"].map((bucket) => shop.ask({ kind: "client-puts", bucket, ...batch }));
     expect(asked).toEqual(["forbidden", "forbidden"]);
     // Values of all keys need both rights: to read, and to list.

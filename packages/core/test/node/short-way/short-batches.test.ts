@@ -2,32 +2,34 @@
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
-import type { ClientPuts, PutResult } from "../../../src/wire/client-messages.js";
+import type { ClientPuts, ClientPutsSaid, PutResult } from "../../../src/wire/client-messages.js";
 import { operationTagOf } from "../../../src/wire/operation-tag.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
 
-/** A first operation id whose number carries into the next byte within the batch. */
-const firstId = new Uint8Array(16).fill(7, 0, 10).fill(254, 15);
+const idOf = (at: number): Uint8Array => new Uint8Array(16).fill(7).fill(at, 15);
 
 function batchOf(cluster: TestCluster, values: Readonly<Record<string, string>>, more: Partial<ClientPuts> = {}) {
-  const entries = Object.entries(values).map(([key, value]) => ({
+  const entries = Object.entries(values).map(([key, value], at) => ({
     key: cluster.bytes(key),
     value: cluster.bytes(value),
+    operationId: idOf(at),
   }));
   return {
     kind: "client-puts",
     bucket: "b",
     contentType: "text/plain",
     writer: "w",
-    firstId,
+    withReceipts: false,
     entries,
     ...more,
   } as const;
 }
 
-function putMany(cluster: TestCluster, batch: ClientPuts, name = "n1"): readonly PutResult[] {
-  const outcome = cluster.wait<Outcome<readonly PutResult[]>>((done) => cluster.node(name).putMany(batch, 5_000, done));
+const putMany = (cluster: TestCluster, batch: ClientPuts): readonly PutResult[] => answerTo(cluster, batch).results;
+
+function answerTo(cluster: TestCluster, batch: ClientPuts): ClientPutsSaid {
+  const outcome = cluster.wait<Outcome<ClientPutsSaid>>((done) => cluster.node("n1").putMany(batch, 5_000, done));
   if (!outcome.ok) throw new Error(outcome.failure.detail);
   return outcome.value;
 }
@@ -41,6 +43,16 @@ describe("a batch of values", () => {
       expect(["a", "b", "c"].map((key) => cluster.values(name, key, { local: true }))).toEqual([["1"], ["2"], ["3"]]);
     }
     expect(cluster.node("n1").statesInFlight).toBe(0);
+  });
+
+  it("gives each stored value a context that replaces it, if it is asked for", () => {
+    const cluster = TestCluster.of(3);
+    cluster.put("n1", "old", "1", { w: "all" });
+    expect(answerTo(cluster, batchOf(cluster, { x: "1" })).receipts).toEqual([]);
+    const { receipts } = answerTo(cluster, batchOf(cluster, { a: "1", old: "1", b: "1" }, { withReceipts: true }));
+    expect(receipts.map(({ needed }) => needed)).toEqual([2, 2]);
+    for (const [at, { context }] of receipts.entries()) cluster.put("n2", "ab".charAt(at), "2", { context });
+    expect([cluster.values("n3", "a"), cluster.values("n3", "b")]).toEqual([["2"], ["2"]]);
   });
 
   it("leaves to its client: keys that exist, a second value of a key, and what is invalid", () => {
@@ -72,16 +84,13 @@ describe("a batch of values", () => {
     expect(putMany(cluster, batch)).toEqual(["unknown", "unknown", "unknown"]);
     cluster.heal("n1", "n2");
     cluster.heal("n1", "n3");
-    // The third number is 256: one more than fits into the last byte.
-    const id = firstId.slice();
-    id.set([1, 0], 14);
     const content = {
       id: cluster.id("b", "c"),
       value: cluster.bytes("3"),
       contentType: "text/plain",
       context: new Uint8Array(),
     };
-    const operation = operationTagOf(testPrimitives, id, content, 2);
+    const operation = operationTagOf(testPrimitives, idOf(2), content, 2);
     const retried = cluster.put("n2", "c", "3", { contentType: "text/plain", writer: "w", operation });
     expect(retried).toMatchObject({ ok: true, value: { siblings: 1 } });
     cluster.timeline.run(60_000);

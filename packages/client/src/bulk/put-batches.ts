@@ -1,23 +1,20 @@
 /**
- * Writes many small values in few messages, which costs both sides a fraction of single puts (decision 36). What a member can't write in this way, and what a
+ * For `kvorum import`: writes many small values in few messages, which costs both sides a fraction of single puts (decision 36). What a member can't write in this way, and what a
  * lost message may have written, is sent again in a put of its own with the same operation id. So each value is written exactly once.
  */
 import { getRandomValues } from "node:crypto";
-import type { Address, KeyId, PutEntry, PutResult } from "@kvorum/core";
-import { putMany } from "./bulk-requests.js";
-import { OverloadedError } from "./errors.js";
-import type { RawClient } from "./raw-client.js";
-import type { RetryingTransport } from "./transports/retrying.js";
-import type { RequestTrace } from "./transports/trace.js";
-import { pause } from "./waits/aborts.js";
+import type { Address, ClientPutsSaid, KeyId, PutEntry, PutResult } from "@kvorum/core";
+import { OverloadedError } from "../errors.js";
+import type { RawClient } from "../raw-client.js";
+import type { RetryingTransport } from "../transports/retrying.js";
+import type { RequestTrace } from "../transports/trace.js";
+import { pause } from "../waits/aborts.js";
+import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "./ask-puts.js";
 
 const OPERATION_ID_BYTES = 16;
 const COUNTER_BYTES = 6;
-/** One batch has at most this many values, and begins no further one above this size. */
+/** One batch has at most this many values. */
 const VALUES_MAX = 512;
-const BYTES_MAX = 256 * 1024;
-/** Larger values gain nothing in a batch. */
-const VALUE_BYTES_MAX = 16 * 1024;
 /** How long one batch may take. Members write batches only while much time is left. */
 const TIMEOUT_MS = 10_000;
 /** How often a batch is sent while members are overloaded, and the first pause. */
@@ -87,9 +84,9 @@ export class PutBatches<T> {
       batch = new Batch(contentType, partition);
       this.#open.set(owner, batch);
     }
-    batch.values.push({ key: id.subarray(bucket.length + 1), value, name, item });
+    batch.values.push({ key: id.slice(bucket.length + 1), value, operationId: this.#nextId(), name, item });
     batch.bytes += id.length + value.length;
-    if (batch.values.length === VALUES_MAX || batch.bytes >= BYTES_MAX) this.#send(owner, batch);
+    if (batch.values.length === VALUES_MAX || batch.bytes >= BATCH_BYTES_MAX) this.#send(owner, batch);
   }
 
   /** Waits while many batches are in flight. If there are none, sends what was added so far: the next value may come late. */
@@ -118,23 +115,13 @@ export class PutBatches<T> {
   #send(owner: Address, batch: Batch<T>): void {
     this.#open.delete(owner);
     this.#sent.add(batch);
-    const first = this.#written;
-    this.#written += batch.values.length;
-    batch.ended = this.#write(batch, first).finally(() => this.#sent.delete(batch));
+    batch.ended = this.#write(batch).finally(() => this.#sent.delete(batch));
   }
 
-  /** `first`: the number of the batch's first write. */
-  async #write({ values, contentType, partition }: Batch<T>, first: number): Promise<void> {
+  async #write({ values, contentType, partition }: Batch<T>): Promise<void> {
     const { raw, bucket, trace, onEnd } = this.#options;
-    const results = await this.#ask(() =>
-      putMany(raw, bucket, values, {
-        contentType,
-        partition,
-        firstId: this.#idOf(first),
-        timeoutMs: TIMEOUT_MS,
-        trace,
-      }),
-    );
+    const batch = { bucket, contentType, withReceipts: false, entries: values };
+    const results = await this.#ask(() => askPuts(raw.session, partition, batch, { timeoutMs: TIMEOUT_MS, trace }));
     const again: number[] = [];
     for (let at = 0; at < values.length; at++) {
       if (results?.[at] === "stored") onEnd((values[at] as Value<T>).item, undefined);
@@ -145,17 +132,17 @@ export class PutBatches<T> {
       for (let at = again.pop(); at !== undefined; at = again.pop()) {
         // Nothing of it can have been written only if the member says so.
         const attempt = results?.[at] === "alone" ? 1 : 2;
-        await this.#alone(values[at] as Value<T>, contentType, this.#idOf(first + at), attempt);
+        await this.#alone(values[at] as Value<T>, contentType, attempt);
       }
     };
     await Promise.all(Array.from({ length: AGAIN_AT_ONCE }, next));
   }
 
   /** Asks again while the members are overloaded. Undefined if no answer came. */
-  async #ask(run: () => Promise<readonly PutResult[]>): Promise<readonly PutResult[] | undefined> {
+  async #ask(run: () => Promise<ClientPutsSaid>): Promise<readonly PutResult[] | undefined> {
     for (let tries = 1; ; tries++) {
       try {
-        const results = await run();
+        const { results } = await run();
         this.#failures = 0;
         return results;
       } catch (error) {
@@ -171,12 +158,7 @@ export class PutBatches<T> {
     }
   }
 
-  async #alone(
-    { name, value, item }: Value<T>,
-    contentType: string,
-    operationId: Uint8Array,
-    attempt: number,
-  ): Promise<void> {
+  async #alone({ name, value, operationId, item }: Value<T>, contentType: string, attempt: number): Promise<void> {
     const { transport, bucket, trace, onEnd } = this.#options;
     try {
       await transport.put(bucket, name, value, { contentType, operationId, attempt, trace });
@@ -186,10 +168,10 @@ export class PutBatches<T> {
     }
   }
 
-  #idOf(write: number): Uint8Array {
+  #nextId(): Uint8Array {
     const id = new Uint8Array(OPERATION_ID_BYTES);
     id.set(this.#client);
-    for (let at = OPERATION_ID_BYTES - 1, left = write; left > 0; at--) {
+    for (let at = OPERATION_ID_BYTES - 1, left = this.#written++; left > 0; at--) {
       id[at] = left % 256;
       left = Math.floor(left / 256);
     }

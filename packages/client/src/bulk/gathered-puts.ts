@@ -1,0 +1,107 @@
+/**
+ * Gathers the puts that one `putMany` begins in the same turn of the event loop into one message for each member. This is the
+ * last step before the connection, so each value still has its own operation id, retries, trace and result (SPEC, I141).
+ */
+import type { Address, KeyId, PutEntry, PutReceipt } from "@kvorum/core";
+import type { ClientSession } from "../client-session.js";
+import { KvorumError, TimeoutError, UnreachableError } from "../errors.js";
+import type { PutGroup, PutOptions, WriteResult } from "../request-options.js";
+import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "./ask-puts.js";
+
+/** A member of an earlier release closes the connection on a batch, which delays other calls. So after a lost batch there is none for this long. */
+const PAUSE_MS = 60_000;
+
+interface Entry extends PutEntry {
+  readonly trace: PutOptions["trace"];
+  readonly resolve: (result: WriteResult | undefined) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface Batch {
+  readonly group: PutGroup;
+  readonly entries: Entry[];
+  bytes: number;
+}
+
+export class GatheredPuts {
+  /** Batches that take further values, by their group and the first owner of their keys. */
+  readonly #open = new Map<PutGroup, Map<Address | undefined, Batch>>();
+  #pausedUntilMs = 0;
+
+  constructor(readonly session: ClientSession) {}
+
+  /**
+   * Returns undefined if the put must be sent alone. The promise resolves with undefined if that turns out later, and nothing
+   * was written. It rejects if the value may have been written: a retry with the same operation id then completes the write.
+   */
+  add(
+    bucket: string,
+    { id, partition }: KeyId,
+    value: Uint8Array,
+    options: PutOptions,
+  ): Promise<WriteResult | undefined> | undefined {
+    const { group, operationId, trace } = options;
+    if (group?.isWorthwhile !== true || operationId === undefined || !isPlain(options)) return undefined;
+    if (value.length > VALUE_BYTES_MAX || this.session.nowMs() < this.#pausedUntilMs) return undefined;
+    const batch = this.#batchFor(group, bucket, partition, options);
+    batch.bytes += id.length + value.length;
+    const key = id.slice(bucket.length + 1);
+    return new Promise((resolve, reject) => batch.entries.push({ key, value, operationId, trace, resolve, reject }));
+  }
+
+  #batchFor(group: PutGroup, bucket: string, partition: number, options: PutOptions): Batch {
+    const owner = this.session.ring?.owners(partition)[0];
+    const ofGroup = this.#open.get(group) ?? new Map<Address | undefined, Batch>();
+    const open = ofGroup.get(owner);
+    if (open !== undefined && open.bytes < BATCH_BYTES_MAX) return open;
+    const batch = { group, entries: [], bytes: 0 };
+    this.#open.set(group, ofGroup.set(owner, batch));
+    setImmediate(() => {
+      this.#open.delete(group);
+      void this.#send(batch, bucket, partition, options);
+    });
+    return batch;
+  }
+
+  /** `options`: those of the first put. The puts of a group have the same content type, timeout and signal. */
+  async #send({ group, entries }: Batch, bucket: string, partition: number, options: PutOptions): Promise<void> {
+    const { session } = this;
+    const { contentType = "", timeoutMs = 0 } = options;
+    try {
+      const { results, receipts } = await askPuts(
+        session,
+        partition,
+        { bucket, contentType, withReceipts: true, entries },
+        options,
+      );
+      // Keys that exist are sent twice, first here and then alone.
+      if (receipts.length * 2 < entries.length) group.isWorthwhile = false;
+      let stored = 0;
+      for (const [at, { trace, resolve, reject }] of entries.entries()) {
+        if (trace !== undefined) trace.target = options.trace?.target;
+        const receipt = results[at] === "stored" ? receipts[stored++] : undefined;
+        if (receipt !== undefined) resolve(resultOf(receipt));
+        else if (results[at] === "alone") resolve(undefined);
+        else reject(new UnreachableError("too few owners confirmed the write", { effect: "unknown" }));
+      }
+    } catch (error) {
+      // After a refusal or an abort, the single puts tell the caller what is wrong.
+      const isLost = error instanceof KvorumError && error.effect === "unknown";
+      if (isLost) this.#pausedUntilMs = session.nowMs() + PAUSE_MS;
+      for (const { resolve, reject } of entries) {
+        if (!isLost) resolve(undefined);
+        else if (error instanceof TimeoutError) reject(new TimeoutError("write", timeoutMs, { effect: "unknown" }));
+        else reject(new UnreachableError(error.message, { effect: "unknown" }));
+      }
+    }
+  }
+}
+
+/** Whether a batch can say all that the put says: it is a first attempt without a context, and leaves W and expiry to the bucket. */
+function isPlain({ attempt, own, context, w, ttl, expires, ifAbsent, explain }: PutOptions): boolean {
+  return attempt === 1 && !(own ?? context)?.length && (w ?? ttl ?? expires) === undefined && !ifAbsent && !explain;
+}
+
+function resultOf({ context, needed }: PutReceipt): WriteResult {
+  return { context: context.slice(), siblings: 1, quorum: { needed, received: needed, fallbacks: 0 } };
+}
