@@ -1,5 +1,5 @@
 /** `start --processes`: what each member is told, and which ends of a member end the command (decision 40). */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -60,7 +60,9 @@ function told(name: string): Told {
 
 /** Writes a file into which the fake looks; it ends with this exit code. */
 function end(name: string, code: number): void {
-  writeFileSync(join(home, `end-${name}`), String(code));
+  // By a rename, so that the fake never reads an empty file.
+  writeFileSync(join(home, "end.tmp"), String(code));
+  renameSync(join(home, "end.tmp"), join(home, `end-${name}`));
 }
 
 test("each member has its own name, folder, ports and token, and all have one zone", async () => {
