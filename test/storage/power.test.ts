@@ -125,6 +125,9 @@ it(`loses nothing that was acknowledged in ${count(4, 60)} power cuts`, { timeou
     unacknowledged += next - first - store.acknowledged.size;
     for (const [number, size] of store.acknowledged) held.set(number, size);
     expect(command("umount", mount)).toBe(undefined);
+    // The mount namespace of another test may keep the stopped file system alive, and the same file would give that one again.
+    expect(command("cp", join(folder, "image"), join(folder, "copy"))).toBe(undefined);
+    expect(command("mv", join(folder, "copy"), join(folder, "image"))).toBe(undefined);
     expect(command("mount", "-o", "loop", join(folder, "image"), mount)).toBe(undefined);
     await verify(held);
   }
