@@ -8,7 +8,7 @@ import { KvorumError, TimeoutError, UnreachableError } from "../errors.js";
 import type { PutGroup, PutOptions, WriteResult } from "../request-options.js";
 import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "./ask-puts.js";
 
-/** A member of an earlier release closes the connection on a batch, which delays other calls. So after a lost batch there is none for this long. */
+/** After a lost batch, the client sends single puts for this long: an older member closes the connection on each batch, which delays other calls. */
 const PAUSE_MS = 60_000;
 
 interface Entry extends PutEntry {
