@@ -125,10 +125,18 @@ export function bodyIn(record: Uint8Array): Uint8Array {
   return record.subarray(RECORD_HEADER_BYTES);
 }
 
+/** A class, because V8 gives such object literals a shape for small integers, and converts each of them once it has seen a large birth. */
+class StoredLifetime implements LifetimeMark {
+  constructor(
+    readonly boot: number,
+    readonly birth: number,
+  ) {}
+}
+
 export function lifetimeIn(record: Uint8Array): LifetimeMark | undefined {
   if (((record[1] as number) & FLAG_LIFETIME) === 0) return undefined;
   const birthHigh = ((record[BIRTH_AT] as number) << 8) | (record[BIRTH_AT + 1] as number);
-  return { boot: u32At(record, BOOT_AT), birth: birthHigh * 0x1_0000_0000 + u32At(record, BIRTH_AT + 2) };
+  return new StoredLifetime(u32At(record, BOOT_AT), birthHigh * 0x1_0000_0000 + u32At(record, BIRTH_AT + 2));
 }
 
 function sealOf(primitives: Primitives, keyHash: bigint, bytes: Uint8Array): number {

@@ -133,10 +133,11 @@ export class OperationMemory {
     this.#heads = new Uint32Array(capacity * 2);
     this.#slots = new Uint8Array(slots.length * 2);
     this.#view = new DataView(this.#slots.buffer);
+    // Each operation keeps its slot, except the newest: its number had wrapped around to slot 0.
+    this.#slots.set(slots);
+    this.#slots.copyWithin(capacity * SLOT_BYTES, 0, SLOT_BYTES);
     for (let number = 1; number <= capacity; number++) {
-      const from = (number & (capacity - 1)) * SLOT_BYTES;
       const slot = this.#slotOf(number);
-      this.#slots.set(slots.subarray(from, from + SLOT_BYTES), slot * SLOT_BYTES);
       const chain = chainOf(this.#slots, slot * SLOT_BYTES + BYTES_AT) & (this.#heads.length - 1);
       this.#next[slot] = this.#heads[chain] as number;
       this.#heads[chain] = number;

@@ -22,6 +22,21 @@ function plain(state: KeyState): PlainState | undefined {
   return found.read(encoded(state)) ? found : undefined;
 }
 
+function toReplace(state: KeyState): PlainState | undefined {
+  const found = new PlainState();
+  return found.readToReplace(encoded(state)) ? found : undefined;
+}
+
+it("can replace the winner of two concurrent writes, but makes no context of it", () => {
+  const ticks = { now: 1000 };
+  const [one, other] = [new Replica(1, "lww", ticks), new Replica(2, "lww", ticks)];
+  one.put({});
+  other.put({});
+  one.receive(other.state);
+  expect(plain(one.state)).toBeUndefined();
+  expect(toReplace(one.state)?.hasVector(one.state.vector)).toBe(true);
+});
+
 describe.each(modes)("the short way for plain states (%s)", (mode) => {
   const cluster = (): Replica[] => {
     const ticks = { now: 1000 };
@@ -49,7 +64,7 @@ describe.each(modes)("the short way for plain states (%s)", (mode) => {
         const { states } = played(history);
         for (const held of states) {
           for (const arrived of states) {
-            const [mine, theirs] = [plain(held), plain(arrived)];
+            const [mine, theirs] = [toReplace(held), plain(arrived)];
             if (mine === undefined || theirs?.replaces(mine) !== true) continue;
             taken++;
             const merged = merge(held, arrived, mode);
@@ -82,7 +97,7 @@ describe.each(modes)("the short way for plain states (%s)", (mode) => {
           return [replica.read(), ...older].map((context) => ({ replica, context }));
         });
         for (const { replica, context } of writes) {
-          const held = plain(replica.state);
+          const held = mode === "lww" ? toReplace(replica.state) : plain(replica.state);
           if (held === undefined && replica.state !== EMPTY_STATE) continue;
           if (held !== undefined && context === replica.read()) expect(held.hasVector(context.vector)).toBe(true);
           const isSeen = (held ?? new PlainState()).hasSeen(context.vector);

@@ -81,8 +81,9 @@ export class ClusterClock implements Clock {
    * How far this machine's clock is ahead, if most members differ from it by more than `clockSkewMaxMs`; otherwise 0.
    */
   get offMs(): number {
-    const aheadMs = this.aheadMs();
-    return this.#isOff ? aheadMs : 0;
+    // Notices if the machine's clock has just been set.
+    this.wallMs();
+    return this.#isOff ? this.aheadMs() : 0;
   }
 
   /**

@@ -97,7 +97,7 @@ export class OverwrittenValues {
    */
   keep(key: KeyId, record: Uint8Array): readonly RecordWrite[] {
     const { modeOf, placements } = this.#options;
-    if (!this.#isOpen || modeOf(key.id) !== "lww" || !this.#plain.read(bodyIn(record))) return NOTHING;
+    if (!this.#isOpen || modeOf(key.id) !== "lww" || !this.#plain.readToReplace(bodyIn(record))) return NOTHING;
     return placements.actsFor(key.partition, this.#plain.instance) ? this.#write(key, record) : NOTHING;
   }
 

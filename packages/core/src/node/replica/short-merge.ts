@@ -49,7 +49,7 @@ export class ShortMerge {
       if (replaced !== undefined) this.operations.remember(key.hash, replaced);
       return { lifetime: undefined };
     }
-    if (!before.read(held.body) || !after.replaces(before, this.#ignoresUnseen)) return undefined;
+    if (!before.readToReplace(held.body) || !after.replaces(before, this.#ignoresUnseen)) return undefined;
     // Remembers the same operations as the general way: those that the arrived state names as replaced, and the one
     // whose version is replaced now.
     const gone = before.past(this.#past);

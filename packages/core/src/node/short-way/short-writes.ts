@@ -115,9 +115,9 @@ export class ShortWrites {
     const { key } = request;
     const { operation } = command;
     const before = this.#held;
-    if (record === "absent") before.clear();
-    else if (!before.read(bodyIn(record))) return undefined;
     const isLww = buckets.modeOf(key.id) === "lww";
+    if (record === "absent") before.clear();
+    else if (!(isLww ? before.readToReplace(bodyIn(record)) : before.read(bodyIn(record)))) return undefined;
     if (!this.#replacesAll(command, context, isLww, record === "absent") || (isLww && membership.clockOffMs !== 0))
       return undefined;
     // Even a first attempt may arrive twice.
@@ -143,7 +143,7 @@ export class ShortWrites {
     if (vectorEnd === 0) return undefined;
     if (known === undefined) actors.take();
     const body = this.#copies.copy(writer.view());
-    const replaced = before.past(writer);
+    const replaced = before.past(writer) ?? before.replaced;
     if (replaced !== undefined) replica.operations.remember(key.hash, replaced);
     return { body, lifetime, stamp, vectorEnd };
   }

@@ -9,7 +9,7 @@
 import { assert } from "../../base/assert.js";
 import type { Writer } from "../../base/bytes.js";
 import { Cursor } from "./cursor.js";
-import { STAMP_MAX, type Stamp } from "../../base/hlc.js";
+import { STAMP_MAX, stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { COUNTER_MAX, type Lifetime } from "../actor.js";
 import { OPERATION_CLIENT_BYTES, OPERATION_ID_BYTES, type Operation } from "../operation.js";
@@ -41,6 +41,8 @@ export interface ReplacingWrite {
 export class PlainState {
   readonly #cursor = new Cursor();
   readonly #vector = new PlainVector();
+  /** Only used to move past a version's own clock. */
+  readonly #clock = new PlainVector();
   #vectorEnd = 0;
   /** The index of the lifetime that wrote the version. Its last event is the version's dot. */
   #writer = 0;
@@ -48,16 +50,32 @@ export class PlainState {
   #operationAt = 0;
   #replacedAt = 0;
   #replacedEnd = 0;
+  #replacedStamp = 0 as Stamp;
   /** When the version was written; 0 if the key does not exist. */
   stamp = 0 as Stamp;
 
   /** Reads a state. Returns false if the bytes are not a plain state. */
   read(bytes: Uint8Array): boolean {
+    return this.#read(bytes, PLAIN_FLAGS);
+  }
+
+  /**
+   * Reads a stored state that will be replaced as a whole. Its version may have won against a concurrent one, and then has
+   * seen less than the state's vector. So the result must not be used for a context.
+   */
+  readToReplace(bytes: Uint8Array): boolean {
+    return this.#read(bytes, PLAIN_FLAGS | flag.OWN_CLOCK);
+  }
+
+  #read(bytes: Uint8Array, allowedFlags: number): boolean {
     this.clear();
     const cursor = this.#cursor;
     cursor.begin(bytes, 2);
     const isPlain =
-      bytes[0] === FORMAT.STAYING && bytes[1] === 1 && this.#vector.read(cursor) && this.#readVersion(cursor);
+      bytes[0] === FORMAT.STAYING &&
+      bytes[1] === 1 &&
+      this.#vector.read(cursor) &&
+      this.#readVersion(cursor, allowedFlags);
     if (!isPlain) this.clear();
     return isPlain;
   }
@@ -136,24 +154,23 @@ export class PlainState {
     const { instance, lifetime, stamp, operation, writer } = write;
     const place = this.#vector.placeOf(instance, lifetime);
     const isKnown = this.#vector.hasAt(place, instance, lifetime);
-    // A version without an operation passes on the operations that it replaced. Only the general way can do that.
-    const handsOn = this.#operationAt === 0 && this.#replacedAt !== 0;
     const isPlain = isPlainText(write.contentType) && isPlainText(write.node) && isPlainText(writer ?? "");
     // The new stamp must be larger. This is impossible if the old version has the largest possible stamp.
     const isNewest = stamp > this.stamp;
-    if (handsOn || !isPlain || !isNewest || (!isKnown && this.#vector.isFull)) return 0;
+    if (!isPlain || !isNewest || (!isKnown && this.#vector.isFull)) return 0;
     const start = into.length;
     into.u8(FORMAT.STAYING);
     into.u8(1);
     this.#vector.writeNext(into, place, instance, lifetime);
     const vectorEnd = into.length - start;
     const isNamed = this.#operationAt !== 0;
+    const passedOn = isNamed ? undefined : this.#passedOnAt(stamp);
     into.u8(1);
     into.u8(
       (write.withContext ? flag.WITH_CONTEXT : 0) |
         (operation === undefined ? 0 : flag.WITH_OPERATION) |
         (writer === undefined ? 0 : flag.WITH_WRITER) |
-        (isNamed ? flag.WITH_REPLACED : 0),
+        (isNamed || passedOn !== undefined ? flag.WITH_REPLACED : 0),
     );
     into.u8(place);
     into.u8(0);
@@ -164,6 +181,7 @@ export class PlainState {
       into.u64(operation.check);
     }
     if (isNamed) this.#writePast(into);
+    if (passedOn !== undefined) into.blob(passedOn);
     into.string(write.node);
     if (writer !== undefined) into.string(writer);
     into.string(write.contentType);
@@ -182,6 +200,11 @@ export class PlainState {
     return into.view(1);
   }
 
+  /** A version without an operation passes on the one that it replaced, as long as that may be retried. */
+  #passedOnAt(stamp: Stamp): Uint8Array | undefined {
+    return stampMs(this.#replacedStamp) >= stampMs(stamp) - limits.operationMemoryMs ? this.replaced : undefined;
+  }
+
   /** Writes the version's operation in the form in which later versions contain it. The version must have one. */
   #writePast(into: Writer): void {
     const start = into.length;
@@ -198,15 +221,16 @@ export class PlainState {
     into.patchU8(start, size);
   }
 
-  #readVersion(cursor: Cursor): boolean {
+  #readVersion(cursor: Cursor, allowedFlags: number): boolean {
     this.#vectorEnd = cursor.at;
     if (cursor.uvarint() !== 1) return false;
     const flags = cursor.u8();
     this.#writer = cursor.uvarint();
-    if ((flags & ~PLAIN_FLAGS) !== 0 || this.#writer >= this.#vector.size || cursor.uvarint() !== 0) return false;
+    if ((flags & ~allowedFlags) !== 0 || this.#writer >= this.#vector.size || cursor.uvarint() !== 0) return false;
     // In a plain state, the version is the last event of its lifetime.
     if (cursor.uvarint() !== this.#vector.counterAt(this.#writer)) return false;
     const stamp = cursor.uvarint();
+    if ((flags & flag.OWN_CLOCK) !== 0 && !this.#clock.read(cursor)) return false;
     if ((flags & flag.WITH_OPERATION) !== 0) this.#operationAt = cursor.skip(OPERATION_BYTES);
     if ((flags & flag.WITH_REPLACED) !== 0 && !this.#readReplaced(cursor)) return false;
     cursor.skipAscii(TEXT_BYTES_MAX);
@@ -232,6 +256,7 @@ export class PlainState {
     const n = cursor.uvarint();
     this.#replacedAt = start;
     this.#replacedEnd = cursor.at;
+    this.#replacedStamp = stamp as Stamp;
     const isDot = boot <= COUNTER_MAX && birth <= COUNTER_MAX && chain < limits.chainsMax && n > 0 && n <= COUNTER_MAX;
     return isDot && stamp <= STAMP_MAX && cursor.at >= 0 && cursor.at - start === size;
   }
