@@ -119,6 +119,16 @@ describe("outgoing frames", () => {
     expect(idsIn(socket.take())).toEqual(range(0, 100));
   });
 
+  test.each([
+    [11, 0],
+    [12, 1],
+  ])("leave before the end of the turn from twelve on: %i frames, %i writes", async (frames, writes) => {
+    const { socket, send } = make();
+    for (const id of range(0, frames)) send(gossip(id));
+    await new Promise((resolve) => process.nextTick(resolve));
+    expect(socket.writes.length).toBe(writes);
+  });
+
   test("are collected while the socket is still writing, and then sent in one write", async () => {
     const { socket, send } = make();
     send(gossip(0));

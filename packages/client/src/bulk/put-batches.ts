@@ -2,17 +2,15 @@
  * For `kvorum import`: writes many small values in few messages, which costs both sides a fraction of single puts (decision 36). What a member can't write in this way, and what a
  * lost message may have written, is sent again in a put of its own with the same operation id. So each value is written exactly once.
  */
-import { getRandomValues } from "node:crypto";
 import type { Address, ClientPutsSaid, KeyId, PutEntry, PutResult } from "@kvorum/core";
 import { OverloadedError } from "../errors.js";
 import type { RawClient } from "../raw-client.js";
+import { operationIds } from "../transports/operation-ids.js";
 import type { RetryingTransport } from "../transports/retrying.js";
 import type { RequestTrace } from "../transports/trace.js";
 import { pause } from "../waits/aborts.js";
 import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "./ask-puts.js";
 
-const OPERATION_ID_BYTES = 16;
-const COUNTER_BYTES = 6;
 /** One batch has at most this many values. */
 const VALUES_MAX = 512;
 /** How long one batch may take. Members write batches only while much time is left. */
@@ -55,11 +53,10 @@ class Batch<T> {
 
 export class PutBatches<T> {
   readonly #options: PutBatchesOptions<T>;
-  readonly #client = getRandomValues(new Uint8Array(OPERATION_ID_BYTES - COUNTER_BYTES));
+  readonly #nextId = operationIds();
   /** Batches that take further values, by the member that will get them. */
   readonly #open = new Map<Address, Batch<T>>();
   readonly #sent = new Set<Batch<T>>();
-  #written = 0;
   #failures = 0;
 
   constructor(options: PutBatchesOptions<T>) {
@@ -166,15 +163,5 @@ export class PutBatches<T> {
     } catch (error) {
       onEnd(item, error ?? new Error("the write failed"));
     }
-  }
-
-  #nextId(): Uint8Array {
-    const id = new Uint8Array(OPERATION_ID_BYTES);
-    id.set(this.#client);
-    for (let at = OPERATION_ID_BYTES - 1, left = this.#written++; left > 0; at--) {
-      id[at] = left % 256;
-      left = Math.floor(left / 256);
-    }
-    return id;
   }
 }

@@ -3,7 +3,6 @@
  * deadline. Every write has an idempotency key, so a retry never writes twice (SPEC, I72).
  */
 import { sharedLimits, type BucketChange, type BucketConfig, type ConflictPage, type KeyPage } from "@kvorum/core";
-import { getRandomValues } from "node:crypto";
 import { checkTimeout } from "../client-session.js";
 import { KvorumError, OverloadedError, TimeoutError, type Wait } from "../errors.js";
 import { isPassing } from "../passing.js";
@@ -12,11 +11,9 @@ import type { ReadResult } from "../read-result.js";
 import { pause } from "../waits/aborts.js";
 import { CallWindow } from "../waits/call-window.js";
 import { TransportAround } from "./around.js";
+import { operationIds } from "./operation-ids.js";
 import type { ConflictQuery, KeyQuery, Transport } from "./transport.js";
 
-const OPERATION_ID_BYTES = 16;
-/** Seven bytes count more writes than a JavaScript number can. */
-const COUNTER_BYTES = 7;
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 1_000;
 /** With less time than this, another attempt is not worth its load. */
@@ -39,12 +36,11 @@ interface CallTime {
 }
 
 export class RetryingTransport extends TransportAround {
-  readonly #name = getRandomValues(new Uint8Array(OPERATION_ID_BYTES - COUNTER_BYTES));
+  readonly #nextId = operationIds();
   readonly #window = new CallWindow({
     callsMax: sharedLimits.clientCallsInFlightMax,
     patienceMs: sharedLimits.clientCallsWaitMs,
   });
-  #writes = 0;
 
   constructor(
     inner: Transport,
@@ -95,17 +91,6 @@ export class RetryingTransport extends TransportAround {
     if (options.idempotencyKey !== undefined || options.operationId !== undefined)
       return this.#run("write", options, run);
     return this.#run("write", { ...options, operationId: this.#nextId(), attempt: 1 }, run);
-  }
-
-  /** A unique id for one write: random bytes drawn once for this client, and a counter. */
-  #nextId(): Uint8Array {
-    const id = new Uint8Array(OPERATION_ID_BYTES);
-    id.set(this.#name);
-    for (let at = OPERATION_ID_BYTES - 1, left = this.#writes++; left > 0; at--) {
-      id[at] = left % 256;
-      left = Math.floor(left / 256);
-    }
-    return id;
   }
 
   #run<T, O extends Asked>(wait: Wait, options: O, run: Attempt<T, O>): Promise<T> {

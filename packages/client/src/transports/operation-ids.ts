@@ -1,0 +1,21 @@
+/** Names a client's writes, so that members recognise a retry (SPEC, I72). */
+import { getRandomValues } from "node:crypto";
+
+const ID_BYTES = 16;
+/** Seven bytes count more writes than a JavaScript number can. */
+const COUNTER_BYTES = 7;
+
+/** Returns a function that gives unique ids: random bytes that are drawn once, and a counter. */
+export function operationIds(): () => Uint8Array {
+  const name = getRandomValues(new Uint8Array(ID_BYTES - COUNTER_BYTES));
+  let count = 0;
+  return () => {
+    const id = new Uint8Array(ID_BYTES);
+    id.set(name);
+    for (let at = ID_BYTES - 1, left = count++; left > 0; at--) {
+      id[at] = left % 256;
+      left = Math.floor(left / 256);
+    }
+    return id;
+  };
+}
