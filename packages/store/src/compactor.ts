@@ -41,7 +41,7 @@ export interface CompactorOptions {
 const INPUTS_MAX = 8;
 /** The next segment is created once the active one is half full. */
 const SPARE_AT = 0.5;
-/** The need for a merge is checked again after the total size has changed by this share of a segment. */
+/** The need for a merge is checked again after the total size has changed by this share of the largest segment. */
 const LOOK_SHARE = 1 / 64;
 /** Kept free for writes that are never throttled, as a share of a segment. */
 const MARGIN_SHARE = 1 / 8;
@@ -169,7 +169,7 @@ export class Compactor {
     const segmentBytes = this.#segmentBytes;
     if (this.#spare === undefined && !this.#isMaking && writer.active.end > segmentBytes * SPARE_AT) this.#makeSpare();
     const total = segments.totalBytes;
-    const isDue = Math.abs(total - this.#lookedAtBytes) > segmentBytes * LOOK_SHARE || this.isTight;
+    const isDue = Math.abs(total - this.#lookedAtBytes) > this.#options.segmentBytes * LOOK_SHARE || this.isTight;
     if (!isDue) return;
     this.#lookedAtBytes = total;
     this.#ask();

@@ -4,27 +4,20 @@
  * quarter of the processor time of a write (docs/performance.md). A node with little work flushes at once.
  */
 
-import { performance } from "node:perf_hooks";
+import { watchUtilization } from "../runtime/utilization.js";
 
 const GATHER_MS = 3;
-/** The share of its time in which the event loop had work, above which a process counts as busy. */
+/** The utilization above which a process counts as busy. */
 const BUSY_FROM = 0.5;
-const MEASURED_MS = 100;
+/** After a group of so many batches, further ones are likely to come, and waiting pays from a lower utilization on. */
+const BATCHES_MANY = 10;
+const BUSY_FROM_WITH_MANY = 0.25;
 
 /** Returns a function that calls `flush` at the end of this turn of the event loop, or 3 ms later in a busy process. */
-export function gatherBatches(): (flush: () => void) => void {
-  let measured = performance.eventLoopUtilization();
-  let measuredAtMs = performance.now();
-  let isBusy = false;
-  return (flush) => {
-    const nowMs = performance.now();
-    if (nowMs - measuredAtMs > MEASURED_MS) {
-      const total = performance.eventLoopUtilization();
-      isBusy = performance.eventLoopUtilization(total, measured).utilization > BUSY_FROM;
-      measured = total;
-      measuredAtMs = nowMs;
-    }
-    if (isBusy) setTimeout(flush, GATHER_MS);
+export function gatherBatches(): (flush: () => void, lastBatches: number) => void {
+  const utilization = watchUtilization();
+  return (flush, lastBatches) => {
+    if (utilization() > (lastBatches >= BATCHES_MANY ? BUSY_FROM_WITH_MANY : BUSY_FROM)) setTimeout(flush, GATHER_MS);
     else setImmediate(flush);
   };
 }

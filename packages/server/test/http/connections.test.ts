@@ -2,8 +2,9 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
 import { ok } from "@kvorum/core";
-import { afterEach, expect, test } from "vitest";
-import { CONNECTION_BYTES } from "../../src/doors/http/connections.js";
+import { afterEach, expect, test, vi } from "vitest";
+import { Connection, CONNECTION_BYTES } from "../../src/doors/http/connections.js";
+import { RequestGroups } from "../../src/doors/http/request-groups.js";
 import { gotOf, openDoor, type Harness } from "./harness.js";
 
 const KIB = 1024;
@@ -19,6 +20,7 @@ const sockets: Socket[] = [];
 afterEach(async () => {
   for (const socket of sockets.splice(0)) socket.destroy();
   await door.door.close();
+  vi.restoreAllMocks();
 });
 
 /** A server with limits for the number of connections, and for the bytes of their requests and answers. */
@@ -39,6 +41,20 @@ async function say(text: string | Uint8Array): Promise<Socket> {
 async function statusOf(method: string, path: string, body?: string): Promise<number> {
   return (await door.ask(method, path, body === undefined ? {} : { body })).status;
 }
+
+test("a PUT ends if its client has disconnected while it waited for its group", async () => {
+  await open(10, 100 * KIB);
+  const begin = vi.spyOn(RequestGroups.prototype, "begin").mockImplementation(() => {});
+  const closed = vi.spyOn(Connection.prototype, "closed");
+  const answered = vi.spyOn(Connection.prototype, "answered");
+  const socket = await say(`${HEAD}Content-Length: 10\r\n\r\nhalf`);
+  await expect.poll(() => begin, SOON).toHaveBeenCalled();
+  socket.destroy();
+  await expect.poll(() => closed, SOON).toHaveBeenCalled();
+  begin.mock.lastCall?.[0]();
+  expect(answered).toHaveBeenCalledOnce();
+  expect(door.node.puts).toEqual([]);
+});
 
 test("300 clients that announce a body and do not send it do not prevent other writes", async () => {
   await open(400, 100 * KIB);

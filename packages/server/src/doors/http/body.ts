@@ -10,11 +10,19 @@ const EMPTY = new Uint8Array(0);
  * called.
  */
 export function readBody(exchange: Exchange, bytesMax: number, done: (body: Uint8Array) => void): void {
-  const { headers } = exchange.request;
+  const { request } = exchange;
+  const { headers } = request;
   const isChunked = headers["transfer-encoding"] !== undefined;
   const announcedBytes = isChunked ? 0 : Number(headers["content-length"] ?? 0);
   if (announcedBytes > bytesMax) throw tooLarge(`${announcedBytes} bytes`, bytesMax);
   if (announcedBytes === 0 && !isChunked) return done(EMPTY);
+  // The client may have disconnected while the request waited for its turn. Then no further event comes.
+  if (request.destroyed) return exchange.abandon();
+  if (!isChunked && request.complete && request.readableLength === announcedBytes) {
+    // A small body usually arrives with its headers, and needs no listeners.
+    exchange.received(announcedBytes);
+    return done(request.read() as Buffer);
+  }
   exchange.proceed();
   exchange.connection.expects(true);
   collect(exchange, bytesMax, done);

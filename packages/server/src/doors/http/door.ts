@@ -25,11 +25,13 @@ import { listRoutes } from "./list-routes.js";
 import { liveDocuments } from "./live-documents.js";
 import { addDoorMetrics } from "../metrics/door-metrics.js";
 import type { NodeMetrics } from "../metrics/node-metrics.js";
+
 import type { SlowRequests } from "../traffic/slow-requests.js";
 import { Traffic } from "../traffic/traffic.js";
 import { nodeRoutes } from "./node-routes.js";
 import { Origins, type OriginOptions } from "./origins.js";
 import { ProblemError } from "./problem.js";
+import { RequestGroups } from "./request-groups.js";
 import { methodsAt } from "./routes.js";
 import type { Route } from "./routes.js";
 import { parseTarget } from "./target.js";
@@ -106,7 +108,8 @@ export function createHttpDoor(options: HttpDoorOptions): HttpDoor {
   node.doorReports.source = (topic) => traffic.report(topic);
   traffic.start();
   const { logsRequests = false } = options;
-  const served = { access, connections, origins, events, log, faults, logsRequests, snapshots };
+  const groups = new RequestGroups();
+  const served = { access, connections, groups, origins, events, log, faults, logsRequests, snapshots };
   const door: DoorContext = { node, primitives, clock, metrics, limits, ...served };
   const app = createApp(door);
   connections.watch(app.server);

@@ -11,6 +11,7 @@ import type { NodeMetrics, Operation } from "../metrics/node-metrics.js";
 import type { Origins } from "./origins.js";
 import { PROBLEM_TYPE, ProblemError, problemDocument, problemKinds, retryAfterSeconds } from "./problem.js";
 import type { Problem } from "./problem.js";
+import type { RequestGroups } from "./request-groups.js";
 import type { Snapshots } from "./snapshots.js";
 
 /** The limits of the core's base/limits.ts. A node may have other values. */
@@ -24,6 +25,7 @@ export interface DoorContext {
   readonly metrics: NodeMetrics;
   readonly limits: DoorLimits;
   readonly connections: Connections;
+  readonly groups: RequestGroups;
   readonly origins: Origins;
   readonly access: AccessControl & TokenAdmin;
   readonly events: Events;
@@ -85,7 +87,9 @@ export class Exchange {
     const connection = door.connections.of(request.socket);
     connection?.take(() => {
       const exchange = new Exchange(door, operation, request, response, connection);
-      exchange.run(() => step(exchange));
+      const run = (): void => exchange.run(() => step(exchange));
+      if (exchange.#isForKey) door.groups.begin(run, door.connections.requests);
+      else run();
     });
   }
 
@@ -104,6 +108,10 @@ export class Exchange {
     const given = request.headers["x-request-id"];
     this.id = typeof given === "string" && REQUEST_ID.test(given) ? given : `${FIRST_ID}-${(nextId++).toString(36)}`;
     if (this.id === given) response.setHeader("X-Request-Id", given);
+  }
+
+  get #isForKey(): boolean {
+    return this.operation === "get" || this.operation === "put" || this.operation === "delete";
   }
 
   /** Whether the request is not answered yet. */
@@ -194,9 +202,7 @@ export class Exchange {
       response.end(body);
       this.#close(result);
     };
-    // A system call between two reads would displace their code from the processor's caches, so their answers leave together at the end of
-    // the turn. Those of writes come together anyway, after a flush.
-    if (this.operation === "get") setImmediate(end);
+    if (this.#isForKey) door.groups.answer(end);
     else end();
   }
 
@@ -233,6 +239,7 @@ export class Exchange {
     this.#open = false;
     const { connections, metrics, clock } = this.door;
     connections.requests--;
+
     this.connection.answered(this.response, this.#heldBytes);
     const ms = clock.monotonicMs() - this.#startedMs;
     if (this.operation !== undefined) metrics.observe(this.operation, result, ms / 1000);
