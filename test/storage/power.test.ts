@@ -66,7 +66,7 @@ class Store {
   }
 
   ready(): Promise<unknown> {
-    return new Promise((resolve) => this.#answers.set(0, resolve));
+    return Promise.race([new Promise((resolve) => this.#answers.set(0, resolve)), once(this.#child, "exit")]);
   }
 
   ask(what: string, rest: object): Promise<unknown> {

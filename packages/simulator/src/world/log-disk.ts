@@ -17,7 +17,13 @@ import {
 import { Disk, type DiskCopy } from "./disk.js";
 
 /** Small, so that segments rotate and merge within a run. */
-const SIZES = { segmentBytes: 16 * 1024, cacheBytes: 0, spaceTarget: 1.5, reserveBytes: 0 } as const;
+const SIZES = {
+  segmentBytes: 16 * 1024,
+  segmentBytesMin: 4 * 1024,
+  cacheBytes: 0,
+  spaceTarget: 1.5,
+  reserveBytes: 0,
+} as const;
 const KEPT_VALUE_BYTES = 1;
 
 export class LogDisk extends Disk {

@@ -55,7 +55,10 @@ export function open(disk: SimulatedDisk, turns: Turns, spaceTarget = 1.3): LogS
   let opened: unknown;
   const defer = (later: () => void): void => turns.add(later);
   const pace: Pace = (_bytes, _urgency, go) => turns.add(go);
-  run(openLog({ ...SMALL, segmentBytes: 1_500, spaceTarget, disk, defer, pace }), (log) => (opened = log));
+  run(
+    openLog({ ...SMALL, segmentBytes: 1_500, segmentBytesMin: 1_000, spaceTarget, disk, defer, pace }),
+    (log) => (opened = log),
+  );
   turns.until(() => opened !== undefined);
   // The disk is too full to open the store: this run ends here.
   if (opened === "full") throw new Ended();
