@@ -4,20 +4,14 @@
  * when it has the answer. Prints the rate, how long accepted requests took, how many were refused, and whether each node still took the others for alive. Usage, after
  * `npm run build`: node bench/overload.mjs [CALLERS [SECONDS [ROUNDS]]]
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { bytes, connect } from "../packages/client/dist/index.js";
-import { Child } from "./dist/child.js";
-import { freePorts } from "./dist/ports.js";
+import { startCluster } from "./local-cluster.mjs";
 
 const KEYS = 20_000;
 const CLIENTS = 5;
 const SETTLE_MS = 3_000;
 const value = new Uint8Array(1024).fill(7);
-const bin = fileURLToPath(new URL("../packages/server/bin/kvorum.js", import.meta.url));
 const [callers = 64, seconds = 8, rounds = 3] = process.argv.slice(2).map(Number);
 
 async function load(count) {
@@ -44,7 +38,7 @@ async function load(count) {
   isCounted = true;
   await sleep(seconds * 1_000);
   isCounted = false;
-  const members = (await Promise.all(urls.map(statuses))).flat();
+  const members = (await Promise.all(ports.map(statuses))).flat();
   isOver = true;
   await Promise.all(all);
   took.sort((a, b) => a - b);
@@ -54,28 +48,15 @@ async function load(count) {
   console.log([count, Math.round(took.length / seconds), at(0.5), at(0.99), refused || 0, down].join(" | "));
 }
 
-async function statuses(url) {
-  const { members } = await (await fetch(`http://${url}/v1/cluster`)).json();
+async function statuses(port) {
+  const { members } = await (await fetch(`http://127.0.0.1:${port}/v1/cluster`)).json();
   return members.map(({ status }) => status);
 }
 
-const folder = mkdtempSync(join(tmpdir(), "kvorum-overload-"));
-const nodes = [];
-const urls = [];
-const peers = [];
-for (const name of ["n1", "n2", "n3"]) {
-  const port = await freePorts();
-  urls.push(`127.0.0.1:${port}`);
-  peers.push(`127.0.0.1:${port + 1}`);
-  const seeds = nodes.length === 0 ? [] : ["--seeds", peers[0]];
-  const doors = ["--http", urls.at(-1), "--listen", peers.at(-1)];
-  nodes.push(await Child.start(name, bin, ["start", "--name", name, "--data", join(folder, name), ...doors, ...seeds]));
-}
-while (!(await (await fetch(`http://${urls[0]}/v1/cluster`)).json()).settled) await sleep(200);
+const { ports, peers, stop } = await startCluster(3);
 const clients = await Promise.all(Array.from({ length: CLIENTS }, () => connect(peers)));
 const buckets = clients.map((client) => client.bucket("b", { codec: bytes() }));
 console.log("callers | answered a second | median, ms | 99 %, ms | refused | members not up");
 for (let round = 0; round < rounds; round++) for (const count of [callers, callers * 10]) await load(count);
 await Promise.all(clients.map((client) => client.close()));
-await Promise.all(nodes.map((node) => node.stop()));
-rmSync(folder, { recursive: true });
+await stop();
