@@ -180,6 +180,10 @@ export class ClientSession implements Dispatcher {
     return (writes.member = this.#router.choose(partition, tried, writes.member));
   }
 
+  isWriting(writtenKey: number): boolean {
+    return this.#writing.has(writtenKey);
+  }
+
   ended({ writtenKey }: Question<unknown>): void {
     if (writtenKey === undefined) return;
     const writes = this.#writing.get(writtenKey);

@@ -56,7 +56,7 @@ export interface HeldMemory {
 /** Smaller changes are not reported, so that ordinary requests cost nothing. */
 const REPORTED_BYTES = 32 * 1024;
 
-/** So many frames are worth a system call. They leave without waiting for the end of the turn, so that the other side can begin. */
+/** This many frames are worth a system call. They leave without waiting for the end of the turn, so that the other side can begin. */
 const FRAMES_ENOUGH = 12;
 
 /** Counters that several connections may share. Bytes count when the kernel has accepted them. */

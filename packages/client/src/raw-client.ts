@@ -39,6 +39,7 @@ import { ANY_PARTITION } from "./router.js";
 import type { ConflictQuery, KeyQuery, Transport } from "./transports/transport.js";
 import { ClientSession, type ClientOptions } from "./client-session.js";
 import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "./request-options.js";
+import { Deadline } from "./waits/deadline.js";
 
 /** The content of a write, without its options. */
 type Write = Pick<PutCommand, "value" | "contentType" | "ttlSeconds" | "expiresAtMs" | "context">;
@@ -50,6 +51,8 @@ export class RawClient implements Transport {
   /** For the requests that only some programs need (bulk/). */
   readonly session: ClientSession;
   readonly #gathered: GatheredPuts;
+  /** Puts that went into a batch and have not ended, by the hash of their key. Later writes of their keys wait for them. These promises never reject. */
+  readonly #batched = new Map<bigint, Promise<WriteResult | void>>();
 
   private constructor(session: ClientSession) {
     this.session = session;
@@ -93,13 +96,19 @@ export class RawClient implements Transport {
       const address = this.keyOf(bucket, key);
       this.#checkSize(value);
       const write = { value, contentType, ttlSeconds, expiresAtMs, context };
-      const gathered = this.#gathered.add(bucket, address, value, options);
+      const { hash } = address;
+      const mayGather = options.group && !this.session.isWriting(writtenKeyOf(hash)) && !this.#batched.has(hash);
+      const gathered = mayGather ? this.#gathered.add(bucket, address, value, options) : undefined;
       if (gathered === undefined) return this.#write(address, write, options);
-      const endMs = this.session.nowMs() + (options.timeoutMs ?? sharedLimits.requestTimeoutMs);
-      return gathered.then(
-        (result) =>
-          result ?? this.#write(address, write, { ...options, timeoutMs: Math.max(1, endMs - this.session.nowMs()) }),
+      const deadline = this.#deadline(options);
+      const writing = gathered.then(
+        (result) => result ?? this.#send(address, write, { ...options, timeoutMs: deadline.left("write") }),
       );
+      const ended = writing.catch(() => {});
+      this.#batched.set(hash, ended);
+      // One step later than the writes that wait, so that a new one cannot overtake them.
+      void ended.then().then(() => this.#batched.delete(hash));
+      return writing;
     });
   }
 
@@ -161,7 +170,21 @@ export class RawClient implements Transport {
     return this.session.close();
   }
 
-  #write({ id, hash, partition }: KeyId, write: Write, options: PutOptions): Promise<WriteResult> {
+  #deadline({ timeoutMs = sharedLimits.requestTimeoutMs, signal }: CallOptions): Deadline {
+    return new Deadline(timeoutMs, { signal, closed: this.closed });
+  }
+
+  #write(address: KeyId, write: Write, options: PutOptions): Promise<WriteResult> {
+    const earlier = this.#batched.size > 0 ? this.#batched.get(address.hash) : undefined;
+    if (earlier === undefined) return this.#send(address, write, options);
+    const deadline = this.#deadline(options);
+    return deadline.within("write", earlier).then((result) => {
+      const own = options.own && (result?.context ?? options.own);
+      return this.#send(address, write, { ...options, own, timeoutMs: deadline.left("write") });
+    });
+  }
+
+  #send({ id, hash, partition }: KeyId, write: Write, options: PutOptions): Promise<WriteResult> {
     const operation = operationOf(this.session.primitives, id, write, options);
     const { w, sloppy = true, ifAbsent = false, explain, own } = options;
     const { writer } = this.session;
@@ -186,7 +209,7 @@ export class RawClient implements Transport {
       explain,
     };
     const isRepeatable = operation !== undefined;
-    const writtenKey = low32(hash) >>> 2;
+    const writtenKey = writtenKeyOf(hash);
     return this.session.ask({ message, partition, writtenKey, isRepeatable, accept: writeResultOf }, options);
   }
 
@@ -209,6 +232,11 @@ export class RawClient implements Transport {
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
     return keyIdOf(this.session.primitives, this.ring.partitions, bucket, key);
   }
+}
+
+/** A small integer, because that is the cheapest key of a map. */
+function writtenKeyOf(hash: bigint): number {
+  return low32(hash) >>> 2;
 }
 
 /** Turns a thrown error into a rejection without an additional promise, because this runs for every call. */

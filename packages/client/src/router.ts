@@ -74,7 +74,7 @@ export class Router {
   }
 
   /**
-   * Like {@link choose}, for a read. It joins the last one if that has not left yet: a message costs as much as several
+   * Like {@link choose}, for a read. The read goes to the same member as the previous read, if that was not sent yet: a message costs as much as several
    * reads, and the two also share their messages between the owners.
    */
   chooseReader(partition: number, tried: readonly Member[]): Member | undefined {

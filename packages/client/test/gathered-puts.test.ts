@@ -111,3 +111,22 @@ it("a call whose keys exist stops sending each value twice", async () => {
   await bucket.putMany(entriesOf(1_000));
   expect([batches.length, puts.length]).toEqual([1, 1_000]);
 });
+
+it("later writes of a key follow the batch and its single put, in their order", async () => {
+  const { bucket, puts } = await bucketWith(answering((at) => (at === 0 ? "alone" : "stored")));
+  await Promise.all([bucket.putMany(entriesOf(20, "k", "old")), bucket.put("k0", "new"), bucket.delete("k0")]);
+  expect(puts.map(({ value }) => value && Buffer.from(value).toString())).toEqual(["old", "new", undefined]);
+});
+
+it("a later put replaces what the batch has stored, and an earlier one keeps its key out of the batch", async () => {
+  const { bucket, batches, puts } = await bucketWith();
+  await Promise.all([bucket.put("k0", "first"), bucket.putMany(entriesOf(20)), bucket.put("k1", "last")]);
+  expect(batches[0]?.entries).toHaveLength(19);
+  expect(puts.map(({ context }) => Buffer.from(context).toString())).toEqual(["", "", "k1"]);
+});
+
+it("a write that waits for a batch keeps its own timeout", async () => {
+  const { bucket } = await bucketWith(() => {});
+  void bucket.putMany(entriesOf(20));
+  await expect(bucket.put("k0", "new", { timeout: 50 })).rejects.toMatchObject({ code: "timeout", effect: "none" });
+});

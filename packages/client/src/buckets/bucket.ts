@@ -170,7 +170,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
 
   /**
    * Writes many keys. The result has one entry for each, in the order of `entries`; an entry that fails does not reject the whole call.
-   * Paced like {@link getMany}. Small values of new keys share their messages and flushes.
+   * Paced like {@link getMany}. Small values of new keys share their messages and flushes. Entries of a long list begin when there is room: await the
+   * result before you write their keys again.
    */
   putMany(
     entries: Iterable<Entry<T>>,

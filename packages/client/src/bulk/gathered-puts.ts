@@ -8,7 +8,7 @@ import { KvorumError, TimeoutError, UnreachableError } from "../errors.js";
 import type { PutGroup, PutOptions, WriteResult } from "../request-options.js";
 import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "./ask-puts.js";
 
-/** After a lost batch, the client sends single puts for this long: an older member closes the connection on each batch, which delays other calls. */
+/** After a lost batch, the client sends single puts for this long: a member of an earlier release closes the connection on each batch, which delays other calls. */
 const PAUSE_MS = 60_000;
 
 interface Entry extends PutEntry {
@@ -63,7 +63,7 @@ export class GatheredPuts {
     return batch;
   }
 
-  /** `options`: those of the first put. The puts of a group have the same content type, timeout and signal. */
+  /** `options`: those of the first put. The puts of a group have the same content type and signal, and nearly the same time left. */
   async #send({ group, entries }: Batch, bucket: string, partition: number, options: PutOptions): Promise<void> {
     const { session } = this;
     const { contentType = "", timeoutMs = 0 } = options;
@@ -74,7 +74,7 @@ export class GatheredPuts {
         { bucket, contentType, withReceipts: true, entries },
         options,
       );
-      // Keys that exist are sent twice, first here and then alone.
+      // Keys that exist are sent twice, first here and then alone. So the call stops batching if most values were not stored.
       if (receipts.length * 2 < entries.length) group.isWorthwhile = false;
       let stored = 0;
       for (const [at, { trace, resolve, reject }] of entries.entries()) {

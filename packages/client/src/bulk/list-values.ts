@@ -1,4 +1,4 @@
-/** Lists keys with their values, as `kvorum export` does. Apart from RawClient, so that other programs need not load it. */
+/** Lists keys with their values, as `kvorum export` does. Separate from RawClient, so that other programs need not load it. */
 import { decodeState, MalformedError, Reader, valued, type Message } from "@kvorum/core";
 import { nodeText } from "../primitives.js";
 import { checked, type RawClient } from "../raw-client.js";

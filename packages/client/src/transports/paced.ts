@@ -52,7 +52,9 @@ export class PacedTransport extends TransportAround {
   };
 
   async #paced<T>(expected: () => number, run: () => Promise<T>): Promise<T> {
-    const bytes = await this.#window.enter(expected);
+    const entered = this.#window.enter(expected);
+    // With room, the call begins at once, so that the program's next call cannot overtake it.
+    const bytes = typeof entered === "number" ? entered : await entered;
     try {
       return await run();
     } finally {

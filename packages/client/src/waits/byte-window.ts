@@ -15,7 +15,7 @@ export class ByteWindow {
    * Waits until there is room for `bytes()` and returns that number; pass it to `leave` afterwards. A value larger than the window is
    * admitted when it is alone.
    */
-  async enter(bytes: () => number): Promise<number> {
+  enter(bytes: () => number): number | Promise<number> {
     const wanted = bytes();
     if (this.#waiting.length > 0 || !this.#hasRoom(wanted)) {
       return new Promise((enter) => this.#waiting.push({ bytes, enter }));
