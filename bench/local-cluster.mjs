@@ -12,7 +12,9 @@ const KVORUM = fileURLToPath(new URL("../packages/server/bin/kvorum.js", import.
 /** Resolves when the cluster has settled. `ports` are those of HTTP, `peers` the addresses for the typed client. */
 export async function startCluster(size, program = KVORUM) {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-bench-"));
-  const [nodes, ports, peers] = [[], [], []];
+  const nodes = [];
+  const ports = [];
+  const peers = [];
   while (nodes.length < size) {
     const name = `n${nodes.length + 1}`;
     const port = await freePorts();

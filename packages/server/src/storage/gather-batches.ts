@@ -9,7 +9,7 @@ import { watchUtilization } from "../runtime/utilization.js";
 const GATHER_MS = 3;
 /** The utilization above which a process counts as busy. */
 const BUSY_FROM = 0.5;
-/** After a group of so many batches, further ones are likely to come, and waiting pays from a lower utilization on. */
+/** After a group of this many batches, further ones are likely to come, and waiting pays from a lower utilization on. */
 const BATCHES_MANY = 10;
 const BUSY_FROM_WITH_MANY = 0.25;
 

@@ -56,6 +56,16 @@ test("a PUT ends if its client has disconnected while it waited for its group", 
   expect(door.node.puts).toEqual([]);
 });
 
+test("a waiting PUT is carried out if its client closes the connection after the whole request", async () => {
+  await open(10, 100 * KIB);
+  // No group begins by itself.
+  vi.useFakeTimers({ toFake: ["setImmediate"] });
+  const socket = await say(`${HEAD}Content-Length: 5\r\n\r\nwhole`);
+  await once(socket.end().resume(), "close");
+  vi.useRealTimers();
+  expect(door.node.puts).toHaveLength(1);
+});
+
 test("300 clients that announce a body and do not send it do not prevent other writes", async () => {
   await open(400, 100 * KIB);
   for (let i = 0; i < 300; i++) await say(`${HEAD}Content-Length: ${1024 * KIB}\r\n\r\n`);

@@ -13,7 +13,8 @@ function nodeAt(utilization: number) {
   let last = 0;
   const arrive = async (open: number): Promise<void> => {
     const number = ++last;
-    groups.begin(() => begun.push(number), open);
+    groups.running = open - (last - begun.length);
+    groups.begin(() => begun.push(number));
     await turnEnds();
   };
   return { groups, begun, arrive };
@@ -55,8 +56,8 @@ it("sends answers after all requests of the group have begun, in the same turn",
     steps.push("begin");
     groups.answer(() => steps.push("answer"));
   };
-  groups.begin(request, 1);
-  groups.begin(request, 2);
+  groups.begin(request);
+  groups.begin(request);
   await turnEnds();
   expect(steps).toEqual(["begin", "begin", "answer", "answer"]);
 });

@@ -113,6 +113,8 @@ export function createHttpDoor(options: HttpDoorOptions): HttpDoor {
   const door: DoorContext = { node, primitives, clock, metrics, limits, ...served };
   const app = createApp(door);
   connections.watch(app.server);
+  // A client may close its side right after its request. Node discards the request then, so it must begin first.
+  app.server.on("connection", (socket) => socket.prependListener("end", groups.beginAll));
   addDoorMetrics(metrics.registry, "http", connections, limits.httpBytesMax);
   return {
     async listen(host, port) {
@@ -127,6 +129,7 @@ export function createHttpDoor(options: HttpDoorOptions): HttpDoor {
     async close() {
       events.close();
       traffic.stop();
+      groups.beginAll();
       await connections.drain(limits.httpStopGraceMs);
       const closed = app.close();
       // Requests that have not ended within the grace period are cut off: a client could keep one open forever.

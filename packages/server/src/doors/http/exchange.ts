@@ -88,7 +88,7 @@ export class Exchange {
     connection?.take(() => {
       const exchange = new Exchange(door, operation, request, response, connection);
       const run = (): void => exchange.run(() => step(exchange));
-      if (exchange.#isForKey) door.groups.begin(run, door.connections.requests);
+      if (exchange.#isForKey) door.groups.begin(run);
       else run();
     });
   }
@@ -138,6 +138,7 @@ export class Exchange {
 
   /** Calls the node. If that fails, the failure is the answer; otherwise `answer` receives the result. */
   ask<T>(question: (reply: Reply<T>) => void, answer: (value: T) => void): void {
+    if (this.#isForKey) this.door.groups.running++;
     this.#asked = true;
     question((outcome) => {
       if (outcome.ok) this.run(() => answer(outcome.value));
@@ -239,6 +240,7 @@ export class Exchange {
     this.#open = false;
     const { connections, metrics, clock } = this.door;
     connections.requests--;
+    if (this.#asked && this.#isForKey) this.door.groups.running--;
 
     this.connection.answered(this.response, this.#heldBytes);
     const ms = clock.monotonicMs() - this.#startedMs;
