@@ -4,7 +4,7 @@
  * quarter of the processor time of a write (docs/performance.md). A node with little work flushes at once.
  */
 
-import { watchUtilization } from "../runtime/utilization.js";
+import { watchUtilization } from "../utilization.js";
 
 const GATHER_MS = 3;
 /** The utilization above which a process counts as busy. */
