@@ -255,7 +255,7 @@ export const limits = /* @__PURE__ */ (() =>
      * The log's size in relation to its live data. Above the first value segments are merged, faster the closer it gets
      * to the second; writes are delayed before it exceeds the second.
      */
-    storeSpaceTarget: 1.6,
+    storeSpaceTarget: 1.75,
     storeSpaceMax: 2,
     /**
      * A log of up to this many large segments may exceed that relation: one segment is being written, one is the target of a

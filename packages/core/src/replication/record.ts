@@ -125,7 +125,7 @@ export function bodyIn(record: Uint8Array): Uint8Array {
   return record.subarray(RECORD_HEADER_BYTES);
 }
 
-/** A class, because V8 gives such object literals a shape for small integers, and converts each of them once it has seen a large birth. */
+/** A class for speed. V8 lays out `{ boot, birth }` for small integers, and converts every such object once one of them has held a larger number. */
 class StoredLifetime implements LifetimeMark {
   constructor(
     readonly boot: number,

@@ -36,7 +36,7 @@ export class Cursor {
     return byte < 0x80 ? byte : this.#restOfUvarint(byte);
   }
 
-  /** Apart, so that the common case of one byte is short enough to be inlined. */
+  /** A separate method, so that the common case of one byte is short enough to be inlined. */
   #restOfUvarint(first: number): number {
     const { bytes } = this;
     let { at } = this;

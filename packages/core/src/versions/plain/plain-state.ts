@@ -61,7 +61,7 @@ export class PlainState {
 
   /**
    * Reads a stored state that will be replaced as a whole. Its version may have won against a concurrent one, and then has
-   * seen less than the state's vector. So the result must not be used for a context.
+   * seen less than the state's vector. So a merge may use the result, a write only with last-write-wins, and a read never.
    */
   readToReplace(bytes: Uint8Array): boolean {
     return this.#read(bytes, PLAIN_FLAGS | flag.OWN_CLOCK);
