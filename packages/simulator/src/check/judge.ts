@@ -13,6 +13,9 @@ import { Ends } from "./ends.js";
 import { readFinals } from "./finals.js";
 import { Past } from "./past.js";
 
+/** Twice the delay after which a node builds a dropped hash tree again. */
+const REBUILD_MS = 200;
+
 /** The facts about the world that are known before the run begins. */
 export interface Expectations {
   readonly healers: Healers;
@@ -75,8 +78,15 @@ export class Judge implements parts.Judge {
   }
 
   verdict(): readonly Violation[] {
+    const trees = countTrees(this.world);
     const finals = readFinals(this.world, this.#bench.lens, this.#bench.history.keys);
+    // These reads may be the first to find a damaged record. Its node then drops a tree and builds it again.
+    this.world.until(() => countTrees(this.world) >= trees, REBUILD_MS);
     for (const checker of this.#checkers) checker.end?.(finals);
     return this.#violations.list;
   }
+}
+
+function countTrees(world: World): number {
+  return world.names.flatMap((name) => Object.keys(world.node(name)?.digests().partitions ?? {})).length;
 }
