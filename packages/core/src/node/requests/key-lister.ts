@@ -78,7 +78,7 @@ export class KeyLister {
     if (start === undefined) {
       return reply(fail("bad-parameter", "the cursor is not one that a list of keys gave; start again without it"));
     }
-    new Listing(this, query, this.node.clock.monotonicMs() + timeoutMs, reply).run(start);
+    new Listing(this, query, this.node.clock.monotonicMs() + timeoutMs, reply, start).run(start);
   }
 
   encodeCursor(place: Place): string {
@@ -130,6 +130,7 @@ class Listing {
     readonly query: KeyQuery,
     readonly deadlineAtMs: number,
     readonly reply: Reply<KeyPage>,
+    readonly start: Place,
   ) {
     this.#dueAtMs = lister.node.clock.monotonicMs() + (query.withinMs ?? Infinity);
     const text = `${query.bucket}/${query.prefix}`;
@@ -264,7 +265,9 @@ class Listing {
       this.#keys.push(...kept);
       const last = kept.at(-1)?.id;
       const isCut = last !== undefined && kept.length < live.length;
-      if (!isCut && merged.next === undefined) this.#partitionsDone++;
+      // The rest of a partition may be short. If it counted as a whole one, far too many would be asked ahead.
+      const isRest = place.partition === this.start.partition && !isStart(this.start);
+      if (!isCut && !isRest && merged.next === undefined) this.#partitionsDone++;
       this.#goOn(isCut ? placeAt(node, place.partition, last) : (merged.next ?? startOf(place.partition + 1)));
     });
   }

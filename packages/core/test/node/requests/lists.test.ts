@@ -44,6 +44,22 @@ describe("the list of keys", () => {
     expect(allKeys(cluster, "n4", 5, "k01").sort()).toEqual(named(60).filter((key) => key.startsWith("k01")));
   });
 
+  it("does not take the short rest of a partition as a reason to read many others ahead", () => {
+    const cluster = TestCluster.of(1);
+    const partitionOf = (key: string): number => cluster.node("n1").keyOf("b", key).partition;
+    const keysIn = (partition: number): string[] =>
+      named(10_000)
+        .filter((key) => partitionOf(key) === partition)
+        .slice(0, 11);
+    for (const key of [0, 1].flatMap(keysIn)) cluster.put("n1", key, "v");
+    const first = page(cluster, "n1", 10);
+    const list = vi.spyOn(ReplicaService.prototype, "list");
+    page(cluster, "n1", 10, (first.ok && first.value.cursor) || undefined);
+    const asked = list.mock.calls.map(([{ partition }]) => partition);
+    list.mockRestore();
+    expect(asked).toEqual([0, 1]);
+  });
+
   it("with a rare prefix ends after the given time, and its cursor leads to the remaining keys", () => {
     const cluster = TestCluster.of(3);
     for (let i = 0; i < 300; i++) cluster.put("n1", i % 100 === 0 ? `rare-${i}` : `k${i}`, "v", { w: "all" });
