@@ -1,11 +1,12 @@
 #!/usr/bin/env node
 /**
  * What grows with a cluster: cost, memory and start with the number of keys; the cost of a read with the number of siblings; gossip with the number of
- * members. Prints tables, and draws a plot for each into docs/growth. Usage, after `npm run build`:
+ * members; repair with the number of keys. Prints tables, and draws a plot for each into docs/growth. Usage, after `npm run build`:
  *
  *     node bench/growth.mjs keys 10000,100000,1000000
  *     node bench/growth.mjs siblings 1,4,16,64,256
  *     node bench/growth.mjs members 3,10,30,100,300,1000
+ *     node bench/growth.mjs repair 10000,100000,1000000
  */
 import { execFile } from "node:child_process";
 import { createWriteStream, readFileSync, writeFileSync } from "node:fs";
@@ -202,10 +203,26 @@ async function members(counts) {
   });
 }
 
-const kinds = { keys, siblings, members };
+/** One of three nodes has missed 100 changes (src/repair.ts). */
+async function repair(counts) {
+  const folder = await mkdtemp(join(tmpdir(), "kvorum-growth-"));
+  const file = join(folder, "figures.json");
+  const flags = ["--keys", counts.join(), "--missed", "100", "--value-size", "100", "--no-wipe", "--out", file];
+  await run(process.execPath, [fileURLToPath(new URL("dist/repair.js", import.meta.url)), ...flags]);
+  const figures = JSON.parse(readFileSync(file, "utf8"));
+  await rm(folder, { recursive: true });
+  return figures.rows.map((row) => ({
+    keys: row.keys,
+    "bytes to repair 100 keys": row.bytesSent,
+    "repair, ms": Math.round(row.ms),
+    "bytes if all are equal": row.secondRunBytes,
+  }));
+}
+
+const kinds = { keys, siblings, members, repair };
 const [kind, list = ""] = process.argv.slice(2);
 if (!Object.hasOwn(kinds, kind ?? "") || !/^\d+(,\d+)*$/.test(list)) {
-  process.stderr.write("usage: node bench/growth.mjs keys|siblings|members COUNT,COUNT,…\n");
+  process.stderr.write("usage: node bench/growth.mjs keys|siblings|members|repair COUNT,COUNT,…\n");
   process.exit(2);
 }
 const rows = await kinds[kind](list.split(",").map(Number));
