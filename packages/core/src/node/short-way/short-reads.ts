@@ -54,6 +54,8 @@ export interface ShortReadsOptions {
 const DIFFERING_MAX = 4_096;
 /** A read asks all owners if none has done so for this long. So a node with few reads compares all owners each time. */
 const ASK_ALL_AFTER_MS = 10;
+/** A node that had this many reads meanwhile waits longer: the further messages would cost a tenth of its speed. */
+const BUSY = { reads: 16, askAllAfterMs: 100 };
 const NONE: readonly OtherOwner[] = [];
 /**
  * The time that must be left at the start, so that after waiting for a silent owner the general way can still answer.
@@ -67,8 +69,9 @@ export class ShortReads<O extends Order> {
   readonly copies = new CopyPool();
   /** The hashes of keys whose owners differed, until they are checked again. */
   readonly #differing = new Set<bigint>();
-  /** When a read last asked all owners. */
+  /** When a read last asked all owners, and how many have begun since. */
   #askedAllAtMs = -Infinity;
+  #readsSince = 0;
 
   constructor(options: ShortReadsOptions, general: GeneralReads<O>) {
     this.options = options;
@@ -104,7 +107,9 @@ export class ShortReads<O extends Order> {
    */
   #firstOf(others: readonly OtherOwner[], count: number, nowMs: number): readonly OtherOwner[] {
     if (count >= others.length) return others;
-    if (nowMs - this.#askedAllAtMs >= ASK_ALL_AFTER_MS) {
+    const afterMs = this.#readsSince++ < BUSY.reads ? ASK_ALL_AFTER_MS : BUSY.askAllAfterMs;
+    if (nowMs - this.#askedAllAtMs >= afterMs) {
+      this.#readsSince = 0;
       this.#askedAllAtMs = nowMs;
       return others;
     }

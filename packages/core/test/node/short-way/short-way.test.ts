@@ -112,6 +112,19 @@ describe("a read on the short way", () => {
     expect(sent("digests")).toBe(3);
   });
 
+  it("asks all owners after 10 ms on a quiet node, and after 100 ms on a busy one", () => {
+    const { cluster, sent } = three();
+    const ownersAskedAfter = (pauseMs: number, reads: number): number => {
+      cluster.timeline.run(pauseMs);
+      const before = sent("digests");
+      getAll(cluster, Array<string>(reads).fill("a"));
+      return sent("digests") - before;
+    };
+    putAll(cluster, ["a"], "1");
+    expect([ownersAskedAfter(0, 1), ownersAskedAfter(10, 20)]).toEqual([2, 2]);
+    expect([ownersAskedAfter(10, 1), ownersAskedAfter(90, 1)]).toEqual([1, 2]);
+  });
+
   it("asks the other owner when the one that it has asked pauses, or has another state", () => {
     const { cluster, sent } = three();
     putAll(cluster, ["a", "b"], "1");
