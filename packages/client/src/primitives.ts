@@ -37,13 +37,10 @@ export const nodeText: TextCodec = {
 };
 
 /**
- * Returns the hash as a string with one character per byte. `crypto.hash` (Node 20.12 and later) costs a fifth of creating a hash
+ * Returns the hash as a string with one character per byte. `crypto.hash` costs a fifth of creating a hash
  * object, and a string a third of a Buffer, whose memory is outside V8's heap.
  */
-const sha256: (bytes: Uint8Array) => string =
-  typeof crypto.hash === "function"
-    ? (bytes) => crypto.hash("sha256", bytes, "binary")
-    : (bytes) => crypto.createHash("sha256").update(bytes).digest("binary");
+const sha256 = (bytes: Uint8Array): string => crypto.hash("sha256", bytes, "binary");
 
 /** SHA-256 of key, bytes, key. With the key on both sides and only 16 of 32 bytes published, an attacker cannot extend a known hash. */
 function keyedHash(key: Uint8Array, bytes: Uint8Array): Uint8Array {

@@ -10,7 +10,7 @@ const PATTERN = /^kvorum_([0-9a-f]{12})[0-9a-f]{40}$/;
 export const TOKEN_BYTES = 26;
 export const TOKEN_HASH_BYTES = 16;
 /** Separates these hashes from all others that are made with the same function. */
-const PURPOSE = Uint8Array.from("kvorum token", (letter) => letter.charCodeAt(0));
+const PURPOSE = /* @__PURE__ */ Uint8Array.from("kvorum token", (letter) => letter.charCodeAt(0));
 
 /** `random`: {@link TOKEN_BYTES} bytes of cryptographic quality. */
 export function tokenText(random: Uint8Array): string {

@@ -86,4 +86,4 @@ export function fail(
 }
 
 /** Ends a read or a list whose connection has closed. No client ever receives it. */
-export const CLIENT_GONE = fail("stopping", "the client is gone");
+export const CLIENT_GONE = /* @__PURE__ */ fail("stopping", "the client is gone");

@@ -19,7 +19,7 @@ const BODY_BYTES_USUAL = 64;
 const TOKEN_BYTES_MAX = Math.floor((sharedLimits.contextCharsMax * 3) / 4);
 
 /** Used instead of a token: the write replaces the versions that a quorum has now. No real token is this short. */
-export const CURRENT_CONTEXT: Uint8Array = Uint8Array.of(0);
+export const CURRENT_CONTEXT: Uint8Array = /* @__PURE__ */ Uint8Array.of(0);
 
 export function isCurrentContext(token: Uint8Array): boolean {
   return token.length === 1 && token[0] === 0;
