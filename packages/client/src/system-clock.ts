@@ -1,4 +1,6 @@
 /** Implements the core's clock with Node's clocks and timers. */
+// The global `performance` is a getter, which costs as much as reading the time.
+import { performance } from "node:perf_hooks";
 import type { Clock } from "@kvorum/core";
 
 /**

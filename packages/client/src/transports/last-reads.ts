@@ -26,6 +26,6 @@ export class LastReads {
 
 function placeOf(key: string): number {
   let place = 0;
-  for (let at = 0; at < key.length; at++) place = (place * 31 + key.charCodeAt(at)) % PLACES;
+  for (let at = 0; at < key.length; at++) place = (place * 31 + key.charCodeAt(at)) & (PLACES - 1);
   return place;
 }

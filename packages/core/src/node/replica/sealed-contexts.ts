@@ -2,7 +2,7 @@
  * The contexts of the states that were read last. A key is usually read several times between two writes, and sealing its
  * context costs more than the rest of the answer. They are kept as bytes, so that the garbage collector has no work with them.
  */
-import { low32 } from "../../base/bytes.js";
+import { high32, low32 } from "../../base/bytes.js";
 
 /** Longer contexts are not kept: they are rare. */
 const CONTEXT_BYTES_MAX = 79;
@@ -22,8 +22,7 @@ export class SealedContexts {
   get(keyHash: bigint, digest: bigint): Uint8Array | undefined {
     const at = this.#placeOf(keyHash);
     const length = this.#bytes[at + LENGTH_AT] as number;
-    if (length === 0 || this.#view.getBigUint64(at + 8) !== digest || this.#view.getBigUint64(at) !== keyHash)
-      return undefined;
+    if (length === 0 || !this.#has(at + 8, digest) || !this.#has(at, keyHash)) return undefined;
     return this.#bytes.slice(at + LENGTH_AT + 1, at + LENGTH_AT + 1 + length);
   }
 
@@ -38,14 +37,22 @@ export class SealedContexts {
     this.#bytes.set(context, at + LENGTH_AT + 1);
   }
 
+  /** Compares the halves, because reading a bigint would allocate it. */
+  #has(at: number, hash: bigint): boolean {
+    return this.#view.getUint32(at) === high32(hash) && this.#view.getUint32(at + 4) === low32(hash);
+  }
+
   #placeOf(keyHash: bigint): number {
     return (low32(keyHash) & (this.#places - 1)) * PLACE_BYTES;
   }
 
-  /** Begins anew with more places, so that only a node with many reads needs the memory. */
+  /** Moves the contexts to a table with more places. So only a node with many reads needs the memory. */
   #grow(): void {
+    const before = this.#bytes;
     this.#places *= 4;
     this.#bytes = new Uint8Array(this.#places * PLACE_BYTES);
     this.#view = new DataView(this.#bytes.buffer);
+    // A key's new place is its old one in one of the four quarters. In the other three, no read finds the copy.
+    for (let at = 0; at < this.#bytes.length; at += before.length) this.#bytes.set(before, at);
   }
 }
