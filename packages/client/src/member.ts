@@ -22,6 +22,8 @@ export class Member {
   #avoidUntilMs = 0;
   /** The router's counter at the time when it last chose this member. */
   lastTurn = 0;
+  /** The order in which a busy client fills members with reads. It is random, so that many clients together use all alike. */
+  readonly rank = Math.random();
   #refusedUntilMs = 0;
 
   constructor(

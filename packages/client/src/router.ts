@@ -17,6 +17,8 @@ const NOBODY: readonly Member[] = [];
 const PREFERENCE = 16;
 /** Reads join others only up to so many pending requests, so that several members work at the same time. */
 const SHARED_LOAD_MAX = 32;
+/** After its reads have filled a member, a client counts as busy for this many messages. */
+const BUSY_MESSAGES = 64;
 
 export class Router {
   readonly #members = new Map<Address, Member>();
@@ -27,6 +29,7 @@ export class Router {
   #anyone: readonly Member[];
   #turn = 0;
   #lastReader: Member | undefined;
+  #busyFor = 0;
 
   constructor(
     readonly peer: ClientPeer,
@@ -76,12 +79,18 @@ export class Router {
   /**
    * Like {@link choose}, for a read. The read goes to the same member as the previous read, if that was not sent yet: a message costs as much as several
    * reads, and the two also share their messages between the owners.
+   *
+   * A busy client fills the owners one after another, always in the same order. A member that works without pauses, on keys that it has just read,
+   * needs less time for each.
    */
   chooseReader(partition: number, tried: readonly Member[]): Member | undefined {
     const last = this.#lastReader;
-    const hasRoom = last?.isGathering === true && last.load < SHARED_LOAD_MAX && tried.length === 0;
-    if (hasRoom && this.#ownersOf(partition).includes(last)) return last;
-    return (this.#lastReader = this.choose(partition, tried));
+    if (last === undefined || tried.length > 0) return (this.#lastReader = this.choose(partition, tried));
+    const owners = this.#ownersOf(partition);
+    if (last.pending >= SHARED_LOAD_MAX) this.#busyFor = BUSY_MESSAGES;
+    else if (last.isGathering && !last.refuses && owners.includes(last)) return last;
+    const favourite = this.#busyFor-- > 0 ? firstWithRoom(owners) : undefined;
+    return (this.#lastReader = this.choose(partition, tried, favourite));
   }
 
   get members(): readonly Member[] {
@@ -100,6 +109,10 @@ export class Router {
       return member;
     });
   }
+}
+
+function firstWithRoom(members: readonly Member[]): Member | undefined {
+  return members.filter(({ load }) => load < SHARED_LOAD_MAX).sort((a, b) => a.rank - b.rank)[0];
 }
 
 function pick(

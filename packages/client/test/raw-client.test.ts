@@ -61,12 +61,14 @@ describe("a request", () => {
     for (const node of nodes) node.ring = ring;
     const client = await connected(nodes);
     const answeredBy = async (): Promise<number[]> => {
-      const places = Array.from({ length: 40 }, async (_, i) => (await client.get("b", `k${i}`)).context[0] as number);
-      return [...new Set(await Promise.all(places))].sort((a, b) => a - b);
+      // One after another: router.test.ts shows where many reads at once go.
+      const places = new Set<number>();
+      for (let i = 0; i < 40; i++) places.add((await client.get("b", `k${i}`)).context[0] as number);
+      return [...places].sort((a, b) => a - b);
     };
-    expect(await answeredBy()).toEqual([0, 1]);
+    expect(await answeredBy()).toEqual([0]);
     await nodes[0]?.kill();
-    expect(await answeredBy()).toEqual([1, 2]);
+    expect(await answeredBy()).toEqual([1]);
   });
 
   test("goes to any other member if no owner can be reached", async () => {

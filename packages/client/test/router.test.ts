@@ -41,6 +41,19 @@ test("all requests for a key go to its first owner", async () => {
   expect(asked.toSorted()).toEqual([0, 0, 16]);
 });
 
+test("a busy client fills the same owners first, and further ones when those are full", async () => {
+  const { client, asked } = await connectedToThree();
+  const read = (count: number, round: number): Promise<unknown> =>
+    Promise.all(Array.from({ length: count }, (_, i) => client.get("b", `k${round}-${i}`)));
+  await read(40, 0);
+  asked.fill(0);
+  for (let round = 1; round <= 10; round++) await read(40, round);
+  expect(asked.toSorted((a, b) => a - b)).toEqual([0, 80, 320]);
+  asked.fill(0);
+  await read(96, 0);
+  expect(asked).toEqual([32, 32, 32]);
+});
+
 test("a slow owner gets few further requests while its earlier ones are pending; the others get them", async () => {
   const { client, nodes, asked } = await connectedToThree();
   await client.get("b", "k");

@@ -94,7 +94,7 @@ export class Dispatcher {
         return;
       case "digests":
       case "stores":
-        if (isMember) this.#options.shortService.handle(message, answer);
+        if (isMember) this.#options.shortService.handle(message, link.hello.name, answer);
         return;
       case "compare":
       case "branch":

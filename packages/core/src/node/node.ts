@@ -38,7 +38,6 @@ import type { Coordinator } from "./requests/coordinator.js";
 import { healthyFallbacks } from "./requests/fallbacks.js";
 import { bounded, type Intake } from "./requests/intake.js";
 import type { KeyLister, KeyQuery } from "./requests/key-lister.js";
-import { ShortService } from "./short-way/short-service.js";
 
 /** How often a stop checks whether all requests have ended. */
 const STOP_LOOK_MS = 5;
@@ -71,7 +70,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts = parts;
 
     // requests
-    const { intake, coordinator, replicaService, lister } = composeRequests(parts, () => this.#refusal());
+    const { intake, coordinator, replicaService, shortService, lister } = composeRequests(parts, () => this.#refusal());
     this.#intake = intake;
     this.#coordinator = coordinator;
     this.#lister = lister;
@@ -118,7 +117,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       placements,
       assignments,
       replicaService,
-      shortService: new ShortService({ placements, assignments, replica, states }),
+      shortService,
       reapService,
       antiEntropy,
       rebalancing,

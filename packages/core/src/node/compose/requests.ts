@@ -10,6 +10,7 @@ import { RequestLog } from "../requests/request-log.js";
 import { RepairWaits } from "../rpc/repair-waits.js";
 import { OwnersAtRest } from "../short-way/owners-at-rest.js";
 import { ShortBatches } from "../short-way/short-batches.js";
+import { ShortService } from "../short-way/short-service.js";
 import { ShortWrites, type ShortWritesOptions } from "../short-way/short-writes.js";
 import type { NodeParts } from "./parts.js";
 
@@ -17,6 +18,7 @@ export interface RequestParts {
   readonly intake: Intake;
   readonly coordinator: Coordinator;
   readonly replicaService: ReplicaService;
+  readonly shortService: ShortService;
   readonly lister: KeyLister;
 }
 
@@ -38,7 +40,8 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
     hints,
     overwritten,
   });
-  const coordinator = coordinatorOf(parts);
+  const shortService = new ShortService({ placements, assignments, replica, states });
+  const coordinator = coordinatorOf(parts, shortService);
   const requestLog = new RequestLog({ self, clock, log, primitives, deadlines });
   const intake = new Intake({ clock, settings, placements, budget, storage, requestLog, faults, refusal });
   const listing = { self, identity, clock, primitives, peers, membership, placements };
@@ -49,16 +52,16 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
       request.leave();
     });
   });
-  return { intake, coordinator, replicaService, lister };
+  return { intake, coordinator, replicaService, shortService, lister };
 }
 
 // The objects below are written field by field: every request reads them, and V8 reads an object slowly if a spread created it.
 
-function coordinatorOf(parts: NodeParts): Coordinator {
+function coordinatorOf(parts: NodeParts, shortService: ShortService): Coordinator {
   const { environment, deadlines, peers, membership, placements, buckets, replica, states, actors } = parts;
   const { self, identity, settings, clock, rng, injectedBugs } = environment;
   const { reading, putting } = generalWayOf(parts);
-  const shortWay = shortWayOf(parts);
+  const shortWay = shortWayOf(parts, shortService);
   const shortWrites = new ShortWrites(shortWay);
   const shortBatches = new ShortBatches({ ...shortWay, environment, placements, shortWrites });
   const forwarding = { self, clock, rng, deadlines, peers, membership };
@@ -139,10 +142,24 @@ function generalWayOf(parts: NodeParts): { readonly reading: ReadParts; readonly
   };
 }
 
-function shortWayOf(parts: NodeParts): ShortWritesOptions {
+function shortWayOf(parts: NodeParts, shortService: ShortService): ShortWritesOptions {
   const { environment, calls, deadlines, epochs, membership, placements, buckets } = parts;
   const { replica, states, hints, actors } = parts;
   const { self, clock } = environment;
   const ownersAtRest = new OwnersAtRest({ environment, membership, placements });
-  return { self, clock, calls, deadlines, replica, ownersAtRest, states, hints, epochs, actors, membership, buckets };
+  return {
+    self,
+    clock,
+    calls,
+    deadlines,
+    replica,
+    ownersAtRest,
+    shortService,
+    states,
+    hints,
+    epochs,
+    actors,
+    membership,
+    buckets,
+  };
 }

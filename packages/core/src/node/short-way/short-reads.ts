@@ -18,6 +18,7 @@ import type { Calls } from "../rpc/calls.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import type { OtherOwner, OwnersAtRest } from "./owners-at-rest.js";
 import { SharedCalls, type Asker, type SharedCall } from "./shared-calls.js";
+import type { ShortService } from "./short-service.js";
 import { tellCalls } from "./told-calls.js";
 
 /** The state on which the owners agree. `merged` is undefined if none has the key. */
@@ -48,6 +49,7 @@ export interface ShortReadsOptions {
   readonly deadlines: Deadlines;
   readonly replica: Replica;
   readonly ownersAtRest: OwnersAtRest;
+  readonly shortService: ShortService;
 }
 
 /** At most this many keys with different owners are repaired in this way. Anti-entropy repairs the others. */
@@ -107,8 +109,8 @@ export class ShortReads<O extends Order> {
    */
   #firstOf(others: readonly OtherOwner[], count: number, nowMs: number): readonly OtherOwner[] {
     if (count >= others.length) return others;
-    const afterMs = this.#readsSince++ < BUSY.reads ? ASK_ALL_AFTER_MS : BUSY.askAllAfterMs;
-    if (nowMs - this.#askedAllAtMs >= afterMs) {
+    const isBusy = this.#readsSince++ >= BUSY.reads;
+    if (nowMs - this.#askedAllAtMs >= (isBusy ? BUSY.askAllAfterMs : ASK_ALL_AFTER_MS)) {
       this.#readsSince = 0;
       this.#askedAllAtMs = nowMs;
       return others;
@@ -117,6 +119,9 @@ export class ShortReads<O extends Order> {
     const { calls } = this;
     if (count > 1) return others.toSorted((a, b) => calls.loadOf(a) - calls.loadOf(b)).slice(0, count);
     let [best] = others as readonly [OtherOwner];
+    // An owner that coordinates reads itself is awake, and sends to this node anyway. But while owners differ, none is preferred, so that all are repaired.
+    const partner = isBusy && this.#differing.size === 0 ? this.options.shortService.lastReader : undefined;
+    for (const other of others) if (other.name === partner) best = other;
     for (const other of others) if (calls.loadOf(other) < calls.loadOf(best)) best = other;
     return best.alone;
   }

@@ -24,13 +24,16 @@ export interface ShortServiceOptions {
 
 export class ShortService {
   readonly #options: ShortServiceOptions;
+  /** The member that has last asked for digests. */
+  lastReader: string | undefined;
 
   constructor(options: ShortServiceOptions) {
     this.#options = options;
   }
 
-  handle(request: SharedRequest, answer: (message: Message) => void): void {
+  handle(request: SharedRequest, from: string, answer: (message: Message) => void): void {
     if (request.kind === "stores") return this.#store(request.states, answer);
+    this.lastReader = from;
     answer({ kind: "digests-said", digests: request.keys.map((asked) => this.#digestOf(asked)) });
   }
 

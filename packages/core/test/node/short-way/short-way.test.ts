@@ -125,6 +125,21 @@ describe("a read on the short way", () => {
     expect([ownersAskedAfter(10, 1), ownersAskedAfter(90, 1)]).toEqual([1, 2]);
   });
 
+  it.each([
+    ["n2", "n3"],
+    ["n3", "n2"],
+  ])("prefers %s on a busy node, if that owner coordinates reads too", (partner, third) => {
+    const { cluster, sent } = three();
+    putAll(cluster, ["a"], "1");
+    cluster.values(partner, "a");
+    getAll(cluster, Array<string>(20).fill("a"));
+    cluster.timeline.run(10);
+    cluster.cut("n1", third);
+    const before = sent("digests");
+    getAll(cluster, ["a"]);
+    expect(sent("digests") - before).toBe(1);
+  });
+
   it("asks the other owner when the one that it has asked pauses, or has another state", () => {
     const { cluster, sent } = three();
     putAll(cluster, ["a", "b"], "1");
