@@ -121,11 +121,10 @@ export class Certificates {
   }
 }
 
+/** Reads one file after another, so that the error always names the first one that is missing. */
 async function read(folder: string): Promise<Files> {
-  const [ca, cert, key] = await Promise.all(
-    ["ca.crt", "tls.crt", "tls.key"].map((name) => readFile(join(folder, name))),
-  );
-  return { ca, cert, key } as Files;
+  const file = (name: string): Promise<Buffer> => readFile(join(folder, name));
+  return { ca: await file("ca.crt"), cert: await file("tls.crt"), key: await file("tls.key") };
 }
 
 function isSame(a: Files, b: Files): boolean {

@@ -50,17 +50,17 @@ it("new files are used, and wrong ones leave the old certificate in use", async 
   const certificates = await load();
   const used: string[] = [];
   certificates.follow(({ cert }) => used.push(String(cert)));
-  const look = async (): Promise<void> => {
-    clock.advance(2_000);
-    await new Promise((resolve) => setTimeout(resolve, 50));
+  const look = async (times: number): Promise<void> => {
+    const lines = log.length;
+    clock.advance(times * 2_000);
+    await expect.poll(() => log.length, { timeout: 10_000 }).toBeGreaterThan(lines);
   };
   await write(await member("n2"));
-  await look();
-  await look();
+  await look(2);
   expect([used, log]).toEqual([[first.cert], ["new certificate refused; the old one stays in use"]]);
   const second = await member("n1");
   await write(second);
-  await look();
+  await look(1);
   expect([used, log.at(-1)]).toEqual([[first.cert, second.cert], "new certificate"]);
   certificates.close();
 });
