@@ -9,7 +9,7 @@ import type { NodeConfig } from "../../src/config/node-config.js";
 import { ConfigError } from "../../src/config/config-error.js";
 import { DataFolderError } from "../../src/data-folder/errors.js";
 import { StorageError } from "../../src/runtime/storage-error.js";
-import { plansOf } from "../../src/cli/commands/dev.js";
+import { nodesOf, plansOf } from "../../src/cli/commands/dev.js";
 import { CliProcess, runCli } from "./run-cli.js";
 
 const commands =
@@ -309,6 +309,31 @@ describe("kvorum dev", () => {
       "127.0.0.1:7401,127.0.0.1:7421",
       "127.0.0.1:7401,127.0.0.1:7411",
     ]);
+  });
+
+  test("--processes auto runs a node for each core, at least three, and all that the folder has", () => {
+    const auto = { processes: "auto", data: folder } as const;
+    expect([1, 3, 8, 256].map((cores) => nodesOf(auto, cores))).toEqual([3, 3, 8, 99]);
+    expect(nodesOf({ data: folder }, 8)).toBe(3);
+    writeFileSync(join(folder, "dev.json"), JSON.stringify({ nodes: [{}, {}, {}, {}, {}] }));
+    expect([2, 8].map((cores) => nodesOf(auto, cores))).toEqual([5, 8]);
+    expect(nodesOf({ data: folder }, 8)).toBe(5);
+    expect(() => nodesOf({ processes: 4, data: folder }, 8)).toThrow("has 5 nodes: leave --processes out");
+  });
+
+  test("takes a number for --processes, and does not pass the flag on to the nodes", async () => {
+    const process = dev(["--processes", "2", "--data", join(folder, "data")]);
+    await vi.waitFor(() => expect(process.out).toMatch(/^n1 .*\nn2 .*\nready\n$/), 60_000);
+    expect(argsOf("n2").args).not.toContain("--processes");
+    process.signals.send();
+    await process.done;
+  });
+
+  test.each([
+    [["--processes", "many"], "It is auto, or a whole number from 1 to 99"],
+    [["--processes", "auto", "--nodes", "4"], "cannot be used with"],
+  ])("refuses %j", async (args, why) => {
+    expect(await dev(args).done).toMatchObject({ exit: 2, err: expect.stringContaining(why) as string });
   });
 
   test("refuses a port base that leaves too few ports", async () => {

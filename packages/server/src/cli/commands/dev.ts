@@ -1,10 +1,10 @@
 /** `dev`: a local cluster with one process for each node. When the command ends, it stops all of them. */
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { availableParallelism, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Command } from "commander";
+import { InvalidArgumentError, Option, type Command } from "commander";
 import { environmentName, settingNames, settingOf } from "../../config/settings.js";
 import { quoted } from "../../quoted.js";
 import { addCommand, wholeNumber, type Cli } from "../cli.js";
@@ -30,6 +30,14 @@ interface DevOptions {
   readonly replicas?: string;
 }
 
+/** The flags of `dev`, before the number of nodes is decided. */
+interface DevFlags extends Omit<DevOptions, "nodes"> {
+  readonly nodes?: number;
+  readonly processes?: number | "auto";
+}
+
+const NODES_DEFAULT = 3;
+const NODES_MAX = 99;
 /** How long a node may take to stop after SIGTERM, before it is killed. By then all acknowledged writes are on disk. */
 const STOP_GRACE_MS = 15_000;
 const SLOW_START_MS = 10_000;
@@ -53,7 +61,12 @@ const ownVariables = settingNames.filter((name) => settingOf(name).own === true)
 
 export function addDevCommand(program: Command, cli: Cli): void {
   const dev = addCommand(program, "dev", "run a local cluster, one process per node, until Ctrl-C")
-    .option("--nodes <count>", "how many nodes", wholeNumber(1, 99), 3)
+    .option("--nodes <count>", `how many nodes (default: ${NODES_DEFAULT})`, wholeNumber(1, NODES_MAX))
+    .addOption(
+      new Option("--processes <count>", `as --nodes, or auto: one for each core, at least ${NODES_DEFAULT}`)
+        .argParser(countOrAuto)
+        .conflicts("nodes"),
+    )
     .option("--data <dir>", "keep the data here (default: a temporary folder, removed at the end)")
     .option(
       "--port-base <port>",
@@ -63,8 +76,8 @@ export function addDevCommand(program: Command, cli: Cli): void {
     )
     .option("--partitions <count>", "at founding only: partitions of the ring")
     .option("--replicas <count>", "at founding only: replicas of each key");
-  addSettings(dev, handedOn).action(async (given: DevOptions) => {
-    const options = { ...given, nodes: nodesOf(given, dev.getOptionValueSource("nodes") === "cli") };
+  addSettings(dev, handedOn).action(async (given: DevFlags) => {
+    const options = { ...given, nodes: nodesOf(given, availableParallelism()) };
     const last = options.portBase + PORTS_PER_NODE * (options.nodes - 1) + 1;
     if (last > PORT_MAX)
       throw usageError(`${options.nodes} nodes from port ${options.portBase} need ports up to ${last}`);
@@ -72,14 +85,31 @@ export function addDevCommand(program: Command, cli: Cli): void {
   });
 }
 
-/** A folder that was founded with more nodes needs all of them: partitions have their replicas there. */
-function nodesOf({ nodes, data }: DevOptions, isGiven: boolean): number {
-  const file = join(data ?? "", FOUNDED);
-  if (data === undefined || !existsSync(file)) return nodes;
-  const count = (JSON.parse(readFileSync(file, "utf8")) as { readonly nodes: readonly unknown[] }).nodes.length;
-  if (!isGiven) return count;
-  if (nodes < count) throw usageError(`${data} has ${count} nodes: leave --nodes out`);
-  return nodes;
+function countOrAuto(text: string): number | "auto" {
+  try {
+    return text === "auto" ? text : wholeNumber(1, NODES_MAX)(text);
+  } catch {
+    throw new InvalidArgumentError(`It is auto, or a whole number from 1 to ${NODES_MAX}.`);
+  }
+}
+
+/**
+ * How many nodes to run. A folder that was founded with more nodes needs all of them: partitions have their replicas there.
+ * @throws CliError if the flags ask for fewer
+ */
+export function nodesOf({ nodes, processes, data }: Omit<DevFlags, "portBase">, cores: number): number {
+  const founded = data === undefined ? 0 : foundedNodes(data);
+  const asked = nodes ?? processes;
+  if (asked === undefined) return founded > 0 ? founded : NODES_DEFAULT;
+  if (asked === "auto") return Math.max(founded, NODES_DEFAULT, Math.min(cores, NODES_MAX));
+  if (asked >= founded) return asked;
+  throw usageError(`${data} has ${founded} nodes: leave ${nodes === undefined ? "--processes" : "--nodes"} out`);
+}
+
+function foundedNodes(data: string): number {
+  const file = join(data, FOUNDED);
+  if (!existsSync(file)) return 0;
+  return (JSON.parse(readFileSync(file, "utf8")) as { readonly nodes: readonly unknown[] }).nodes.length;
 }
 
 function handedOnArgs(dev: Command): string[] {
