@@ -33,6 +33,7 @@ export * from "./ports/session.js";
 export * from "./ports/storage.js";
 export { decodeGossip, encodeGossip } from "./gossip/codec.js";
 export { adminPrefixes, factProblem } from "./node/membership/facts.js";
+export { isNameRefusal } from "./node/membership/refusals.js";
 export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
 export type * from "./node/api/api.js";
 export { Request, type Door, type RequestObserver, type RequestOptions } from "./node/api/request.js";

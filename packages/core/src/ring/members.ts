@@ -78,7 +78,12 @@ export class Members {
   }
 }
 
-/** The members that a log describes, by name. The order and repetition of the events do not matter. */
+/** The members after all events of a log. The order and repetition of the events do not matter. */
+export function membersAfter(events: Iterable<MembershipEvent>): Members {
+  return orderEvents(events).reduce((members, event) => members.after(event), new Members());
+}
+
+/** The members that a log describes, by name. */
 export function foldMembers(events: Iterable<MembershipEvent>): readonly Member[] {
-  return orderEvents(events).reduce((members, event) => members.after(event), new Members()).list;
+  return membersAfter(events).list;
 }

@@ -94,6 +94,24 @@ export const rings: readonly Scenario[] = [
     },
   },
   {
+    name: "a member that loses its disk and joins again, through members that missed its first join, gets its place",
+    finds: [],
+    play: (scene) => {
+      const { world } = scene;
+      scene.put("n1", "k", { quorum: "all" });
+      for (const name of ["n2", "n3"]) world.crash(name, "kill");
+      world.start("n4");
+      scene.until("n1 has admitted n4", () => world.isUp("n4"));
+      for (const name of ["n1", "n4"]) world.crash(name, "power");
+      world.wipe("n4");
+      for (const name of ["n2", "n3", "n4"]) world.start(name);
+      scene.until("another member has admitted n4", () => world.isUp("n4"));
+      world.start("n1");
+      scene.settle();
+      scene.get("n4", "k");
+    },
+  },
+  {
     name: "a member whose clock is behind admits a new member with a stamp after the last event",
     finds: [],
     play: (scene) => {

@@ -1,5 +1,6 @@
 /** A member's machine. Its disk and wall clock persist while processes come and go; each process is the real node over simulated ports. */
 import {
+  isNameRefusal,
   OWN_PROCESS,
   Starter,
   type Envelope,
@@ -54,6 +55,8 @@ export class Member {
   #copy: { readonly of: DiskCopy; readonly isDamaged: boolean } | undefined;
   /** The disk holds an old copy that was put back. */
   #isOldCopy = false;
+  /** An earlier folder may have joined under this name, through a member that the next one does not reach. */
+  #wasWiped = false;
 
   constructor(
     readonly name: string,
@@ -168,11 +171,12 @@ export class Member {
     // A node can only take its own current folder for a copy because of a bug.
     const ofWhom = kind === "copy" ? "identity" : kind;
     const isOfCopy = ofWhom === "identity" && this.#isOldCopy;
-    const cause = isOfDamage ? "damage" : isOfCopy ? "copy" : ofWhom;
+    const isOfName = this.#wasWiped && isNameRefusal(reason);
+    const cause = isOfDamage ? "damage" : isOfCopy ? "copy" : isOfName ? "name" : ofWhom;
     chronicle.tell({ kind: "fatal", node: this.name, cause, reason });
     this.#end("fatal", false);
     // The reason tells the operator to empty the folder, and the operator does so.
-    if (isOfDamage || isOfCopy) this.wipe();
+    if (isOfDamage || isOfCopy || isOfName) this.wipe();
   }
 
   /** Empties the disk. No process may be running. */
@@ -180,6 +184,7 @@ export class Member {
     if (this.isRunning) throw new Error(`${this.name} runs: only a dead member's disk is wiped`);
     this.#isFolderDamaged = false;
     this.#isOldCopy = false;
+    this.#wasWiped = true;
     this.world.chronicle.fault("wipe", this.name);
     this.world.chronicle.bit("wipe");
     this.disk.wipe();

@@ -58,7 +58,7 @@ export type WorldEvent =
   | { readonly kind: "down"; readonly node: string; readonly how: string }
   /**
    * A node has reported that it cannot go on. The world acts as an operator would: it empties the disk if that was
-   * damaged or an old copy, and starts the node again unless it was leaving.
+   * damaged, an old copy, or the second that has joined under its name, and starts the node again unless it was leaving.
    */
   | { readonly kind: "fatal"; readonly node: string; readonly cause: string; readonly reason: string }
   /** An exception has left the node's code, which is always a bug. */

@@ -4,6 +4,7 @@
  */
 import type { Stamp } from "../../base/hlc.js";
 import type { Primitives } from "../../base/primitives.js";
+import { membersAfter } from "../../ring/members.js";
 import { membershipEventId, type MembershipEvent } from "../../ring/membership-log.js";
 import { foldRing, type Ring, type RingConfig } from "../../ring/ring.js";
 import { decodeMemberFact, memberPrefix } from "./facts.js";
@@ -66,9 +67,10 @@ export class MemberLog {
     const member = this.#ring.members.find((each) => each.name === name);
     if (member?.instance === instance) return undefined;
     // An unknown instance may have joined through another member a moment ago. Gossip will bring the event.
-    const isKnown = [...this.#events.values()].some((event) => "instance" in event && event.instance === instance);
-    if (!isKnown) return undefined;
-    return member === undefined ? refusals.removed(name) : refusals.replaced(name);
+    const events = [...this.#events.values()];
+    if (!events.some((event) => "instance" in event && event.instance === instance)) return undefined;
+    if (member === undefined) return refusals.removed(name);
+    return membersAfter(events).retired.has(instance) ? refusals.replaced(name) : refusals.second(name);
   }
 
   hasLeftByItself(instance: number): boolean {

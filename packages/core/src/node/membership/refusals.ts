@@ -6,10 +6,15 @@
 const REPLACED = "replaced: ";
 const REMOVED = "removed: ";
 const COPIED = "copied: ";
+/** Begins like {@link REPLACED}, which earlier releases know. */
+const SECOND = `${REPLACED}another node has joined first`;
 
 export const refusals = {
   replaced: (name: string): string =>
     `${REPLACED}the place of ${name} was taken by a new instance; this data folder is of the old one`,
+  /** Two members have each admitted a node under this name, before one knew of the other's. */
+  second: (name: string): string =>
+    `${SECOND} as ${name}, through another member; start this one with an empty folder, and under another name if that node still runs`,
   removed: (name: string): string =>
     `${REMOVED}${name} was removed from the cluster; start it with an empty folder to join as a new member`,
   /** `proof`: what only a holder of the same data folder can say (start-proof.ts); empty where this node itself has found it out. */
@@ -20,6 +25,11 @@ export const refusals = {
 /** Whether the refused node must end, because a later attempt would be refused as well. */
 export function isFinalRefusal(reason: string): boolean {
   return [REPLACED, REMOVED, COPIED].some((word) => reason.startsWith(word));
+}
+
+/** Whether the refused node was admitted under a name that was taken already. */
+export function isNameRefusal(reason: string): boolean {
+  return reason.startsWith(SECOND);
 }
 
 /** Whether the refused node's data folder is a copy: another process runs as the same instance. */

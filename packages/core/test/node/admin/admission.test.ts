@@ -53,5 +53,6 @@ describe("a joining node", () => {
     const members = cluster.node("n1").membership.memberTable.members();
     expect(members.map(({ name }) => name)).toEqual(["n1", "n2", "n3"]);
     expect([first.fatal, second.fatal].filter((fatal) => fatal === undefined)).toHaveLength(1);
+    expect(first.fatal ?? second.fatal).toMatch(/another node has joined first as n3.* with an empty folder/);
   });
 });
