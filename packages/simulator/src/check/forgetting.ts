@@ -7,6 +7,8 @@ import { nameOf } from "../history.js";
 import { endsSomething, type Bench, type Checker } from "./checker.js";
 
 interface Seen {
+  readonly bucket: string;
+  readonly key: string;
   readonly bytes: Uint8Array;
   readonly vector: VersionVector;
 }
@@ -49,7 +51,15 @@ export function forgetting(bench: Bench): Checker {
     ) {
       bench.report("a-replica-forgets-nothing", `${node}: ${name} covers less than it did`);
     }
-    ofNode.set(name, { bytes, vector });
+    ofNode.set(name, { bucket, key, bytes, vector });
+  };
+  /** Damage in the last group before a crash looks like an incomplete write, so the log removes that group (SPEC, Gaps). */
+  const forgetRemoved = (node: string): void => {
+    const ofNode = seen.get(node);
+    for (const [name, { bucket, key, vector }] of ofNode ?? []) {
+      const record = lens.flushed(node, bucket, key);
+      if (record === undefined || !lens.state(record.body).vector.dominates(vector)) ofNode?.delete(name);
+    }
   };
   return {
     event: (event) => {
@@ -58,6 +68,7 @@ export function forgetting(bench: Bench): Checker {
       if (event.kind !== "fault") return;
       if (event.fault === "wipe") seen.delete(event.node);
       if (event.fault === "damage") seen.get(event.node)?.delete(event.about);
+      if (event.fault === "damage-fact") forgetRemoved(event.node);
     },
     attempt: ({ operation: { bucket, key } }) => {
       hasBegun = true;
