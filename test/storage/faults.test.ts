@@ -1,7 +1,7 @@
 /** The store on a failing disk: a full one, one whose flush fails, a slow one; and a process that is killed. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -189,6 +189,26 @@ describe.each([
     for (const number of acknowledged) if ((await store.get(number)) !== 1 + (number % 3000)) lost.push(number);
     expect(lost).toEqual([]);
   });
+});
+
+it("the log acknowledges only after the flush also when its thread for commits has taken over", async () => {
+  const delayMs = 20;
+  const log = join(folder, "flushes");
+  const trace = ["strace", "--seccomp-bpf", "-f", "-qq", "-o", log, "-e", "trace=fdatasync"];
+  const store = await startOn("log", ...trace, "-e", `inject=fdatasync:delay_exit=${delayMs * 1000}`);
+  /** Each line begins with the id of its thread. The first flush is the thread pool's. */
+  const flushesOfThread = async (): Promise<number> => {
+    const threads = (await readFile(log, "utf8")).match(/^\d+(?= +fdatasync)/gm) ?? [];
+    return threads.filter((thread) => thread !== threads[0]).length;
+  };
+  for (let number = 0; (await flushesOfThread()) < 10; number++) {
+    expect(number, "puts until the thread has flushed ten").toBeLessThan(2_000);
+    const before = performance.now();
+    expect(await store.put(number)).toBe("durable");
+    expect(performance.now() - before).toBeGreaterThanOrEqual(delayMs);
+  }
+  // The thread does not keep the process alive.
+  expect(await store.end()).toBe(0);
 });
 
 it("the LMDB engine refuses everything after any error while writing the root page", async () => {

@@ -19,10 +19,20 @@ export interface DiskFile {
   read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void, room?: Uint8Array): void;
   /** Makes all earlier appends and truncations durable. After an error, any of them may be lost, even if a later flush succeeds. */
   flush(done: Done): void;
+  /** Does what {@link appendThenFlush} does, possibly with less work. The log writes each group like this. */
+  commit(bytes: Uint8Array, done: Done): void;
   /** Cuts the file at `length`; the next append begins there. */
   truncate(length: number, done: Done): void;
   size(done: (bytes: number | undefined) => void): void;
   close(done: () => void): void;
+}
+
+/** Appends, and flushes if that has succeeded. The error is `full` only if the append has failed for lack of space. */
+export function appendThenFlush(file: DiskFile, bytes: Uint8Array, done: Done): void {
+  file.append(bytes, (error) => {
+    if (error === undefined) file.flush((flushError) => done(flushError && "failed"));
+    else done(error);
+  });
 }
 
 export interface Disk {

@@ -1,5 +1,5 @@
 /** Kvorum's own storage engine: an append-only log over a disk port. */
-export type { Disk, DiskError, DiskFile, Done, Unlock } from "./disk.js";
+export { appendThenFlush, type Disk, type DiskError, type DiskFile, type Done, type Unlock } from "./disk.js";
 export { checkStore, type CheckReport, type DamagedRecord } from "./check.js";
 export { LogStorage, type LogStats } from "./log-storage.js";
 export type { Pace } from "./merge-output.js";

@@ -148,10 +148,10 @@ export class LogWriter {
   }
 
   #write(group: Group, file: DiskFile): void {
-    file.append(group.slab.written, (error) => {
+    file.commit(group.slab.written, (error) => {
       if (error === "full") return this.#full();
       if (error === "failed") return this.#fail();
-      file.flush((flushError) => (flushError === undefined ? this.#settled(group) : this.#fail()));
+      this.#settled(group);
     });
   }
 

@@ -3,7 +3,7 @@
  * renames. Writes end early when the disk is full. After a failed flush, the next one reports success although the data is gone.
  */
 import type { Rng } from "@kvorum/core";
-import type { Disk, DiskError, DiskFile, Done, Unlock } from "./disk.js";
+import { appendThenFlush, type Disk, type DiskError, type DiskFile, type Done, type Unlock } from "./disk.js";
 
 const SECTOR_BYTES = 512;
 
@@ -292,6 +292,10 @@ class SimulatedFile implements DiskFile {
     }
     inode.flush();
     disk.options.answer(() => done(undefined));
+  }
+
+  commit(bytes: Uint8Array, done: Done): void {
+    appendThenFlush(this, bytes, done);
   }
 
   truncate(length: number, done: Done): void {

@@ -60,6 +60,21 @@ export function diskContract(name: string, make: () => Promise<DiskPlace>): void
       await called<void>((done) => file.close(done));
     });
 
+    it("commits at the end of the file, also between appends and after a cut", async () => {
+      const file = await create(disk, "f");
+      let written = "";
+      for (let i = 0; i < 300; i++) {
+        const part = `${i},`;
+        const error = await (i % 7 === 0 ? append(file, part) : called((done) => file.commit(bytes(part), done)));
+        expect(error).toBe(undefined);
+        written += part;
+        if (i % 50 !== 1) continue;
+        written = written.slice(0, -1);
+        await called((done) => file.truncate(written.length, done));
+      }
+      expect(await read(file, 0, 10_000)).toBe(written);
+    });
+
     it("cuts a file, and appends go on from there", async () => {
       const file = await create(disk, "f");
       await append(file, "0123456789");

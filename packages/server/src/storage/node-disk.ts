@@ -1,14 +1,16 @@
 /**
- * The disk port on Node's files. All calls run in the thread pool, so that a slow disk does not block the event loop.
+ * The disk port on Node's files. All calls run in the thread pool or in the thread for commits, so that a slow disk does not block the
+ * event loop.
  */
 import * as fs from "node:fs";
 import { basename, join } from "node:path";
-import type { Disk, DiskError, DiskFile, Done, Unlock } from "@kvorum/store";
+import { appendThenFlush, type Disk, type DiskError, type DiskFile, type Done, type Unlock } from "@kvorum/store";
 import { lockFile } from "../data-folder/kernel-lock.js";
 import { PRIVATE_FILE } from "../data-folder/private.js";
+import { CommitThread } from "./commit-thread.js";
 
 /** Without an error, Node.js passes null to the callback, and Deno undefined. */
-type Failure = NodeJS.ErrnoException | null | undefined;
+type Failure = Pick<NodeJS.ErrnoException, "code"> | null | undefined;
 
 /**
  * `full` if there was no space: on the disk, within a quota or within the process's limit for file sizes. `failed` for
@@ -22,6 +24,9 @@ function errorOf(error: Failure): DiskError | undefined {
 const LOCK_FILE = "LOCK";
 
 export class NodeDisk implements Disk {
+  /** Ends when the folder is unlocked. */
+  readonly #thread = new CommitThread();
+
   constructor(readonly folder: string) {}
 
   list(done: (names: readonly string[] | undefined) => void): void {
@@ -31,13 +36,15 @@ export class NodeDisk implements Disk {
   open(name: string, done: (file: DiskFile | "absent" | "failed") => void): void {
     fs.open(this.#path(name), "r+", (error, descriptor) => {
       if (error) return done(error.code === "ENOENT" ? "absent" : "failed");
-      fs.fstat(descriptor, (failed, stats) => done(failed ? "failed" : new NodeFile(descriptor, stats.size)));
+      fs.fstat(descriptor, (failed, stats) =>
+        done(failed ? "failed" : new NodeFile(descriptor, stats.size, this.#thread)),
+      );
     });
   }
 
   create(name: string, done: (file: DiskFile | DiskError) => void): void {
     fs.open(this.#path(name), "w+", PRIVATE_FILE.mode, (error, descriptor) =>
-      done(errorOf(error) ?? new NodeFile(descriptor, 0)),
+      done(errorOf(error) ?? new NodeFile(descriptor, 0, this.#thread)),
     );
   }
 
@@ -73,7 +80,7 @@ export class NodeDisk implements Disk {
     // The lock of the log itself. A node's data folder has a lock already, but tools and tests open a log without a
     // data folder.
     lockFile(this.#path(LOCK_FILE), true).then(
-      (unlock) => done(unlock && ((unlocked) => void unlock().finally(unlocked))),
+      (unlock) => done(unlock && ((unlocked) => void this.#thread.stop().then(unlock).finally(unlocked))),
       () => done(undefined),
     );
   }
@@ -93,6 +100,7 @@ class NodeFile implements DiskFile {
     readonly descriptor: number,
     /** Where the next append begins. */
     public length: number,
+    readonly thread: CommitThread,
   ) {}
 
   append(bytes: Uint8Array, done: Done): void {
@@ -127,13 +135,26 @@ class NodeFile implements DiskFile {
    * is noticed by the first flush that begins 100 ms after the deletion.
    */
   flush(done: Done): void {
-    const nowMs = performance.now();
-    if (nowMs - this.#checkedAtMs < CHECK_MS) return this.#flushData(done);
-    this.#checkedAtMs = nowMs;
+    if (!this.#isCheckDue()) return this.#flushData(done);
+    this.#checkedAtMs = performance.now();
     fs.fstat(this.descriptor, (error, stats) => {
       if (error || stats.nlink === 0) done("failed");
       else this.#flushData(done);
     });
+  }
+
+  commit(bytes: Uint8Array, done: Done): void {
+    const committed = (failure: Failure): void => {
+      if (!failure) this.length += bytes.length;
+      done(errorOf(failure));
+    };
+    // The thread does not check whether the file was deleted.
+    const isTaken = !this.#isCheckDue() && this.thread.tryCommit(this.descriptor, this.length, bytes, committed);
+    if (!isTaken) appendThenFlush(this, bytes, done);
+  }
+
+  #isCheckDue(): boolean {
+    return performance.now() - this.#checkedAtMs >= CHECK_MS;
   }
 
   #flushData(done: Done): void {

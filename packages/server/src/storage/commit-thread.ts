@@ -1,0 +1,131 @@
+/**
+ * A thread that appends a group of the log and flushes it in one step. The thread pool needs two jobs for that, and the second begins only when the
+ * event loop has time for the result of the first. Busy nodes write about a tenth more with this thread (docs/performance.md).
+ */
+import { Worker } from "node:worker_threads";
+
+/** Tools and short-lived stores write less often than this, and so they start no thread. */
+const START_AFTER_COMMITS = 32;
+/** Larger groups are not copied to the thread: writing them takes much longer than a second job. */
+export const COMMIT_BYTES_MAX = 1024 * 1024;
+
+/** The numbers that describe a commit, by their place in the shared memory. */
+const field = { descriptor: 0, position: 1, length: 2 } as const;
+
+/** The thread's first message. Each further one is `null` after a commit, or its {@link CommitFailure}. */
+const READY = "ready";
+
+/** `code`: the error of the append, such as `ENOSPC`. It is missing if the flush has failed or the thread has ended. */
+export interface CommitFailure {
+  readonly code?: string | undefined;
+}
+
+/** This is text and not a module, because a node may be bundled into one file. */
+const PROGRAM = `
+  const { fdatasyncSync, writeSync } = require("node:fs");
+  const { parentPort, workerData: { begun, fields, bytes } } = require("node:worker_threads");
+
+  function commit(descriptor, position, length) {
+    try {
+      for (let at = 0; at < length; ) at += writeSync(descriptor, bytes, at, length - at, position + at);
+    } catch ({ code }) {
+      return { code };
+    }
+    try {
+      fdatasyncSync(descriptor);
+    } catch {
+      return {};
+    }
+    return null;
+  }
+
+  parentPort.postMessage("${READY}");
+  for (let ended = 0; ; ended = (ended + 1) | 0) {
+    while (Atomics.load(begun, 0) === ended) Atomics.wait(begun, 0, ended);
+    parentPort.postMessage(commit(fields[${field.descriptor}], fields[${field.position}], fields[${field.length}]));
+  }
+`;
+
+/** The memory that both threads see. `begun` counts the commits. */
+interface Shared {
+  readonly begun: Int32Array;
+  readonly fields: Float64Array;
+  readonly bytes: Uint8Array;
+}
+
+export class CommitThread {
+  #worker: Worker | undefined;
+  /** Set while the thread takes commits. */
+  #shared: Shared | undefined;
+  #done: ((failure: CommitFailure | null) => void) | undefined;
+  #refused = 0;
+
+  /**
+   * Writes `bytes` at `position` and flushes the file. Returns false, and does nothing, if the thread is busy or does not run, or if there are too
+   * many bytes. The file must stay open until `done`.
+   */
+  tryCommit(
+    descriptor: number,
+    position: number,
+    bytes: Uint8Array,
+    done: (failure: CommitFailure | null) => void,
+  ): boolean {
+    const shared = this.#shared;
+    if (shared === undefined && ++this.#refused === START_AFTER_COMMITS) this.#start();
+    if (shared === undefined || this.#done !== undefined || bytes.length > COMMIT_BYTES_MAX) return false;
+    this.#done = done;
+    shared.bytes.set(bytes);
+    shared.fields[field.descriptor] = descriptor;
+    shared.fields[field.position] = position;
+    shared.fields[field.length] = bytes.length;
+    // The thread keeps the process alive only while it works, as a job of the thread pool does.
+    this.#worker?.ref();
+    Atomics.add(shared.begun, 0, 1);
+    Atomics.notify(shared.begun, 0);
+    return true;
+  }
+
+  /** Resolves when the thread has ended. It is not started again. */
+  async stop(): Promise<void> {
+    const worker = this.#worker;
+    this.#worker = undefined;
+    this.#shared = undefined;
+    this.#refused = START_AFTER_COMMITS;
+    await worker?.terminate();
+  }
+
+  /** If the thread cannot start or ends, the thread pool does all further commits. */
+  #start(): void {
+    try {
+      const shared: Shared = {
+        begun: new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)),
+        fields: new Float64Array(new SharedArrayBuffer(Object.keys(field).length * Float64Array.BYTES_PER_ELEMENT)),
+        bytes: new Uint8Array(new SharedArrayBuffer(COMMIT_BYTES_MAX)),
+      };
+      // Without the flags and the environment of the program, the thread does not load modules that these name.
+      this.#worker = new Worker(PROGRAM, { eval: true, workerData: shared, execArgv: [], env: {} })
+        .on("message", (message: typeof READY | CommitFailure | null) => {
+          if (message !== READY) this.#end(message);
+          else if (this.#worker !== undefined) this.#shared = shared;
+        })
+        .on("error", this.#lost)
+        .on("exit", this.#lost);
+      this.#worker.unref();
+    } catch {
+      // The process may have no permission for threads, or no memory for one.
+    }
+  }
+
+  /** It is unknown what has become of a running commit, as after a failed flush. */
+  readonly #lost = (): void => {
+    this.#shared = undefined;
+    this.#end({});
+  };
+
+  #end(failure: CommitFailure | null): void {
+    const done = this.#done;
+    this.#done = undefined;
+    this.#worker?.unref();
+    done?.(failure);
+  }
+}
