@@ -63,6 +63,14 @@ describe("npm run sim", () => {
     expect(replayed.stdout).toContain(`VIOLATED ${violation?.invariant} at seed ${violation?.seed}`);
   });
 
+  it.each(["stale-ring-accepted", "session-takes-less"])(
+    "finds %s, which shows with only some seeds of its scenario",
+    async (plant) => {
+      const found = await sim("--plant", plant, "--seeds", "1", "--json");
+      expect([found.code, reportOf(found).violations[0]?.replay]).toEqual([1, expect.stringContaining("--scenario")]);
+    },
+  );
+
   it("prints the story of one seed", async () => {
     const told = await sim("--seed", "42", "--trace");
     expect(told.code).toBe(0);

@@ -4,12 +4,22 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { createPrimitives } from "@kvorum/client/internal";
 import { injectedBugs, type InjectedBug } from "@kvorum/core";
-import { decodeRegression, drawScript, encodeRegression, play, run, scenarios, shrink, Story } from "@kvorum/simulator";
+import {
+  decodeRegression,
+  drawScript,
+  encodeRegression,
+  playSeeds,
+  SCENARIO_SEEDS,
+  run,
+  scenarios,
+  shrink,
+  Story,
+} from "@kvorum/simulator";
 import type { RunConfig, RunResult, Scenario, Script } from "@kvorum/simulator";
 import { readArguments, USAGE, UsageError, type Arguments } from "./arguments.js";
 import { runSeeds } from "./pool.js";
 import { jsonReport, textReport, type Spent } from "./report.js";
-import { SCENARIO_SEED, Totals } from "./totals.js";
+import { Totals } from "./totals.js";
 
 const REGRESSIONS = new URL("../../regressions/", import.meta.url);
 const SHRINK_RUNS_MAX = 400;
@@ -123,9 +133,11 @@ async function playScenarios(
   const wanted = scenarios.filter(({ name }) => name.includes(scenario));
   for (const each of wanted) {
     if (plant !== undefined && aims?.(each).includes(plant) === false) continue;
-    const violations = play(each, { primitives, plants: planted(plant), seed: SCENARIO_SEED });
-    totals.addScenario(each.name, violations);
-    if (!json) console.log(`${violations.length === 0 ? "holds" : "FAILS"}: ${each.name}`);
+    // An injected bug may show with only some seeds of its scenario.
+    const seeds = plant !== undefined && each.finds.includes(plant) ? SCENARIO_SEEDS : 1;
+    const played = playSeeds(each, { primitives, plants: planted(plant) }, seeds);
+    totals.addScenario(each.name, played);
+    if (!json) console.log(`${played.violations.length === 0 ? "holds" : "FAILS"}: ${each.name}`);
   }
 }
 

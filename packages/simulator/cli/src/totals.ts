@@ -1,6 +1,6 @@
 /** Sums up many runs: counts, violations, one digest, and whether the runs were hard enough to prove anything. */
 import { createHash } from "node:crypto";
-import { families, rarePaths, type RunResult } from "@kvorum/simulator";
+import { families, rarePaths, type Played, type RunResult } from "@kvorum/simulator";
 
 export interface FoundViolation {
   readonly seed: number;
@@ -10,7 +10,6 @@ export interface FoundViolation {
   readonly replay: string;
 }
 
-export const SCENARIO_SEED = 1;
 const SEEDS_FOR_PROOF = 200;
 const ACKNOWLEDGED_MIN = 200;
 /** After this many seeds every rare path should have been taken; if not, the runs have become too tame. */
@@ -51,11 +50,11 @@ export class Totals {
     this.#digest.update(`${result.seed} ${result.digest} ${result.violations.length}\n`);
   }
 
-  /** Adds the result of a directed scenario. Scenarios always run with the same seed. */
-  addScenario(name: string, violations: RunResult["violations"]): void {
+  /** Adds the result of a directed scenario. It always tries the same seeds, so its name is enough to replay it. */
+  addScenario(name: string, { seed, violations }: Played): void {
     for (const { invariant, what } of violations) {
       const replay = `npm run sim -- --scenario ${JSON.stringify(name)}${this.#planted}`;
-      this.violations.push({ seed: SCENARIO_SEED, invariant, what, replay });
+      this.violations.push({ seed, invariant, what, replay });
     }
     this.#digest.update(`${name} ${violations.length}\n`);
   }

@@ -23,3 +23,19 @@ export function play(scenario: Scenario, options: Omit<SceneOptions, "shape">): 
     return [{ invariant: "comes-to-rest", what: error.message }];
   }
 }
+
+/** The seed determines delays, and what a power cut leaves of unflushed data. This many seeds cover all cases of a scenario. */
+export const SCENARIO_SEEDS = 12;
+
+export interface Played {
+  readonly seed: number;
+  readonly violations: readonly Violation[];
+}
+
+/** Plays a scenario with the seeds from 1 to `seeds`, and stops at the first that violates an invariant. */
+export function playSeeds(scenario: Scenario, options: Omit<SceneOptions, "shape" | "seed">, seeds: number): Played {
+  for (let seed = 1; ; seed++) {
+    const violations = play(scenario, { ...options, seed });
+    if (violations.length > 0 || seed >= seeds) return { seed, violations };
+  }
+}
