@@ -19,7 +19,7 @@ const NODES_MIN = 5;
 /** A second member that loses or moves data would put more than one copy of the other partitions in doubt. */
 const EXCLUDED: ReadonlySet<FaultFamily> = new Set(["loss", "copy", "ring", "addresses"]);
 const KEYS_TRIED = 6;
-/** A read may miss what only one owner holds. The next one sees it. */
+/** A read may miss what only one owner holds. If the read after the write sees that, the next write has the context of this read. */
 const ATTEMPTS = 3;
 const CALM = { timeoutMs: 5_000, thinkMs: 0, filler: 0, attempts: 1, again: false } as const;
 
@@ -83,7 +83,7 @@ export class ErringMember {
       for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
         const step = { ...CALM, bucket, key, node: at };
         const tag = `mended-${at}.${attempt}`;
-        const put = this.#act(client, { ...step, kind: "put", context: "fresh", tag });
+        const put = this.#act(client, { ...step, kind: "put", context: attempt === 1 ? "fresh" : "last", tag });
         const get = this.#act(client, { ...step, kind: "get", context: "blind", tag: "" });
         const shown = get?.returned.map((version) => version.tag).join(", ");
         if (shown === tag) return [];
