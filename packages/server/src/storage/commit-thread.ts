@@ -96,6 +96,8 @@ export class CommitThread {
 
   /** If the thread cannot start or ends, the thread pool does all further commits. */
   #start(): void {
+    // In some versions, a thread of Deno cannot use the descriptors of another, and Bun cannot end a thread that waits.
+    if ("deno" in process.versions || "bun" in process.versions) return;
     try {
       const shared: Shared = {
         begun: new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)),

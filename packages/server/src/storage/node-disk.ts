@@ -80,7 +80,7 @@ export class NodeDisk implements Disk {
     // The lock of the log itself. A node's data folder has a lock already, but tools and tests open a log without a
     // data folder.
     lockFile(this.#path(LOCK_FILE), true).then(
-      (unlock) => done(unlock && ((unlocked) => void this.#thread.stop().then(unlock).finally(unlocked))),
+      (unlock) => done(unlock && ((unlocked) => void this.#thread.stop().then(unlock, unlock).finally(unlocked))),
       () => done(undefined),
     );
   }

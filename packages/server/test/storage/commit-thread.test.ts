@@ -60,6 +60,23 @@ it.runIf(process.platform === "linux")(
   },
 );
 
+it.each(["node", "deno", "bun"])("starts a thread only on Node.js: here %s", async (runtime) => {
+  const { versions } = process;
+  vi.spyOn(process, "versions", "get").mockReturnValue({ ...versions, [runtime]: versions.node });
+  let started = 0;
+  const count = (): void => void started++;
+  process.on("worker", count);
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    process.off("worker", count);
+  });
+  await thread.stop();
+  thread = new CommitThread();
+  for (let i = 0; i < 100; i++) await commit(descriptor, 0, new Uint8Array());
+  await new Promise(setImmediate);
+  expect(started).toBe(runtime === "node" ? 1 : 0);
+});
+
 it("ends a running commit when it is stopped, and takes no more", async () => {
   const running = commit(descriptor, 0, Buffer.from("x"));
   await thread.stop();
