@@ -95,6 +95,8 @@ export class TransferSource {
   #compare(page: Page): void {
     const last = page.entries.at(-1)?.hash;
     const toHash = page.more && last !== undefined ? last : HASH_MAX;
+    // A damaged record keeps its digest in the index, and is repaired later from the other owners. A partition's only owner has none, so it fetches all.
+    const isOnlyOwner = this.#parts.placements.ring.owners(this.partition).length === 1;
     const held = new Map<bigint, bigint>();
     this.#parts.storage.scanIndex(
       this.partition,
@@ -109,7 +111,7 @@ export class TransferSource {
         const wanted = new Set<bigint>();
         const seen = new Set<bigint>();
         for (const { hash, digest } of page.entries) {
-          if (seen.has(hash) || held.get(hash) !== digest || digest === 0n) wanted.add(hash);
+          if (isOnlyOwner || seen.has(hash) || held.get(hash) !== digest || digest === 0n) wanted.add(hash);
           seen.add(hash);
         }
         this.#fetch(page, toHash, [...wanted]);
