@@ -1,8 +1,12 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
+import { count } from "./packages/core/test/counts.js";
 import { LongestFirst } from "./test/longest-first.js";
 
 const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+
+/** Ends a test that hangs. With the full counts of `npm run test:long`, a single test computes for many minutes. */
+const timeoutMs = count(5, 60) * 60_000;
 
 /** Unit tests run on the sources; tests from outside run on what `npm run build` made, as a user gets it. */
 export default defineConfig({
@@ -27,8 +31,7 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["packages/*/test/**/*.test.ts"],
-          // For what never comes back: a machine that is shared by several such runs takes many times as long.
-          testTimeout: 300_000,
+          testTimeout: timeoutMs,
           // They compute and do not wait: one process for each core, which loads the sources once and not for each file.
           isolate: false,
           maxWorkers: "100%",
@@ -38,9 +41,9 @@ export default defineConfig({
         test: {
           name: "outside",
           include: ["test/**/*.test.ts"],
-          // Waits have deadlines of their own that name what did not come; this is for what never comes back.
-          testTimeout: 300_000,
-          hookTimeout: 300_000,
+          // Waits have shorter deadlines of their own, which name what did not happen.
+          testTimeout: timeoutMs,
+          hookTimeout: timeoutMs,
           // Each file has nodes, ports and folders of its own, and waits half of its time: three at once keep two cores busy.
           maxWorkers: 3,
           // After the units, when both are asked for: those have another number of workers.
