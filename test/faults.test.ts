@@ -11,8 +11,10 @@ import { Http, kv } from "./support/http.js";
 import type { KvorumNode } from "./support/node.js";
 import { until } from "./support/until.js";
 
-/** More than a start makes, and fewer than the writes after it. */
+/** More than a start makes, and fewer than a node makes before it starts its thread for commits. */
 const FLUSHES_OF_A_START = 30;
+/** Only the thread for commits makes this many. */
+const FLUSHES_OF_A_BUSY_NODE = 100;
 const cluster = useCluster();
 const written = new Map<string, string>();
 
@@ -29,6 +31,14 @@ async function write(count: number, bytes = 10): Promise<void> {
     ).toBe(204);
     written.set(key, value);
   }
+}
+
+/** A slow member flushes many writes at once, so no fixed number of writes is sure to reach the flush with the fault. */
+async function writeUntil(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+  await until(what, async () => {
+    await write(10);
+    return holds();
+  });
 }
 
 async function isReady(node: KvorumNode): Promise<boolean> {
@@ -56,7 +66,7 @@ async function recovered(node: KvorumNode): Promise<void> {
 /** Starts the node again, under a strace that changes its flushes. */
 async function restart(node: KvorumNode, fault: string): Promise<void> {
   await node.stop();
-  // strace counts the flushes of each thread, so there is only one.
+  // strace counts the flushes of each thread, so the thread pool gets only one.
   const env = { UV_THREADPOOL_SIZE: "1" };
   const strace = ["strace", "-D", "--seccomp-bpf", "-f", "-qq", "-o", `${node.options.data}.strace`];
   await node.start({ env, wrapper: [...strace, "-e", "trace=fdatasync", "-e", `inject=fdatasync:${fault}`] });
@@ -78,21 +88,23 @@ test("a member without file descriptors says so, and accepts connections again w
 
 test("a member whose disk hangs is not ready, and gets what it missed when the disk goes on", async () => {
   const node = cluster().node(2);
-  // One flush takes eight seconds. Nothing is written meanwhile.
+  // One flush takes eight seconds. The node writes nothing meanwhile.
   await restart(node, `delay_enter=8000000:when=${FLUSHES_OF_A_START}`);
-  await write(FLUSHES_OF_A_START);
-  await until("it is not ready", async () => !(await isReady(node)));
+  await writeUntil("it is not ready", async () => !(await isReady(node)));
   await until("the others know", async () => (await risk()).includes("n3"));
   expect(await metric(node, /^kvorum_disk_stalled_seconds [1-9]/m)).toBe(true);
   await write(20);
   await recovered(node);
 });
 
-test("a member whose flush fails ends, and has lost no acknowledged write when it is started again", async () => {
+test.each([
+  ["in the thread pool", FLUSHES_OF_A_START],
+  ["in the thread for commits", FLUSHES_OF_A_BUSY_NODE],
+])("a member whose flush fails %s ends, and has every acknowledged write after a restart", async (_, flush) => {
   const node = cluster().node(2);
-  await restart(node, `error=EIO:when=${FLUSHES_OF_A_START}+`);
+  await restart(node, `error=EIO:when=${flush}+`);
   const ended = node.ended();
-  await write(FLUSHES_OF_A_START);
+  await writeUntil("it ends", () => !node.isRunning);
   expect(await ended).not.toBe(0);
   expect(node.log.join("\n")).toMatch(/a flush failed|disk/);
   await node.start({ wrapper: [], env: {} });
