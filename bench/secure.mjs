@@ -18,9 +18,14 @@ import { connect } from "@kvorum/client";
 import { clientTarget } from "../packages/server/dist/bench/client-target.js";
 import { loadRecords } from "../packages/server/dist/bench/load-records.js";
 import { runLoad } from "../packages/server/dist/bench/load.js";
-import { ValueSource, Workload } from "../packages/server/dist/bench/workloads.js";
+import { parseWorkload, ValueSource, Workload, workloadNames } from "../packages/server/dist/bench/workloads.js";
 
-const [workload = "a", seconds = "0.5", rounds = "21"] = process.argv.slice(2);
+const [letter = "a", seconds = "0.5", rounds = "21"] = process.argv.slice(2);
+const workload = parseWorkload(letter);
+if (workload === undefined) {
+  console.error(`There is no workload "${letter}". Choose one of ${workloadNames.join(", ")}.`);
+  process.exit(2);
+}
 const bin = fileURLToPath(new URL("../packages/server/bin/kvorum.js", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "kvorum-secure-"));
 const NAMES = ["n1", "n2", "n3"];

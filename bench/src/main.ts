@@ -11,7 +11,7 @@ import { runRounds, type Round } from "./rounds.js";
 import { goalsOf, linesOf } from "./summary.js";
 import { startKvorum } from "./systems/kvorum.js";
 import { startNull } from "./systems/null.js";
-import { isInstalled, startPeer } from "./systems/peer.js";
+import { hasLibrary, isInstalled, startPeer } from "./systems/peer.js";
 import { peers } from "./systems/peers.js";
 import type { System } from "./systems/system.js";
 
@@ -32,6 +32,12 @@ async function main(argv: readonly string[]): Promise<number> {
   if (args === "help") {
     process.stdout.write(`${usage}\n`);
     return 0;
+  }
+  const missing = args.peers ? peers.filter((peer) => isInstalled(peer) && !hasLibrary(peer)) : [];
+  if (missing.length > 0) {
+    say("--peers needs the clients of the other stores. Install them first:");
+    say(`  npm install --no-save ${missing.map(({ library }) => library).join(" ")}`);
+    return 1;
   }
   const systems: System[] = [];
   const stop = async (): Promise<void> => void (await Promise.all(systems.splice(0).map((system) => system.stop())));

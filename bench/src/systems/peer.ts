@@ -39,6 +39,15 @@ export function isInstalled({ program }: Peer): boolean {
   return (process.env["PATH"] ?? "").split(delimiter).some((folder) => existsSync(join(folder, program)));
 }
 
+export function hasLibrary({ library }: Peer): boolean {
+  try {
+    import.meta.resolve(library);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 export async function startPeer(peer: Peer, { valueBytes }: SystemOptions): Promise<System> {
   const base = await freePorts();
   const folder = await mkdtemp(join(tmpdir(), `kvorum-${peer.name}-`));
@@ -71,13 +80,9 @@ export async function startPeer(peer: Peer, { valueBytes }: SystemOptions): Prom
   }
 }
 
-/** Loads a client library, or says how to install it. Its type is unknown here; each store casts it. */
-export async function load(library: string): Promise<unknown> {
-  try {
-    return await import(library);
-  } catch (error) {
-    throw new Error(`--peers needs ${library}: npm install --no-save ${library}`, { cause: error });
-  }
+/** Loads a client library. Its type is unknown here; each store casts it. */
+export function load(library: string): Promise<unknown> {
+  return import(library);
 }
 
 function targetOf(client: PeerClient, valueBytes: number): Target {
