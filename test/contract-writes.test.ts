@@ -293,6 +293,15 @@ describe("a value that is too large is 413 before it is read", () => {
     expect(jsonOf<Problem>(reply).type).toBe("urn:kvorum:headers-too-large");
   });
 
+  it("a client that still sends such headers is not reset, so it can read its answer", async () => {
+    const bare = await Bare.open();
+    // More than the buffers of a connection hold: the write ends only if the node goes on reading.
+    const head = `GET /v1/kv/large/k HTTP/1.1\r\nX-Long: ${"x".repeat(16 * 1024 * 1024)}`;
+    expect(await new Promise((resolve) => bare.socket.write(head, resolve))).toBeFalsy();
+    expect((await bare.problem()).status).toBe(431);
+    expect(bare.socket.errored).toBeNull();
+  });
+
   it("bytes that are not HTTP get 400 with a problem document, and the node keeps serving", async () => {
     const bare = await Bare.open();
     bare.socket.write("this is not HTTP\r\n\r\n");

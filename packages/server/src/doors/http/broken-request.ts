@@ -7,8 +7,13 @@ import type { Socket } from "node:net";
 import { PROBLEM_TYPE, problemDocument, problemKinds } from "./problem.js";
 import type { Problem, ProblemName } from "./problem.js";
 
-/** Handles the server's `clientError`. No part of the request was carried out. */
-export function answerBrokenRequest(error: NodeJS.ErrnoException, socket: Socket): void {
+/**
+ * Handles the server's `clientError`. No part of the request was carried out. What the client still sends is thrown
+ * away for `lingerMs`: closing a connection with unread bytes resets it, and the client may then miss the answer.
+ */
+export function answerBrokenRequest(error: NodeJS.ErrnoException, socket: Socket, lingerMs: number): void {
+  // The parser reports its error again for each further piece of the request.
+  if (socket.writableEnded && error.code?.startsWith("HPE_")) return;
   if (error.code === "ECONNRESET" || !socket.writable) {
     socket.destroy();
     return;
@@ -20,6 +25,8 @@ export function answerBrokenRequest(error: NodeJS.ErrnoException, socket: Socket
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\nContent-Type: ${PROBLEM_TYPE}\r\n` +
       `Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
   );
+  const deadline = setTimeout(() => socket.destroy(), lingerMs).unref();
+  socket.once("close", () => clearTimeout(deadline));
 }
 
 function problemOf(errorCode: string | undefined): Problem {

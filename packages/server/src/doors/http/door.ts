@@ -152,7 +152,7 @@ function createApp(door: DoorContext): FastifyInstance {
     http: { maxHeaderSize: limits.httpHeaderBytesMax, headersTimeout: limits.httpHeadTimeoutMs },
     // Fastify must not limit or parse names and parameters: target.ts reads them from the original URL.
     routerOptions: { maxParamLength: limits.httpHeaderBytesMax, querystringParser: () => ({}) },
-    clientErrorHandler: answerBrokenRequest,
+    clientErrorHandler: (error, socket) => answerBrokenRequest(error, socket, limits.httpLingerIdleMs),
     frameworkErrors: (_error, request, reply) => {
       reply.hijack();
       refuseTarget(door, request.raw, reply.raw);
