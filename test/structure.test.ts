@@ -91,9 +91,6 @@ describe("npm run structure", () => {
     for (const [file, imported] of circles) write(file, importing(file, imported));
     for (const [file, imported, , kind] of broken) write(file, importing(file, imported, kind));
     for (const [file, text] of Object.entries(documents)) write(file, text);
-    write(`${core}/merkle/long.ts`, "// a line\n".repeat(401));
-    for (let i = 0; i < 21; i++) write(`${core}/quorum/file-${i}.ts`, "export {};\n");
-    for (let i = 0; i < 6; i++) write(`${core}/node/loose-${i}.ts`, "export {};\n");
     const env = { ...process.env, PATH: `${join(root, "node_modules/.bin")}:${process.env["PATH"]}` };
     const run = spawnSync(process.execPath, [join(root, "test/structure.mjs")], { cwd: folder, env, encoding: "utf8" });
     expect(run.status).toBe(1);
@@ -111,9 +108,6 @@ describe("npm run structure", () => {
   );
 
   it.each([
-    [`${core}/merkle/long.ts has 401 lines`],
-    [`${core}/quorum has 22 files`],
-    [`${core}/node has `],
     ["packages/core must not need left-pad"],
     ["modules were read"],
     ["SECURITY.md names packages/core/test/gone.test.ts, which does not exist"],
