@@ -55,7 +55,7 @@ export function timeOf(name: string): number | undefined {
 
 /** The names of all backups, oldest first. */
 export async function listBackups(store: BackupStore): Promise<readonly string[]> {
-  const names = (await store.list(FOLDER)).map((path) => path.slice(FOLDER.length).replace(/\.json$/, ""));
+  const names = (await store.list(FOLDER)).map(({ name }) => name.slice(FOLDER.length).replace(/\.json$/, ""));
   return names.filter((name) => timeOf(name) !== undefined).toSorted();
 }
 

@@ -1,10 +1,10 @@
 /** Backups in a folder, such as that of a mounted network disk. */
 import { createReadStream } from "node:fs";
-import { mkdir, open, readdir, rename, rm, rmdir } from "node:fs/promises";
-import { dirname, join, relative } from "node:path";
+import { mkdir, open, readdir, rename, rm, rmdir, stat } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { PRIVATE_FILE, PRIVATE_FOLDER } from "../../data-folder/private.js";
 import { syncFolder } from "../../data-folder/sync-folder.js";
-import type { BackupStore } from "./store.js";
+import type { BackupStore, ListedFile } from "./store.js";
 
 /** The end of the name of a file that is being written. A process that was killed may leave one behind. */
 const UNFINISHED = ".part";
@@ -36,16 +36,16 @@ export class FolderStore implements BackupStore {
     return createReadStream("", { fd: file });
   }
 
-  async list(folder: string): Promise<readonly string[]> {
-    try {
-      const entries = await readdir(join(this.place, folder), { recursive: true, withFileTypes: true });
-      return entries
-        .filter((entry) => entry.isFile())
-        .map((entry) => relative(this.place, join(entry.parentPath, entry.name)));
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
-      throw error;
+  async list(folder: string): Promise<readonly ListedFile[]> {
+    const files: ListedFile[] = [];
+    // Folder by folder, because another process may remove one meanwhile, and the others must still be listed.
+    for (const entry of (await readdir(join(this.place, folder)).catch(unlessGone)) ?? []) {
+      const name = join(folder, entry);
+      const found = await stat(join(this.place, name)).catch(unlessGone);
+      if (found?.isFile() === true) files.push({ name, bytes: found.size, isArchived: false });
+      else if (found?.isDirectory() === true) files.push(...(await this.list(name)));
     }
+    return files;
   }
 
   async remove(name: string): Promise<void> {
@@ -60,4 +60,8 @@ export class FolderStore implements BackupStore {
       }
     }
   }
+}
+
+function unlessGone(error: unknown): undefined {
+  if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
 }

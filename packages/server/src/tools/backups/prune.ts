@@ -24,7 +24,7 @@ export async function pruneBackups(store: BackupStore, keep: number): Promise<nu
   // First the catalogues, so that no backup names files that are gone.
   for (const { name } of removed) await removeBackup(store, name);
   const unneeded = new Set(removed.flatMap(({ backup }) => filesOf(backup)));
-  for (const file of await store.list(FILES_FOLDER)) {
+  for (const { name: file } of await store.list(FILES_FOLDER)) {
     if (!needed.has(file) && (unneeded.has(file) || isAbandoned(file))) await store.remove(file);
   }
   return removed.length;

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { AwsClient } from "aws4fetch";
 import { PRIVATE_FILE } from "../../data-folder/private.js";
-import type { BackupStore } from "./store.js";
+import type { BackupStore, ListedFile } from "./store.js";
 
 export interface S3Settings {
   readonly accessKeyId: string;
@@ -80,17 +80,21 @@ export class S3Store implements BackupStore {
     return body;
   }
 
-  async list(folder: string): Promise<readonly string[]> {
-    const names: string[] = [];
+  async list(folder: string): Promise<readonly ListedFile[]> {
+    const files: ListedFile[] = [];
     for (let token: string | undefined, isFirst = true; isFirst || token !== undefined; isFirst = false) {
       const query = new URLSearchParams({ "list-type": "2", prefix: this.#prefix + folder });
       if (token !== undefined) query.set("continuation-token", token);
       const page = await (await this.#send("GET", undefined, {}, query)).text();
       // Our names have no characters that XML or URLs would encode.
-      for (const [, key = ""] of page.matchAll(/<Key>([^<]*)<\/Key>/g)) names.push(key.slice(this.#prefix.length));
+      for (const [entry] of page.matchAll(/<Contents>.*?<\/Contents>/gs)) {
+        const name = (/<Key>([^<]*)/.exec(entry)?.[1] ?? "").slice(this.#prefix.length);
+        const isArchived = /<StorageClass>(?:GLACIER|DEEP_ARCHIVE)</.test(entry);
+        files.push({ name, bytes: Number(/<Size>(\d+)/.exec(entry)?.[1]), isArchived });
+      }
       token = /<NextContinuationToken>([^<]+)</.exec(page)?.[1]?.replaceAll("&amp;", "&");
     }
-    return names;
+    return files;
   }
 
   async remove(name: string): Promise<void> {

@@ -7,6 +7,14 @@ import { ConfigError } from "../../config/config-error.js";
 import { FolderStore } from "./folder-store.js";
 import type { S3Settings } from "./s3-store.js";
 
+export interface ListedFile {
+  readonly name: string;
+  /** Its size in the place, so after encryption. */
+  readonly bytes: number;
+  /** It is in a storage class such as Glacier, and can't be read before it is restored from there. */
+  readonly isArchived: boolean;
+}
+
 export interface BackupStore {
   /** For people: the folder, or the `s3://` address. */
   readonly place: string;
@@ -14,8 +22,8 @@ export interface BackupStore {
   put(name: string, contents: AsyncIterable<Uint8Array>): Promise<void>;
   /** Rejects if there is no such file. */
   get(name: string): Promise<AsyncIterable<Uint8Array>>;
-  /** The names of all files below a folder, such as `files/`. */
-  list(folder: string): Promise<readonly string[]>;
+  /** All files below a folder, such as `files/`. */
+  list(folder: string): Promise<readonly ListedFile[]>;
   /** Does nothing if there is no such file. */
   remove(name: string): Promise<void>;
 }

@@ -85,7 +85,7 @@ it("finds the newest backup before a time, and says what there is instead", asyn
 
 it("a changed file or catalogue is refused, and leaves no data folder", async () => {
   const { backup } = await take([await member("n1", { "1.log": closed })]);
-  const [name = ""] = await store.list("files/");
+  const [name = ""] = (await store.list("files/")).map((file) => file.name);
   await writeFile(join(store.place, name), "closed segmenT");
   const data = join(folder, "data");
   const options = { store, backup, identities: [], data, member: "n1", newCluster: "l" };
