@@ -14,7 +14,7 @@ export type AllowedFrames = readonly (number | undefined)[];
 export const FRAME_MAGIC = 0x4b56; // "KV"
 /** How an answer over HTTP begins. */
 const HTTP_MAGIC = 0x4854; // "HT"
-export const PROTOCOL_VERSION = 1;
+export const PROTOCOL_VERSION = 2;
 export const FRAME_HEADER_BYTES = 24;
 const U32_MAX = 0xffff_ffff;
 const PARTIAL_BYTES = 16 * 1024;
