@@ -105,6 +105,22 @@ it("a node sends one backup at a time, and a restart deletes the snapshot that a
   await cluster().settled();
 });
 
+it("after backup --url U --to D, restore D and check --data D mean the member at U", async () => {
+  const { folder } = cluster();
+  const node = cluster().node(1);
+  const { name } = node.options;
+  const to = join(folder, "by-url");
+  expect(await json("backup", "--url", urlOf(node), "--to", to)).toMatchObject({ to });
+  expect(await json("check", "--data", to)).toMatchObject({ damagedRecords: [], problems: [] });
+  expect(await json("restore", to, "--data", `${to}-member`)).toMatchObject({ name, mode: "member" });
+  const data = `${to}-new`;
+  expect(await json("restore", to, "--data", data, "--new-cluster", "x")).toMatchObject({
+    name,
+    data,
+    mode: "new-cluster",
+  });
+});
+
 it("backup refuses both a folder and a node, and a folder that exists", async () => {
   const { url, data } = { url: urlOf(cluster().node(0)), data: cluster().node(0).options.data };
   const both = await kvorum(["backup", "--url", url, "--data", data, "--to", join(cluster().folder, "none")]);

@@ -63,11 +63,15 @@ async function isDue(dueMs: number, stop: StopRequest): Promise<boolean> {
 async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOptions): Promise<ExitCode> {
   let exit: ExitCode = exitCodes.done;
   await cli.client(options, async (api) => {
-    const { cluster, members } = await api.cluster();
-    const sources = members.map((member) => sourceOf(cli, options, api, member));
+    const { cluster, node, members } = await api.cluster();
+    const sources = members.map((member) =>
+      // Behind a tunnel or a published port, --url reaches a member whose own address does not.
+      sourceOf(cli, options, api, member.name === node ? { ...member, http: new URL(api.http.url).host } : member),
+    );
     const { backup, newBytes } = await takeBackup({
       store,
       cluster,
+      via: node,
       members: sources,
       recipients: options.encryptTo ?? [],
     });
@@ -78,7 +82,9 @@ async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOp
     const name = backupName(backup.at);
     if (options.json === true) {
       const names = backup.members.map((member) => member.name);
-      return await cli.printJson({ name, at: backup.at, cluster, members: names, missing, bytes, newBytes, removed });
+      const files = backup.members.flatMap((member) => member.files).length;
+      const report = { name, at: backup.at, cluster, members: names, missing, bytes, newBytes, removed };
+      return await cli.printJson({ ...report, to: store.place, files });
     }
     const size = `${formatBytes(bytes)}, ${formatBytes(newBytes)} of it new`;
     cli.say(`${name}: ${plural(backup.members.length, "member")}, ${size}, in ${store.place}`);

@@ -67,7 +67,7 @@ export function addBackupCommands(program: Command, cli: Cli): void {
     });
 
   addCommand(program, "restore", "data folders from a backup")
-    .argument("[folder]", "a backup that was made with --node or --data")
+    .argument("[folder]", "the --to of a backup: restores the member that was at its --url or --data")
     .option("--from <place>", `where kvorum backup keeps its backups: ${PLACE}`)
     .option(
       "--data <dir>",
@@ -157,6 +157,13 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
     throw usageError(
       "restore takes a backup's folder, or --from with the place of a cluster's backups: one of the two",
     );
+  }
+  if (folder !== undefined) {
+    const { isPlace, memberAtUrl } = await import("../backups/one-member.js");
+    if (isPlace(folder)) {
+      const one = rehearse === true ? undefined : (member ?? (await memberAtUrl(cli, { from: folder, at, key })));
+      return await restore(cli, undefined, { ...options, from: folder, ...(one !== undefined && { member: one }) });
+    }
   }
   if (rehearse === true && from !== undefined && data === undefined) {
     const { rehearsed } = await import("../backups/rehearse.js");

@@ -48,7 +48,8 @@ async function reinstate(cli: Cli, { data, json }: FolderOptions): Promise<void>
 
 async function check(cli: Cli, { data, json }: FolderOptions): Promise<void> {
   const { checkFolder } = await import("../../tools/check-folder.js");
-  const report = await checkFolder(data);
+  const { checkMemberAtUrl, isPlace } = await import("../backups/one-member.js");
+  const report = isPlace(data) ? await checkMemberAtUrl(cli, data) : await checkFolder(data);
   const { damagedRecords, damagedFacts, problems } = report;
   if (damagedRecords.length + damagedFacts.length + problems.length > 0) cli.exit = exitCodes.failed;
   if (json === true) {

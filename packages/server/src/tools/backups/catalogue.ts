@@ -27,6 +27,8 @@ const backup = z.strictObject({
   /** When it began, in ms since the epoch. It contains everything that was acknowledged before. */
   at: z.int().positive(),
   cluster: z.string(),
+  /** The member that answered at `--url`. */
+  via: z.string().optional(),
   /** The public keys for which the files are encrypted; none if they are not. */
   recipients: z.array(z.string()),
   members: z.array(z.strictObject({ name: z.string().min(1), files: z.array(file) })).min(1),

@@ -31,6 +31,8 @@ export interface BackupSource {
 export interface BackupOptions {
   readonly store: BackupStore;
   readonly cluster: string;
+  /** The member that answered at `--url`. */
+  readonly via?: string;
   readonly members: readonly BackupSource[];
   /** The public keys for which files are encrypted; none to store them as they are. */
   readonly recipients: readonly string[];
@@ -55,7 +57,7 @@ export class NoBackupError extends Error {
   override readonly name = "NoBackupError";
 }
 
-export async function takeBackup({ store, cluster, members, recipients }: BackupOptions): Promise<TakenBackup> {
+export async function takeBackup({ store, cluster, via, members, recipients }: BackupOptions): Promise<TakenBackup> {
   const earlier = await earlierFiles(store, cluster, recipients);
   const at = Date.now();
   const startedMs = performance.now();
@@ -89,7 +91,7 @@ export async function takeBackup({ store, cluster, members, recipients }: Backup
   }
   const createdBy = `kvorum ${version}`;
   const backup: Backup = {
-    ...{ format: CATALOGUE_FORMAT, createdBy, at, cluster },
+    ...{ format: CATALOGUE_FORMAT, createdBy, at, cluster, via },
     ...{ recipients: [...recipients], members: complete, missing },
   };
   await writeBackup(store, backup);

@@ -1,0 +1,44 @@
+/**
+ * `restore D` and `check --data D` after `backup --url U --to D`. That backup holds the whole cluster, but scripts that
+ * back up one node after the other mean the member at U.
+ */
+import { existsSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { CheckReport } from "@kvorum/store";
+import { FORMAT_FILE } from "../../data-folder/format-file.js";
+import { checkFolder } from "../../tools/check-folder.js";
+import type { Cli } from "../cli.js";
+import { usageError } from "../exit.js";
+import { printable } from "../output.js";
+import { chosen, restoreFrom, type ChoiceOptions } from "./restore.js";
+
+/** Whether `folder` holds the backups of a cluster, and is not a copy of one data folder. */
+export function isPlace(folder: string): boolean {
+  return folder.startsWith("s3://") || (!existsSync(join(folder, FORMAT_FILE)) && existsSync(join(folder, "backups")));
+}
+
+export async function memberAtUrl(cli: Cli, options: ChoiceOptions): Promise<string> {
+  const { via, members } = (await chosen(cli, options)).backup;
+  const names = members.map(({ name }) => name);
+  const name = via ?? (names.length === 1 ? names[0] : undefined);
+  if (name !== undefined) return name;
+  throw usageError(
+    `${options.from} holds ${printable(names.join(", "))}: use restore --from, with --member for one of them, or with --rehearse to check all`,
+  );
+}
+
+export async function checkMemberAtUrl(cli: Cli, from: string): Promise<CheckReport> {
+  const choice = { from, at: undefined, key: undefined };
+  const member = await memberAtUrl(cli, choice);
+  cli.say(`checking ${printable(member)} in a temporary folder; restore --from --rehearse checks all members`);
+  const temporary = await mkdtemp(join(tmpdir(), "kvorum-check-"));
+  try {
+    const data = join(temporary, "data");
+    await restoreFrom(cli, { ...choice, data, member, newCluster: "check" });
+    return await checkFolder(data);
+  } finally {
+    await rm(temporary, { recursive: true, force: true });
+  }
+}
