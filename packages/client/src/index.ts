@@ -18,7 +18,7 @@ export type {
   WriteOptions,
 } from "./buckets/options.js";
 export type { Codec, StoredForm } from "./codecs/codec.js";
-export { bytes, json, msgpack, text } from "./codecs/codecs.js";
+export { bytes, json, msgpack, text, type NumberOptions } from "./codecs/codecs.js";
 export { SchemaIssues, type SchemaOptions } from "./codecs/schema.js";
 export {
   ClosedError,

@@ -5,6 +5,7 @@
 export { tokenIdOf } from "./access/token.js";
 export * from "./exact-json.js";
 export * from "./json-fields.js";
+export * from "./json-text.js";
 export * from "./base/limits.js";
 export * from "./base/names.js";
 export * from "./base/ttl.js";

@@ -319,7 +319,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     deadline: Deadline,
     contentType = this.#codec.contentType,
   ): Promise<WriteResult> {
-    const given = encoded(this.#codec, value);
+    const given = encoded(this.#codec, value, options.context);
     const writing = writingOf(options, this.#options, contentType);
     if (!(given instanceof Promise)) return this.#transport.put(this.name, key, given, writing);
     return deadline.within("codec", given).then((bytes) => {
@@ -333,18 +333,18 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     const context = read.contextText;
     if (resolve === lastWriteWins) this.#lwwAdvice.check(this.name);
     if (first !== undefined && read.siblings.length === 1) {
-      return after(decoded(this.#codec, first), (value) =>
+      return after(decoded(this.#codec, first, context), (value) =>
         foundValue({ value, context, siblings: 1 }, first.expires, read.trace),
       );
     }
-    return after(decodedSiblings(this.#codec, read.siblings), (siblings) => {
+    return after(decodedSiblings(this.#codec, read.siblings, context), (siblings) => {
       const value = resolved(resolve, { bucket: this.name, key, siblings, context });
       return foundValue({ value, context, siblings: siblings.length }, expiresOf(value, siblings), read.trace);
     });
   }
 
   async #siblingsOf(read: ReadResult, deadline: Deadline): Promise<Siblings<T>> {
-    const given = decodedSiblings(this.#codec, read.siblings);
+    const given = decodedSiblings(this.#codec, read.siblings, read.contextText);
     const siblings = given instanceof Promise ? await deadline.within("codec", given) : given;
     return foundSiblings(siblings, read.contextText, read.trace);
   }

@@ -3,18 +3,23 @@
  * them.
  */
 import type { Codec } from "../codecs/codec.js";
+import { encodeWith, readWith } from "../codecs/rounded.js";
 import { ConflictError, KvorumError, ResolverError, ValidationError, type KeyTrouble } from "../errors.js";
 import { Undecided, type Resolver } from "../resolvers/resolver.js";
 import type { RawSibling, Sibling } from "../read-result.js";
 import { after } from "../waits/after.js";
 
 /** @throws ValidationError `bad-value` if the codec refuses the value; then nothing was written. */
-export function encoded<T>(codec: Codec<T>, value: T): Uint8Array | Promise<Uint8Array> {
+export function encoded<T>(
+  codec: Codec<T>,
+  value: T,
+  context: string | null | undefined,
+): Uint8Array | Promise<Uint8Array> {
   const refuse = (cause: unknown): never => {
     throw new ValidationError("bad-value", `it was not written: ${reasonOf(cause)}`, { cause });
   };
   try {
-    const bytes = codec.encode(value);
+    const bytes = encodeWith(codec, value, readWith(context));
     return bytes instanceof Promise ? bytes.catch(refuse) : bytes;
   } catch (error) {
     return refuse(error);
@@ -22,14 +27,14 @@ export function encoded<T>(codec: Codec<T>, value: T): Uint8Array | Promise<Uint
 }
 
 /** @throws ValidationError `bad-value` that names the version. To see the stored bytes, read the bucket with the codec `bytes()`. */
-export function decoded<T>(codec: Codec<T>, raw: RawSibling): T | Promise<T> {
+export function decoded<T>(codec: Codec<T>, raw: RawSibling, context: string): T | Promise<T> {
   const { contentType } = raw;
   const refuse = (cause: unknown): never => {
     const what = `version ${raw.dot}, stored as ${contentType}, can't be read`;
     throw new ValidationError("bad-value", `${what}: ${reasonOf(cause)}`, { cause });
   };
   try {
-    const decodedValue = codec.decode(codec.readsInPlace === true ? raw.received : raw.value, { contentType });
+    const decodedValue = codec.decode(codec.readsInPlace === true ? raw.received : raw.value, { contentType, context });
     return decodedValue instanceof Promise ? decodedValue.catch(refuse) : decodedValue;
   } catch (error) {
     return refuse(error);
@@ -39,8 +44,9 @@ export function decoded<T>(codec: Codec<T>, raw: RawSibling): T | Promise<T> {
 export function decodedSiblings<T>(
   codec: Codec<T>,
   raws: readonly RawSibling[],
+  context: string,
 ): readonly Sibling<T>[] | Promise<readonly Sibling<T>[]> {
-  const given = raws.map((raw) => decoded(codec, raw));
+  const given = raws.map((raw) => decoded(codec, raw, context));
   const values = given.some((value) => value instanceof Promise) ? Promise.all(given) : (given as T[]);
   return after(values, (all) => raws.map((raw, place) => siblingOf(raw, all[place] as T)));
 }

@@ -4,6 +4,8 @@
 export interface StoredForm {
   /** The content type of the write. Another program may have used another codec. */
   readonly contentType: string;
+  /** The context of the read. A codec that wraps `json()` passes the whole form on, so that numbers which this read rounds are recognised. */
+  readonly context?: string | undefined;
 }
 
 /**

@@ -1,73 +1,46 @@
 /** The codecs of this client: json, text, bytes and msgpack. json and msgpack accept a schema. */
-import { decode as msgpackDecode, encode as msgpackEncode } from "@msgpack/msgpack";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { Codec } from "./codec.js";
+import { jsonCodec } from "./json-codec.js";
+import { msgpackCodec } from "./msgpack-codec.js";
 import { isSchema, withSchema, type SchemaOptions } from "./schema.js";
-import { changeBy, jsonFormat, msgpackFormat, type Format } from "./value-check.js";
+import { strictText, utf8 } from "./utf8.js";
 
 /** One half of a surrogate pair. UTF-8 cannot encode it; `TextEncoder` would silently replace it and so change the value. */
 const LONE_SURROGATE = /\p{Surrogate}/u;
-const strictText = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** `Buffer` writes into memory that is already allocated. `TextEncoder` allocates each time and took twice as long (measured on 1 KiB). */
-function utf8(text: string): Uint8Array {
-  const bytes = Buffer.from(text, "utf8");
-  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+export interface NumberOptions {
+  /**
+   * Integers beyond `Number.MAX_SAFE_INTEGER` are read as bigints, and bigints can be written. Smaller integers are read as numbers, unless a
+   * schema refuses a number there.
+   */
+  readonly bigint?: boolean | undefined;
 }
 
-/** `takesToJson`: whether a schema can read what `toJSON` has written, such as a date as text. */
-function jsonCodec(takesToJson: boolean): Codec<unknown> {
-  const format = jsonFormat(takesToJson);
-  return {
-    contentType: "application/json",
-    readsInPlace: true,
-    writes: (contentType) => /^[^;]*[/+]json\b/i.test(contentType),
-    encode(value) {
-      const text = JSON.stringify(value) as string | undefined;
-      if (text === undefined) throw new TypeError(`${typeof value} has no JSON`);
-      refuseChange(format, value);
-      return utf8(text);
-    },
-    decode: (bytes) => JSON.parse(strictText.decode(bytes)) as unknown,
-  };
-}
-
-function refuseChange(format: Format, value: unknown): void {
-  const change = changeBy(format, value);
-  if (change !== undefined) throw new TypeError(change);
-}
-
-const anyJson = jsonCodec(false);
-const schemaJson = jsonCodec(true);
-
-const anyMsgpack: Codec<unknown> = {
-  contentType: "application/msgpack",
-  writes: (contentType) => /^[^;]*[/+](x-|vnd\.)?msgpack\b/i.test(contentType),
-  encode(value) {
-    if (value === undefined) throw new TypeError("undefined has no MessagePack");
-    const encoded = msgpackEncode(value, { ignoreUndefined: true });
-    refuseChange(msgpackFormat, value);
-    return encoded;
-  },
-  decode: (bytes) => msgpackDecode(bytes),
-};
+type Options = SchemaOptions & NumberOptions;
 
 /**
  * Values as JSON. With a schema, values are validated when written and when read, and `T` is the schema's output, which the schema must
  * also accept as input. Without a schema `T` is only a claim: the client does not check it. Values that would come back changed, such as a Map, a Date or NaN,
- * are refused.
+ * are refused. So is a number that a read has rounded, such as an id of 19 digits: use `bigint` for those.
  */
-export function json<T>(): Codec<T>;
-export function json<In, Out extends In>(schema: StandardSchemaV1<In, Out>, options?: SchemaOptions): Codec<Out>;
-export function json(schema?: StandardSchemaV1, options: SchemaOptions = {}): Codec<unknown> {
-  return shaped(schema === undefined ? anyJson : schemaJson, schema, options);
+export function json<T>(options?: NumberOptions): Codec<T>;
+export function json<In, Out extends In>(
+  schema: StandardSchemaV1<In, Out>,
+  options?: SchemaOptions & NumberOptions,
+): Codec<Out>;
+export function json(first?: unknown, options?: Options): Codec<unknown> {
+  return shaped((bigint) => jsonCodec(isSchema(first), bigint), first, options);
 }
 
-/** Values as MessagePack, which also keeps bytes, dates and NaN. What would come back changed, such as a Map, is refused. For schemas and `T` see {@link json}. */
-export function msgpack<T>(): Codec<T>;
-export function msgpack<In, Out extends In>(schema: StandardSchemaV1<In, Out>, options?: SchemaOptions): Codec<Out>;
-export function msgpack(schema?: StandardSchemaV1, options: SchemaOptions = {}): Codec<unknown> {
-  return shaped(anyMsgpack, schema, options);
+/** Values as MessagePack, which also keeps bytes, dates and NaN. What would come back changed, such as a Map, is refused. For schemas, `bigint` and `T` see {@link json}. */
+export function msgpack<T>(options?: NumberOptions): Codec<T>;
+export function msgpack<In, Out extends In>(
+  schema: StandardSchemaV1<In, Out>,
+  options?: SchemaOptions & NumberOptions,
+): Codec<Out>;
+export function msgpack(first?: unknown, options?: Options): Codec<unknown> {
+  return shaped(msgpackCodec, first, options);
 }
 
 /** Strings as UTF-8. Reading bytes that are not valid UTF-8 fails. */
@@ -97,8 +70,11 @@ export function bytes(contentType?: string): Codec<Uint8Array> {
   };
 }
 
-function shaped(inner: Codec<unknown>, schema: unknown, options: SchemaOptions): Codec<unknown> {
-  if (schema === undefined) return inner;
-  if (isSchema(schema)) return withSchema(inner, schema, options);
-  throw new TypeError("the first argument is a Standard Schema, as zod, valibot and arktype make them, or nothing");
+function shaped(codecOf: (bigint: boolean) => Codec<unknown>, first: unknown, options: Options = {}): Codec<unknown> {
+  if (isSchema(first)) return withSchema(codecOf(options.bigint === true), first, options);
+  if (first === undefined) return codecOf(options.bigint === true);
+  if (typeof first === "object" && first !== null && "bigint" in first) return codecOf(first.bigint === true);
+  throw new TypeError(
+    "the first argument is a Standard Schema, as zod, valibot and arktype make them, { bigint: true }, or nothing",
+  );
 }

@@ -5,6 +5,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { after } from "../waits/after.js";
 import type { Codec, StoredForm } from "./codec.js";
+import { encodeWith, type ReadNumbers } from "./rounded.js";
 
 export interface SchemaOptions {
   /**
@@ -27,7 +28,7 @@ export class SchemaIssues extends Error {
 export function withSchema<T>(
   inner: Codec<unknown>,
   schema: StandardSchemaV1<unknown, T>,
-  { migrate }: SchemaOptions,
+  { migrate, bigint }: SchemaOptions & { readonly bigint?: boolean | undefined },
 ): Codec<T> {
   const check = (value: unknown): StandardSchemaV1.Result<T> | Promise<StandardSchemaV1.Result<T>> =>
     schema["~standard"].validate(value);
@@ -36,14 +37,36 @@ export function withSchema<T>(
     if (migrate === undefined) throw new SchemaIssues(result.issues);
     return after(migrate(old, result.issues), (migrated) => after(check(migrated), valueOf));
   };
+  // The bytes do not say whether 5 was a bigint. The schema does, by refusing the number.
+  const checkStored = (stored: unknown): T | Promise<T> =>
+    after(check(stored), (result) => {
+      const widened =
+        bigint === true
+          ? (result.issues ?? []).reduce((value, { path = [] }) => withBigint(value, path), stored)
+          : stored;
+      if (widened === stored) return checkAgain(stored, result);
+      return after(check(widened), (second) =>
+        second.issues === undefined ? second.value : checkAgain(stored, result),
+      );
+    });
   return {
     contentType: inner.contentType,
     readsInPlace: inner.readsInPlace,
     writes: inner.writes,
-    encode: (value) => after(check(value), (result) => inner.encode(valueOf(result))),
-    decode: (bytes: Uint8Array, form: StoredForm) =>
-      after(inner.decode(bytes, form), (stored) => after(check(stored), (result) => checkAgain(stored, result))),
+    encode: (value, read?: ReadNumbers) => after(check(value), (result) => encodeWith(inner, valueOf(result), read)),
+    decode: (bytes: Uint8Array, form: StoredForm) => after(inner.decode(bytes, form), checkStored),
   };
+}
+
+/** A copy in which the integer at `path` is a bigint; the value itself if there is no integer. */
+function withBigint(value: unknown, [step, ...rest]: NonNullable<StandardSchemaV1.Issue["path"]>): unknown {
+  if (step === undefined) return Number.isSafeInteger(value) ? BigInt(value as number) : value;
+  if (typeof value !== "object" || value === null) return value;
+  const name = typeof step === "object" ? step.key : step;
+  const field: unknown = Reflect.get(value, name);
+  const widened = withBigint(field, rest);
+  if (widened === field) return value;
+  return Array.isArray(value) ? value.with(Number(name), widened) : { ...value, [name]: widened };
 }
 
 /** Whether `value` is a schema and not codec options. Some schemas are functions (arktype's). */

@@ -1,4 +1,5 @@
 /** Finds what a format would silently change: both JSON and MessagePack turn a Map into `{}`, and JSON turns NaN into null. */
+import { roundedBy, type ReadNumbers } from "./rounded.js";
 
 /** What becomes of an object that is no list: it is written field by field, it is kept as it is, or it is turned into something else. */
 type Fate = "fields" | "kept" | { readonly into: string };
@@ -6,15 +7,19 @@ type Fate = "fields" | "kept" | { readonly into: string };
 export interface Format {
   readonly name: string;
   readonly keepsNaN: boolean;
+  readonly keepsBigint?: boolean;
+  /** The numbers of the read that the value replaces. */
+  readonly read?: ReadNumbers;
   readonly fateOf: (value: object) => Fate;
 }
 
 /** `takesToJson`: objects with `toJSON` are allowed. */
-export function jsonFormat(takesToJson: boolean): Format {
+export function jsonFormat(takesToJson: boolean, keepsBigint: boolean): Format {
   const fateWithToJson: Fate = takesToJson ? "kept" : { into: "what its toJSON gives" };
   return {
     name: "JSON",
     keepsNaN: false,
+    keepsBigint,
     fateOf: (value) => ("toJSON" in value && typeof value.toJSON === "function" ? fateWithToJson : fateOfFields(value)),
   };
 }
@@ -38,22 +43,39 @@ function fateOfFields(value: object): Fate {
   return Object.prototype.toString.call(value) === "[object Object]" ? "fields" : { into: "an empty object" };
 }
 
+/** @throws TypeError that says what the format would change. */
+export function refuseChange(format: Format, value: unknown, read: ReadNumbers | undefined): void {
+  const change = changeBy(read instanceof Map ? { ...format, read } : format, value);
+  if (change !== undefined) throw new TypeError(change);
+}
+
 /**
  * Returns what the format would change, with its place in the value; undefined if nothing. Fields that are undefined are
  * allowed, although they are left out. Call it after the value was encoded, which refuses cycles.
  */
-export function changeBy(format: Format, value: unknown, place = ""): string | undefined {
+function changeBy(format: Format, value: unknown, place = ""): string | undefined {
   switch (typeof value) {
     case "string":
     case "boolean":
       return undefined;
     case "number":
-      return format.keepsNaN || Number.isFinite(value) ? undefined : changed(format, place, value, "null");
+      return changeOfNumber(format, value, place);
+    case "bigint":
+      return format.keepsBigint === true ? undefined : changed(format, place, value, "what its toJSON gives");
     case "object":
       return value === null ? undefined : changeOfObject(format, value, place);
     default:
       return changed(format, place, value, "nothing");
   }
+}
+
+function changeOfNumber(format: Format, value: number, place: string): string | undefined {
+  const stored = roundedBy(value, format.read);
+  if (stored === undefined) {
+    return format.keepsNaN || Number.isFinite(value) ? undefined : changed(format, place, value, "null");
+  }
+  const advice = /[.eE]/.test(stored) ? "change such a value with bytes()" : "give the codec { bigint: true }";
+  return `the stored number ${stored} was rounded when it was read, and would become ${value}${place && ` at ${place}`}: ${advice}`;
 }
 
 function changeOfObject(format: Format, value: object, place: string): string | undefined {

@@ -12,6 +12,8 @@ export const sharedLimits = {
   writerCharsMax: 64,
   /** The longest time to live of a value: a hundred years. */
   ttlSecondsMax: 3_155_760_000,
+  /** The year 1980. An earlier expiry was meant in seconds: as milliseconds, it would remove the value at once. */
+  expiresAtMsMin: 315_532_800_000,
   /** The latest moment at which a value can expire, in milliseconds since the epoch. */
   expiresAtMsMax: 4_000_000_000_000_000,
   idempotencyKeyBytesMax: 255,
@@ -87,6 +89,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** The highest value that an operator may set `valueBytesMax` and `siblingsBytesMax` to. */
     valueBytesCeiling: 16 * 1024 * 1024,
     contentTypeBytesMax: 255,
+    /** How deeply JSON may be nested where Kvorum looks into it: to import, compare or merge it. A put stores any bytes. */
+    jsonDepthMax: 256,
     /**
      * Overwritten values of last-write-wins buckets: how long they are kept by default, how many of one key, how many
      * of them from any one minute, how large they are together (the newest may be larger), and how much a node keeps of all keys, in total and per second.

@@ -17,10 +17,16 @@ export function ttlProblem(ttlSeconds: number): string | undefined {
   return isFine ? undefined : `a TTL is ${TTL_WORDS}, not ${ttlSeconds}`;
 }
 
-/** What is wrong with a moment that a program passed for a value to expire; undefined if it is valid. One that is over is. */
+/** What is wrong with a moment that a program passed for a value to expire; undefined if it is valid. One that is over is, from 1980 on. */
 export function expiresProblem(expiresAtMs: number): string | undefined {
   const isFine = Number.isSafeInteger(expiresAtMs) && expiresAtMs >= 1 && expiresAtMs <= sharedLimits.expiresAtMsMax;
-  return isFine ? undefined : `an expiry is ${EXPIRES_WORDS}, not ${expiresAtMs}`;
+  if (isFine && expiresAtMs >= sharedLimits.expiresAtMsMin) return undefined;
+  const looksLikeSeconds =
+    typeof expiresAtMs === "number" && expiresAtMs >= 1 && expiresAtMs < sharedLimits.expiresAtMsMin;
+  const hint = looksLikeSeconds
+    ? ", which looks like seconds: multiply a moment by 1000, or give a duration as a TTL"
+    : "";
+  return `an expiry is ${EXPIRES_WORDS}, not ${expiresAtMs}${hint}`;
 }
 
 export const EXPIRES_WORDS = "a moment in whole milliseconds since the epoch";

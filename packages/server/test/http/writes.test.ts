@@ -87,6 +87,7 @@ test("Kvorum-Expires is passed to the node as a time, and refused together with 
     { ...expires, "kvorum-ttl": "5" },
     { "kvorum-expires": "tomorrow" },
     { "kvorum-expires": "0" },
+    { "kvorum-expires": "1893456000" },
   ]) {
     expect((await door.ask("PUT", KEY, { body: "x", headers })).status).toBe(400);
   }

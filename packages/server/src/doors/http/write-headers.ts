@@ -96,9 +96,12 @@ export function expiryOf(headers: IncomingHttpHeaders): Pick<PutCommand, "ttlSec
 }
 
 function expiresOf(text: string | readonly string[]): number {
-  const expiresAtMs = typeof text === "string" && /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
-  if (expiresProblem(expiresAtMs) === undefined) return expiresAtMs;
-  throw new ProblemError("bad-parameter", `Kvorum-Expires is ${EXPIRES_WORDS}, not ${JSON.stringify(text)}`);
+  if (typeof text !== "string" || !/^\d{1,16}(\.\d+)?$/.test(text)) {
+    throw new ProblemError("bad-parameter", `Kvorum-Expires is ${EXPIRES_WORDS}, not ${JSON.stringify(text)}`);
+  }
+  const problem = expiresProblem(Number(text));
+  if (problem === undefined) return Number(text);
+  throw new ProblemError("bad-parameter", `Kvorum-Expires: ${problem}`);
 }
 
 /** Refuses an expiry on a DELETE, which would have no effect. */

@@ -1,0 +1,49 @@
+/** Values as JSON, in which no number changes on its way through a program. */
+import { randomUUID } from "node:crypto";
+import { isExact, mayRound, numbersOf, STRING_OR_NUMBER } from "@kvorum/core/checks";
+import type { Codec } from "./codec.js";
+import { digitsFor, isInteger, remember, type ReadNumbers } from "./rounded.js";
+import { strictText, utf8 } from "./utf8.js";
+import { jsonFormat, refuseChange } from "./value-check.js";
+
+/** `JSON` knows no bigints, so they pass through it as strings that begin with this mark. No stored text can guess it. */
+const MARK = randomUUID();
+
+/** `takesToJson`: whether a schema can read what `toJSON` has written, such as a date as text. */
+export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown> {
+  const format = jsonFormat(takesToJson, bigint);
+  const isBig = (token: string): boolean => bigint && isInteger(token) && !Number.isSafeInteger(Number(token));
+  return {
+    contentType: "application/json",
+    readsInPlace: true,
+    writes: (contentType) => /^[^;]*[/+]json\b/i.test(contentType),
+    encode(value, read?: ReadNumbers) {
+      let text = JSON.stringify(value, bigint ? markBigint : undefined) as string | undefined;
+      if (text === undefined) throw new TypeError(`${typeof value} has no JSON`);
+      refuseChange(format, value, read);
+      if (read !== undefined) text = text.replace(STRING_OR_NUMBER, (token) => digitsFor(Number(token), read) ?? token);
+      return utf8(bigint ? text.replace(new RegExp(`"${MARK}(-?\\d+)"`, "g"), "$1") : text);
+    },
+    decode(bytes, form) {
+      const text = strictText.decode(bytes);
+      const value: unknown = JSON.parse(text);
+      if (!mayRound(text)) return value;
+      const tokens = numbersOf(text);
+      const numbers = tokens.filter((token) => !isBig(token));
+      if (!numbers.every(isExact)) remember(numbers, form?.context);
+      if (numbers.length === tokens.length) return value;
+      const marked = text.replace(STRING_OR_NUMBER, (token) =>
+        !token.startsWith('"') && isBig(token) ? `"${MARK}${token}"` : token,
+      );
+      return JSON.parse(marked, (_name, part: unknown) =>
+        typeof part === "string" && part.startsWith(MARK) ? BigInt(part.slice(MARK.length)) : part,
+      ) as unknown;
+    },
+  };
+}
+
+/** Looks at the field itself, because `part` is already a string in a program that gave `BigInt` a `toJSON`. */
+function markBigint(this: Record<string, unknown>, name: string, part: unknown): unknown {
+  const field = this[name];
+  return typeof field === "bigint" ? `${MARK}${field}` : part;
+}

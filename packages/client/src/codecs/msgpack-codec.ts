@@ -1,0 +1,56 @@
+/** Values as MessagePack, whose integers of 64 bits do not all fit a JavaScript number. */
+import { decode, encode, ExtData } from "@msgpack/msgpack";
+import type { Codec } from "./codec.js";
+import { remember, type ReadNumbers } from "./rounded.js";
+import { msgpackFormat, refuseChange } from "./value-check.js";
+
+/** The first bytes of uint 64 and int 64. */
+const [UINT64, INT64] = [0xcf, 0xd3];
+
+export function msgpackCodec(bigint: boolean): Codec<unknown> {
+  const format = { ...msgpackFormat, keepsBigint: bigint };
+  return {
+    contentType: "application/msgpack",
+    writes: (contentType) => /^[^;]*[/+](x-|vnd\.)?msgpack\b/i.test(contentType),
+    encode(value, read?: ReadNumbers) {
+      if (value === undefined) throw new TypeError("undefined has no MessagePack");
+      const bytes = encode(bigint ? mapNumbers(value, widened) : value, { ignoreUndefined: true, useBigInt64: bigint });
+      refuseChange(format, value, read);
+      return bytes;
+    },
+    decode(bytes, form) {
+      if (!bytes.includes(UINT64) && !bytes.includes(INT64)) return decode(bytes);
+      const rounded: string[] = [];
+      const value = mapNumbers(decode(bytes, { useBigInt64: true, mapKeyConverter: keyOf }), (number) => {
+        if (typeof number === "number" || Number.isSafeInteger(Number(number))) return Number(number);
+        if (bigint) return number;
+        rounded.push(String(number));
+        return Number(number);
+      });
+      if (rounded.length > 0) remember(rounded, form?.context);
+      return value;
+    },
+  };
+}
+
+function keyOf(key: unknown): string {
+  if (typeof key === "string" || typeof key === "number" || typeof key === "bigint") return String(key);
+  throw new TypeError(`a key of a map is a string or a number, not ${typeof key}`);
+}
+
+/** With `useBigInt64` the library would write numbers above 32 bits as floats, and cut bigints to 64 bits. */
+function widened(number: number | bigint): number | bigint {
+  if (typeof number === "number")
+    return Number.isSafeInteger(number) && (number | 0) !== number ? BigInt(number) : number;
+  if (number >= -(2n ** 63n) && number < 2n ** 64n) return number;
+  throw new TypeError(`${number} does not fit the 64 bits of MessagePack`);
+}
+
+function mapNumbers(value: unknown, change: (number: number | bigint) => unknown): unknown {
+  if (typeof value === "number" || typeof value === "bigint") return change(value);
+  if (Array.isArray(value)) return value.map((item) => mapNumbers(item, change));
+  if (typeof value !== "object" || value === null || msgpackFormat.fateOf(value) !== "fields") return value;
+  // The library's own class for extension types must stay one.
+  if (value instanceof ExtData) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, mapNumbers(field, change)]));
+}

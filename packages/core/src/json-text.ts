@@ -1,0 +1,56 @@
+/** Looks at JSON as text, for what `JSON.parse` does not tell: the digits of its numbers, and how deeply it is nested. */
+import { limits } from "./base/limits.js";
+
+/** Finds the strings and numbers of well-formed JSON. */
+export const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** A double carries every number of up to 15 digits with an exponent of up to two. */
+const LONG_NUMBER = /(?:^|[:,[\s])-?\d(?:[\d.]{15}|[\d.]*[eE][+-]?\d{3})/;
+
+/** False for nearly all JSON, and much faster than {@link numbersOf}. */
+export function mayRound(json: string): boolean {
+  return LONG_NUMBER.test(json);
+}
+
+/** The numbers of well-formed JSON, as they are written. */
+export function numbersOf(json: string): string[] {
+  return (json.match(STRING_OR_NUMBER) ?? []).filter((token) => !token.startsWith('"'));
+}
+
+/** Whether JavaScript writes this number back with the same value: `1.50` is, as `1.5`. */
+export function isExact(token: string): boolean {
+  const number = Number(token);
+  return Number.isFinite(number) && significantDigits(String(number)) === significantDigits(token);
+}
+
+export function significantDigits(number: string): string {
+  return /[1-9](?:\d*[1-9])?/.exec(number.replace(/[eE].*|\./g, ""))?.[0] ?? "";
+}
+
+/**
+ * Refuses JSON above `jsonDepthMax`. Call it before code that follows a value by recursion. The result continues a sentence that begins with the
+ * value's name. The text need not be well-formed.
+ */
+export function nestingProblem(json: string): string | undefined {
+  if (json.length <= limits.jsonDepthMax) return undefined;
+  let depth = 0;
+  for (let at = 0; at < json.length; at++) {
+    const character = json[at];
+    if (character === '"') at = stringEnd(json, at) - 1;
+    else if (character === "]" || character === "}") depth--;
+    else if ((character === "[" || character === "{") && ++depth > limits.jsonDepthMax) {
+      return `is nested more than ${limits.jsonDepthMax} levels deep, which is the limit for JSON`;
+    }
+  }
+  return undefined;
+}
+
+/** The place after the string that begins at `start`; Infinity if it does not end. */
+export function stringEnd(json: string, start: number): number {
+  for (let at = json.indexOf('"', start + 1); at >= 0; at = json.indexOf('"', at + 1)) {
+    let before = at - 1;
+    while (json[before] === "\\") before--;
+    if ((at - before) % 2 === 1) return at + 1;
+  }
+  return Infinity;
+}
