@@ -55,8 +55,10 @@ export class Ends {
     const wrong = world.standing.filter((name) => this.#isWrong(name)).length;
     if (wrong === 0 || this.#doubtfulFromMs < Infinity) return;
     this.#isSet = true;
-    const isKnown = world.standing.some((name) => world.isUp(name) && !this.#isWrong(name));
-    if (!isKnown || wrong * 2 >= world.standing.length) this.#doubtfulFromMs = world.nowMs;
+    // Members with wrong clocks that run alone have nothing to compare with, and may serve requests for one reply.
+    const up = world.standing.filter((name) => world.isUp(name));
+    const areAlone = up.length > 0 && up.every((name) => this.#isWrong(name));
+    if (areAlone || wrong * 2 >= world.standing.length) this.#doubtfulFromMs = world.nowMs;
   }
 
   #isWrong(name: string): boolean {

@@ -52,6 +52,26 @@ export const clocks: readonly Scenario[] = [
     },
   },
   {
+    name: "after a restart of all, two members whose clocks disagree write nothing that ends early when the third comes",
+    finds: ["unproven-time-believed"],
+    play: (scene) => {
+      const { world } = scene;
+      for (const name of world.names) world.crash(name, "kill");
+      world.skew("n2", -2 * HOUR_MS);
+      world.start("n1");
+      scene.until("n1 is up", () => world.isUp("n1"));
+      world.start("n2");
+      world.run(3_000);
+      for (const name of ["n1", "n2"]) scene.put(name, `session-${name}`, { ttlSeconds: 3_600 });
+      if (scene.put("n1", "lasting").outcome !== "done") throw new Error("a write without a TTL is refused");
+      world.start("n3");
+      scene.settle();
+      world.run(3_000);
+      for (const name of ["n1", "n2"]) scene.get("n3", `session-${name}`);
+      if (scene.put("n2", "later", { ttlSeconds: 3_600 }).outcome !== "done") throw new Error("the doubt stays");
+    },
+  },
+  {
     name: "if one of two clocks is set wrong, both members keep the time that they had, also after a restart of that member",
     finds: [],
     shape: { nodes: 2, replicas: 2 },

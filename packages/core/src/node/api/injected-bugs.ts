@@ -21,6 +21,8 @@ export const injectedBugs = {
   "stale-ring-accepted": "a replica serves requests with any epoch of the assignment, also a removed member's (I59)",
   "serves-before-data": "a new owner confirms as soon as it is told to merge (I58, scylladb #2308)",
   "one-source-is-enough": "a new owner counts as synced after it was merged from one member (I58)",
+  "removed-owners-forgotten":
+    "an assignment drops removed owners at once, so the remaining ones form smaller quorums without merging first (I18)",
   "tree-outside-batch": "a hash tree is updated when the flush of a write has ended, not together with its batch (I45)",
   "exchange-copies": "anti-entropy overwrites what a replica holds with what arrived, instead of merging the two (I20)",
   "fallback-counts-as-primary": "a strict write counts a fallback that stored a hint (I32)",
@@ -29,6 +31,8 @@ export const injectedBugs = {
   "expired-is-shown": "a coordinator shows what a replica has of a key, expired or not (I54)",
   "machine-clock-believed":
     "a node decides by its own machine's clock what has expired, without asking the other members (I81)",
+  "unproven-time-believed":
+    "members that have just started and whose clocks disagree compute expiries by the earlier clock (I81)",
   "reaped-early":
     "a tombstone is removed though a member is away, and without asking whether older states are in flight (I50)",
   "gossip-resurrects": "a removed member is a member again as soon as gossip brings a heartbeat of it (CASSANDRA-5216)",

@@ -93,6 +93,7 @@ function coordinatorOf(parts: NodeParts, shortService: ShortService): Coordinato
     forwarding,
     shortWay,
     shortBatches,
+    membership,
     deadlines,
     buckets,
     replica,

@@ -22,17 +22,31 @@ interface Reading {
   readonly heardAtMs: number;
 }
 
+/** What the clocks of the live members show, while most members have not agreed on the time since this node's start. */
+export interface ClockDoubt {
+  readonly earliestMs: number;
+  readonly latestMs: number;
+  /** No other member's clock is known. */
+  readonly isAlone: boolean;
+}
+
 /** Clocks are stored as offsets: the wall-clock time minus this machine's monotonic time. */
 export class ClusterClock implements Clock {
   readonly #readings = new Map<number, Reading>();
   /** The other members that are alive. Only their clocks count. */
   #others: readonly number[] = [];
-  #isOnlyMember = false;
+  /** The number of all members, with this one and those that are down. */
+  #members = Infinity;
   /**
    * The offset of the cluster's time. After the start it is undefined until a member that knows it has sent it, until
    * the clocks of most live members agree, or until it is certain that there is no other member.
    */
   #offsetMs: number | undefined;
+  /**
+   * Whether most of all members have agreed on the time, as this node has seen or was told. Until then the time is a
+   * guess, which is not passed on: the live members may be a minority with wrong clocks.
+   */
+  #isProven = false;
   /** The offset of the cluster's time according to a member that was already running before this node's start. */
   #toldMs: number | undefined;
   /** The offset of this machine's clock when it was last compared with the others. */
@@ -98,6 +112,16 @@ export class ClusterClock implements Clock {
     return Math.abs(aheadMs) > limits.clocksApartMs ? aheadMs : 0;
   }
 
+  /** Undefined if the time is proven, or if other members' clocks are known and all agree with this one. */
+  get doubt(): ClockDoubt | undefined {
+    if (this.#isProven || this.believesMachine) return undefined;
+    const nowMs = this.machine.monotonicMs();
+    const others = [...this.#heardOthers(nowMs)].map(({ offsetMs }) => Math.floor(nowMs + offsetMs));
+    const times = [wallMsOf(this.machine), ...others];
+    const doubt = { earliestMs: Math.min(...times), latestMs: Math.max(...times), isAlone: others.length === 0 };
+    return doubt.isAlone || doubt.latestMs - doubt.earliestMs > limits.clocksApartMs ? doubt : undefined;
+  }
+
   /** False after the start, until the cluster's time was found from other members or the wait for them has ended. */
   get isKnown(): boolean {
     return this.#waiting === undefined;
@@ -120,10 +144,11 @@ export class ClusterClock implements Clock {
     if (!this.isKnown) this.after(limits.clockWaitMs, () => this.#know());
   }
 
-  /** Says which clocks count. `others` are the members that are alive, without this one. */
-  count(others: readonly number[], isOnlyMember: boolean): void {
+  /** Says which clocks count. `others` are the members that are alive, without this one; `members` counts all. */
+  count(others: readonly number[], members: number): void {
     this.#others = others;
-    this.#isOnlyMember = isOnlyMember;
+    // A node that is joining may know no member yet.
+    this.#members = members === 0 ? Infinity : members;
     const counted = new Set(others);
     for (const instance of this.#readings.keys()) if (!counted.has(instance)) this.#readings.delete(instance);
     this.#judge();
@@ -131,7 +156,7 @@ export class ClusterClock implements Clock {
 
   /** The clock readings that every gossip message contains. */
   toSay(): ClockSaid {
-    const clusterMs = this.#offsetMs === undefined ? 0 : this.wallMs();
+    const clusterMs = this.#isProven ? this.wallMs() : 0;
     return { wallMs: wallMsOf(this.machine), clusterMs };
   }
 
@@ -156,14 +181,18 @@ export class ClusterClock implements Clock {
     const readings = [{ offsetMs: ownMs, doubtMs: 0 }, ...this.#heardOthers(nowMs)];
     const members = this.#others.length + 1;
     // The other members are down or cut off. This machine's clock alone proves nothing.
-    const isCutOff = members === 1 && !this.#isOnlyMember;
+    const isCutOff = members === 1 && this.#members > 1;
     const agreedMs = isCutOff ? undefined : agreedOffset(readings, members, limits.clocksApartMs);
     const tieMs = !isCutOff && readings.length === members ? middleOffset(readings) : undefined;
-    const offsetMs = agreedMs ?? this.#offsetMs ?? this.#toldMs ?? tieMs;
+    const provenMs = this.#isProven ? undefined : agreedOffset(readings, this.#members, limits.clocksApartMs);
+    const offsetMs = this.#isProven
+      ? (agreedMs ?? this.#offsetMs)
+      : (provenMs ?? this.#toldMs ?? agreedMs ?? tieMs ?? this.#offsetMs);
+    const isFirst = this.#offsetMs === undefined;
     if (this.believesMachine) return this.#know();
     if (offsetMs === undefined) return;
-    const isFirst = this.#offsetMs === undefined;
-    if (isFirst) {
+    if (!this.#isProven) {
+      this.#isProven = (provenMs ?? this.#toldMs) !== undefined;
       this.wasTold = this.#toldMs !== undefined && Math.abs(offsetMs - this.#toldMs) <= limits.clocksApartMs;
     }
     this.#followsMachine = Math.abs(ownMs - offsetMs) <= limits.clocksApartMs;

@@ -16,7 +16,7 @@ import type { Environment } from "../environment.js";
 import type { Calls } from "../rpc/calls.js";
 import { BacklogReport, type Backlog } from "./backlog-report.js";
 import { ClockReport } from "./clock-report.js";
-import type { ClusterClock } from "./cluster-clock.js";
+import type { ClockDoubt, ClusterClock } from "./cluster-clock.js";
 import { Contact } from "./contact.js";
 import { DiskReport } from "./disk-report.js";
 import { encodeSnapshots, type FactStore } from "./fact-store.js";
@@ -189,6 +189,12 @@ export class Membership {
     return this.#options.clock.offMs;
   }
 
+  /** What the members' clocks show, as long as they have not agreed on the time. */
+  get clockDoubt(): ClockDoubt | undefined {
+    const { clock, environment } = this.#options;
+    return environment.injectedBugs.has("unproven-time-believed") ? undefined : clock.doubt;
+  }
+
   /**
    * Tells the others which assignments this node knows, and how many partitions it still has to receive. So all members
    * know when the cluster is settled.
@@ -322,7 +328,7 @@ export class Membership {
   }
 
   #countClocks(): void {
-    this.#options.clock.count([...this.#liveOthers()], this.memberTable.members().length === 1);
+    this.#options.clock.count([...this.#liveOthers()], this.memberTable.members().length);
   }
 
   #atRound(lateMs: number): void {

@@ -72,7 +72,7 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly putting: PutParts;
   readonly shortWrites: ShortWrites;
   readonly peers: Pick<Peers, "gather">;
-  readonly membership: Pick<Membership, "stamp" | "clockOffMs" | "memberTable">;
+  readonly membership: Pick<Membership, "stamp" | "clockOffMs" | "clockDoubt" | "memberTable">;
   readonly placements: Pick<Placements, "isOwner">;
   readonly buckets: Pick<Buckets, "modeOf" | "ttlOf">;
   readonly replica: Pick<Replica, "operations" | "lifetimeAfter">;
@@ -94,6 +94,7 @@ export interface CoordinatorParts extends Pick<
 > {
   readonly reading: ReadParts;
   readonly writing: WriteParts;
+  readonly membership: Pick<Membership, "clockDoubt">;
   readonly forwarding: ForwardingParts;
   readonly shortWay: ShortReadsOptions;
   readonly shortBatches: ShortBatches;

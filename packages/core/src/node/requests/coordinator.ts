@@ -3,7 +3,7 @@
  * not own the key, it forwards the request once, to an owner. If no owner answers, it coordinates a sloppy request
  * itself, as a fallback (§4.6).
  */
-import { CLIENT_GONE, fail, ok, type Failure } from "../../base/failure.js";
+import { CLIENT_GONE, fail, ok, type Failure, type Outcome } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { IdempotencyMemory } from "../../replication/idempotency-memory.js";
@@ -15,6 +15,7 @@ import type { CoordinatorParts } from "./collaborators.js";
 import { Forwarding } from "./forwarding.js";
 import { ShortReads } from "../short-way/short-reads.js";
 import { readKey, repairOwners, type ReadDone, type ReadOrder } from "./get-driver.js";
+import { timedReadRefusal } from "./clock-check.js";
 import { readPlan, writePlan } from "./quorum-plan.js";
 import { recordOf } from "../replica/held.js";
 import type { Copy } from "../replica/states.js";
@@ -64,7 +65,7 @@ export class Coordinator {
     const order = { request, r: command.r ?? this.node.buckets.quorumsOf(key.id).r, sloppy: command.sloppy };
     const answer: ReadDone = (outcome) => {
       if (!outcome.ok) return done(outcome);
-      done(ok(this.#got(key, outcome.value.merged, outcome.value)));
+      done(this.#unclear(outcome.value.merged) ?? ok(this.#got(key, outcome.value.merged, outcome.value)));
     };
     const plan = readPlan(request.placement, order.r, this.node.identity.replicas);
     const isShort = plan.ok && this.#shortReads.start(order, plan.value.needed, answer);
@@ -131,6 +132,11 @@ export class Coordinator {
       }
       done(ok(this.#got(key, record, { needed: 1, received: 1, fallbacks: 0 })));
     });
+  }
+
+  #unclear(held: Copy | undefined): Outcome<never> | undefined {
+    const doubt = this.node.membership.clockDoubt;
+    return doubt && held && timedReadRefusal(doubt, this.node.states.decode(held.body));
   }
 
   #got(key: KeyId, held: Copy | undefined, counted: Counted): Got {

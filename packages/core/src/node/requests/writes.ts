@@ -3,7 +3,6 @@
  * version with a new dot (SPEC, I6).
  */
 import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
-import { clockErrorText } from "../../base/duration-text.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
@@ -26,6 +25,7 @@ import { isUnused, stampFloor, write } from "../../versions/write.js";
 import type { PutCommand, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
+import { timedReadRefusal, timedWriteRefusal, wrongClockRefusal } from "./clock-check.js";
 import { isBlindDelete } from "./command-check.js";
 import type { WriteParts } from "./collaborators.js";
 import { recallFromOwners } from "./first-attempt.js";
@@ -132,6 +132,10 @@ export class Writes {
     const state = this.node.states.stateOf(seen);
     const known = this.#known(order, state);
     if (known?.kind === "same") return this.#write(order, seen, reply);
+    const doubt = this.node.membership.clockDoubt;
+    const isByLiveness = order.command.ifAbsent || isBlindDelete(order.command);
+    const refusal = doubt && isByLiveness ? timedReadRefusal(doubt, state) : undefined;
+    if (refusal !== undefined) return reply(refusal);
     const isLive = live(state, this.node.clock.wallMs()).length > 0;
     if (order.command.ifAbsent && isLive) {
       return reply(fail("exists", "the key has a value already"));
@@ -211,14 +215,9 @@ export class Writes {
     // Another member may have created a version in this node's name, because of a bug or an attack. Its dot must not be
     // used again.
     const fresh = actors.nextFor((lifetime) => isUnused(lifetime, identity.instance, state, context));
-    const expiresAtMs =
-      command.value &&
-      (command.expiresAtMs ??
-        expiryAt(clock.wallMs(), command.ttlSeconds, this.node.buckets.ttlOf(order.request.key.id)));
-    // In buckets that keep siblings, the stamp decides nothing and is only shown to people. So a wrong clock is no
-    // reason to refuse a write there.
-    const { clockOffMs } = this.node.membership;
-    if (mode === "lww" && clockOffMs !== 0) return fail("clock-skew", skewText(clockOffMs));
+    const expiry = this.#expiryOf(order, mode === "lww");
+    if (!expiry.ok) return expiry;
+    const expiresAtMs = expiry.value;
     const stamp = this.node.membership.stamp(stampFloor(state, context));
     const written = write(state, {
       mode,
@@ -252,6 +251,22 @@ export class Writes {
     const change = { body, incomplete: local.incomplete, lifetime: written.lifetime };
     const told = injectedBugs.has("context-covers-unseen") ? contextOf(written.state) : written.context;
     return ok({ change, value: { context: told, siblings: shown.length } });
+  }
+
+  /** When the new version expires, or why this node's time is not good enough for the write. */
+  #expiryOf({ command, request, plan }: WriteOrder, isLww: boolean): Outcome<number | undefined> {
+    const { buckets, clock, membership } = this.node;
+    const { clockOffMs, clockDoubt: doubt } = membership;
+    // In buckets that keep siblings, the stamp decides nothing and is only shown to people. So a wrong clock is no
+    // reason to refuse a write there.
+    if (isLww && clockOffMs !== 0) return wrongClockRefusal(clockOffMs);
+    // Of clocks that differ a little, the latest counts, so that the value does not end early if that one is right.
+    const nowMs = Math.max(clock.wallMs(), doubt?.latestMs ?? 0);
+    const isByTtl = command.value !== undefined && command.expiresAtMs === undefined;
+    const byTtlMs = isByTtl ? expiryAt(nowMs, command.ttlSeconds, buckets.ttlOf(request.key.id)) : undefined;
+    const isTimed = isLww || byTtlMs !== undefined;
+    const refusal = doubt && isTimed ? timedWriteRefusal(doubt, plan.sets[0]?.needed ?? 1) : undefined;
+    return refusal ?? ok(command.value && (command.expiresAtMs ?? byTtlMs));
   }
 
   #putOrder(request: Request, { operation, sloppy }: PutCommand, w: QuorumArg): PutOrder {
@@ -306,10 +321,6 @@ export class Writes {
 function originOf(node: string, { context, writer }: PutCommand, fallback: boolean): Origin {
   const origin = { node, fallback, context: context.length > 0 };
   return writer === undefined ? origin : { ...origin, writer };
-}
-
-function skewText(clockOffMs: number): string {
-  return `this bucket keeps the newest write by time, and this node's clock is ${clockErrorText(clockOffMs)}: ask another node, and set the clock right, which needs no restart (docs/guide/clocks.md)`;
 }
 
 /**

@@ -118,8 +118,8 @@ export class ShortWrites {
     const isLww = buckets.modeOf(key.id) === "lww";
     if (record === "absent") before.clear();
     else if (!(isLww ? before.readToReplace(bodyIn(record)) : before.read(bodyIn(record)))) return undefined;
-    if (!this.#replacesAll(command, context, isLww, record === "absent") || (isLww && membership.clockOffMs !== 0))
-      return undefined;
+    if (!this.#replacesAll(command, context, isLww, record === "absent")) return undefined;
+    if (isLww && (membership.clockOffMs !== 0 || membership.clockDoubt !== undefined)) return undefined;
     // Even a first attempt may arrive twice.
     const isKnown = (id: Uint8Array): boolean => before.names(id) || replica.operations.names(key.hash, id);
     if (operation !== undefined && isKnown(operation.id)) return undefined;

@@ -39,7 +39,7 @@ class Clocks {
   meet(...members: number[]): void {
     for (const each of members) {
       const others = members.filter((other) => other !== each);
-      this.#clock(each).count(others, this.#errors.length === 1);
+      this.#clock(each).count(others, this.#errors.length);
     }
     for (let round = 0; round < 2; round++) {
       for (const from of members) {
@@ -181,6 +181,36 @@ describe("two members", () => {
   });
 });
 
+describe("members that all have just started", () => {
+  it("doubt the time and tell none while two clocks disagree, until a third decides", () => {
+    const all = new Clocks(0, -2 * HOUR, 0);
+    all.meet(0, 1);
+    for (const clock of all.clocks.slice(0, 2)) {
+      const nowMs = EPOCH + all.nowMs;
+      expect(clock.doubt).toEqual({ earliestMs: nowMs - 2 * HOUR, latestMs: nowMs, isAlone: false });
+      expect(clock.toSay().clusterMs).toBe(0);
+    }
+    all.meet(0, 1, 2);
+    expect(all.clocks.map(({ doubt }) => doubt)).toEqual([undefined, undefined, undefined]);
+    expect([0, 1, 2].map((each) => all.error(each))).toEqual([0, 0, 0]);
+  });
+
+  it("doubt the time no more when the wrong clock is set right", () => {
+    const all = new Clocks(0, -2 * HOUR, 0);
+    all.meet(0, 1);
+    all.set(1, 0);
+    all.meet(0, 1);
+    expect([all.clocks[0]?.doubt, all.error(0)]).toEqual([undefined, 0]);
+  });
+
+  it("do not believe two wrong clocks of five that agree and came first", () => {
+    const all = new Clocks(-HOUR, -HOUR, 0, 0, 0);
+    all.meet(0, 1);
+    all.meet(0, 1, 2);
+    for (const clock of all.clocks.slice(0, 3)) expect(clock.doubt?.latestMs).toBe(EPOCH + all.nowMs);
+  });
+});
+
 describe("a member that has just started", () => {
   let all: Clocks;
   beforeEach(() => {
@@ -188,7 +218,7 @@ describe("a member that has just started", () => {
     all.meet(0, 1, 2);
     all.set(2, HOUR);
     all.restart(2);
-    all.clocks[2]?.count([0, 1], false);
+    all.clocks[2]?.count([0, 1], 3);
     all.clocks[2]?.start();
   });
 
@@ -217,7 +247,7 @@ describe("a member that has just started", () => {
 
   it("keeps the cluster's time when it loses contact to the others and its clock jumps", () => {
     all.meet(0, 1, 2);
-    all.clocks[2]?.count([], false);
+    all.clocks[2]?.count([], 3);
     all.set(2, YEAR);
     all.pass(HOUR);
     expect(all.error(2)).toBe(0);

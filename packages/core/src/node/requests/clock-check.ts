@@ -1,0 +1,40 @@
+/** Refuses the requests whose result would depend on a clock that may be wrong (I81; decisions 8 and 29). */
+import { clockErrorText, durationText } from "../../base/duration-text.js";
+import { fail, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
+import { live, type KeyState } from "../../versions/key-state.js";
+import type { ClockDoubt } from "../membership/cluster-clock.js";
+
+const GUIDE = "which needs no restart (docs/guide/clocks.md)";
+
+/** For a write to a bucket that keeps the newest by time, at a node whose clock most members contradict by `offMs`. */
+export function wrongClockRefusal(offMs: number): Outcome<never> {
+  const detail = `this bucket keeps the newest write by time, and this node's clock is ${clockErrorText(offMs)}: ask another node, and set the clock right, ${GUIDE}`;
+  return fail("clock-skew", detail);
+}
+
+/** For a write that takes its expiry or its place among other writes from the time, and needs `copies` on disk. */
+export function timedWriteRefusal(doubt: ClockDoubt, copies: number): Outcome<never> | undefined {
+  // Such a write needs another member anyway, whose clock may contradict this one.
+  if (doubt.isAlone && copies > 1) {
+    const detail =
+      "this write depends on the time, and this node has heard no other member's clock since its start; try again, or ask another node";
+    return fail("quorum-not-met", detail, "none", { needed: copies, received: 0 });
+  }
+  return isWide(doubt) ? disagreement(doubt, "this write depends on the time") : undefined;
+}
+
+/** For a read of a key with a value that has expired by one clock and not by another. */
+export function timedReadRefusal(doubt: ClockDoubt, state: KeyState): Outcome<never> | undefined {
+  const isUnclear = isWide(doubt) && live(state, doubt.earliestMs).length !== live(state, doubt.latestMs).length;
+  return isUnclear ? disagreement(doubt, "this key has expired by one member's clock only") : undefined;
+}
+
+function isWide({ earliestMs, latestMs }: ClockDoubt): boolean {
+  return latestMs - earliestMs > limits.clockSkewMaxMs;
+}
+
+function disagreement({ earliestMs, latestMs }: ClockDoubt, what: string): Outcome<never> {
+  const detail = `${what}; the members' clocks are ${durationText(latestMs - earliestMs)} apart, and too few members are up to tell which is right: start the others, or set the wrong clock right, ${GUIDE}`;
+  return fail("clock-skew", detail);
+}
