@@ -6,6 +6,15 @@ export function majority(m: number): number {
   return Math.floor(m / 2) + 1;
 }
 
+/**
+ * How many of a partition's `owners` a read must hear to meet every write that a majority has acknowledged. Owners that
+ * were `removed` since then still count for the size of that majority: with five owners, a write on three, and two of
+ * these removed, only one of the other three has it (I18).
+ */
+export function readMajority(owners: number, removed: number): number {
+  return Math.max(1, Math.min(owners, majority(owners + removed)));
+}
+
 export type Needed =
   | { readonly kind: "needed"; readonly count: number }
   /** More than the cluster's N: the request is invalid. */

@@ -33,6 +33,9 @@ export type Step =
  * The next assignment comes only after every member that was not removed has seen the current one, so two members are
  * never more than one phase apart. A member that is down therefore holds the change in its phase. A change that has
  * begun is completed or rolled back before a newer target is considered.
+ *
+ * A removed owner stays in its set until a change has replaced that set: writes counted on it, so the size of the set
+ * still says how many of the other owners may lack one (I18).
  */
 export function stepAfter(current: Assignment, view: ChangeView): Step {
   const unseen = view.members.filter((name) => !view.hasSeen(name));
@@ -44,7 +47,8 @@ export function stepAfter(current: Assignment, view: ChangeView): Step {
   switch (current.phase) {
     case 1: {
       const hasLostNewOwner = current.to.some((name) => !isMember(name) && !current.from.includes(name));
-      if ((hasLostNewOwner || to.length === 0) && from.length > 0) return go({ epoch, from: [], to: from, phase: 3 });
+      if ((hasLostNewOwner || to.length === 0) && from.length > 0)
+        return go({ epoch, from: [], to: current.from, phase: 3 });
       const unconfirmed = to.filter(
         (name) => sourcesOf(current, name, isMember).length > 0 && !view.hasConfirmed(name),
       );
@@ -54,17 +58,17 @@ export function stepAfter(current: Assignment, view: ChangeView): Step {
     case 2:
       // All new owners were removed. Go back to reading the old ones: they took every write of phase 2.
       if (to.length === 0 && from.length > 0) return go({ epoch, from: current.from, to: current.to, phase: 1 });
-      return go({ epoch, from: [], to, phase: 3 });
+      return go({ epoch, from: [], to: current.to, phase: 3 });
     case 3:
-      return firstStep(epoch, to, current.to.length !== to.length, view.target);
+      return firstStep(epoch, current.to, to.length > 0, view.target);
   }
 }
 
-function firstStep(epoch: number, inForce: readonly string[], hasLost: boolean, target: readonly string[]): Step {
-  if (isSameList(inForce, target) && !hasLost) return { kind: "none" };
+function firstStep(epoch: number, inForce: readonly string[], isAnyLeft: boolean, target: readonly string[]): Step {
+  if (isSameList(inForce, target)) return { kind: "none" };
   const isSameSet = inForce.length === target.length && inForce.every((name) => target.includes(name));
   // No data has to move: only the order of the owners changes, or no owner is left to copy from.
-  if (isSameSet || inForce.length === 0) return go({ epoch, from: [], to: target, phase: 3 });
+  if (isSameSet || !isAnyLeft) return go({ epoch, from: [], to: target, phase: 3 });
   return go({ epoch, from: inForce, to: target, phase: 1 });
 }
 
@@ -75,13 +79,11 @@ function go(next: Assignment): Step {
 /**
  * The members from which `name` must merge the partition before reads may ask it. A new owner merges from every old
  * owner, because each of them may have missed writes that the others took. If the number of owners shrinks, an owner
- * that stays merges from those that go: a write may have reached its W with replicas that the smaller set no longer
- * includes.
+ * that stays merges from all others too: the smaller set has smaller quorums, which may miss a write that reached its W
+ * with owners that go or were removed.
  */
 export function sourcesOf(current: Assignment, name: string, isMember: IsMember): readonly string[] {
-  const from = current.from.filter(isMember);
-  const to = current.to.filter(isMember);
-  if (!to.includes(name)) return [];
-  if (!from.includes(name)) return from;
-  return to.length < from.length ? from.filter((old) => !to.includes(old)) : [];
+  const { from, to } = current;
+  const mustMerge = to.includes(name) && (!from.includes(name) || to.length < from.length);
+  return mustMerge ? from.filter((old) => old !== name && isMember(old)) : [];
 }

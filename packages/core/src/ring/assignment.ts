@@ -72,7 +72,7 @@ export function authorOf(assignment: Assignment, target: readonly string[], isMe
   return assignment.to.find(isMember) ?? assignment.from.find(isMember) ?? target.find(isMember);
 }
 
-/** The owners that a read asks. Removed members are left out and count towards no quorum. */
+/** The owners that a read asks. Removed members are left out. */
 export function readersOf(assignment: Assignment, isMember: IsMember): readonly string[] {
   return (assignment.phase === 1 ? assignment.from : assignment.to).filter(isMember);
 }

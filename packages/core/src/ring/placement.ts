@@ -7,6 +7,8 @@ export interface Placement {
   readonly phase: AssignmentPhase;
   /** The owners that a read asks. */
   readonly reads: readonly string[];
+  /** How many removed members the assignment still names beside `reads`. Acknowledged writes may have counted on them. */
+  readonly readsRemoved: number;
   /** One or two sets of owners; a write needs W durable replies from each. */
   readonly writes: readonly (readonly string[])[];
   /** All owners in `writes`, each once. */
@@ -16,5 +18,7 @@ export interface Placement {
 export function placementOf(assignment: Assignment, isMember: IsMember): Placement {
   const writes = writersOf(assignment, isMember);
   const { epoch, phase } = assignment;
-  return { epoch, phase, reads: readersOf(assignment, isMember), writes, all: [...new Set(writes.flat())] };
+  const reads = readersOf(assignment, isMember);
+  const readsRemoved = readersOf(assignment, () => true).length - reads.length;
+  return { epoch, phase, reads, readsRemoved, writes, all: [...new Set(writes.flat())] };
 }

@@ -74,9 +74,19 @@ describe("the next step", () => {
       kind: "unconfirmed",
       by: ["a", "b"],
     });
-    expect(sourcesOf(shrinking, "a", isMember("a", "b", "c"))).toEqual(["c"]);
+    expect(sourcesOf(shrinking, "a", isMember("a", "b", "c"))).toEqual(["b", "c"]);
     expect(sourcesOf(open, "d", isMember("a", "b", "d"))).toEqual(["a", "b"]);
     expect(sourcesOf(open, "a", isMember("a", "b", "c", "d"))).toEqual([]);
+  });
+
+  it("keeps removed owners in a set until the remaining ones have merged from each other", () => {
+    const open = nextOf(stepAfter(rest(..."abcde"), view("abc", "abc")));
+    expect(open).toEqual({ epoch: 8, from: [..."abcde"], to: [..."abc"], phase: 1 });
+    expect(sourcesOf(open, "a", isMember(..."abc"))).toEqual(["b", "c"]);
+    const cancelled: Assignment = { epoch: 8, from: [..."abcde"], to: [..."abcdf"], phase: 1 };
+    expect(nextOf(stepAfter(cancelled, view("abc", "abc"))).to).toEqual([..."abcde"]);
+    const ending: Assignment = { epoch: 9, from: [..."abcdf"], to: [..."abcde"], phase: 2 };
+    expect(nextOf(stepAfter(ending, view("abcf", "abcf"))).to).toEqual([..."abcde"]);
   });
 
   it("completes a change that has begun before it considers a newer target", () => {

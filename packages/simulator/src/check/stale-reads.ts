@@ -23,10 +23,16 @@ function check(bench: Bench, losses: Losses, operations: readonly Operation[], r
     if (earlier.startMs > read.startMs) break;
     const isBefore = earlier.kind !== "get" && earlier.outcome === "done" && earlier.endMs < read.startMs;
     if (earlier.fallbacks + read.fallbacks > 0) continue;
-    if (!isBefore || !overlap(bench, read, earlier.needed, read.needed) || losses.mayHaveTaken(earlier)) continue;
+    // Majorities must meet however the number of owners has changed between the two.
+    const meet = (isMajority(earlier) && isMajority(read)) || overlap(bench, read, earlier.needed, read.needed);
+    if (!isBefore || !meet || losses.mayHaveTaken(earlier)) continue;
     if (earlier.kind === "put") checkSeen(bench, operations, read, earlier);
     checkReplaced(bench, read, earlier);
   }
+}
+
+function isMajority({ quorum = "quorum" }: Operation): boolean {
+  return quorum === "quorum" || quorum === "all";
 }
 
 function checkSeen(bench: Bench, operations: readonly Operation[], read: Operation, write: Operation): void {

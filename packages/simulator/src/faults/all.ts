@@ -10,6 +10,7 @@ import { network, type NetworkFault } from "./network.js";
 import { partition, type PartitionFault } from "./partition.js";
 import { pause, type PauseFault } from "./pause.js";
 import { power, type PowerFault } from "./power.js";
+import { removals, type RemovalsFault } from "./removals.js";
 import { ring, type RingFault } from "./ring.js";
 import { zone, type ZoneFault } from "./zone.js";
 
@@ -27,6 +28,7 @@ export const families = {
   zone,
   ring,
   addresses,
+  removals,
 } as const;
 
 export type FaultFamily = keyof typeof families;
@@ -42,7 +44,8 @@ export type Fault =
   | CopyFault
   | ZoneFault
   | RingFault
-  | AddressFault;
+  | AddressFault
+  | RemovalsFault;
 
 export const faultFamilies = Object.keys(families) as readonly FaultFamily[];
 

@@ -16,6 +16,8 @@ export class Atlas {
   #fragile: string | undefined;
   #losses = 0;
   #isLastTaken = false;
+  /** Whether two disks were lost at once. Writes may have had fewer owners since then. */
+  #hasShrunk = false;
 
   constructor(
     readonly world: SimulatedWorld,
@@ -46,6 +48,15 @@ export class Atlas {
     return this.#maySpare(name) && this.#wiped.size === 0 && !othersDamaged && this.#mayLose();
   }
 
+  /** Whether two members may lose their disks at once: every acknowledged write must be on three owners. */
+  mayWipeTwo(): boolean {
+    this.#forgetMended();
+    const { standing, shape } = this.world;
+    const hasAllOwners = standing.length >= shape.replicas && !standing.some((name) => this.world.isLeaving(name));
+    const isIntact = this.#wiped.size === 0 && this.#damaged.size === 0 && this.#fragile === undefined;
+    return this.leastCopies >= 3 && !this.sloppy && hasAllOwners && isIntact && !this.#hasShrunk;
+  }
+
   #maySpare(name: string): boolean {
     return this.leastCopies >= 2 && (this.#fragile ?? name) === name && !this.#isOnlyOwner(name);
   }
@@ -70,6 +81,7 @@ export class Atlas {
   wiped(name: string): void {
     this.#lost();
     this.#wiped.add(name);
+    this.#hasShrunk ||= this.#wiped.size > 1;
     if (this.#fragile === name) this.#fragile = undefined;
     for (const [id, { node }] of this.#damaged) if (node === name) this.#damaged.delete(id);
   }

@@ -1,6 +1,7 @@
 /** A run's configuration, drawn from its seed: each run sees the world from a corner of its own (swarm testing, Groce et al., ISSTA 2012). */
 import type { QuorumArg, Rng } from "@kvorum/core";
 import { faultFamilies, type FaultFamily } from "../faults/all.js";
+import { REMOVALS_REPLICAS } from "../faults/removals.js";
 import { healerNames, type Healers } from "../world/healers.js";
 import type { WorldShape } from "../world/shape.js";
 
@@ -35,6 +36,17 @@ const HOUR_MS = 3_600_000;
 const SIZES = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 5, 6, 7, 9];
 
 export function drawConfig(rng: Rng): RunConfig {
+  const config = drawAny(rng);
+  const own = rng.fork("five-replicas");
+  if (!config.families.includes("removals") || !own.chance(0.2)) return config;
+  // Too few worlds would have five replicas and strict quorums by chance. Healers would hide a read that misses a write.
+  const healers = Object.fromEntries(healerNames.map((name) => [name, own.chance(0.3)])) as Healers;
+  const nodes = own.pick([5, 5, 5, 6, 7]);
+  const strict = { r: undefined, w: undefined, sloppyShare: 0 };
+  return { ...config, ...strict, nodes, replicas: REMOVALS_REPLICAS, healers, gossipIntervalMs: 500 };
+}
+
+function drawAny(rng: Rng): RunConfig {
   const clients = rng.pick([3, 5, 8]);
   const nodes = rng.pick(SIZES);
   return {

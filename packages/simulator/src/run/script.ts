@@ -1,6 +1,7 @@
 /** Everything that determines a run, as plain data: drawn from a seed, made smaller by shrinking, saved as a regression. */
 import { Rng } from "@kvorum/core";
 import type { FaultFamily } from "../faults/all.js";
+import { REMOVALS_REPLICAS } from "../faults/removals.js";
 import { withErringMember } from "./erring.js";
 import { drawWorkload, type Workload } from "../workload/workload.js";
 import { drawConfig, type RunConfig } from "./config.js";
@@ -19,7 +20,9 @@ export function drawScript(seed: number, given: Partial<RunConfig> = {}): Script
   const config = withErringMember(rng.fork("erring"), { ...drawConfig(rng.fork("config")), ...given });
   const drawn = drawWorkload(rng.fork("workload"), config);
   const losing: readonly FaultFamily[] = ["loss", "copy", "ring"];
-  const workload = losing.some((family) => config.families.includes(family)) ? withFullWrites(drawn) : drawn;
+  const losesTwo = config.families.includes("removals") && config.replicas >= REMOVALS_REPLICAS;
+  const workload =
+    losesTwo || losing.some((family) => config.families.includes(family)) ? withFullWrites(drawn) : drawn;
   return { seed, config, workload, plan: drawPlan(rng.fork("plan"), config) };
 }
 

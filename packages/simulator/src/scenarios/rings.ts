@@ -12,7 +12,47 @@ function putKeysWithoutN3(scene: Scene): readonly string[] {
   return keys;
 }
 
+const noHealers = { hints: false, readRepair: false, antiEntropy: false };
+
+/** Writes keys that only n3, n4 and n5 have, and then loses n4 and n5. */
+function putKeysAndLoseTwo(scene: Scene): readonly string[] {
+  const { world } = scene;
+  const keys = Array.from({ length: 4 }, (_, i) => `k${i}`);
+  for (const name of ["n1", "n2"]) world.crash(name, "kill");
+  for (const key of keys) scene.put("n3", key);
+  for (const name of ["n1", "n2"]) world.start(name);
+  scene.settle();
+  for (const name of ["n4", "n5"]) world.crash(name, "power");
+  return keys;
+}
+
 export const rings: readonly Scenario[] = [
+  {
+    name: "after two of five owners were removed, any two of the others have a write that was on three",
+    finds: ["removed-owners-forgotten"],
+    shape: { nodes: 5, replicas: 5, healers: noHealers },
+    play: (scene) => {
+      const keys = putKeysAndLoseTwo(scene);
+      for (const name of ["n4", "n5"]) scene.world.remove(name, "n1");
+      scene.settle();
+      scene.world.crash("n3", "kill");
+      for (const key of keys) {
+        if (scene.get("n1", key).outcome !== "done") throw new Error("two of three owners make no quorum");
+      }
+    },
+  },
+  {
+    name: "until the remaining owners have merged, a read needs as many of them as before the removals",
+    finds: [],
+    shape: { nodes: 5, replicas: 5, healers: noHealers },
+    play: (scene) => {
+      const keys = putKeysAndLoseTwo(scene);
+      scene.world.crash("n3", "kill");
+      for (const name of ["n4", "n5"]) scene.world.remove(name, "n1");
+      scene.until("both are removed", () => scene.world.node("n1")?.membership.memberTable.members().length === 3);
+      for (const key of keys) scene.get("n1", key);
+    },
+  },
   {
     name: "a new owner is read only after it has merged the data of every old owner, and then replaces the one that left",
     finds: ["serves-before-data", "one-source-is-enough"],

@@ -113,13 +113,13 @@ export class MembershipAdmin {
     let keysBelowN = 0;
     let partitionsAtRisk = 0;
     for (let partition = 0; partition < environment.identity.partitions; partition++) {
-      const { reads } = placements.of(partition);
+      const { reads, readsRemoved } = placements.of(partition);
       if (!reads.includes(name)) continue;
       keysBelowN += weights.get(partition)?.keys ?? 0;
       // An acknowledged write is on a majority of the owners. If the reachable owners are less than a majority, none of
       // them may have it.
       const left = reads.filter((owner) => owner !== name && membership.seemsAlive(owner)).length;
-      if (left < majority(reads.length)) partitionsAtRisk++;
+      if (left < majority(reads.length + readsRemoved)) partitionsAtRisk++;
     }
     return { ...view, keysBelowN, partitionsAtRisk };
   }

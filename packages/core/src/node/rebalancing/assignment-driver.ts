@@ -175,6 +175,8 @@ export class AssignmentDriver {
       const target = ring.owners(partition);
       if (authorOf(record, target, isMember) !== self) return undefined;
       const progress = this.#progressOf(partition, record.epoch);
+      if (environment.injectedBugs.has("removed-owners-forgotten") && record.phase === 3 && !record.to.every(isMember))
+        return { kind: "go", next: { ...record, epoch: record.epoch + 1, to: record.to.filter(isMember) } };
       return stepAfter(record, {
         members,
         target,

@@ -6,7 +6,7 @@ import { compareBytes, MalformedError, Reader, Writer } from "../../base/bytes.j
 import { decodeBase64url, encodeBase64url } from "../../base/base64url.js";
 import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import { namesOf } from "../../base/key-id.js";
-import { majority } from "../../quorum/needed.js";
+import { readMajority } from "../../quorum/needed.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import type { Listed, ListedKey, ListKeys } from "../../wire/messages.js";
 import type { KeyPage, Reply } from "../api/api.js";
@@ -195,7 +195,8 @@ class Listing {
   #ask(place: Place, done: TakePages): void {
     const { node, door } = this.lister;
     const wanted = this.query.limit - this.#keys.length;
-    const owners = node.placements.of(place.partition).reads;
+    const { reads: owners, readsRemoved } = node.placements.of(place.partition);
+    const needed = readMajority(owners.length, readsRemoved);
     const message: ListKeys = { kind: "list", ...place, prefix: this.#prefix, limit: wanted };
     const own = (answer: (listed: Listed) => void): void =>
       door.list(
@@ -209,9 +210,8 @@ class Listing {
     const self: typeof own = owners.length === 1 ? own : (answer) => void node.clock.after(0, () => own(answer));
     const now = node.clock.monotonicMs();
     const firstUntilMs = now + (this.deadlineAtMs - now) * FIRST_TRY_SHARE;
-    node.peers.gather(this.#quorumOf(owners), message, firstUntilMs, self, (replies) => {
+    node.peers.gather(this.#quorumOf(owners, needed), message, firstUntilMs, self, (replies) => {
       const pages = goodPages(node, place, replies);
-      const needed = majority(owners.length);
       if (pages.length >= needed) return done(ok(pages));
       this.#askTheOthers(place, message, owners, replies, needed, self, done);
     });
@@ -224,11 +224,11 @@ class Listing {
     return body;
   };
 
-  /** Returns a majority of the owners: this node first, then members that seem alive. */
-  #quorumOf(owners: readonly string[]): string[] {
+  /** Returns so many of the owners: this node first, then members that seem alive. */
+  #quorumOf(owners: readonly string[], needed: number): string[] {
     const { node } = this.lister;
     const rank = (name: string): number => (name === node.self ? 0 : node.membership.seemsAlive(name) ? 1 : 2);
-    return [...owners].sort((a, b) => rank(a) - rank(b)).slice(0, majority(owners.length));
+    return [...owners].sort((a, b) => rank(a) - rank(b)).slice(0, needed);
   }
 
   #askTheOthers(

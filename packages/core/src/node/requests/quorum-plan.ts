@@ -4,7 +4,7 @@
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
-import { neededReplies } from "../../quorum/needed.js";
+import { neededReplies, readMajority } from "../../quorum/needed.js";
 import type { WriteSet } from "../../quorum/put-accumulator.js";
 import type { Placement } from "../../ring/placement.js";
 
@@ -20,7 +20,9 @@ export interface WritePlan {
 }
 
 /** `replicas`: the cluster's N. */
-export function readPlan({ epoch, reads }: Placement, r: QuorumArg, replicas: number): Outcome<ReadPlan> {
+export function readPlan(placement: Placement, r: QuorumArg, replicas: number): Outcome<ReadPlan> {
+  const { epoch, reads, readsRemoved } = placement;
+  if (r === "quorum") return ok({ epoch, needed: readMajority(reads.length, readsRemoved), owners: reads });
   const needed = neededOf(r, reads.length, replicas, "r");
   return needed.ok ? ok({ epoch, needed: needed.value, owners: reads }) : needed;
 }
