@@ -42,7 +42,8 @@ export class FolderStore implements BackupStore {
     for (const entry of (await readdir(join(this.place, folder)).catch(unlessGone)) ?? []) {
       const name = join(folder, entry);
       const found = await stat(join(this.place, name)).catch(unlessGone);
-      if (found?.isFile() === true) files.push({ name, bytes: found.size, isArchived: false });
+      if (found?.isFile() === true)
+        files.push({ name, bytes: found.size, isArchived: false, stamp: `${found.mtimeMs} ${found.ctimeMs}` });
       else if (found?.isDirectory() === true) files.push(...(await this.list(name)));
     }
     return files;

@@ -13,6 +13,8 @@ export interface ListedFile {
   readonly bytes: number;
   /** It is in a storage class such as Glacier, and can't be read before it is restored from there. */
   readonly isArchived: boolean;
+  /** Changes when the file is written again. Without it, the file must be read to know that it is the same. */
+  readonly stamp?: string | undefined;
 }
 
 export interface BackupStore {
