@@ -53,6 +53,11 @@ export function overlap(
   return a + b > Math.max(bench.lens.owners(key.bucket, key.key).length, Math.min(shape.replicas, names.length));
 }
 
+/** Whether the operation asked for at least a majority, however many owners its key had then. */
+export function isByMajority({ quorum = "quorum" }: Operation): boolean {
+  return quorum === "quorum" || quorum === "all";
+}
+
 /** The least that a write without a word about quorums needs, and the read that a blind delete or a retry begins with. */
 export function majorityOf(bench: Bench, key: { readonly bucket: string; readonly key: string }): number {
   return majority(bench.lens.owners(key.bucket, key.key).length);

@@ -1,6 +1,6 @@
 /** No acknowledged write is lost: not from all owners together, and not from a single one of them. */
 import type { Operation, Returned } from "../history.js";
-import { describe, mayHaveDeleted, type Bench, type Checker } from "./checker.js";
+import { describe, isByMajority, majorityOf, mayHaveDeleted, type Bench, type Checker } from "./checker.js";
 import type { FinalKey } from "./finals.js";
 import { Losses } from "./losses.js";
 
@@ -23,10 +23,13 @@ function checkWrite(bench: Bench, losses: Losses, key: FinalKey, write: Operatio
     bench.report("no-acknowledged-write-lost", `${describe(write)}: nothing that the owners hold covers it`);
     return;
   }
-  if (!bench.heals) return;
-  for (const [owner, { versions }] of key.holdings) {
-    if (stands(bench, write, versions)) continue;
-    bench.report("no-replica-lacks-a-write", `${describe(write)}: nothing that ${owner} holds covers it`);
+  const lacking = [...key.holdings].filter(([, held]) => !stands(bench, write, held.versions)).map(([owner]) => owner);
+  if (bench.heals) {
+    for (const owner of lacking)
+      bench.report("no-replica-lacks-a-write", `${describe(write)}: nothing that ${owner} holds covers it`);
+  } else if (isByMajority(write) && write.fallbacks === 0 && lacking.length >= majorityOf(bench, write)) {
+    // Clients read few keys after the last change of the ring, so this asks what any later read could miss.
+    bench.report("no-stale-read", `${describe(write)}: ${lacking.join(" and ")} are a quorum, and lack it`);
   }
 }
 

@@ -1,6 +1,6 @@
 /** With R + W > N, a read misses no operation that had ended before it began, and shows nothing that such an operation had replaced. */
 import type { Operation } from "../history.js";
-import { describe, mayBeTwice, overlap, shown, type Bench, type Checker } from "./checker.js";
+import { describe, isByMajority, mayBeTwice, overlap, shown, type Bench, type Checker } from "./checker.js";
 import { mayBeGone } from "./expiry.js";
 import { Losses } from "./losses.js";
 import { stands } from "./lost-writes.js";
@@ -24,15 +24,11 @@ function check(bench: Bench, losses: Losses, operations: readonly Operation[], r
     const isBefore = earlier.kind !== "get" && earlier.outcome === "done" && earlier.endMs < read.startMs;
     if (earlier.fallbacks + read.fallbacks > 0) continue;
     // Majorities must meet however the number of owners has changed between the two.
-    const meet = (isMajority(earlier) && isMajority(read)) || overlap(bench, read, earlier.needed, read.needed);
+    const meet = (isByMajority(earlier) && isByMajority(read)) || overlap(bench, read, earlier.needed, read.needed);
     if (!isBefore || !meet || losses.mayHaveTaken(earlier)) continue;
     if (earlier.kind === "put") checkSeen(bench, operations, read, earlier);
     checkReplaced(bench, read, earlier);
   }
-}
-
-function isMajority({ quorum = "quorum" }: Operation): boolean {
-  return quorum === "quorum" || quorum === "all";
 }
 
 function checkSeen(bench: Bench, operations: readonly Operation[], read: Operation, write: Operation): void {

@@ -3,7 +3,7 @@ import type { Family, Stage } from "./family.js";
 
 export interface RemovalsFault {
   readonly kind: "remove-two";
-  /** For how long two members are cut off first. */
+  /** For how long two members are down first. */
   readonly forMs: number;
   /** The time between the two removals. */
   readonly gapMs: number;
@@ -14,15 +14,17 @@ export const REMOVALS_REPLICAS = 5;
 
 export const removals: Family<RemovalsFault> = {
   bites: ["remove-two"],
-  draw: ({ rng, forMs }) => ({ kind: "remove-two", forMs: forMs / 2, gapMs: rng.pick([0, 0, 20, 500]) }),
+  draw: ({ rng, forMs }) => ({ kind: "remove-two", forMs, gapMs: rng.pick([0, 0, 20, 500]) }),
   strike: ({ forMs, gapMs }, stage) => {
     const { world, atlas } = stage;
     if (!atlas.mayWipeTwo()) return false;
     const names = world.rng(`remove-two/${world.nowMs}`).shuffle([...world.standing]);
-    const heal = world.partition(names.slice(0, 2), names.slice(2), "both");
+    // A partition would not do: it delivers what it has held back.
+    const absent = names.slice(0, 2).filter((name) => world.isUp(name));
+    for (const name of absent) world.crash(name, "kill");
     stage.later(forMs, () => {
       removeTwo(stage, names.slice(2, 4), gapMs);
-      heal();
+      for (const name of absent) world.start(name);
     });
     return true;
   },

@@ -40,10 +40,12 @@ export function drawConfig(rng: Rng): RunConfig {
   const own = rng.fork("five-replicas");
   if (!config.families.includes("removals") || !own.chance(0.2)) return config;
   // Too few worlds would have five replicas and strict quorums by chance. Healers would hide a read that misses a write.
-  const healers = Object.fromEntries(healerNames.map((name) => [name, own.chance(0.3)])) as Healers;
+  const healers = Object.fromEntries(healerNames.map((name) => [name, own.chance(0.2)])) as Healers;
   const nodes = own.pick([5, 5, 5, 6, 7]);
   const strict = { r: undefined, w: undefined, sloppyShare: 0 };
-  return { ...config, ...strict, nodes, replicas: REMOVALS_REPLICAS, healers, gossipIntervalMs: 500 };
+  // After another loss, the atlas would seldom allow two more.
+  const families = config.families.filter((family) => family !== "loss" || own.chance(0.3));
+  return { ...config, ...strict, families, nodes, replicas: REMOVALS_REPLICAS, healers, gossipIntervalMs: 500 };
 }
 
 function drawAny(rng: Rng): RunConfig {

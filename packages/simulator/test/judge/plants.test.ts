@@ -17,7 +17,13 @@ const common: readonly InjectedBug[] = [
 ];
 
 /** Too rare for random runs. Only scenarios find them. */
-const directedOnly: readonly InjectedBug[] = ["one-source-is-enough", "stale-ring-accepted", "old-copy-believed"];
+const directedOnly: readonly InjectedBug[] = [
+  "one-source-is-enough",
+  "stale-ring-accepted",
+  "old-copy-believed",
+  "unproven-time-believed",
+  "removed-owners-forgotten",
+];
 const others = (Object.keys(injectedBugs) as InjectedBug[]).filter(
   (plant) => ![...common, ...directedOnly].includes(plant),
 );
