@@ -5,6 +5,7 @@
 export { checkOptions } from "./buckets/option-check.js";
 export type { ClientOptions } from "./client-session.js";
 export * from "./errors.js";
+export * from "./first-release.js";
 export * from "./frame-connection.js";
 export { Kvorum, stackOver } from "./kvorum.js";
 export * from "./primitives.js";

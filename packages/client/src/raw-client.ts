@@ -70,7 +70,7 @@ export class RawClient implements Transport {
     const session = new ClientSession(await createPrimitives(), [...new Set(seeds)], options);
     try {
       signal?.throwIfAborted();
-      await firstRing(session, timeoutMs, signal);
+      await firstRing(session, timeoutMs, signal, options.tls === undefined ? seeds : []);
       await session.warmUp();
     } catch (error) {
       await session.close();

@@ -14,7 +14,12 @@ export type AllowedFrames = readonly (number | undefined)[];
 export const FRAME_MAGIC = 0x4b56; // "KV"
 /** How an answer over HTTP begins. */
 const HTTP_MAGIC = 0x4854; // "HT"
+/** The version of the packages, for messages about other releases. `npm run release` sets it. */
+export const RELEASE = "0.2.0";
+/** Becomes one higher with the first change of any message after a release (decision 47). */
 export const PROTOCOL_VERSION = 2;
+/** The kind of `refused`. It is the same in all versions, so that any release can tell any other why they cannot work together. */
+const REFUSED = 2;
 export const FRAME_HEADER_BYTES = 24;
 const U32_MAX = 0xffff_ffff;
 const PARTIAL_BYTES = 16 * 1024;
@@ -37,6 +42,11 @@ export function encodeFrame(writer: Writer, clusterId: bigint, envelope: Envelop
   const kind = encodeMessage(writer, envelope.message);
   writer.patchU8(start + 3, kind);
   writer.patchU32(start + 4, writer.length - start - FRAME_HEADER_BYTES);
+}
+
+/** Whether frames of this version of the protocol are accepted: those of this release, of the one before and of the next. */
+export function isSpoken(protocol: number): boolean {
+  return protocol > 0 && Math.abs(protocol - PROTOCOL_VERSION) <= 1;
 }
 
 export interface Frame {
@@ -139,12 +149,12 @@ export class FrameParser {
       throw new MalformedError("this is the HTTP port; clients and members use the one of --listen (7401)");
     if (magic !== FRAME_MAGIC) throw new MalformedError("this is not Kvorum's peer protocol");
     const version = bytes[at + 2] as number;
-    if (version === 0 || Math.abs(version - PROTOCOL_VERSION) > 1) {
+    const kind = bytes[at + 3] as number;
+    if (!isSpoken(version) && kind !== REFUSED) {
       const why = "only releases that follow each other work together";
       throw new MalformedError(`peer protocol version ${version}, this node speaks ${PROTOCOL_VERSION}: ${why}`);
     }
     const size = readU32(bytes, at + 4) + FRAME_HEADER_BYTES;
-    const kind = bytes[at + 3] as number;
     const most = Math.min(this.frameBytesMax, this.allowed === undefined ? Infinity : (this.allowed[kind] ?? 0));
     if (most === 0) throw new MalformedError(`message kind ${kind} is not for this side of the connection to send now`);
     if (size > most) throw new MalformedError(`a frame of ${size} bytes, at most ${most}`);

@@ -117,6 +117,12 @@ describe("limits of a frame", () => {
     }
   });
 
+  test("a refusal is read in every version, so that a much later release can name the steps of an upgrade", () => {
+    const message = { kind: "refused", reason: "upgrade" } as const;
+    const refusal = { clusterId: 0n, envelope: { requestId: 0, deadlineMs: 0, message } };
+    expect(parse([encode([refusal]).with(2, PROTOCOL_VERSION + 5)])).toEqual([refusal]);
+  });
+
   test("a deadline of less than a millisecond is rounded up, and a distant one does not overflow", () => {
     const deadline = (deadlineMs: number): number | undefined =>
       parse([encode([{ ...ping, envelope: { ...ping.envelope, deadlineMs } }])])[0]?.envelope.deadlineMs;

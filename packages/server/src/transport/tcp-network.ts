@@ -15,6 +15,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import {
   dial,
   frameStats,
+  isCutOff,
   SendTurn,
   SlabPool,
   systemClock,
@@ -40,6 +41,7 @@ import { formatAddress, parseAddress } from "../config/address.js";
 import type { TcpNetworkOptions, TcpStats, TransportLimits } from "./tcp-options.js";
 import { secureServer } from "../tls/secure-server.js";
 import { answerToHttp } from "./http-at-peer-port.js";
+import { OtherReleases } from "./other-releases.js";
 import { PeerConnection } from "./peer-connection.js";
 import { PeerMemory } from "./peer-memory.js";
 import { TcpPeer, type TcpSession } from "./tcp-peer.js";
@@ -68,6 +70,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   readonly #memory: PeerMemory;
   readonly #log: ThrottledLog;
   readonly #faults: Faults;
+  readonly #otherReleases: OtherReleases;
 
   constructor(options: TcpNetworkOptions) {
     this.#options = options;
@@ -77,6 +80,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     const { log = () => {} } = options;
     this.#log = new ThrottledLog(log, () => this.#clock.monotonicMs());
     this.#faults = options.faults ?? new Faults(log, this.#clock, "peer");
+    this.#otherReleases = new OtherReleases(log, options.text, this.#clock);
     const { frameBytesMax, peerQueueBytesMax, replyQueueBytesMax, replyQueueBytesPause } = this.#limits;
     const onMistake = (error: unknown): void => this.#mistaken(error);
     const common = { ...this.#limits, slabs: new SlabPool(options.text), turn: this.#turn, frameBytesMax, onMistake };
@@ -227,6 +231,9 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
         ...{ address: session.address, name: who?.name, role: who?.role, reason },
       });
     }
+    // The first release had no TLS.
+    const mayBeOld = session.side === "opener" && !session.isGreeted && this.#options.tls?.isOptional !== false;
+    if (mayBeOld && isCutOff(reason) && this.#whenClosed === undefined) this.#otherReleases.cutOffBy(session.address);
     if (session.side === "acceptor") this.#counts.inbound--;
     else this.#lose(session);
     this.#finishClose();
@@ -294,6 +301,11 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     socket.once("data", (first: Buffer) => {
       const answer = answerToHttp(first, this.#options.httpAddress?.() ?? "");
       if (answer !== undefined) socket.write(answer);
+      const refusal = this.#otherReleases.refusalFor(first, socket.remoteAddress ?? "unknown");
+      if (refusal === undefined || !session.pipe.open) return;
+      this.#counts.refused++;
+      socket.write(refusal);
+      session.pipe.end("the other side is of a release that cannot work with this one");
     });
     const session = this.#open("acceptor", from, socket, this.#inboundOptions);
     session.pipe.receivedFrameBytesMax = this.#limits.helloBytesMax;

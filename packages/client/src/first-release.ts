@@ -1,0 +1,65 @@
+/**
+ * Recognises the members and clients of the first release (commit b8fd16d), which cannot work with any later one. They have the same version
+ * and protocol number as the second release. Only their greeting tells them apart: it ends after the instance.
+ */
+import { FRAME_HEADER_BYTES, FRAME_MAGIC, PROTOCOL_VERSION, RELEASE } from "@kvorum/core";
+import { dial } from "./tls/dial.js";
+
+export const FIRST_RELEASE = "kvorum 0.1.0 of commit b8fd16d (protocol 1)";
+export const THIS_RELEASE = `kvorum ${RELEASE} (protocol ${PROTOCOL_VERSION})`;
+export const FULL_STOP =
+  "stop all members, install the new packages for members and programs, and start the members on their folders; see docs/guide/upgrading.md";
+
+/** The name with which {@link runsFirstRelease} greets, so that a later member does not report it as an old client. */
+export const PROBE_NAME = "kvorum-release-probe";
+const PROBE_MS = 2_000;
+const HELLO = 1;
+const INSTANCE_BYTES = 6;
+const roles = ["member", "joiner", "client"] as const;
+
+/** A frame outside of any cluster and request, for a side that speaks this version of the protocol. */
+export function frameFor(protocol: number, kind: number, payload: Uint8Array): Buffer {
+  const header = Buffer.alloc(FRAME_HEADER_BYTES);
+  header.writeUInt16BE(FRAME_MAGIC);
+  header.set([protocol, kind], 2);
+  header.writeUInt32BE(payload.length, 4);
+  return Buffer.concat([header, payload]);
+}
+
+/** The protocol in which the other side greets, from the first bytes of a connection. Undefined if they are no greeting. */
+export function protocolOf(first: Buffer): number | undefined {
+  const isHello = first.length >= FRAME_HEADER_BYTES && first.readUInt16BE() === FRAME_MAGIC && first[3] === HELLO;
+  return isHello ? first[2] : undefined;
+}
+
+/** Who greets with these first bytes of a connection, if it is of the first release. */
+export function firstReleaseIn(first: Buffer): { readonly role: string; readonly name: string } | undefined {
+  if (protocolOf(first) !== 1) return undefined;
+  const [role = 0, low = 0, high = 0] = first.subarray(FRAME_HEADER_BYTES);
+  const [nameAt, nameBytes] = low < 128 ? [2, low] : [3, low - 128 + high * 128];
+  if (first.readUInt32BE(4) !== nameAt + nameBytes + INSTANCE_BYTES) return undefined;
+  const from = FRAME_HEADER_BYTES + nameAt;
+  return { role: roles[role] ?? "client", name: first.toString("utf8", from, from + nameBytes) };
+}
+
+/**
+ * A member of the first release closes the connection without a word when it gets today's greeting. So this greets it as its own clients did,
+ * and looks at the answer. It sends no token and no request. Never rejects, and does not keep the process alive.
+ */
+export function runsFirstRelease(target: { readonly host: string; readonly port: number }): Promise<boolean> {
+  const name = Buffer.from(PROBE_NAME);
+  const hello = Buffer.from([roles.indexOf("client"), name.length, ...name, ...new Uint8Array(INSTANCE_BYTES)]);
+  return new Promise((resolve) => {
+    const socket = dial(target).unref();
+    socket.setTimeout(PROBE_MS, () => socket.destroy());
+    socket.on("error", () => {}).once("close", () => resolve(false));
+    socket.once("data", (first: Buffer) => {
+      resolve(firstReleaseIn(first) !== undefined);
+      socket.destroy();
+    });
+    socket.write(frameFor(1, HELLO, hello));
+  });
+}
+
+/** Whether a connection ended, for this reason, as it does when the other side cannot read the greeting. */
+export const isCutOff = (reason: string): boolean => /closed by the other side|ECONNRESET|EPIPE/.test(reason);
