@@ -9,3 +9,5 @@ export interface Dashboard {
 }
 export function metricsOf(text: string): readonly Metric[];
 export function dashboardOf(text: string): Dashboard;
+
+export const MISNAMED: RegExp;

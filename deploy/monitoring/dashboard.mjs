@@ -16,6 +16,8 @@ const ROWS = [
   ["Process", /^(process|nodejs)_/],
   ["Other", /./],
 ];
+/** Gauges of prom-client with the names of counters. They stay for those who use them; the metrics without `_total` have the same numbers. */
+export const MISNAMED = /^nodejs_active_\w+_total\b/;
 const PANELS_A_ROW = 3;
 const WIDTH = 24 / PANELS_A_ROW;
 const HEIGHT = 7;
@@ -59,7 +61,7 @@ function titleOf(name) {
 /** The dashboard for the metrics on this page. */
 export function dashboardOf(text) {
   const datasource = { type: "prometheus", uid: "${datasource}" };
-  const rest = new Set(metricsOf(text));
+  const rest = new Set(metricsOf(text).filter(({ name }) => !MISNAMED.test(name)));
   const panels = [];
   let y = 0;
   for (const [title, pattern] of ROWS) {

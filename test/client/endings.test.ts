@@ -65,6 +65,14 @@ describe.concurrent("an embedded node", () => {
     ["closes while it writes", `void texts.put("k", "v").catch(() => {}); await node.close();`],
     ["is told of its node's end until it closes it", `void moment().then(() => node.close()); await node.failed;`],
     ["is told of its node's leave until it closes it", `void moment().then(() => node.close()); await node.departed;`],
+    [
+      "waits for the first of both ends until it closes its node",
+      `void moment().then(() => node.close()); await Promise.race([node.failed.then(String), node.departed]);`,
+    ],
+    [
+      "has callbacks for both ends, which a close does not call",
+      `node.failed.then((error) => console.log(error.message)).catch(console.log); node.departed.then(console.log); await node.close(); await moment();`,
+    ],
     ["asks for its node's end after it has closed it", `await node.close(); await node.failed; await node.departed;`],
   ])("%s", async ([, program]) => {
     expect(await embedded(program as string)).toBe("end\n");

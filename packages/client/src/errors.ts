@@ -81,18 +81,24 @@ const waits: Readonly<Record<Wait, string>> = {
   codec: "the codec had not ended",
 };
 
+const isWait = (text: string): text is Wait => Object.hasOwn(waits, text);
+
 /** The call's timeout has passed. */
 export class TimeoutError extends KvorumError {
   override readonly name = "TimeoutError";
 
+  /** What the call was waiting for at that moment. */
+  readonly waitedFor: Wait;
+
+  /** `wait`: what the call was waiting for, or a message of the program's own. With a message, `waitedFor` follows from the effect. */
   constructor(
-    /** What the call was waiting for at that moment. */
-    readonly waitedFor: Wait,
+    wait: Wait | (string & {}),
     /** Timeout of the whole call. */
     readonly timeoutMs: number,
     details: KvorumErrorDetails = {},
   ) {
-    super("timeout", `${waits[waitedFor]} after ${timeoutMs} ms`, details);
+    super("timeout", isWait(wait) ? `${waits[wait]} after ${timeoutMs} ms` : wait, details);
+    this.waitedFor = isWait(wait) ? wait : this.effect === "unknown" ? "write" : "read";
   }
 }
 

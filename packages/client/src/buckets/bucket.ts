@@ -193,9 +193,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
 
   /**
    * Deletes the versions that `context` covers; without a context, those that a quorum read sees now. A value that another client writes
-   * at the same time remains.
+   * at the same time remains. It also takes the options that a `put` had.
    */
-  async delete(key: string, options: WriteOptions = NO_OPTIONS): Promise<Written> {
+  async delete(key: string, options: WriteOptions | PutOptions = NO_OPTIONS): Promise<Written> {
     try {
       return writtenOf(options, await this.#transport.delete(this.name, key, this.#writing(options)));
     } catch (error) {

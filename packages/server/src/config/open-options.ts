@@ -2,6 +2,7 @@
  * Converts the options of `open` to the configuration of a node. They are the settings of `kvorum start`, in camel
  * case.
  */
+import { warn } from "@kvorum/client/internal";
 import { closest } from "./closest.js";
 import { ConfigError } from "./config-error.js";
 import type { Address } from "./address.js";
@@ -80,7 +81,7 @@ export type OpenConfig = Omit<NodeConfig, "http" | "listen"> & {
 /** @throws ConfigError with one line that names the option and what is allowed */
 export function openConfigOf(options: NodeOptions): OpenConfig {
   const given = new Map<string, unknown>(Object.entries(options).filter(([, value]) => value !== undefined));
-  refuseUnknown([...given.keys()]);
+  checkUnknown([...given.keys()]);
   const settings: Record<string, unknown> = { name: "n1" };
   for (const name of settingNames) {
     const value = given.get(optionName(name)) ?? settingOf(name).fallback;
@@ -108,15 +109,17 @@ export function openConfigOf(options: NodeOptions): OpenConfig {
   return opened;
 }
 
-/** TypeScript catches unknown options, but plain JavaScript does not. */
-function refuseUnknown(given: readonly string[]): void {
+/**
+ * TypeScript catches unknown options, but plain JavaScript does not. A misspelt one is refused, since `seed` for `seeds` would found a
+ * cluster. Others only get a warning: a program may pass its whole configuration.
+ */
+function checkUnknown(given: readonly string[]): void {
   const known = settingNames.map(optionName);
-  const unknown = given.find((name) => !known.includes(name));
-  if (unknown === undefined) return;
-  const meant = closest(unknown, known);
-  throw new ConfigError(
-    `${unknown} is no option; ${meant === undefined ? `known are ${known.join(", ")}` : `did you mean ${meant}?`}`,
-  );
+  for (const unknown of given.filter((name) => !known.includes(name))) {
+    const meant = closest(unknown, known);
+    if (meant !== undefined) throw new ConfigError(`${unknown} is no option; did you mean ${meant}?`);
+    warn("KVORUM_UNKNOWN_OPTION", `open() ignores ${unknown}, which is no option; known are ${known.join(", ")}`);
+  }
 }
 
 /** Converts `gossip-interval` to `gossipInterval`. */

@@ -1,4 +1,5 @@
 /** A node inside the program: alone, as a member of a cluster, and with invalid options. */
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -157,4 +158,11 @@ test.each<[Partial<OpenOptions>, string]>([
   const error = await rejection(open({ data: await folder(), ...options }));
   expect(error).toBeInstanceOf(ConfigError);
   expect(String(error)).toContain(named);
+});
+
+test("an option that is none of Kvorum's, and resembles none, gets a warning", async () => {
+  const warned = once(process, "warning");
+  const node = await open({ data: await folder(), shopTitle: "Ada's" } as OpenOptions);
+  await node.close();
+  expect(String(await warned)).toContain("open() ignores shopTitle");
 });

@@ -5,6 +5,7 @@
 import { keptAlive, Kvorum, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
 import type { ClientDefaults } from "@kvorum/client";
 import { limits, type Primitives } from "@kvorum/core";
+import { Ending } from "./ending.js";
 
 /** What this module needs from the node. */
 export interface EmbeddedNode {
@@ -43,19 +44,20 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
 
   /**
    * Resolves with the reason when the node cannot continue, for example because its disk failed. It never rejects. The
-   * program should then call `close`. It resolves with undefined if the node ends in another way: it was closed, or
-   * has left its cluster. Reading this property keeps the process alive until then.
+   * program should then call `close`. Reading this property keeps the process alive until the node ends. If the node is
+   * closed or leaves its cluster instead, an `await` of it goes on with undefined, which the type does not show. A
+   * callback whose result is not awaited is not called then.
    */
-  get failed(): Promise<Error | undefined> {
-    return keptAlive(this.#failed);
+  get failed(): Promise<Error> {
+    return Ending.of(keptAlive(this.#failed));
   }
 
   /**
    * Resolves when this member has left its cluster, as an operator asked, and has given its data to the others. The
-   * program should then call `close`. Like `failed`, this keeps the process alive, and resolves with undefined
-   * if the node ends in another way.
+   * program should then call `close`. Like `failed`, this keeps the process alive, and an `await` of it goes on with
+   * undefined if the node ends in another way.
    */
-  get departed(): Promise<"departed" | undefined> {
-    return keptAlive(this.#departed);
+  get departed(): Promise<"departed"> {
+    return Ending.of(keptAlive(this.#departed));
   }
 }

@@ -195,9 +195,10 @@ export const ttl: Parameter = {
   description:
     "Seconds, or a duration such as 30m, until the value is hidden, by the clock of the node that reads, and then forgotten; none: it stays. The bucket's ttl unless given",
   schema: {
-    oneOf: [
+    anyOf: [
       { type: "integer", minimum: 0, maximum: limits.ttlSecondsMax },
       { type: "string", pattern: LIFETIME.source },
+      { const: "none" },
     ],
   },
 };

@@ -72,7 +72,7 @@ export class NodeMetrics {
     this.#addGauges(stats);
     this.#addTotals(stats);
     if (storeStats !== undefined) addStoreMetrics(this.registry, storeStats);
-    if (processMetrics) this.#addProcess();
+    if (processMetrics) collectDefaultMetrics({ register: this.registry });
   }
 
   /**
@@ -99,15 +99,6 @@ export class NodeMetrics {
   text(): Promise<string> {
     this.#stats = undefined;
     return this.registry.metrics();
-  }
-
-  #addProcess(): void {
-    collectDefaultMetrics({ register: this.registry });
-    // Gauges with the names of counters, which `promtool check metrics` refuses. The same numbers are in
-    // nodejs_active_resources.
-    for (const kind of ["handles", "requests", "resources"]) {
-      this.registry.removeSingleMetric(`nodejs_active_${kind}_total`);
-    }
   }
 
   #addRequests(): void {

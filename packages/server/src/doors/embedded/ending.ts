@@ -1,0 +1,38 @@
+/** The promises `failed` and `departed` of an embedded node. */
+
+/**
+ * Resolves when an event happens. If the node ends without it, code that waits for the promise must go on, or the process would end with
+ * code 13. But a callback such as `failed.then(() => process.exit(1))` must not run at each `close`. So the promise then resolves with
+ * undefined only if it is awaited: itself or a promise that `then` has made of it, also through `Promise.race` and the like.
+ */
+export class Ending<T> extends Promise<T> {
+  #onAwaited = (): void => {};
+
+  /** `end` resolves with the event, or with undefined if the node has ended without it. */
+  static of<T>(end: Promise<T | undefined>): Promise<T> {
+    let resolve = (_event: T): void => {};
+    const ending = new Ending<T>((settle) => (resolve = settle));
+    const awaited = new Promise<void>((settle) => (ending.#onAwaited = settle));
+    void end.then(async (event) => {
+      if (event === undefined) await awaited;
+      resolve(event as T);
+    });
+    return ending;
+  }
+
+  // oxlint-disable-next-line unicorn/no-thenable -- it is a promise
+  override then<A = T, B = never>(
+    onEvent?: ((event: T) => A | PromiseLike<A>) | null,
+    onError?: ((reason: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    if (isBuiltIn(onEvent)) this.#onAwaited();
+    const next = super.then(onEvent, onError) as Ending<A | B>;
+    next.#onAwaited = this.#onAwaited;
+    return next;
+  }
+}
+
+/** `await`, `Promise.race` and the like pass functions of the engine, which have neither a name nor source text. */
+function isBuiltIn(callback: unknown): boolean {
+  return typeof callback === "function" && callback.name === "" && String(callback).includes("[native code]");
+}
