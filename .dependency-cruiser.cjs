@@ -23,6 +23,7 @@ const nodeOrder = [
   "compose/",
   "node\\.ts$",
   "start/",
+  "migration/",
 ];
 const inNode = (places) => `^packages/core/src/node/(${places.join("|")})`;
 
@@ -127,7 +128,10 @@ module.exports = {
     {
       name: "adapters-import-no-doors",
       severity: "error",
-      from: { path: "^packages/server/src/(storage|transport|data-folder|config|runtime)", pathNot: composition },
+      from: {
+        path: "^packages/server/src/(storage|transport|data-folder|migration|config|runtime)",
+        pathNot: composition,
+      },
       to: { path: "^packages/server/src/(doors|cli)" },
     },
     {
@@ -140,7 +144,7 @@ module.exports = {
       name: "doors-import-no-adapters",
       severity: "error",
       from: { path: "^packages/server/src/doors" },
-      to: { path: "^packages/server/src/(storage|transport|data-folder|runtime|cli)" },
+      to: { path: "^packages/server/src/(storage|transport|data-folder|migration|runtime|cli)" },
     },
     {
       name: "one-entry-for-each-package",

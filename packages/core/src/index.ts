@@ -44,6 +44,7 @@ export { Node } from "./node/node.js";
 export { injectedBugs, type InjectedBug } from "./node/api/injected-bugs.js";
 export { WRONG_TREE } from "./node/anti-entropy/tree-keeper.js";
 export { treeDigest } from "./node/replica/replica.js";
+export { Format2Records } from "./node/migration/format-2.js";
 export { reinstate, type Reinstated } from "./node/start/reinstating.js";
 export { beginJoining, beginNewCluster, copyOf, type CopyOf } from "./node/start/restoring.js";
 export { defaultSettings, type NodeSettings, type AdvertisedAddresses } from "./node/api/settings.js";

@@ -4,8 +4,9 @@
  */
 import { mkdir, readdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { refuseFormat2Holder } from "../migration/format-2-lock.js";
 import { DataFolderError } from "./errors.js";
-import { createFormat, FORMAT_FILE, isFormatLeftover, readFormat } from "./format-file.js";
+import { createFormat, FORMAT, FORMAT_FILE, isFormatLeftover, readFormat } from "./format-file.js";
 import { HOLDER_FILE } from "./holder.js";
 import { lockFolder } from "./lock.js";
 import { judgeMount } from "./mount.js";
@@ -23,6 +24,8 @@ export interface DataFolder {
   readonly path: string;
   /** The folder for the storage engine's files. */
   readonly storagePath: string;
+  /** The format that the folder had when it was locked. `openMigrated` opens the storage of any. */
+  readonly format: number;
   /** Set if the lock may not keep out other machines that share the folder. The operator should then be warned. */
   readonly warning: string | undefined;
   /** Releases the lock. The storage must be closed before. */
@@ -42,7 +45,15 @@ export async function openDataFolder(path: string, options: DataFolderOptions): 
     const warning = await judgeMount(folder);
     await settleFormat(folder, options);
     const release = await lockFolder(folder);
-    return { path: folder, storagePath: join(folder, options.engine), warning, release };
+    try {
+      // Read again: the process that had the lock until now may have migrated the folder.
+      const format = (await readFormat(folder))?.format ?? FORMAT;
+      if (format === 2) await refuseFormat2Holder(folder);
+      return { path: folder, storagePath: join(folder, options.engine), format, warning, release };
+    } catch (error) {
+      await release();
+      throw error;
+    }
   } catch (error) {
     if (error instanceof DataFolderError) throw error;
     const { message } = error as Error;

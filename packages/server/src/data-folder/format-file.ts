@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { link, open, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
+import { version } from "../version.js";
 import { DataFolderError } from "./errors.js";
 import { PRIVATE_FILE } from "./private.js";
 import { syncFolder } from "./sync-folder.js";
@@ -17,11 +18,21 @@ export function isFormatLeftover(name: string): boolean {
 
 /** The format that this version reads and writes. */
 export const FORMAT = 3;
+/** The format of the first release. Folders from this one on are migrated. */
+const OLDEST = 2;
+/** Added to the format of a folder while it is migrated, so that earlier releases refuse it and ask for a newer one. */
+const MIGRATING = 1_000;
 
-const anyFormat = z.object({ format: z.int().min(1), createdBy: z.string() });
+const formatNumber = z
+  .int()
+  .min(1)
+  .transform((format) => (format === MIGRATING + OLDEST ? OLDEST : format));
+const anyFormat = z.object({ format: formatNumber, createdBy: z.string() });
 const thisFormat = anyFormat.extend({ engine: z.string() });
 
 export interface Format {
+  /** For a folder whose migration has begun, the format from which it is migrated. */
+  readonly format: number;
   readonly engine: string;
   /** Name and version of the program that created the folder. */
   readonly createdBy: string;
@@ -48,10 +59,10 @@ export async function readFormat(folder: string): Promise<Format | undefined> {
       `${folder} has format ${format}, made by ${oneLine(createdBy)}; this Kvorum reads up to ${FORMAT}: start a newer one on it`,
     );
   }
-  if (any.success && any.data.format < FORMAT) {
+  if (any.success && any.data.format < OLDEST) {
     const { format, createdBy } = any.data;
     throw new DataFolderError(
-      `${folder} has format ${format}, made by ${oneLine(createdBy)}; this Kvorum reads format ${FORMAT}: export its keys with the older one, and import them into a new folder`,
+      `${folder} has format ${format}, made by ${oneLine(createdBy)}; this Kvorum reads formats ${OLDEST} to ${FORMAT}: export its keys with the older one, and import them into a new folder`,
     );
   }
   const read = thisFormat.safeParse(json);
@@ -67,7 +78,7 @@ export async function readFormat(folder: string): Promise<Format | undefined> {
  * Creates the file in one step, so that it is never incomplete. An existing file is not replaced, because the folder's
  * lock is on that file (lock.ts).
  */
-export async function createFormat(folder: string, format: Format): Promise<void> {
+export async function createFormat(folder: string, format: Omit<Format, "format">): Promise<void> {
   const temporary = join(folder, `${TEMPORARY}-${randomBytes(8).toString("hex")}`);
   const file = await open(temporary, "wx", PRIVATE_FILE.mode);
   try {
@@ -84,6 +95,35 @@ export async function createFormat(folder: string, format: Format): Promise<void
     await rm(temporary, { force: true });
   }
   await syncFolder(folder);
+}
+
+export async function markMigrating(folder: string, from: number): Promise<void> {
+  await rewriteFormat(folder, MIGRATING + from, `kvorum ${version}, still migrating`);
+}
+
+export async function markMigrated(folder: string): Promise<void> {
+  await rewriteFormat(folder, FORMAT, `kvorum ${version}`);
+}
+
+/**
+ * Changes the file in place, because the lock is on it. Each step leaves valid JSON, also after a power cut: the length
+ * only changes by white space at the end, and the text is written at once, within one sector of the disk.
+ */
+async function rewriteFormat(folder: string, format: number, createdBy: string): Promise<void> {
+  const text = `${JSON.stringify({ format, engine: (await readFormat(folder))?.engine, createdBy })}\n`;
+  const file = await open(join(folder, FORMAT_FILE), "r+");
+  try {
+    const { size } = await file.stat();
+    if (size < text.length) {
+      await file.write(" ".repeat(text.length - size), size);
+      await file.sync();
+    }
+    await file.write(text.padEnd(size), 0);
+    await file.sync();
+    await file.truncate(text.length);
+  } finally {
+    await file.close();
+  }
 }
 
 function parseJson(text: string): unknown {

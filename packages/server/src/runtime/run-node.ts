@@ -37,6 +37,7 @@ import { addPeerMetrics } from "../doors/metrics/peer-metrics.js";
 import { RequestMeter } from "../doors/metrics/request-meter.js";
 import { spanObserver } from "../doors/metrics/spans.js";
 import { SlowRequests } from "../doors/traffic/slow-requests.js";
+import { openMigrated } from "../migration/migrate-folder.js";
 import { loadEngine, type OpenedStorage } from "../storage/open-storage.js";
 import { reinstateCommand } from "../tools/reinstate-folder.js";
 import { FolderSnapshots } from "../tools/snapshots.js";
@@ -100,7 +101,7 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
   if (folder.warning !== undefined) log("warn", folder.warning);
   try {
     const primitives = await createPrimitives();
-    const { storage, stats } = await openStorage(folder.storagePath, primitives).catch(asStorageError);
+    const { storage, stats } = await openMigrated(folder, openStorage, primitives, log).catch(asStorageError);
     const snapshots = config.engine === "log" ? await FolderSnapshots.open(folder.path) : undefined;
     return await startOn(config, folder, primitives, { storage, stats, snapshots, certificates }, log);
   } catch (error) {

@@ -3,11 +3,11 @@
  * so they are hard-linked; the ones that are being written are copied. The node does not pause for this. If it adds or
  * removes segments in the meantime, the copy starts again.
  */
-import { constants, copyFile, link, mkdir, open, readdir, readFile, rm, stat } from "node:fs/promises";
-import { basename, join, resolve } from "node:path";
+import { constants, copyFile, link, mkdir, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
 import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT_FILE } from "../data-folder/format-file.js";
-import { PRIVATE_FOLDER } from "../data-folder/private.js";
+import { PRIVATE_FILE, PRIVATE_FOLDER } from "../data-folder/private.js";
 import { syncFolder } from "../data-folder/sync-folder.js";
 import { createPrimitives, LOG_FOLDER, logFolderOf, ownerOf, refuseExisting } from "./log-folder.js";
 
@@ -35,7 +35,9 @@ export async function backupFolder(data: string, to: string): Promise<BackupRepo
   await mkdir(join(target, LOG_FOLDER), { recursive: true, ...PRIVATE_FOLDER });
   try {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      if (await snapshot(from, join(target, LOG_FOLDER))) return await finish(data, target);
+      // Read first: if a migration ends during the copy, the backup may still have records of the earlier format.
+      const format = await readFile(join(resolve(data), FORMAT_FILE));
+      if (await snapshot(from, join(target, LOG_FOLDER))) return await finish(data, target, format);
       await rm(join(target, LOG_FOLDER), { recursive: true });
       await mkdir(join(target, LOG_FOLDER), PRIVATE_FOLDER);
     }
@@ -89,13 +91,13 @@ async function copied(from: string, to: string, name: string): Promise<void> {
   await file.close();
 }
 
-async function finish(data: string, target: string): Promise<BackupReport> {
+async function finish(data: string, target: string, format: Buffer): Promise<BackupReport> {
   const log = join(target, LOG_FOLDER);
   const owner = await ownerOf(log, await createPrimitives());
   if (owner === undefined)
     throw new DataFolderError(`${resolve(data)} can't tell whose it is: its identity can't be read`);
   // This file is copied last: without it, the folder does not count as a backup.
-  await copied(resolve(data), target, basename(FORMAT_FILE));
+  await writeFile(join(target, FORMAT_FILE), format, { flush: true, ...PRIVATE_FILE });
   for (const folder of [log, target, resolve(target, "..")]) await syncFolder(folder);
   const names = await readdir(log);
   const sizes = await Promise.all(names.map(async (name) => (await stat(join(log, name))).size));

@@ -5,8 +5,12 @@ import { DataFolderError } from "../data-folder/errors.js";
 import { NodeDisk } from "../storage/node-disk.js";
 import { createPrimitives, LOG_FOLDER, logFolderOf } from "./log-folder.js";
 
+export interface FolderReport extends CheckReport {
+  readonly format: number;
+}
+
 /** Refused while a node uses the folder, because incomplete writes would look like damage. */
-export async function checkFolder(data: string): Promise<CheckReport> {
+export async function checkFolder(data: string): Promise<FolderReport> {
   const logFolder = await logFolderOf(data);
   const folder = await openDataFolder(data, { engine: LOG_FOLDER, createdBy: "" });
   try {
@@ -16,7 +20,7 @@ export async function checkFolder(data: string): Promise<CheckReport> {
     );
     if (report === "failed") throw new DataFolderError(`${logFolder} can't be read: see the system's log`);
     if (report === "empty") throw new DataFolderError(`${logFolder} holds no store`);
-    return report;
+    return { ...report, format: folder.format };
   } finally {
     await folder.release();
   }

@@ -1,11 +1,12 @@
 /** `kvorum reinstate`: allows a node to start again on a data folder that was refused as a copy. All data is kept. */
 import { resolve } from "node:path";
 import { systemClock } from "@kvorum/client/internal";
-import { reinstate, type Reinstated, type StorageError } from "@kvorum/core";
+import { reinstate, type Log, type Reinstated, type StorageError } from "@kvorum/core";
 import { engines } from "../config/engine.js";
 import { openDataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
 import { readFormat } from "../data-folder/format-file.js";
+import { openMigrated } from "../migration/migrate-folder.js";
 import { quoted } from "../quoted.js";
 import { loadEngine } from "../storage/open-storage.js";
 import { version } from "../version.js";
@@ -26,7 +27,7 @@ export function reinstateCommand(data: string): string {
  * Returns `fine` if the folder was not refused. Rejects with a {@link DataFolderError} if a node uses the folder, or if
  * the folder does not say which member it belongs to.
  */
-export async function reinstateFolder(data: string): Promise<Reinstated | "fine"> {
+export async function reinstateFolder(data: string, log: Log = () => {}): Promise<Reinstated | "fine"> {
   const path = resolve(data);
   const format = await readFormat(path);
   const engine = engines.find((each) => each === format?.engine);
@@ -35,7 +36,7 @@ export async function reinstateFolder(data: string): Promise<Reinstated | "fine"
   const folder = await openDataFolder(path, { engine, createdBy: `kvorum ${version}` });
   try {
     const primitives = await createPrimitives();
-    const { storage } = await openStorage(folder.storagePath, primitives);
+    const { storage } = await openMigrated(folder, openStorage, primitives, log);
     const result = await new Promise<Reinstated | StorageError | "fine" | "unreadable">((done) =>
       reinstate(primitives, storage, systemClock.wallMs(), done),
     );

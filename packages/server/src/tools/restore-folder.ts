@@ -9,11 +9,13 @@
 import { getRandomValues } from "node:crypto";
 import { constants, copyFile, mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { beginJoining, beginNewCluster, type CopyOf, type Primitives, type StorageError } from "@kvorum/core";
+import { beginJoining, beginNewCluster, type CopyOf, type Log, type Primitives, type StorageError } from "@kvorum/core";
 import type { LogStorage } from "@kvorum/store";
 import { openDataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
+import { FORMAT, markMigrating, readFormat } from "../data-folder/format-file.js";
 import { PRIVATE_FOLDER } from "../data-folder/private.js";
+import { migrateFolder } from "../migration/migrate-folder.js";
 import { openLogStorage } from "../storage/open-log-storage.js";
 import { version } from "../version.js";
 import { createPrimitives, LOG_FOLDER, logFolderOf, ownerOf, refuseExisting } from "./log-folder.js";
@@ -29,6 +31,8 @@ export interface RestoreOptions {
   readonly newCluster: string | undefined;
   /** The backup's files may be moved instead of copied: it is temporary. */
   readonly move?: boolean;
+  /** Gets the progress of migrating the backup of an earlier release. */
+  readonly log?: Log;
 }
 
 export interface Restored extends CopyOf {
@@ -36,11 +40,19 @@ export interface Restored extends CopyOf {
   readonly mode: "member" | "new-cluster";
 }
 
-export async function restoreFolder({ from, data, newCluster, move = false }: RestoreOptions): Promise<Restored> {
+export async function restoreFolder(options: RestoreOptions): Promise<Restored> {
+  const { from, data, newCluster, move = false, log = () => {} } = options;
   const source = await logFolderOf(from);
   const owner = await ownerOf(source, await createPrimitives());
   if (owner === undefined) throw new DataFolderError(`${resolve(from)} can't tell whose it is: use another backup`);
-  return await makeFolder(data, owner, newCluster, (to) => copyLog(source, to, move));
+  const format = (await readFormat(resolve(from)))?.format ?? FORMAT;
+  const restored = await makeFolder(data, owner, newCluster, async (to) => {
+    if (format < FORMAT) await markMigrating(resolve(data), format);
+    await copyLog(source, to, move);
+  });
+  // Last, because the folder is complete now: if this is interrupted, the node's start continues it.
+  if (format < FORMAT) await migrateFolder(data, log);
+  return restored;
 }
 
 /** Makes an empty data folder with which a member comes back to its cluster. The others fill it. */

@@ -86,7 +86,7 @@ describe("opening a data folder", () => {
   it("is refused if its format is older, and the message says how to move the keys", async () => {
     await put("FORMAT", JSON.stringify({ format: 1, engine: "lmdb", createdBy: "kvorum 0.1.0" }));
     expect(await refusal()).toBe(
-      `${folder} has format 1, made by kvorum 0.1.0; this Kvorum reads format 3: export its keys with the older one, and import them into a new folder`,
+      `${folder} has format 1, made by kvorum 0.1.0; this Kvorum reads formats 2 to 3: export its keys with the older one, and import them into a new folder`,
     );
   });
 

@@ -390,7 +390,7 @@ export function treeDigest(record: LocalRecord): bigint {
  * The number of values, for the index; MARK_MAX when some expire or one raced a delete, so that the record must be read
  * to know.
  */
-function markOf({ valued, expiries, versions }: StateSummary): number {
+export function markOf({ valued, expiries, versions }: StateSummary): number {
   return expiries.length > 0 || versions.length > valued ? MARK_MAX : Math.min(MARK_MAX, valued);
 }
 

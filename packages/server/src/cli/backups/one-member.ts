@@ -6,9 +6,8 @@ import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { CheckReport } from "@kvorum/store";
 import { FORMAT_FILE } from "../../data-folder/format-file.js";
-import { checkFolder } from "../../tools/check-folder.js";
+import { checkFolder, type FolderReport } from "../../tools/check-folder.js";
 import type { Cli } from "../cli.js";
 import { usageError } from "../exit.js";
 import { printable } from "../output.js";
@@ -29,7 +28,7 @@ export async function memberAtUrl(cli: Cli, options: ChoiceOptions): Promise<str
   );
 }
 
-export async function checkMemberAtUrl(cli: Cli, from: string): Promise<CheckReport> {
+export async function checkMemberAtUrl(cli: Cli, from: string): Promise<FolderReport> {
   const choice = { from, at: undefined, key: undefined };
   const member = await memberAtUrl(cli, choice);
   cli.say(`checking ${printable(member)} in a temporary folder; restore --from --rehearse checks all members`);

@@ -14,6 +14,7 @@ import {
 } from "../cli.js";
 import { failedError, messageOf, usageError } from "../exit.js";
 import { formatBytes, plural, printable } from "../output.js";
+import { progressOn } from "./folders.js";
 
 interface BackupOptions extends ClientOptions {
   readonly to: string;
@@ -177,7 +178,7 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
     restored = await restoreFrom(cli, { from, data, member, at, key, newCluster });
   } else {
     const { restoreFolder } = await import("../../tools/restore-folder.js");
-    restored = [await restoreFolder({ from: folder as string, data, newCluster })];
+    restored = [await restoreFolder({ from: folder as string, data, newCluster, log: progressOn(cli) })];
   }
   if (json === true)
     return await cli.printJson(from === undefined || member !== undefined ? restored[0] : { members: restored });

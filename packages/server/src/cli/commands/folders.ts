@@ -1,5 +1,6 @@
 /** `check`, `reinstate`: commands that work on the files of a data folder. */
 import { resolve } from "node:path";
+import type { Log } from "@kvorum/core";
 import type { CheckReport } from "@kvorum/store";
 import type { Command } from "commander";
 import { addCommand, type Cli } from "../cli.js";
@@ -8,6 +9,7 @@ import { formatBytes, plural, printable } from "../output.js";
 
 interface FolderOptions {
   readonly data: string;
+  readonly migrate?: boolean;
   readonly json?: boolean;
 }
 
@@ -16,6 +18,7 @@ const SHOWN_MAX = 20;
 export function addFolderCommands(program: Command, cli: Cli): void {
   addCommand(program, "check", "what is in a data folder, and what of it is damaged; exit code 1 where anything is")
     .requiredOption("--data <dir>", "the data folder, or a backup; no node may run on it")
+    .option("--migrate", "if an earlier release wrote the folder and nothing is damaged, migrate it now")
     .option("--json", "one JSON document on stdout")
     .action((options: FolderOptions) => check(cli, options));
 
@@ -36,7 +39,7 @@ instead.`;
 
 async function reinstate(cli: Cli, { data, json }: FolderOptions): Promise<void> {
   const { reinstateFolder } = await import("../../tools/reinstate-folder.js");
-  const result = await reinstateFolder(data);
+  const result = await reinstateFolder(data, progressOn(cli));
   const isDone = result !== "fine";
   if (json === true) return await cli.printJson({ reinstated: isDone, ...(isDone && result) });
   cli.say(
@@ -46,12 +49,23 @@ async function reinstate(cli: Cli, { data, json }: FolderOptions): Promise<void>
   );
 }
 
-async function check(cli: Cli, { data, json }: FolderOptions): Promise<void> {
+async function check(cli: Cli, { data, migrate, json }: FolderOptions): Promise<void> {
   const { checkFolder } = await import("../../tools/check-folder.js");
   const { checkMemberAtUrl, isPlace } = await import("../backups/one-member.js");
-  const report = isPlace(data) ? await checkMemberAtUrl(cli, data) : await checkFolder(data);
-  const { damagedRecords, damagedFacts, problems } = report;
-  if (damagedRecords.length + damagedFacts.length + problems.length > 0) cli.exit = exitCodes.failed;
+  const { FORMAT } = await import("../../data-folder/format-file.js");
+  let report = isPlace(data) ? await checkMemberAtUrl(cli, data) : await checkFolder(data);
+  if (report.format < FORMAT && migrate === true && damageIn(report) === 0) {
+    const { migrateFolder } = await import("../../migration/migrate-folder.js");
+    await migrateFolder(data, progressOn(cli));
+    report = await checkFolder(data);
+  }
+  if (report.format < FORMAT) {
+    cli.say(
+      `format ${report.format}, of an earlier release: start, restore and check --migrate migrate it to ${FORMAT}`,
+    );
+  }
+  const { damagedRecords } = report;
+  if (damageIn(report) > 0) cli.exit = exitCodes.failed;
   if (json === true) {
     const records = damagedRecords.map(({ partition, hash }) => ({
       partition,
@@ -60,6 +74,18 @@ async function check(cli: Cli, { data, json }: FolderOptions): Promise<void> {
     return await cli.printJson({ ...report, damagedRecords: records });
   }
   await cli.print(checkText(report));
+}
+
+function damageIn({ damagedRecords, damagedFacts, problems }: CheckReport): number {
+  return damagedRecords.length + damagedFacts.length + problems.length;
+}
+
+/** Shows the progress of a migration on stderr. */
+export function progressOn(cli: Cli): Log {
+  return (_, event, about = {}) => {
+    const details = Object.entries(about).map(([name, value]) => `${name} ${String(value)}`);
+    cli.say(printable(`${event}: ${details.join(", ")}`));
+  };
 }
 
 function checkText(report: CheckReport): string {
@@ -78,7 +104,7 @@ function checkText(report: CheckReport): string {
     lines.push(`… and ${damagedRecords.length - SHOWN_MAX} more (--json lists all)`);
   for (const name of damagedFacts) lines.push(`damaged fact: ${printable(name)}`);
   for (const problem of problems) lines.push(problem);
-  const damage = damagedRecords.length + damagedFacts.length + problems.length;
+  const damage = damageIn(report);
   lines.push(
     damage === 0
       ? "no damage"

@@ -1,0 +1,82 @@
+/**
+ * Converts the records of a data folder of format 2 (decision 60). There, a state ends with a list of past operations:
+ * a count, and 60 bytes for each. Everything before that list is a state of today, so a record shows by itself whether
+ * it still has to be converted.
+ */
+import { MalformedError, Reader } from "../../base/bytes.js";
+import { limits } from "../../base/limits.js";
+import type { Primitives } from "../../base/primitives.js";
+import type { RecordWrite, Storage, StoredRecord } from "../../ports/storage.js";
+import { decodeRecord, digestOf, RecordEncoder } from "../../replication/record.js";
+import { decodeState } from "../../versions/state-codec.js";
+import { decodeIdentity, identityMetaName } from "../api/identity.js";
+import { BucketTags, NO_TAG } from "../replica/bucket-tags.js";
+import { markOf, treeDigest } from "../replica/replica.js";
+import { States } from "../replica/states.js";
+
+const PAST_OPERATION_BYTES = 60;
+
+export class Format2Records {
+  readonly #encoder: RecordEncoder;
+  readonly #states: States;
+
+  private constructor(
+    readonly primitives: Primitives,
+    readonly tags: BucketTags,
+    /** All records are in partitions below this number. */
+    readonly partitions: number,
+  ) {
+    this.#encoder = new RecordEncoder(primitives);
+    // Only contexts need the secret.
+    this.#states = new States(primitives, new Uint8Array());
+  }
+
+  static load(primitives: Primitives, storage: Storage, done: (records: Format2Records) => void): void {
+    storage.getMeta(identityMetaName, (outcome) => {
+      const identity = decodeIdentity(primitives, outcome);
+      const partitions = typeof identity === "object" ? identity.partitions : limits.partitionsMax;
+      BucketTags.load(primitives, storage, (tags) => done(new Format2Records(primitives, tags, partitions)));
+    });
+  }
+
+  /** Undefined for a record that is converted already, and for a damaged one, which the node heals as it heals any other. */
+  convert({ partition, hash, key, value }: StoredRecord): RecordWrite | undefined {
+    const { primitives, tags } = this;
+    const old = decodeRecord(primitives, hash, value);
+    const body = old && withoutPastOperations(primitives, old.body);
+    if (old === undefined || body === undefined) return undefined;
+    const record = { ...old, body, digest: digestOf(primitives, hash, body) };
+    const tag = tags.tagFor(key);
+    return {
+      partition,
+      hash,
+      key: new Uint8Array(key),
+      value: this.#encoder.encode(hash, record).slice(),
+      digest: treeDigest(record),
+      // Format 2 did not mark a value that raced a delete.
+      mark: markOf(this.#states.summary(body)),
+      // A number that is not on disk might be given to another bucket.
+      tag: tags.factFor(tag) === undefined ? tag : NO_TAG,
+      isCold: true,
+    };
+  }
+}
+
+/**
+ * The operations are dropped, not given to a version as those it replaced: two replicas may know different ones, and
+ * would then hold different bytes for one dot (I5).
+ */
+function withoutPastOperations(primitives: Primitives, body: Uint8Array): Uint8Array | undefined {
+  try {
+    const reader = new Reader(primitives.text, body);
+    decodeState(reader);
+    if (reader.remaining === 0) return undefined;
+    const end = body.length - reader.remaining;
+    reader.raw(reader.count(PAST_OPERATION_BYTES) * PAST_OPERATION_BYTES);
+    reader.finish();
+    return body.subarray(0, end);
+  } catch (error) {
+    if (error instanceof MalformedError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,69 @@
+/** Brings a data folder of an earlier release to today's format, in place (decision 60). */
+import { createPrimitives } from "@kvorum/client/internal";
+import type { Log, Primitives } from "@kvorum/core";
+import { openDataFolder, type DataFolder } from "../data-folder/data-folder.js";
+import { DataFolderError } from "../data-folder/errors.js";
+import { FORMAT, markMigrated, markMigrating } from "../data-folder/format-file.js";
+import { loadEngine, type OpenedStorage, type OpenStorage } from "../storage/open-storage.js";
+import { convertRecords } from "./convert-records.js";
+import { refuseFormat2Holder, removeFormat2Locks } from "./format-2-lock.js";
+
+const PROGRESS_MS = 2_000;
+
+const problems = {
+  full: "the disk has no space left. Nothing is lost: make some space and start again, and the migration continues",
+  failed: "the disk failed. See the system's log, then start again, and the migration continues",
+} as const;
+
+/** Opens the storage of a folder, and migrates it first if it has an earlier format. */
+export async function openMigrated(
+  folder: DataFolder,
+  openStorage: OpenStorage,
+  primitives: Primitives,
+  log: Log,
+): Promise<OpenedStorage> {
+  const { path, storagePath, format } = folder;
+  if (format === FORMAT) return await openStorage(storagePath, primitives);
+  log("info", "migrating the data folder", { folder: path, from: format, to: FORMAT });
+  await markMigrating(path, format);
+  // The earlier release takes its lock and then reads FORMAT. So it has the lock by now, or it will refuse the folder.
+  await refuseFormat2Holder(path);
+  const opened = await openStorage(storagePath, primitives);
+  try {
+    await migrate(folder, opened, primitives, log);
+    return opened;
+  } catch (error) {
+    await new Promise<void>((done) => opened.storage.close(done));
+    throw error;
+  }
+}
+
+/** Migrates an existing folder of the log engine on which no node runs. */
+export async function migrateFolder(data: string, log: Log): Promise<void> {
+  const folder = await openDataFolder(data, { engine: "log", createdBy: "" });
+  try {
+    if (folder.format === FORMAT) return;
+    const { storage } = await openMigrated(folder, await loadEngine("log"), await createPrimitives(), log);
+    await new Promise<void>((done) => storage.close(done));
+  } finally {
+    await folder.release();
+  }
+}
+
+async function migrate(folder: DataFolder, opened: OpenedStorage, primitives: Primitives, log: Log): Promise<void> {
+  const { path, storagePath } = folder;
+  const beganMs = performance.now();
+  let shownMs = beganMs;
+  const onProgress = (records: number, share: number): void => {
+    if (performance.now() - shownMs < PROGRESS_MS) return;
+    shownMs = performance.now();
+    log("info", "migrating the data folder", { percent: Math.floor(share * 100), records });
+  };
+  const { records, unreadable, error } = await convertRecords(opened, primitives, { onProgress });
+  if (error !== undefined) throw new DataFolderError(`${path} is not completely migrated: ${problems[error]}`);
+  for (const each of [path, storagePath]) await removeFormat2Locks(each);
+  // A record that could not be read this time may be readable at the next start, and must then be converted.
+  if (unreadable > 0) return log("warn", "the data folder is migrated, except for damaged records", { records });
+  await markMigrated(path);
+  log("info", "the data folder is migrated", { records, ms: Math.round(performance.now() - beganMs) });
+}
