@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# `bash test/checker.sh NAME` prints the path of a program that checks files in deploy/. Where it is missing, it is installed for the tests alone,
-# into node_modules: the programs of Kubernetes from conda-forge, by micromamba, and promtool from Debian's package prometheus. Ends with another code than 0 if that fails.
+# `bash test/checker.sh NAME` prints the path of a program that tests need. Where it is missing, it is installed for the tests alone,
+# into node_modules: the programs of Kubernetes and SeaweedFS from conda-forge, by micromamba, and promtool from Debian's package prometheus. Ends with another code than 0 if that fails.
 set -euo pipefail
 name=$1
 command -v "$name" && exit 0
@@ -16,6 +16,7 @@ if [[ ! -x $tools/$name ]]; then
     kubectl) from_conda kubernetes-client ;;
     kube-apiserver) from_conda kubernetes-server ;;
     etcd) from_conda etcd ;;
+    weed) from_conda seaweedfs ;;
     promtool)
       timeout 60 apt-get download -qq prometheus >&2 || { timeout 60 apt-get update -qq && timeout 60 apt-get download -qq prometheus; } >&2
       dpkg -x prometheus_*.deb .

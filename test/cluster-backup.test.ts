@@ -1,40 +1,38 @@
 /**
- * Backups of a whole cluster to a server that speaks the protocol of S3, while clients write. After all data folders are lost, a restore brings back
+ * Backups of a whole cluster to a bucket of SeaweedFS with Object Lock, while clients write. After all data folders are lost, a restore brings back
  * every write that was acknowledged before the backup began, and nothing that was deleted before.
  */
 import { once } from "node:events";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import S3rver from "s3rver";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { PutObjectLockConfigurationCommand } from "@aws-sdk/client-s3";
+import { afterAll, beforeEach, expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
-import { freePort } from "./support/node.js";
 import { kvorum, spawnKvorum } from "./support/program.js";
+import { startS3, type S3Server } from "./support/s3-server.js";
 import { until } from "./support/until.js";
 
 const cluster = useCluster();
-const PLACE = "s3://backups/kvorum";
+const BUCKET = "my.backups";
+const PLACE = `s3://${BUCKET}/./kvorum`;
 const KEYS = Array.from({ length: 60 }, (_, i) => `k${i}`);
 const third = (rest: number): readonly string[] => KEYS.filter((_, i) => i % 3 === rest);
 
-let server: S3rver;
+let server: S3Server | undefined;
 let env: Readonly<Record<string, string>>;
 let keyFile: string;
 
-beforeAll(async () => {
-  const port = await freePort();
-  server = new S3rver({
-    ...{ port, address: "127.0.0.1", silent: true, directory: join(cluster().folder, "s3") },
-    configureBuckets: [{ name: "backups", configs: [] }],
-  });
-  await server.run();
-  // The server knows these credentials, and refuses requests with another signature.
-  const credentials = { AWS_ACCESS_KEY_ID: "S3RVER", AWS_SECRET_ACCESS_KEY: "S3RVER" };
-  env = { ...credentials, AWS_ENDPOINT_URL: `http://127.0.0.1:${port}` };
+beforeEach(async (context) => {
+  if (server !== undefined) return;
+  server = await startS3(join(cluster().folder, "s3"), BUCKET, context);
+  const Rule = { DefaultRetention: { Mode: "COMPLIANCE", Days: 1 } } as const;
+  const ObjectLockConfiguration = { ObjectLockEnabled: "Enabled", Rule } as const;
+  await server.client.send(new PutObjectLockConfigurationCommand({ Bucket: BUCKET, ObjectLockConfiguration }));
+  env = server.env;
   keyFile = join(cluster().folder, "backup.key");
 });
-afterAll(() => server.close());
+afterAll(() => server?.stop());
 
 async function json<T>(...args: readonly string[]): Promise<T> {
   const { code, stdout, stderr } = await kvorum([...args, "--json"], { env });

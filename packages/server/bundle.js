@@ -10,7 +10,8 @@ import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
 const pathOf = (name) => fileURLToPath(new URL(name, import.meta.url));
-const { dependencies, peerDependencies, version } = JSON.parse(readFileSync(pathOf("package.json"), "utf8"));
+const manifest = JSON.parse(readFileSync(pathOf("package.json"), "utf8"));
+const { dependencies, optionalDependencies, peerDependencies, version } = manifest;
 /** Small packages of the command line: finding them would take longer than most commands run. */
 const inside = ["commander", "picocolors", "cli-table3"];
 const isOutside = (name) => !name.startsWith("@kvorum/") && !inside.includes(name);
@@ -71,6 +72,6 @@ if (process.argv.includes("--one-file")) {
     banner: { js: require },
     outdir: pathOf("dist/bundle"),
     splitting: true,
-    external: Object.keys({ ...dependencies, ...peerDependencies }).filter(isOutside),
+    external: Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies }).filter(isOutside),
   });
 }

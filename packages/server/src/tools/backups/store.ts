@@ -5,7 +5,6 @@
 import { resolve } from "node:path";
 import { ConfigError } from "../../config/config-error.js";
 import { FolderStore } from "./folder-store.js";
-import type { S3Settings } from "./s3-store.js";
 
 export interface ListedFile {
   readonly name: string;
@@ -33,7 +32,7 @@ export interface BackupStore {
 const S3_ADDRESS = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,62})(?:\/([A-Za-z0-9._/-]*))?$/;
 
 /**
- * Opens `place`: a folder, or `s3://BUCKET/FOLDER` with the environment variables of the AWS command line.
+ * Opens `place`: a folder, or `s3://BUCKET/FOLDER` with the environment variables and profiles of the AWS command line.
  *
  * @throws ConfigError with what is wrong or missing
  */
@@ -52,20 +51,27 @@ export async function openStore(
       `${JSON.stringify(place)} is no address such as s3://BUCKET/FOLDER, with a folder of A-Z a-z 0-9 . _ - /`,
     );
   }
+  const address = { bucket, folder: plainFolder(folder, place) };
   // Loaded here, because backups into a folder need no client for S3.
-  const { S3Store } = await import("./s3-store.js");
-  return new S3Store(place, bucket, folder.replace(/\/+$/, ""), settingsOf(env));
+  const { S3Store } = await import("./s3-store.js").catch(notInstalled);
+  return new S3Store(place, address, env);
 }
 
-function settingsOf(env: Readonly<Record<string, string | undefined>>): S3Settings {
-  const [accessKeyId, secretAccessKey] = [env["AWS_ACCESS_KEY_ID"], env["AWS_SECRET_ACCESS_KEY"]];
-  if (!accessKeyId || !secretAccessKey) {
-    throw new ConfigError("s3:// needs the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+/** Resolves `.` and `..`. Servers and proxies do so in the path of a file, but not in the prefix of a listing. */
+function plainFolder(folder: string, place: string): string {
+  const parts: string[] = [];
+  for (const part of folder.split("/")) {
+    if (part !== "." && part !== "..") parts.push(part);
+    else if (part === ".." && parts.pop() === undefined)
+      throw new ConfigError(`${JSON.stringify(place)} leads out of its bucket`);
   }
-  const endpoint = env["AWS_ENDPOINT_URL_S3"] || env["AWS_ENDPOINT_URL"] || undefined;
-  if (endpoint !== undefined && !URL.canParse(endpoint)) {
-    throw new ConfigError(`AWS_ENDPOINT_URL is ${JSON.stringify(endpoint)}: a URL such as https://minio.example:9000`);
-  }
-  const region = env["AWS_REGION"] || env["AWS_DEFAULT_REGION"] || "us-east-1";
-  return { accessKeyId, secretAccessKey, sessionToken: env["AWS_SESSION_TOKEN"] || undefined, endpoint, region };
+  return parts.join("/").replace(/\/+$/, "");
+}
+
+function notInstalled(error: NodeJS.ErrnoException): never {
+  if (error.code !== "ERR_MODULE_NOT_FOUND") throw error;
+  throw new ConfigError(
+    "s3:// needs the optional package @aws-sdk/client-s3, which is not installed: run `npm install @aws-sdk/client-s3` where kvorum is installed",
+    { cause: error },
+  );
 }

@@ -1,0 +1,203 @@
+/** The store for S3 against servers on loopback that fail on purpose. test/cluster-backup.test.ts uses a real one. */
+import { createHash, randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { createServer as createSecureServer } from "node:https";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { issueAuthority, issueFor, type Issue } from "../../../src/tls/issue.js";
+import { ExpiredKeysError } from "../../../src/tools/backups/place-errors.js";
+import { S3Store } from "../../../src/tools/backups/s3-store.js";
+import { openStore } from "../../../src/tools/backups/store.js";
+import { wholeOf } from "../../../src/tools/read-backup.js";
+
+type Handler = (response: ServerResponse, request: IncomingMessage) => unknown;
+
+const FILE = randomBytes(3_000_000);
+const KEYS = { AWS_ACCESS_KEY_ID: "dummy", AWS_SECRET_ACCESS_KEY: "dummy" };
+let folder: string;
+let server: Server | undefined;
+let seen: { url: string; headers: IncomingMessage["headers"]; body: Buffer }[];
+
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), "kvorum-s3-"));
+  seen = [];
+  for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) vi.stubEnv(name, undefined);
+  setEnv({ AWS_EC2_METADATA_DISABLED: "true", AWS_ENDPOINT_URL: "http://127.0.0.1:1" });
+  setEnv({ AWS_CONFIG_FILE: join(folder, "config"), AWS_SHARED_CREDENTIALS_FILE: join(folder, "credentials") });
+});
+afterEach(async () => {
+  server?.close().closeAllConnections();
+  vi.unstubAllEnvs();
+  await rm(folder, { recursive: true, force: true });
+});
+
+function setEnv(env: Readonly<Record<string, string | undefined>>): void {
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+}
+
+/** Answers each request with the next handler, and all further ones with the last. */
+async function serve(handlers: readonly Handler[], tls?: Issue): Promise<string> {
+  const handle = (request: IncomingMessage, response: ServerResponse): void =>
+    void wholeOf(request).then((body) => {
+      seen.push({ url: request.url ?? "", headers: request.headers, body });
+      (handlers[seen.length - 1] ?? handlers.at(-1))?.(response, request);
+    });
+  server = tls === undefined ? createServer(handle) : createSecureServer(tls, handle);
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const url = `${tls === undefined ? "http" : "https"}://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  setEnv({ AWS_ENDPOINT_URL: url });
+  return url;
+}
+
+function storeWith(env: Readonly<Record<string, string | undefined>>): S3Store {
+  setEnv(env);
+  return new S3Store("s3://my.bucket/k", { bucket: "my.bucket", folder: "k" }, process.env, [1, 1, 1, 1, 1]);
+}
+
+const ok: Handler = (response) => response.end();
+const reset: Handler = (response) => response.destroy();
+const refusal =
+  (status: number, code: string, headers = {}): Handler =>
+  (response) =>
+    response.writeHead(status, headers).end(`<Error><Code>${code}</Code><Message>No.</Message></Error>`);
+const listing =
+  (xml: string): Handler =>
+  (response) =>
+    response.end(`<ListBucketResult>${xml}</ListBucketResult>`);
+/** Who signed the last request, and for which region. */
+const signer = (): string =>
+  /Credential=(\w+)\/\d+\/([\w-]+)/
+    .exec(seen.at(-1)?.headers.authorization ?? "")
+    ?.slice(1)
+    .join(" ") ?? "";
+
+it("repeats an upload with all its bytes, and with the checksums that Object Lock and policies ask for", async () => {
+  await serve([refusal(400, "RequestTimeout"), reset, refusal(503, "SlowDown"), ok]);
+  await storeWith(KEYS).put("f", Readable.from([FILE]));
+  expect(seen.map(({ body }) => body.equals(FILE))).toEqual([true, true, true, true]);
+  expect(seen[3]?.url).toMatch(/^\/my\.bucket\/k\/f\b/);
+  expect(seen[3]?.headers).toMatchObject({
+    "content-md5": createHash("md5").update(FILE).digest("base64"),
+    "x-amz-content-sha256": createHash("sha256").update(FILE).digest("hex"),
+  });
+});
+
+it("gives up at once on a refusal, and after some attempts on a fault", async () => {
+  await serve([refusal(403, "AccessDenied"), refusal(500, "InternalError")]);
+  await expect(storeWith(KEYS).remove("f")).rejects.toThrow(/DELETE s3:\/\/my.bucket\/k\/f .*403 AccessDenied/);
+  expect(seen).toHaveLength(1);
+  await expect(storeWith(KEYS).remove("f")).rejects.toThrow("500 InternalError");
+  expect(seen).toHaveLength(7);
+});
+
+it.each([true, false])("goes on with a download that is cut again and again (ranges: %s)", async (hasRanges) => {
+  await serve([
+    (response, { headers }) => {
+      const from = hasRanges ? Number(/\d+/.exec(headers.range ?? "0")?.[0]) : 0;
+      const range = from > 0 && { "content-range": `bytes ${from}-${FILE.length - 1}/${FILE.length}` };
+      response.writeHead(from > 0 ? 206 : 200, { etag: '"e"', "content-length": FILE.length - from, ...range });
+      if (seen.length === 9) response.end(FILE.subarray(from));
+      else response.write(FILE.subarray(from, seen.length * 300_000), () => response.socket?.end());
+    },
+  ]);
+  expect((await wholeOf(await storeWith(KEYS).get("f"))).equals(FILE)).toBe(true);
+  expect(seen.at(-1)?.headers["if-match"]).toBe('"e"');
+});
+
+it("lists all pages, with sizes, and knows archived files from those that can be read", async () => {
+  const file = (name: string, storage: string, more = ""): string =>
+    `<Contents><Key>k/${name}</Key><Size>7</Size><StorageClass>${storage}</StorageClass>${more}</Contents>`;
+  const fetched = "<RestoreStatus><RestoreExpiryDate>2099-01-01T00:00:00Z</RestoreExpiryDate></RestoreStatus>";
+  await serve([
+    listing(`${file("a", "GLACIER")}${file("b", "GLACIER_IR")}<NextContinuationToken>t</NextContinuationToken>`),
+    listing(file("c", "DEEP_ARCHIVE") + file("d", "GLACIER", fetched)),
+  ]);
+  const files = await storeWith(KEYS).list("");
+  expect(files.map(({ name, bytes, isArchived }) => `${name} ${bytes} ${isArchived}`)).toEqual([
+    ...["a 7 true", "b 7 false", "c 7 true", "d 7 false"],
+  ]);
+  expect(seen[1]?.url).toContain("continuation-token=t");
+});
+
+it("follows a bucket to its region", async () => {
+  await serve([refusal(301, "PermanentRedirect", { "x-amz-bucket-region": "eu-north-1" }), ok]);
+  await storeWith(KEYS).put("f", Readable.from([FILE]));
+  expect([signer(), seen[1]?.body.length]).toEqual(["dummy eu-north-1", FILE.length]);
+});
+
+it("takes keys, region and server from a profile, and reads it again when its token has expired", async () => {
+  const write = (id: string): Promise<void> =>
+    writeFile(join(folder, "credentials"), `[p]\naws_access_key_id=${id}\naws_secret_access_key=dummy\n`);
+  const url = await serve([ok, refusal(400, "ExpiredToken"), ok]);
+  await writeFile(join(folder, "config"), `[profile p]\nregion=eu-west-3\nendpoint_url=${url}\n`);
+  await write("old");
+  const store = storeWith({ AWS_PROFILE: "p", AWS_ENDPOINT_URL: undefined });
+  await store.remove("f");
+  expect(signer()).toBe("old eu-west-3");
+  await write("new");
+  await store.remove("f");
+  expect(signer()).toBe("new eu-west-3");
+});
+
+it("prefers the environment to profiles, and says when its token has expired", async () => {
+  await serve([ok, ok, refusal(400, "ExpiredToken")]);
+  await writeFile(join(folder, "config"), "[default]\nregion=eu-west-3\n");
+  await storeWith(KEYS).remove("f");
+  expect(signer()).toBe("dummy us-east-1");
+  const store = storeWith({ AWS_PROFILE: "other", AWS_DEFAULT_REGION: "eu-south-1", AWS_SESSION_TOKEN: "t" });
+  await store.remove("f");
+  expect([signer(), seen[1]?.headers["x-amz-security-token"]]).toEqual(["dummy eu-south-1", "t"]);
+  await expect(store.remove("f")).rejects.toThrow(ExpiredKeysError);
+  expect(seen).toHaveLength(3);
+});
+
+it("takes the role of a pod from its agent", async () => {
+  const role = { AccessKeyId: "pod", SecretAccessKey: "dummy", Token: "t", Expiration: "2099-01-01T00:00:00Z" };
+  const url = await serve([(response) => response.end(JSON.stringify(role)), ok]);
+  await storeWith({ AWS_CONTAINER_CREDENTIALS_FULL_URI: `${url}/role` }).remove("f");
+  expect([seen[0]?.url, signer()]).toEqual(["/role", "pod us-east-1"]);
+});
+
+it("takes the role of a service account, and trusts the authorities of AWS_CA_BUNDLE", async () => {
+  const authority = await issueAuthority(1);
+  const role = `<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>
+    <AccessKeyId>account</AccessKeyId><SecretAccessKey>dummy</SecretAccessKey><SessionToken>t</SessionToken>
+    </Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`;
+  const tls = await issueFor({ role: "member", names: ["s3"] }, ["127.0.0.1"], authority, 1);
+  await serve([(response) => response.end(role), ok], tls);
+  await expect(storeWith(KEYS).remove("f")).rejects.toThrow("AWS_CA_BUNDLE names");
+  await writeFile(join(folder, "ca"), authority.cert);
+  await writeFile(join(folder, "token"), "dummy-token");
+  await storeWith({
+    ...{ AWS_ACCESS_KEY_ID: undefined, AWS_SECRET_ACCESS_KEY: undefined, AWS_CA_BUNDLE: join(folder, "ca") },
+    ...{ AWS_WEB_IDENTITY_TOKEN_FILE: join(folder, "token"), AWS_ROLE_ARN: "arn:aws:iam::000000000000:role/dummy" },
+  }).remove("f");
+  expect([seen[0]?.body.toString(), signer()]).toEqual([expect.stringContaining("dummy-token"), "account us-east-1"]);
+});
+
+it.each(["./k", "k/.", "a/../k/"])("lists s3://b/%s where it stores", async (path) => {
+  await serve([ok, listing("")]);
+  setEnv(KEYS);
+  const store = await openStore(`s3://bucket/${path}`, process.env);
+  await store.put("files/f", Readable.from([]));
+  await store.list("files/");
+  expect(seen.map(({ url }) => decodeURIComponent(url))).toEqual([
+    expect.stringMatching(/^\/bucket\/k\/files\/f\b/),
+    expect.stringMatching(/prefix=k\/files\/$/),
+  ]);
+});
+
+it("says what is wrong with an address or a variable", async () => {
+  const opened = (place: string, env = {}): Promise<unknown> => openStore(place, { ...process.env, ...env });
+  await expect(opened("s3://my_bucket/x")).rejects.toThrow("s3://BUCKET/FOLDER");
+  await expect(opened("s3://bucket/../x")).rejects.toThrow("leads out of its bucket");
+  await expect(opened("gs://bucket")).rejects.toThrow("neither a folder nor an address such as s3://");
+  await expect(opened("s3://bucket", { AWS_ENDPOINT_URL: "minio:9000" })).rejects.toThrow("a URL such as");
+  await expect(opened("s3://bucket", { AWS_CA_BUNDLE: join(folder, "no") })).rejects.toThrow("AWS_CA_BUNDLE is");
+  await expect(storeWith({}).list("")).rejects.toThrow("set AWS_ACCESS_KEY_ID");
+});
