@@ -22,6 +22,7 @@ import { parseLifetime } from "../config/duration.js";
 import { CliError, exitCodes, failedError, problemError, usageError, type Problem } from "./exit.js";
 import { readAll } from "./io.js";
 import { jsonOf, query, segment, type HttpClient, type HttpReply, type LazyBody } from "./http-client.js";
+import { downloadSnapshot } from "./snapshot-download.js";
 
 /** One value of a key, as the envelope shows it. */
 export interface SiblingView {
@@ -215,16 +216,13 @@ export class KvorumApi {
    * without `have`, the stream has version 1.
    */
   async backup(have?: readonly string[]): Promise<Readable> {
-    const path = "/v1/backup";
-    const order = have && {
-      body: Buffer.from(JSON.stringify({ have })),
-      headers: { "content-type": "application/json" },
-    };
-    const request =
-      order === undefined ? ({ method: "GET", path } as const) : ({ method: "POST", path, ...order } as const);
-    const { status, headers, body } = await this.http.download(request);
-    if (status !== 200) expect({ status, headers, body: await readAll(body) }, 200);
-    return body;
+    const body = have && Buffer.from(JSON.stringify({ have }));
+    return await downloadSnapshot(async (headers) => {
+      const order = body && ({ method: "POST", body, headers: { ...headers, "content-type": "application/json" } } as const);
+      const reply = await this.http.download({ method: "GET", path: "/v1/backup", headers, ...order });
+      if (reply.status !== 200) expect({ ...reply, body: await readAll(reply.body) }, 200);
+      return reply;
+    });
   }
 
   /** The whole document, also with fields that the type does not list: `--json` prints them. */

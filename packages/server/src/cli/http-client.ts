@@ -47,8 +47,12 @@ export class ConnectionError extends CliError {
   ) {
     const detail = `no answer from ${url}: ${messageOf(cause) || (cause.code ?? "the connection broke")}${adviceFor(url, cause)}`;
     super(exitCodes.failed, { type: "urn:kvorum:unreachable", title: "No answer", detail, effect });
-    this.isUnconnected = neverConnected.has(cause.code ?? "");
+    this.code = cause.code ?? "";
+    this.isUnconnected = neverConnected.has(this.code);
   }
+
+  /** The system's code, such as `ECONNRESET`; empty if there is none. */
+  readonly code: string;
 
   /** There was no connection at all, so another node can be asked the same. */
   readonly isUnconnected: boolean;
@@ -167,6 +171,8 @@ export class HttpClient {
       });
       outgoing.on("error", (error) => reject(this.#failure(outgoing, error)));
       outgoing.on("response", (incoming: IncomingMessage) => {
+        outgoing.setTimeout(0);
+        endIfSilent(incoming, this.#silenceMs);
         resolve({ status: incoming.statusCode ?? 0, headers: flat(incoming), body: incoming });
       });
       sendBody(outgoing, request);
@@ -228,6 +234,22 @@ export class HttpClient {
 
 /** The server had already closed this kept-alive connection when the request was sent. */
 class StaleConnection extends ConnectionError {}
+
+/** In so many steps a download's silence is measured. */
+const SILENCE_STEPS = 10;
+
+/** While bytes wait for our reader, the socket is paused. That time is not the server's silence. */
+function endIfSilent(incoming: IncomingMessage, silenceMs: number): void {
+  const { socket } = incoming;
+  let bytesRead = socket.bytesRead;
+  let steps = 0;
+  const timer = setInterval(() => {
+    steps = socket.bytesRead > bytesRead || incoming.readableLength > 0 ? 0 : steps + 1;
+    bytesRead = socket.bytesRead;
+    if (steps > SILENCE_STEPS) incoming.destroy(new Error(`silent for ${silenceMs / 1000} seconds`));
+  }, silenceMs / SILENCE_STEPS).unref();
+  incoming.once("close", () => clearInterval(timer));
+}
 
 function isOffered(body: HttpRequest["body"], offer: boolean | undefined): boolean {
   return body !== undefined && ("open" in body || offer === true);

@@ -3,7 +3,7 @@
  * number of files and a checksum of all bytes. An incomplete stream has no such end and is refused. The contents of
  * files that the reader already has are left out.
  */
-import { createHash } from "node:crypto";
+import { createHash, type Hash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { DataFolderError } from "../data-folder/errors.js";
 
@@ -51,14 +51,37 @@ export function streamBytes(files: readonly BackupFile[], held?: HeldIds): numbe
   return sum;
 }
 
-export async function* backupStream(files: readonly BackupFile[], held?: HeldIds): AsyncGenerator<Buffer> {
-  const hash = createHash("sha256");
+/** The state of a stream before one of its files. */
+export interface Checkpoint {
+  readonly offset: number;
+  readonly hash: Hash;
+}
+
+/**
+ * The stream from `offset` on. It adds to `checkpoints`, one for each file: with those of an earlier stream of the same
+ * files, at most one file is read again for the checksum.
+ */
+export async function* backupStream(
+  files: readonly BackupFile[],
+  held?: HeldIds,
+  { offset, checkpoints }: { readonly offset: number; readonly checkpoints: Checkpoint[] } = { offset: 0, checkpoints: [] },
+): AsyncGenerator<Buffer> {
+  const first = checkpoints.findLastIndex((each) => each.offset <= offset);
+  const hash = checkpoints[first]?.hash.copy() ?? createHash("sha256");
+  let at = checkpoints[first]?.offset ?? 0;
+  const unsent = (bytes: Buffer): Buffer => {
+    const skipped = Math.max(0, offset - at);
+    at += bytes.length;
+    return bytes.subarray(skipped);
+  };
   const said = (bytes: Buffer): Buffer => {
     hash.update(bytes);
-    return bytes;
+    return unsent(bytes);
   };
-  yield said(Buffer.concat([MAGIC, Buffer.from([held === undefined ? 1 : STREAM_VERSION])]));
-  for (const file of files) {
+  if (first < 0) yield said(Buffer.concat([MAGIC, Buffer.from([held === undefined ? 1 : STREAM_VERSION])]));
+  for (const [index, file] of files.entries()) {
+    if (index < first) continue;
+    checkpoints[index] ??= { offset: at, hash: hash.copy() };
     const mark = markOf(file, held);
     yield said(fileHead(mark, file));
     let left = mark === marks.held ? 0 : file.bytes;
@@ -75,7 +98,7 @@ export async function* backupStream(files: readonly BackupFile[], held?: HeldIds
   end.writeUInt8(marks.end);
   end.writeUInt32BE(files.length, 1);
   yield said(end);
-  yield hash.digest();
+  yield unsent(hash.digest());
 }
 
 function fileHead(mark: number, { name, bytes, id }: BackupFile): Buffer {

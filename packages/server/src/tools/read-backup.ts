@@ -38,7 +38,16 @@ export async function readBackup(
   source: AsyncIterable<Uint8Array>,
   store: (file: StreamedFile) => Promise<void>,
 ): Promise<number> {
-  const stream = new Bytes(source);
+  const chunks = source[Symbol.asyncIterator]();
+  try {
+    return await readFiles(new Bytes(chunks), store);
+  } finally {
+    // A member sends no other backup while this one is open.
+    await chunks.return?.();
+  }
+}
+
+async function readFiles(stream: Bytes, store: (file: StreamedFile) => Promise<void>): Promise<number> {
   const begin = await stream.exactly(MAGIC.length + 1);
   if (!begin.subarray(0, MAGIC.length).equals(MAGIC)) throw new BrokenBackupError("what came is no backup");
   const version = begin[MAGIC.length] as number;
@@ -83,8 +92,8 @@ class Bytes {
   readonly #hash = createHash("sha256");
   #held: Buffer = Buffer.alloc(0);
 
-  constructor(source: AsyncIterable<Uint8Array>) {
-    this.#chunks = source[Symbol.asyncIterator]();
+  constructor(chunks: AsyncIterator<Uint8Array>) {
+    this.#chunks = chunks;
   }
 
   async exactly(size: number): Promise<Buffer> {

@@ -1,6 +1,7 @@
 /**
  * Backups of a running node over HTTP. Each is a snapshot in a folder of its own inside the data folder, which is
  * deleted when it has been sent, or at the next start if the process ended before that. There is only one at a time.
+ * A snapshot that its reader has named outlives its connection for a while, so that the reader can ask for the rest.
  */
 import { createHash } from "node:crypto";
 import { open, readdir, rm, stat } from "node:fs/promises";
@@ -8,16 +9,33 @@ import { basename, join } from "node:path";
 import { Readable } from "node:stream";
 import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT_FILE } from "../data-folder/format-file.js";
-import type { Snapshots } from "../doors/http/snapshots.js";
+import type { Resuming, Snapshot, Snapshots } from "../doors/http/snapshots.js";
 import { backupFolder } from "./backup-folder.js";
-import { backupStream, ID_BYTES, streamBytes, type BackupFile } from "./backup-stream.js";
+import { backupStream, ID_BYTES, streamBytes, type BackupFile, type Checkpoint, type HeldIds } from "./backup-stream.js";
 import { LOG_FOLDER } from "./log-folder.js";
 
 /** While this folder exists, its hard links keep old segments on the disk, so merging frees no space. */
 const SNAPSHOT_FOLDER = "backup.tmp";
 
+/** How long a named snapshot is kept after its connection was cut. The reader may have been killed. */
+const KEPT_MS = 60_000;
+/** The same if the reader had stopped reading: it may be uploading one file over a slow line. */
+const KEPT_FOR_SLOW_MS = 3_600_000;
+
+interface Taken {
+  readonly name: string | undefined;
+  readonly files: readonly BackupFile[];
+  readonly held: HeldIds;
+  readonly checkpoints: Checkpoint[];
+  /** Undefined while no connection reads it. */
+  stream?: Readable | undefined;
+  expiry?: NodeJS.Timeout;
+}
+
 export class FolderSnapshots implements Snapshots {
-  #isTaken = false;
+  #taken: Taken | undefined;
+  #isTaking = false;
+  #cleared: Promise<void> = Promise.resolve();
 
   private constructor(readonly data: string) {}
 
@@ -27,30 +45,62 @@ export class FolderSnapshots implements Snapshots {
     return new FolderSnapshots(data);
   }
 
-  async take(heldIds?: readonly string[]): ReturnType<Snapshots["take"]> {
-    if (this.#isTaken) return { kind: "busy" };
-    this.#isTaken = true;
-    const folder = join(this.data, SNAPSHOT_FOLDER);
+  async take(heldIds?: readonly string[], resuming?: Resuming): ReturnType<Snapshots["take"]> {
+    const { name, offset = 0 } = resuming ?? {};
+    if (name !== undefined && this.#taken?.name === name) return this.#send(this.#taken, offset);
+    if (offset > 0) return { kind: "gone" };
+    // A snapshot that is only kept gives way, so that a killed reader delays no other.
+    if (this.#isTaking || this.#taken?.stream !== undefined) return { kind: "busy" };
+    this.#isTaking = true;
     try {
+      await this.#clear();
+      const folder = join(this.data, SNAPSHOT_FOLDER);
       await backupFolder(this.data, folder);
-      const files = await filesOf(folder);
-      const held = heldIds && new Set(heldIds);
-      const stream = Readable.from(backupStream(files, held), { objectMode: false, highWaterMark: 1 });
-      const discard = async (): Promise<void> => {
-        stream.destroy();
-        await this.#clear(folder);
-      };
-      return { kind: "snapshot", bytes: streamBytes(files, held), stream, discard };
+      this.#taken = { name, files: await filesOf(folder), held: heldIds && new Set(heldIds), checkpoints: [] };
+      return this.#send(this.#taken, 0);
     } catch (error) {
-      await this.#clear(folder);
+      await this.#clear();
       if (error instanceof DataFolderError) return { kind: "failed", reason: error.message };
       throw error;
+    } finally {
+      this.#isTaking = false;
     }
   }
 
-  async #clear(folder: string): Promise<void> {
-    await rm(folder, { recursive: true, force: true });
-    this.#isTaken = false;
+  #send(taken: Taken, offset: number): Snapshot {
+    const { files, held, checkpoints } = taken;
+    const bytes = streamBytes(files, held);
+    let readAtMs = performance.now();
+    async function* contents(): AsyncGenerator<Buffer> {
+      if (offset >= bytes) return;
+      for await (const chunk of backupStream(files, held, { offset, checkpoints })) {
+        readAtMs = performance.now();
+        if (chunk.length > 0) yield chunk;
+      }
+    }
+    const stream = Readable.from(contents(), { objectMode: false, highWaterMark: 1 });
+    // The reader may notice the end of its earlier connection before we do.
+    taken.stream?.destroy();
+    clearTimeout(taken.expiry);
+    taken.stream = offset < bytes ? stream : undefined;
+    const discard = async (): Promise<void> => {
+      stream.destroy();
+      if (this.#taken !== taken) return;
+      if (taken.name === undefined || offset >= bytes) return await this.#clear();
+      if (taken.stream !== stream) return;
+      taken.stream = undefined;
+      const keptMs = performance.now() - readAtMs < KEPT_MS ? KEPT_MS : KEPT_FOR_SLOW_MS;
+      // If this fails, the next snapshot tries again, and reports it.
+      taken.expiry = setTimeout(() => void this.#clear().catch(() => {}), keptMs).unref();
+    };
+    return { kind: "snapshot", bytes, stream, discard };
+  }
+
+  #clear(): Promise<void> {
+    clearTimeout(this.#taken?.expiry);
+    this.#taken = undefined;
+    const remove = (): Promise<void> => rm(join(this.data, SNAPSHOT_FOLDER), { recursive: true, force: true });
+    return (this.#cleared = this.#cleared.then(remove, remove));
   }
 }
 

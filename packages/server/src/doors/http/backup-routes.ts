@@ -8,7 +8,7 @@ import { readDocument } from "./json-body.js";
 import { ProblemError } from "./problem.js";
 import type { Route } from "./routes.js";
 import { backupOrder } from "./schemas.js";
-import type { Snapshots } from "./snapshots.js";
+import { LENGTH_HEADER, OFFSET_HEADER, SNAPSHOT_HEADER, type Resuming, type Snapshots } from "./snapshots.js";
 import { parseQuery, type Target } from "./target.js";
 
 export const BACKUP_TYPE = "application/vnd.kvorum.backup";
@@ -44,9 +44,19 @@ function snapshotsOf({ door: { snapshots } }: Exchange): Snapshots {
   return snapshots;
 }
 
+function resumingOf({ request: { headers } }: Exchange): Resuming | undefined {
+  const name = headers[SNAPSHOT_HEADER.toLowerCase()];
+  const offset = headers[OFFSET_HEADER.toLowerCase()];
+  if (name === undefined && offset === undefined) return undefined;
+  if (/^[\w-]{16,64}$/.test(String(name)) && /^\d{1,15}$/.test(String(offset ?? 0)))
+    return { name: String(name), offset: Number(offset ?? 0) };
+  throw new ProblemError("bad-parameter", `${SNAPSHOT_HEADER} is 16-64 of A-Z a-z 0-9 _ -, and ${OFFSET_HEADER} a number of bytes`);
+}
+
 function take(exchange: Exchange, snapshots: Snapshots, have?: readonly string[]): void {
-  snapshots.take(have).then(
-    (taken) => exchange.run(() => send(exchange, taken)),
+  const resuming = resumingOf(exchange);
+  snapshots.take(have, resuming).then(
+    (taken) => exchange.run(() => send(exchange, taken, resuming)),
     (error: unknown) =>
       exchange.run(() => {
         throw error;
@@ -54,11 +64,13 @@ function take(exchange: Exchange, snapshots: Snapshots, have?: readonly string[]
   );
 }
 
-function send(exchange: Exchange, taken: Awaited<ReturnType<Snapshots["take"]>>): void {
+function send(exchange: Exchange, taken: Awaited<ReturnType<Snapshots["take"]>>, resuming: Resuming | undefined): void {
+  if (taken.kind === "gone")
+    throw new ProblemError("not-found", "the download was cut, and this node no longer has its snapshot; back up again");
   if (taken.kind === "busy")
     throw new ProblemError("overloaded", "another backup of this node is being sent; try again");
   if (taken.kind === "failed") throw new ProblemError("storage-failed", `no snapshot could be taken: ${taken.reason}`);
-  const headers = { "Content-Type": BACKUP_TYPE, "Cache-Control": "no-store", "Content-Length": taken.bytes };
+  const headers = { "Content-Type": BACKUP_TYPE, "Cache-Control": "no-store", "Content-Length": Math.max(0, taken.bytes - (resuming?.offset ?? 0)), ...(resuming && { [LENGTH_HEADER]: taken.bytes }) };
   exchange.stream(headers, taken.stream, () => {
     taken
       .discard()

@@ -1,21 +1,34 @@
 /** The interface through which the HTTP server takes snapshots of the node's data folder. */
 import type { Readable } from "node:stream";
 
+/** In a request: the name that the reader gives the snapshot, so that it can ask for the rest of it. */
+export const SNAPSHOT_HEADER = "Kvorum-Snapshot";
+/** In a request: how many bytes of the named snapshot the reader has. */
+export const OFFSET_HEADER = "Kvorum-Offset";
+/** In the answer for a named snapshot: its whole length. Unlike `Content-Length`, proxies leave it as it is. */
+export const LENGTH_HEADER = "Kvorum-Length";
+
+export interface Resuming {
+  readonly name: string;
+  readonly offset: number;
+}
+
 export interface Snapshot {
   readonly kind: "snapshot";
-  /** The length of the stream. */
+  /** The length of the whole snapshot. The stream begins at the offset that was asked for. */
   readonly bytes: number;
   readonly stream: Readable;
-  /** Ends the stream and deletes the snapshot. */
+  /** Ends the stream and deletes the snapshot: a named one after a while, unless the reader has asked for its end. */
   discard(): Promise<void>;
 }
 
 export interface Snapshots {
   /**
    * Takes a snapshot. There is only one at a time: `busy` means that another one is still being sent. Files whose ids are
-   * in `held` are named without their contents.
+   * in `held` are named without their contents. `gone`: the snapshot of which the reader has a part was deleted.
    */
   take(
     held?: readonly string[],
-  ): Promise<Snapshot | { readonly kind: "busy" } | { readonly kind: "failed"; readonly reason: string }>;
+    resuming?: Resuming,
+  ): Promise<Snapshot | { readonly kind: "busy" } | { readonly kind: "gone" } | { readonly kind: "failed"; readonly reason: string }>;
 }
