@@ -8,6 +8,7 @@ import { DataFolderError } from "./errors.js";
 import { FORMAT_FILE } from "./format-file.js";
 import { HOLDER_FILE, holderOf, writeHolder } from "./holder.js";
 import { lockFile, type Unlock } from "./kernel-lock.js";
+import { hasMoved, pin } from "./pinned.js";
 
 /** The file FORMAT must exist. Rejects with a {@link DataFolderError} if another process uses the folder. */
 export async function lockFolder(folder: string): Promise<Unlock> {
@@ -17,12 +18,13 @@ export async function lockFolder(folder: string): Promise<Unlock> {
     throw new DataFolderError(`${folder} is in use by ${holder}: stop it first, or name another folder`);
   }
   await writeHolder(folder);
+  const pinned = pin(folder);
   let isReleased = false;
   return async () => {
-    // On a second call, another process may already use the folder: its PID file must not be deleted.
+    // On a second call, or if the folder was swapped, another process may already use the folder: its PID file must not be deleted.
     const isFirst = !isReleased;
     isReleased = true;
-    if (isFirst) await rm(join(folder, HOLDER_FILE), { force: true });
+    if (isFirst && !(await hasMoved(pinned))) await rm(join(folder, HOLDER_FILE), { force: true });
     await unlock();
   };
 }

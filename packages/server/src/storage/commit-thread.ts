@@ -3,6 +3,7 @@
  * event loop has time for the result of the first. Busy nodes write up to a tenth more with this thread (docs/performance.md).
  */
 import { Worker } from "node:worker_threads";
+import { NO_SUCH_PATH, type Pinned } from "../data-folder/pinned.js";
 
 /** Tools and short-lived stores write less often than this, and so they start no thread. */
 const START_AFTER_COMMITS = 32;
@@ -15,15 +16,15 @@ const field = { descriptor: 0, position: 1, length: 2 } as const;
 /** The thread's first message. Each further one is `null` after a commit, or its {@link CommitFailure}. */
 const READY = "ready";
 
-/** `code`: the error of the append, such as `ENOSPC`. It is missing if the flush has failed or the thread has ended. */
+/** `code`: the error of the append, such as `ENOSPC`. It is missing if the flush has failed, the folder has moved or the thread has ended. */
 export interface CommitFailure {
   readonly code?: string | undefined;
 }
 
 /** This is text and not a module, because a node may be bundled into one file. */
 const PROGRAM = `
-  const { fdatasyncSync, writeSync } = require("node:fs");
-  const { parentPort, workerData: { begun, fields, bytes } } = require("node:worker_threads");
+  const { fdatasyncSync, statSync, writeSync } = require("node:fs");
+  const { parentPort, workerData: { begun, fields, bytes, folder } } = require("node:worker_threads");
 
   function commit(descriptor, position, length) {
     try {
@@ -36,7 +37,16 @@ const PROGRAM = `
     } catch {
       return {};
     }
-    return null;
+    return folder !== undefined && hasMoved() ? {} : null;
+  }
+
+  function hasMoved() {
+    try {
+      const { dev, ino } = statSync(folder.path, { bigint: true });
+      return dev !== folder.dev || ino !== folder.ino;
+    } catch ({ code }) {
+      return ${JSON.stringify(NO_SUCH_PATH)}.includes(code);
+    }
   }
 
   parentPort.postMessage("${READY}");
@@ -59,6 +69,9 @@ export class CommitThread {
   #shared: Shared | undefined;
   #done: ((failure: CommitFailure | null) => void) | undefined;
   #refused = 0;
+
+  /** Commits fail once `folder` has moved. */
+  constructor(readonly folder?: Pinned) {}
 
   /**
    * Writes `bytes` at `position` and flushes the file. Returns false, and does nothing, if the thread is busy or does not run, or if there are too
@@ -105,7 +118,12 @@ export class CommitThread {
         bytes: new Uint8Array(new SharedArrayBuffer(COMMIT_BYTES_MAX)),
       };
       // Without the flags and the environment of the program, the thread does not load modules that these name.
-      this.#worker = new Worker(PROGRAM, { eval: true, workerData: shared, execArgv: [], env: {} })
+      this.#worker = new Worker(PROGRAM, {
+        eval: true,
+        workerData: { ...shared, folder: this.folder },
+        execArgv: [],
+        env: {},
+      })
         .on("message", (message: typeof READY | CommitFailure | null) => {
           if (message !== READY) this.#end(message);
           else if (this.#worker !== undefined) this.#shared = shared;

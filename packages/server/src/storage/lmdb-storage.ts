@@ -2,7 +2,7 @@
  * The storage port on LMDB, a B+tree on disk. Writes are collected and committed together, and are answered after the
  * flush (Dynamo §5, local persistence).
  */
-import { access, mkdir } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import {
   assert,
@@ -20,6 +20,7 @@ import {
 } from "@kvorum/core";
 import { open, type RootDatabase } from "lmdb";
 import { Group, type KeyedWrite, PAGE_BYTES, writesBetween } from "./group.js";
+import { hasMoved, pin, type Pinned } from "../data-folder/pinned.js";
 import { PRIVATE_FOLDER } from "../data-folder/private.js";
 import { syncFolder } from "../data-folder/sync-folder.js";
 import { causeOf, lacksSpace } from "./disk-errors.js";
@@ -77,6 +78,7 @@ export async function openLmdb(options: LmdbOptions): Promise<Storage> {
 class LmdbStorage implements Storage {
   readonly #db: RootDatabase<Uint8Array, Buffer>;
   readonly #path: string;
+  readonly #file: Pinned | undefined;
   #pending = new Group();
   #flushing: Group | undefined;
   #scheduled = false;
@@ -90,6 +92,7 @@ class LmdbStorage implements Storage {
   constructor(db: RootDatabase<Uint8Array, Buffer>, path: string) {
     this.#db = db;
     this.#path = path;
+    this.#file = pin(join(path, DATA_FILE));
   }
 
   get(key: RecordKey, done: (outcome: ReadOutcome) => void): void {
@@ -252,13 +255,17 @@ class LmdbStorage implements Storage {
         else void this.#db.put(key, value);
       }
     });
-    // If the file was deleted, LMDB goes on writing into it until the process ends.
     void committed
-      .then(() => access(join(this.#path, DATA_FILE)))
+      .then(() => this.#refuseGone())
       .then(
         () => this.#committed(group),
         (error: unknown) => this.#failed(group, error),
       );
+  }
+
+  /** If the file was deleted, moved or replaced, LMDB goes on writing into it until the process ends. */
+  async #refuseGone(): Promise<void> {
+    if (await hasMoved(this.#file)) throw new Error(`${DATA_FILE} was deleted or moved`);
   }
 
   #committed(group: Group): void {

@@ -6,6 +6,7 @@ import * as fs from "node:fs";
 import { basename, join } from "node:path";
 import { appendThenFlush, type Disk, type DiskError, type DiskFile, type Done, type Unlock } from "@kvorum/store";
 import { lockFile } from "../data-folder/kernel-lock.js";
+import { checkMoved, pin } from "../data-folder/pinned.js";
 import { PRIVATE_FILE } from "../data-folder/private.js";
 import { CommitThread } from "./commit-thread.js";
 
@@ -25,44 +26,56 @@ const LOCK_FILE = "LOCK";
 
 export class NodeDisk implements Disk {
   /** Ends when the folder is unlocked. */
-  readonly #thread = new CommitThread();
+  readonly #thread: CommitThread;
 
-  constructor(readonly folder: string) {}
+  constructor(readonly folder: string) {
+    this.#thread = new CommitThread(pin(folder));
+  }
 
   list(done: (names: readonly string[] | undefined) => void): void {
     fs.readdir(this.folder, (error, names) => done(error ? undefined : names));
   }
 
   open(name: string, done: (file: DiskFile | "absent" | "failed") => void): void {
-    fs.open(this.#path(name), "r+", (error, descriptor) => {
-      if (error) return done(error.code === "ENOENT" ? "absent" : "failed");
-      fs.fstat(descriptor, (failed, stats) =>
-        done(failed ? "failed" : new NodeFile(descriptor, stats.size, this.#thread)),
-      );
+    this.#unlessMoved(done, () => {
+      fs.open(this.#path(name), "r+", (error, descriptor) => {
+        if (error) return done(error.code === "ENOENT" ? "absent" : "failed");
+        fs.fstat(descriptor, (failed, stats) =>
+          done(failed ? "failed" : new NodeFile(descriptor, stats.size, this.#thread)),
+        );
+      });
     });
   }
 
   create(name: string, done: (file: DiskFile | DiskError) => void): void {
-    fs.open(this.#path(name), "w+", PRIVATE_FILE.mode, (error, descriptor) =>
-      done(errorOf(error) ?? new NodeFile(descriptor, 0, this.#thread)),
-    );
+    this.#unlessMoved(done, () => {
+      fs.open(this.#path(name), "w+", PRIVATE_FILE.mode, (error, descriptor) =>
+        done(errorOf(error) ?? new NodeFile(descriptor, 0, this.#thread)),
+      );
+    });
   }
 
   rename(from: string, to: string, done: Done): void {
-    fs.rename(this.#path(from), this.#path(to), (error) => done(errorOf(error)));
+    this.#unlessMoved(done, () => {
+      fs.rename(this.#path(from), this.#path(to), (error) => done(errorOf(error)));
+    });
   }
 
   /** If the other folder is on another file system, the file is copied. */
   link(name: string, folder: string, done: Done): void {
-    const to = join(folder, basename(name));
-    fs.link(this.#path(name), to, (error) => {
-      if (error?.code !== "EXDEV") return done(errorOf(error));
-      fs.copyFile(this.#path(name), to, fs.constants.COPYFILE_EXCL, (failed) => done(errorOf(failed)));
+    this.#unlessMoved(done, () => {
+      const to = join(folder, basename(name));
+      fs.link(this.#path(name), to, (error) => {
+        if (error?.code !== "EXDEV") return done(errorOf(error));
+        fs.copyFile(this.#path(name), to, fs.constants.COPYFILE_EXCL, (failed) => done(errorOf(failed)));
+      });
     });
   }
 
   remove(name: string, done: Done): void {
-    fs.rm(this.#path(name), { force: true }, (error) => done(errorOf(error)));
+    this.#unlessMoved(done, () => {
+      fs.rm(this.#path(name), { force: true }, (error) => done(errorOf(error)));
+    });
   }
 
   flushFolder(done: Done): void {
@@ -83,6 +96,11 @@ export class NodeDisk implements Disk {
       (unlock) => done(unlock && ((unlocked) => void this.#thread.stop().then(unlock, unlock).finally(unlocked))),
       () => done(undefined),
     );
+  }
+
+  /** The path may lead to another data folder by now, which must be neither read nor changed. */
+  #unlessMoved(done: (error: "failed") => void, work: () => void): void {
+    checkMoved(this.#thread.folder, (hasMoved) => (hasMoved ? done("failed") : work()));
   }
 
   #path(name: string): string {
@@ -132,7 +150,7 @@ class NodeFile implements DiskFile {
 
   /**
    * Also fails if the file was deleted: its bytes would be gone when the process ends, although they can be flushed. This
-   * is noticed by the first flush that begins 100 ms after the deletion.
+   * is noticed by the first flush that begins 100 ms after the deletion. If its folder has moved, every flush notices.
    */
   flush(done: Done): void {
     if (!this.#isCheckDue()) return this.#flushData(done);
@@ -158,8 +176,15 @@ class NodeFile implements DiskFile {
   }
 
   #flushData(done: Done): void {
+    let isFailed = false;
+    let running = 2;
     // Never `full`: after a failed flush it is unknown which earlier writes are on disk.
-    fs.fdatasync(this.descriptor, (error) => done(error ? "failed" : undefined));
+    const ended = (hasFailed: boolean): void => {
+      isFailed ||= hasFailed;
+      if (--running === 0) done(isFailed ? "failed" : undefined);
+    };
+    fs.fdatasync(this.descriptor, (error) => ended(Boolean(error)));
+    checkMoved(this.thread.folder, ended);
   }
 
   truncate(length: number, done: Done): void {

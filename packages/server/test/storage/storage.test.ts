@@ -1,5 +1,5 @@
 /** All storage engines pass the tests for storage engines. */
-import { mkdtemp, rm } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readdir, rename, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Image } from "../../../core/src/ports/image.js";
@@ -48,4 +48,28 @@ it.each([
   await new Promise((resolve) => setTimeout(resolve, 110));
   expect(await put(storage, record(1, 2n, "l", "v"))).toBe("failed");
   await close(storage);
+});
+
+it.each([
+  ["the log", 1, async (path: string) => openLogStorage({ path, primitives: await createPrimitives() })],
+  ["the busy log", 300, async (path: string) => openLogStorage({ path, primitives: await createPrimitives() })],
+  ["LMDB", 1, (path: string) => openLmdb({ path })],
+])("%s acknowledges no write after its folder was swapped, and leaves the other alone", async (_name, writes, open) => {
+  for (const swapped of ["real", "real/files", "link"]) {
+    const folder = await mkdtemp(join(tmpdir(), "kvorum-storage-"));
+    const at = (name: string): string => join(folder, name);
+    await mkdir(at("real"));
+    await symlink("real", at("link"));
+    const storage = await open(at("link/files"));
+    for (let i = 0; i < writes; i++) expect(await put(storage, record(1, 1n, "k", "v"))).toBeUndefined();
+    await cp(at("real"), at("copy"), { recursive: true });
+    const names = await readdir(at("copy/files"));
+    await rename(at(swapped), at("old"));
+    if (swapped === "link") await symlink("copy", at("link"));
+    else await rename(at(swapped.replace("real", "copy")), at(swapped));
+    expect(await put(storage, record(1, 2n, "l", "v")), swapped).toBe("failed");
+    await close(storage);
+    expect(await readdir(at("link/files"))).toEqual(names);
+    await rm(folder, { recursive: true });
+  }
 });
