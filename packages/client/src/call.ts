@@ -2,7 +2,7 @@
  * One call of a client. It asks one member after another until one answers, the deadline passes, or a repetition might apply a write
  * twice.
  */
-import { refusalTexts, UNAUTHORIZED, type Failure, type Message } from "@kvorum/core";
+import { FOREIGN_CLUSTER, refusalTexts, UNAUTHORIZED, type Failure, type Message } from "@kvorum/core";
 import {
   ClosedError,
   errorOf,
@@ -70,6 +70,9 @@ export class Call<T> implements Waiter {
   /** Whether every member that was asked speaks another protocol. */
   #isForeign = true;
   #isUnauthorized = false;
+  /** Whether a member of another cluster has refused the request, and whether one of ours has answered. */
+  #metOther = false;
+  #metOwn = false;
   #settled = false;
 
   /** Members in `tried` are not asked. */
@@ -108,6 +111,7 @@ export class Call<T> implements Waiter {
   lost(reason: string, sent: boolean, isForeign: boolean): void {
     this.#isForeign &&= isForeign;
     this.#isUnauthorized ||= reason.includes(UNAUTHORIZED);
+    this.#metOther ||= reason.includes(`: ${FOREIGN_CLUSTER}`);
     this.dispatcher.doubtRing();
     this.#askElsewhere(reason, sent, () => this.#unreachable());
   }
@@ -148,6 +152,7 @@ export class Call<T> implements Waiter {
 
   #failed(failure: Failure): void {
     this.#isForeign = false;
+    this.#metOwn = true;
     if (isPassing(failure)) this.#member?.refused();
     // These errors concern only the member that was asked, so another one may succeed.
     const elsewhere = failure.code === "not-owner" || failure.code === "stopping" || failure.code === "storage-failed";
@@ -194,6 +199,11 @@ export class Call<T> implements Waiter {
     const reasons = this.#reasons === "" ? "" : `: ${this.#reasons}`;
     if (this.#reasons !== "" && this.#isForeign) {
       return new KvorumError("protocol", `no member is there${reasons}. \`kvorum members\` shows the peer ports`);
+    }
+    // A client stays with its cluster: the contexts and values that the program holds mean nothing in another.
+    if (this.#metOther && !this.#metOwn) {
+      const message = `the cluster was restored or replaced: connect again, and read again${reasons}`;
+      return new KvorumError("cluster-changed", message, { effect: this.#effect() });
     }
     if (this.#isUnauthorized)
       return new KvorumError("unauthorized", refusalTexts.unauthorized, { effect: this.#effect() });

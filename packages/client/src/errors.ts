@@ -9,7 +9,7 @@ import type { Sibling } from "./read-result.js";
  * The cluster's codes, and those of the client: `timeout`, `unreachable`, `closed`, `protocol` (an answer that the client does not
  * understand), `conflict` (the resolver left the choice to a person), `unresolved` (the program read siblings as if they were one
  * value), `bad-value` (the codec rejected the value), `resolver-failed`, `session-not-met` (no reachable replica has everything that
- * this session has seen).
+ * this session has seen), `cluster-changed` (only members of another cluster answer, as after a restore: connect again).
  */
 export type KvorumErrorCode =
   | FailureCode
@@ -21,6 +21,7 @@ export type KvorumErrorCode =
   | "bad-value"
   | "resolver-failed"
   | "session-not-met"
+  | "cluster-changed"
   | "closed";
 
 export interface KvorumErrorDetails {

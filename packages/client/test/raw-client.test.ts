@@ -1,6 +1,6 @@
 /** The raw client and fake members: connecting, choosing a member for each request, and closing. */
 import { describe, expect, onTestFinished, test } from "vitest";
-import { ClosedError, RawClient, UnreachableError } from "@kvorum/client/internal";
+import { ClosedError, RawClient, RetryingTransport, UnreachableError } from "@kvorum/client/internal";
 import { FakeClock } from "./fake-clock.js";
 import { answerAll, bytes, cluster, connected, inboxOf } from "./fake-cluster.js";
 import { type FakeNode, got, ringOf } from "./fake-node.js";
@@ -49,6 +49,22 @@ describe("connecting", () => {
     onTestFinished(() => client.close());
     for (let i = 0; i < 8; i++) expect((await client.get("b", `k${i}`)).context).toEqual(bytes(0));
     expect(foreign.inbox.arrivals).toEqual([]);
+  });
+
+  test("says to connect again, without retries, if only another cluster answers at its addresses", async () => {
+    const nodes = await cluster(3);
+    answerAll(nodes);
+    const client = await connected(nodes);
+    for (const node of nodes) {
+      node.clusterId = 8n;
+      node.cut();
+    }
+    await nodes[2]?.kill();
+    const trace = { target: undefined, retries: 0, hedged: false };
+    const error = await rejection(new RetryingTransport(client, 60_000).get("b", "k", { trace }));
+    expect(error).toMatchObject({ code: "cluster-changed", message: expect.stringContaining("connect again") });
+    expect(await rejection(client.put("b", "k", bytes(1)))).toMatchObject({ code: "cluster-changed", effect: "none" });
+    expect(trace.retries).toBeLessThan(6);
   });
 });
 

@@ -6,6 +6,7 @@ import { CliError } from "../exit.js";
 import { ConnectionError } from "../http-client.js";
 import { allKeys } from "./all-keys.js";
 import { bodyOf, type ImportEntry } from "./entry.js";
+import { refuseOtherCluster } from "./same-cluster.js";
 import type { BulkStore, ListedKey } from "./store.js";
 
 /** Together longer than a node needs to restart. */
@@ -19,6 +20,8 @@ export class HttpStore implements BulkStore {
   constructor(
     readonly api: KvorumApi,
     readonly bucket: string,
+    /** The id of the cluster, if it is known. */
+    readonly cluster: string | undefined,
     /** The pauses between attempts. A write is tried once more than there are pauses. */
     readonly retryMs: readonly number[] = RETRY_MS,
   ) {}
@@ -61,6 +64,7 @@ export class HttpStore implements BulkStore {
         if (waitMs === undefined || !isPassing(error)) throw error;
         this.retries++;
         await sleep(Math.max(waitMs * (0.5 + Math.random()), retryAfterMs(error)));
+        if (error instanceof ConnectionError) await refuseOtherCluster(this.api, this.cluster);
       }
     }
   }

@@ -5,6 +5,7 @@ import { CliError, messageOf, problemLine } from "../exit.js";
 import { ConnectionError } from "../http-client.js";
 import type { ImportEntry, ImportSource, Rejected, SourceItem } from "./entry.js";
 import { eachAtOnce } from "./pool.js";
+import { isOtherCluster } from "./same-cluster.js";
 import type { BulkStore, Gathering } from "./store.js";
 
 export interface ImportOptions {
@@ -143,8 +144,8 @@ function isTooLarge(error: unknown): boolean {
   return error instanceof CliError && error.problem.status === 413;
 }
 
-/** There was not even a connection. */
+/** There was not even a connection, or another cluster answers. */
 function isGone(error: unknown): boolean {
-  if (error instanceof KvorumError) return error.code === "unreachable";
-  return error instanceof ConnectionError && error.effect === "none";
+  if (error instanceof KvorumError) return error.code === "unreachable" || error.code === "cluster-changed";
+  return isOtherCluster(error) || (error instanceof ConnectionError && error.effect === "none");
 }

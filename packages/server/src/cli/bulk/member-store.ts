@@ -12,6 +12,7 @@ import {
   RetryingTransport,
   type ValuePage,
 } from "@kvorum/client/internal";
+import type { ClusterView } from "@kvorum/core";
 import type { KvorumApi, SiblingView } from "../api.js";
 import { readAll } from "../io.js";
 import { allKeys } from "./all-keys.js";
@@ -48,11 +49,12 @@ export class MemberStore implements BulkStore {
     readonly transport: RetryingTransport,
   ) {}
 
-  /** Undefined if no member of this cluster can be reached at its peer address, or if the token may not see where they are. */
-  static async open(api: KvorumApi, bucket: string): Promise<MemberStore | undefined> {
-    const view = await api.cluster().catch(() => undefined);
-    if (view === undefined) return undefined;
-    const { cluster, members } = view;
+  /** Undefined if no member of this cluster can be reached at its peer address. */
+  static async open(
+    api: KvorumApi,
+    bucket: string,
+    { cluster, members }: ClusterView,
+  ): Promise<MemberStore | undefined> {
     const seeds = members.filter(({ status }) => status === "up").map(({ address }) => address);
     const options = { timeoutMs: CONNECT_MS, name: api.writer, ...api.http.security };
     const raw = await RawClient.connect(seeds, options).catch(() => undefined);

@@ -3,6 +3,7 @@ import type { KvorumApi, SiblingView } from "../api.js";
 import type { ImportEntry } from "./entry.js";
 import { HttpStore } from "./http-store.js";
 import { MemberStore } from "./member-store.js";
+import { refuseOtherCluster } from "./same-cluster.js";
 
 export interface Gathering {
   /** Takes a value, or returns false if it must be written alone. */
@@ -46,10 +47,14 @@ export interface BulkStore {
  * if they can be reached from here, which a proxy or a container may prevent.
  */
 export async function withStore<T>(api: KvorumApi, bucket: string, work: (store: BulkStore) => Promise<T>): Promise<T> {
-  const store = (await MemberStore.open(api, bucket)) ?? new HttpStore(api, bucket);
+  // Undefined if the token may not see the members.
+  const view = await api.cluster().catch(() => undefined);
+  const store = (view && (await MemberStore.open(api, bucket, view))) ?? new HttpStore(api, bucket, view?.cluster);
   try {
     return await work(store);
   } finally {
     await store.close();
+    // This replaces the result and other errors: what the earlier cluster has acknowledged may be gone.
+    await refuseOtherCluster(api, view?.cluster);
   }
 }
