@@ -30,6 +30,7 @@ import { composeRequests } from "./compose/requests.js";
 import { Dispatcher } from "./dispatch.js";
 import type { Hints } from "./handoff/hints.js";
 import type { Membership } from "./membership/membership.js";
+import { settleOwnZone } from "./membership/own-zone.js";
 import { isCopyRefusal, isFinalRefusal, refusals } from "./membership/refusals.js";
 import { TransferService } from "./rebalancing/transfer-service.js";
 import { encodeBoot } from "./replica/actors.js";
@@ -124,7 +125,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       transferService,
       riskReport: this.#riskReport,
       doorReports: this.doorReports,
-      admission: new Admission({ environment, membership, table: assignments, boot: parts.boot }),
+      admission: new Admission({ environment, membership, peers, table: assignments, boot: parts.boot }),
       repairAdmin: this.#repairAdmin,
       refusal: () => this.#refusal(),
     });
@@ -139,6 +140,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     if (this.#parts.ended) return;
     this.#parts.boot.begin();
     membership.start(addresses);
+    settleOwnZone(this.#parts);
     keyCount.start(identity.partitions);
     overwritten.start();
     this.#parts.handoff.begin();

@@ -9,6 +9,8 @@ export interface NodeConfig {
   readonly name: string;
   readonly data: string;
   readonly zone: string;
+  /** Move this member to `zone` if it has joined in another. */
+  readonly changesZone?: boolean;
   readonly http: Address;
   readonly listen: Address;
   /** The address that this node tells others; undefined for the one it listens on. */

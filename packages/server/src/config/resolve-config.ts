@@ -48,6 +48,9 @@ export function givenSettings({ flags, env }: ConfigSources): Map<SettingName, R
 export function checkedConfig(raw: ReadonlyMap<SettingName, RawSetting>): ResolvedConfig {
   const config = withReachableAddresses(toNodeConfig(parseSettings(raw)));
   refuseExposure(config);
+  // With --processes, the machine's name is the zone.
+  if (config.changesZone === true && raw.get("zone")?.origin === "default" && !raw.has("processes"))
+    throw new ConfigError(`${raw.get("change-zone")?.origin} needs --zone, the zone to move this member to`);
   return { config, raw };
 }
 

@@ -115,6 +115,7 @@ export const schema = z.strictObject({
   "http-hosts": list("names", hostName).optional(),
   "cors-origin": list("origins", origin).optional(),
   zone: member,
+  "change-zone": flag.optional(),
   processes: z
     .union([z.literal("auto"), whole(1, PROCESSES_MAX)], `auto, or a whole number from 1 to ${PROCESSES_MAX}`)
     .optional(),
@@ -160,6 +161,7 @@ export function toNodeConfig(from: Settings): NodeConfig {
     name: from.name,
     data: from.data,
     zone: from.zone,
+    ...(from["change-zone"] === true && { changesZone: true }),
     http: from.http,
     listen: from.listen,
     advertise: from.advertise,

@@ -36,6 +36,10 @@ export const settings = {
     own: true,
   },
   zone: { argument: "<zone>", help: "replicas are spread over zones", fallback: "default", own: true },
+  "change-zone": {
+    help: "move a member that has joined in another zone to --zone; replicas move with it",
+    own: true,
+  },
   processes: {
     argument: "<count>",
     help: "run this many members on this machine, or auto: one for each core (docs/guide/operating.md)",

@@ -14,15 +14,19 @@ import type { Environment } from "../environment.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import { zoneProblem } from "../membership/facts.js";
 import type { Membership } from "../membership/membership.js";
+import type { Peers } from "../rpc/peers.js";
 
 type Answer = (message: Message) => void;
 
 const NOT_KEPT = "this member could not write the join to its disk; ask another";
+/** How long a member whose name a joiner wants may take to show that it still runs. */
+const ALIVE_MS = 1_000;
 const WEIGHT_MAX = 1_000_000;
 
 export interface AdmissionOptions {
   readonly environment: Environment;
   readonly membership: Membership;
+  readonly peers: Peers;
   readonly table: AssignmentTable;
   readonly boot: Boot;
 }
@@ -70,13 +74,25 @@ export class Admission {
     const known = membership.memberTable.members().find((member) => member.name === join.name);
     // It is a member already. The reply to its first request was lost, so it asked again.
     if (known?.instance === join.instance) return this.#welcome(answer);
-    if (known !== undefined && membership.seemsOf(join.name) !== "down") {
-      const why = `a member named ${join.name} is ${membership.seemsOf(join.name)}; choose another name, or stop that one and wait until it is seen to be down`;
-      return refuse(answer, why);
-    }
+    if (known !== undefined && membership.seemsOf(join.name) !== "down") return this.#turnAway(join.name, answer);
     access.useJoinToken(joiner, (isKept) => {
       if (isKept) this.#record(join, known, answer);
       else passOn(answer, "storage-failed", NOT_KEPT);
+    });
+  }
+
+  /** A member that was just killed still seems up. So the joiner is refused only if the member answers, and else asks again. */
+  #turnAway(name: string, answer: Answer): void {
+    const { environment, peers } = this.#options;
+    const taken = `a member named ${name} is up; choose another name, or stop that one`;
+    if (name === environment.self) return refuse(answer, taken);
+    peers.askWithin(name, { kind: "repair", start: false }, ALIVE_MS, ({ kind }) => {
+      if (kind !== "lost" && kind !== "unsent") return refuse(answer, taken);
+      passOn(
+        answer,
+        "member-alive",
+        `the earlier ${name} does not answer; this node takes its place when it is seen to be down`,
+      );
     });
   }
 

@@ -14,6 +14,8 @@ export interface AdvertisedAddresses {
 
 export interface NodeSettings {
   readonly zone: string;
+  /** Move this member to `zone` if it has joined in another. */
+  readonly changesZone?: boolean;
   /** How much of the ring this member gets, compared with the weights of the others. */
   readonly weight: number;
   /** Peer addresses through which the node joins a cluster. It also gossips with them from time to time. */

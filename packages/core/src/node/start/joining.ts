@@ -69,6 +69,8 @@ export class Joining {
   #toldAtMs = Number.NEGATIVE_INFINITY;
   /** When a seed first did not know this node's token. */
   #unknownSinceMs: number | undefined;
+  /** What a seed has told this node to wait for. */
+  #obstacle: ReturnType<FounderElection["obstacle"]> | undefined;
   #ended = false;
 
   constructor(options: JoiningOptions) {
@@ -129,6 +131,7 @@ export class Joining {
         this.#ended = true;
         return onRefused(`joining was refused: ${detail}`);
       }
+      if (code === "member-alive") return this.#tell({ text: detail, about: {} });
       log("warn", "a seed can't take this node in now; asking on", { code, detail });
     }
   }
@@ -142,11 +145,13 @@ export class Joining {
     this.#options.onElected();
   }
 
-  #tell(): void {
+  #tell(obstacle?: ReturnType<FounderElection["obstacle"]>): void {
     const nowMs = this.#options.clock.monotonicMs();
-    if (nowMs - this.#toldAtMs < OBSTACLE_MS) return;
+    const isNews = obstacle !== undefined && this.#obstacle === undefined;
+    this.#obstacle = obstacle ?? this.#obstacle;
+    if (!isNews && nowMs - this.#toldAtMs < OBSTACLE_MS) return;
     this.#toldAtMs = nowMs;
-    const { text, about } = this.#election.obstacle(nowMs);
+    const { text, about } = this.#obstacle ?? this.#election.obstacle(nowMs);
     this.#options.log("info", text, about);
   }
 }

@@ -286,11 +286,21 @@ export class Starter implements NetworkHandler {
       const problem = welcomeProblem(welcome, records);
       if (problem !== undefined) throw new MalformedError(problem);
       const owners = AssignmentTable.firstMeta(primitives, records);
+      this.#warnOfFoundingSettings(identity);
       const first = [encodeIdentity(primitives, identity), joined, ...origins, ...owners];
       this.#enter(identity, first, welcome.memberKey?.slice());
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
       this.#options.onFatal("config", `the seed's welcome can't be read: ${error.message}; is it of another version?`);
+    }
+  }
+
+  #warnOfFoundingSettings(identity: Identity): void {
+    for (const setting of ["partitions", "replicas"] as const) {
+      const given = this.#options[setting];
+      if (given === undefined || given === identity[setting]) continue;
+      const event = `--${setting} is ignored: it counts only when a cluster is founded; leave it out, or the next start is refused`;
+      this.#options.log("warn", event, { [setting]: identity[setting], given });
     }
   }
 

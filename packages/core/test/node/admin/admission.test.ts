@@ -45,6 +45,25 @@ describe("a joining node", () => {
     expect(rival.fatal).toMatch(/^config: joining was refused: a member named n2 is up/);
   });
 
+  it("waits with an empty folder until the member that was just killed is seen down, and says so once", () => {
+    const cluster = TestCluster.of(3);
+    cluster.put("n1", "k", "v");
+    cluster.kill("n3");
+    const again = cluster.start("n3", cluster.emptyStorage());
+    cluster.timeline.until(() => again.node !== undefined || again.fatal !== undefined, 60_000, "n3 has started");
+    expect(again.fatal).toBe(undefined);
+    cluster.settle();
+    expect(cluster.values("n3", "k")).toEqual(["v"]);
+    expect(cluster.log.filter((line) => line.includes("the earlier n3 does not answer"))).toHaveLength(1);
+  });
+
+  it("is refused under the name of the seed itself", () => {
+    const cluster = TestCluster.of(1);
+    const rival = cluster.launchAs("n1", "n1b:7401", cluster.emptyStorage());
+    cluster.timeline.run(2_000);
+    expect(rival.fatal).toMatch(/a member named n1 is up/);
+  });
+
   it("is refused if another node with the same name joins through another member at the same moment", () => {
     const cluster = TestCluster.of(2);
     const first = cluster.launchAs("n3", "a:7401", cluster.emptyStorage(), ["n1:7401"]);
