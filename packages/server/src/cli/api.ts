@@ -218,7 +218,8 @@ export class KvorumApi {
   async backup(have?: readonly string[]): Promise<Readable> {
     const body = have && Buffer.from(JSON.stringify({ have }));
     return await downloadSnapshot(async (headers) => {
-      const order = body && ({ method: "POST", body, headers: { ...headers, "content-type": "application/json" } } as const);
+      const order =
+        body && ({ method: "POST", body, headers: { ...headers, "content-type": "application/json" } } as const);
       const reply = await this.http.download({ method: "GET", path: "/v1/backup", headers, ...order });
       if (reply.status !== 200) expect({ ...reply, body: await readAll(reply.body) }, 200);
       return reply;

@@ -64,7 +64,10 @@ export interface Checkpoint {
 export async function* backupStream(
   files: readonly BackupFile[],
   held?: HeldIds,
-  { offset, checkpoints }: { readonly offset: number; readonly checkpoints: Checkpoint[] } = { offset: 0, checkpoints: [] },
+  { offset, checkpoints }: { readonly offset: number; readonly checkpoints: Checkpoint[] } = {
+    offset: 0,
+    checkpoints: [],
+  },
 ): AsyncGenerator<Buffer> {
   const first = checkpoints.findLastIndex((each) => each.offset <= offset);
   const hash = checkpoints[first]?.hash.copy() ?? createHash("sha256");

@@ -11,7 +11,14 @@ import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT_FILE } from "../data-folder/format-file.js";
 import type { Resuming, Snapshot, Snapshots } from "../doors/http/snapshots.js";
 import { backupFolder } from "./backup-folder.js";
-import { backupStream, ID_BYTES, streamBytes, type BackupFile, type Checkpoint, type HeldIds } from "./backup-stream.js";
+import {
+  backupStream,
+  ID_BYTES,
+  streamBytes,
+  type BackupFile,
+  type Checkpoint,
+  type HeldIds,
+} from "./backup-stream.js";
 import { LOG_FOLDER } from "./log-folder.js";
 
 /** While this folder exists, its hard links keep old segments on the disk, so merging frees no space. */

@@ -50,7 +50,10 @@ function resumingOf({ request: { headers } }: Exchange): Resuming | undefined {
   if (name === undefined && offset === undefined) return undefined;
   if (/^[\w-]{16,64}$/.test(String(name)) && /^\d{1,15}$/.test(String(offset ?? 0)))
     return { name: String(name), offset: Number(offset ?? 0) };
-  throw new ProblemError("bad-parameter", `${SNAPSHOT_HEADER} is 16-64 of A-Z a-z 0-9 _ -, and ${OFFSET_HEADER} a number of bytes`);
+  throw new ProblemError(
+    "bad-parameter",
+    `${SNAPSHOT_HEADER} is 16-64 of A-Z a-z 0-9 _ -, and ${OFFSET_HEADER} a number of bytes`,
+  );
 }
 
 function take(exchange: Exchange, snapshots: Snapshots, have?: readonly string[]): void {
@@ -66,11 +69,19 @@ function take(exchange: Exchange, snapshots: Snapshots, have?: readonly string[]
 
 function send(exchange: Exchange, taken: Awaited<ReturnType<Snapshots["take"]>>, resuming: Resuming | undefined): void {
   if (taken.kind === "gone")
-    throw new ProblemError("not-found", "the download was cut, and this node no longer has its snapshot; back up again");
+    throw new ProblemError(
+      "not-found",
+      "the download was cut, and this node no longer has its snapshot; back up again",
+    );
   if (taken.kind === "busy")
     throw new ProblemError("overloaded", "another backup of this node is being sent; try again");
   if (taken.kind === "failed") throw new ProblemError("storage-failed", `no snapshot could be taken: ${taken.reason}`);
-  const headers = { "Content-Type": BACKUP_TYPE, "Cache-Control": "no-store", "Content-Length": Math.max(0, taken.bytes - (resuming?.offset ?? 0)), ...(resuming && { [LENGTH_HEADER]: taken.bytes }) };
+  const headers = {
+    "Content-Type": BACKUP_TYPE,
+    "Cache-Control": "no-store",
+    "Content-Length": Math.max(0, taken.bytes - (resuming?.offset ?? 0)),
+    ...(resuming && { [LENGTH_HEADER]: taken.bytes }),
+  };
   exchange.stream(headers, taken.stream, () => {
     taken
       .discard()

@@ -6,6 +6,22 @@ import type { Header, Parameter } from "./openapi-parameters.js";
 import { PROBLEM_TYPE, problemKinds } from "./problem.js";
 import type { ProblemName } from "./problem.js";
 import type { DocumentName } from "./conflict-schemas.js";
+import { OFFSET_HEADER, SNAPSHOT_HEADER } from "./snapshots.js";
+
+const resuming: readonly parameters.Parameter[] = [
+  {
+    name: SNAPSHOT_HEADER,
+    in: "header",
+    description: "A random name for the snapshot: the node keeps it for a while, so that a download can go on",
+    schema: { type: "string", pattern: "^[A-Za-z0-9_-]{16,64}$" },
+  },
+  {
+    name: OFFSET_HEADER,
+    in: "header",
+    description: "Send the named snapshot from this byte on. Asking for its end deletes it",
+    schema: { type: "integer", minimum: 0 },
+  },
+];
 
 interface Response {
   readonly description: string;
@@ -249,25 +265,34 @@ export const operations: readonly OperationDescription[] = [
   },
   nodeOperation("/health/live", "isLive", "Whether the process answers", json("Health", "It does")),
   nodeOperation("/health/ready", "isReady", "Whether the node takes requests", json("Health", "It does"), "not-ready"),
-  nodeOperation(
-    "/v1/backup",
-    "getBackup",
-    "A snapshot of this node's data folder as one stream; kvorum backup --node makes a folder of it",
-    { description: "The snapshot (docs/formats/backup.md)", content: { [BACKUP_TYPE]: { schema: {} } } },
-    "not-supported",
-    "overloaded",
-    "storage-failed",
-    "stopping",
-  ),
+  {
+    ...nodeOperation(
+      "/v1/backup",
+      "getBackup",
+      "A snapshot of this node's data folder as one stream; kvorum backup --node makes a folder of it",
+      { description: "The snapshot (docs/formats/backup.md)", content: { [BACKUP_TYPE]: { schema: {} } } },
+      ...(["bad-parameter", "not-found", "not-supported", "overloaded", "storage-failed", "stopping"] as const),
+    ),
+    parameters: resuming,
+  },
   {
     ...nodeOperation(
       "/v1/backup",
       "getChangedBackup",
       "The same without the contents of files that the client has: closed ones never change",
       { description: "The snapshot (docs/formats/backup.md)", content: { [BACKUP_TYPE]: { schema: {} } } },
-      ...(["bad-parameter", "too-large", "not-supported", "overloaded", "storage-failed", "stopping"] as const),
+      ...([
+        "bad-parameter",
+        "not-found",
+        "too-large",
+        "not-supported",
+        "overloaded",
+        "storage-failed",
+        "stopping",
+      ] as const),
     ),
     method: "post",
+    parameters: resuming,
     requestBody: { required: true, content: jsonContent("BackupOrder") },
   },
   nodeOperation("/metrics", "getMetrics", "The node's numbers for Prometheus", plain("text/plain", "Prometheus text")),

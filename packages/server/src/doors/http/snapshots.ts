@@ -30,5 +30,10 @@ export interface Snapshots {
   take(
     held?: readonly string[],
     resuming?: Resuming,
-  ): Promise<Snapshot | { readonly kind: "busy" } | { readonly kind: "gone" } | { readonly kind: "failed"; readonly reason: string }>;
+  ): Promise<
+    | Snapshot
+    | { readonly kind: "busy" }
+    | { readonly kind: "gone" }
+    | { readonly kind: "failed"; readonly reason: string }
+  >;
 }

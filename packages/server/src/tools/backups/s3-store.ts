@@ -98,7 +98,8 @@ export class S3Store implements BackupStore {
       const page = await this.#send("LIST", folder, (client) => client.send(command));
       for (const each of page.Contents ?? []) {
         const name = (each.Key ?? "").slice(this.#prefix.length);
-        files.push({ name, bytes: each.Size ?? 0, isArchived: isArchived(each) });
+        const stamp = `${each.ETag ?? ""}${each.LastModified?.getTime() ?? ""}` || undefined;
+        files.push({ name, bytes: each.Size ?? 0, isArchived: isArchived(each), stamp });
       }
       token = page.NextContinuationToken;
     } while (token);
