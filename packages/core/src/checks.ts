@@ -6,6 +6,8 @@ export { tokenIdOf } from "./access/token.js";
 export * from "./exact-json.js";
 export * from "./json-fields.js";
 export * from "./json-text.js";
+export * from "./line-ends.js";
+export * from "./write-back.js";
 export * from "./base/limits.js";
 export * from "./base/names.js";
 export * from "./base/ttl.js";

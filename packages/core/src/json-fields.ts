@@ -1,6 +1,8 @@
 /**
  * Compares JSON values field by field, and builds a result from a person's choices, in the console and at a terminal.
  */
+import { stringifyLike } from "./exact-json.js";
+import type { Choice } from "./write-back.js";
 
 /** Undefined if a version does not have the field. */
 export type JsonValue = unknown;
@@ -22,7 +24,7 @@ export type FieldChoices = ReadonlyMap<string, FieldChoice>;
  * values are compared as a whole.
  */
 export function fieldsOf(versions: readonly JsonValue[], path: readonly string[] = []): readonly JsonField[] {
-  if (!versions.every(isObject)) {
+  if (!versions.every(isObject) || versions.every((version) => Object.keys(version).length === 0)) {
     const [first, ...others] = versions.map(textOf);
     return [{ path, values: versions, isSame: others.every((other) => other === first) }];
   }
@@ -64,9 +66,21 @@ export function resultOf(
     if (choice === undefined) return undefined;
     const value = chosenValue(field, choice);
     if (field.path.length === 0) root = value;
-    else if (value !== undefined) put(root as Record<string, JsonValue>, field.path, value);
+    else put(root as Record<string, JsonValue>, field.path, value);
   }
   return { value: root };
+}
+
+/**
+ * What the choices come to: one version if all name it, or else a merge that is laid out like `like`, the text of the
+ * first version. Undefined while a differing field has no choice yet.
+ */
+export function choiceOfFields(fields: readonly JsonField[], choices: FieldChoices, like: string): Choice | undefined {
+  const result = resultOf(fields, choices);
+  if (result === undefined) return undefined;
+  const [only, other] = new Set(choices.values());
+  if (typeof only === "number" && other === undefined) return { kind: "take", from: only };
+  return { kind: "merge", from: 0, text: stringifyLike(result.value, like) };
 }
 
 function put(root: Record<string, JsonValue>, path: readonly string[], value: JsonValue): void {
@@ -74,7 +88,8 @@ function put(root: Record<string, JsonValue>, path: readonly string[], value: Js
   // Defined instead of assigned, so that a field may be called __proto__.
   const define = (content: JsonValue): void =>
     void Object.defineProperty(root, name, { value: content, enumerable: true, configurable: true, writable: true });
-  if (rest.length === 0) return define(value);
+  // The objects around a field remain, even if the result does not have the field.
+  if (rest.length === 0) return value === undefined ? undefined : define(value);
   if (!Object.hasOwn(root, name)) define({});
   put(root[name] as Record<string, JsonValue>, rest, value);
 }

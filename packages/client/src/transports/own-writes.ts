@@ -68,7 +68,8 @@ export class OwnWritesTransport extends TransportAround {
   }
 
   #noteRead(bucket: string, key: string, read: ReadResult): ReadResult {
-    if (read.siblings.length > 0) this.#read?.add(bucket, key);
+    // Also a key without a value: "there is none yet" is what the next put may be made from.
+    this.#read?.add(bucket, key);
     return read;
   }
 

@@ -71,6 +71,13 @@ describe("a put without a context", () => {
     const [words, again] = warned();
     expect([words, again]).toEqual([expect.stringMatching(/^texts\/counted .*update\(\)/), undefined]);
   });
+
+  test("warns also if the key had no value when it was read", async () => {
+    const client = Client.over(node, {});
+    await Promise.all([texts(client).get("unborn"), texts(client).get("unborn")]);
+    for (const value of ["1", "1"]) await texts(client).put("unborn", value);
+    expect(told("KVORUM_READ_THEN_PUT").filter((words) => words.includes("texts/unborn"))).toHaveLength(1);
+  });
 });
 
 test("a value that is refreshed 1,000 times has one version, and expires on time without showing an earlier one", async () => {

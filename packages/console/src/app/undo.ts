@@ -8,9 +8,9 @@ export interface Undoable {
   readonly done: string;
   /**
    * Undoes the action. Rejects with an error that says why this is impossible. Undefined if the action cannot be
-   * undone.
+   * undone. If only a part could be undone, it returns a sentence that says so.
    */
-  readonly undo?: (() => Promise<void>) | undefined;
+  readonly undo?: (() => Promise<string | void>) | undefined;
 }
 
 export interface Notice extends Undoable {
@@ -31,9 +31,9 @@ export async function undoLast(): Promise<void> {
   if (last?.undo === undefined || last.state === "undoing" || last.state === "undone") return;
   notice.value = { ...last, state: "undoing" };
   try {
-    await last.undo();
-    notice.value = { ...last, state: "undone" };
+    const done = (await last.undo()) ?? last.done;
+    notice.value = { ...last, done, state: "undone" };
   } catch (error) {
-    notice.value = { ...last, state: "failed", why: (error as Error).message };
+    notice.value = { ...last, state: "failed", why: (error as Error).message.replace(/^Can't undo: /, "") };
   }
 }

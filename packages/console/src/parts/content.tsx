@@ -11,9 +11,13 @@ export interface StoredValue {
 
 const TEXT_CHARS_MAX = 2_000;
 
-export function bytesOf({ value, encoding }: Pick<StoredValue, "value" | "encoding">): Uint8Array<ArrayBuffer> {
+function bytesOf({ value, encoding }: Pick<StoredValue, "value" | "encoding">): Uint8Array<ArrayBuffer> {
   if (encoding === "utf8") return new TextEncoder().encode(value);
   return Uint8Array.from(atob(value), (letters) => letters.charCodeAt(0));
+}
+
+export async function base64Of(file: Blob): Promise<string> {
+  return btoa(Array.from(new Uint8Array(await file.arrayBuffer()), (byte) => String.fromCharCode(byte)).join(""));
 }
 
 export function isImage({ contentType }: Pick<StoredValue, "contentType">): boolean {

@@ -5,11 +5,12 @@
  * the result, which is indented as the newest sibling.
  */
 import { isDeepStrictEqual } from "node:util";
-import { parseExact, stringifyLike } from "@kvorum/core/checks";
+import { parseExact, stringifyLike, withPlainLineEnds } from "@kvorum/core/checks";
 import type { SiblingView } from "./api.js";
 
 export type Merge =
-  | { readonly ok: true; readonly value: string; readonly contentType: string }
+  /** `like`: the place of the sibling whose layout the result has. */
+  | { readonly ok: true; readonly value: string; readonly like: number }
   | { readonly ok: false; readonly reason: string; readonly fields: readonly string[] };
 
 export type Preference = "none" | "newest";
@@ -35,11 +36,10 @@ export function mergeFields(siblings: readonly SiblingView[], prefer: Preference
     const reason = `the siblings differ in ${fields.length === 1 ? "field" : "fields"} ${named}`;
     return { ok: false, reason, fields };
   }
-  const types = new Set(siblings.map(({ contentType }) => contentType));
-  const contentType = types.size === 1 ? (siblings[0]?.contentType ?? "") : "application/json";
+  const newest = oldestFirst.at(-1) as SiblingView;
   // fromEntries defines properties instead of assigning them, so a field called __proto__ is an ordinary field.
-  const value = stringifyLike(Object.fromEntries(merged), oldestFirst.at(-1)?.value ?? "");
-  return { ok: true, value, contentType };
+  const value = stringifyLike(Object.fromEntries(merged), withPlainLineEnds(newest.value));
+  return { ok: true, value, like: siblings.indexOf(newest) };
 }
 
 /** Orders siblings by the time of their write, then by dot, so that the order is the same on every machine. */
@@ -54,7 +54,7 @@ export function newestOf(siblings: readonly SiblingView[]): SiblingView | undefi
 /** The fields of a sibling, or the reason why it cannot be merged. */
 function fieldsOf({ value, encoding }: SiblingView): readonly (readonly [string, unknown])[] | string {
   if (encoding !== "utf8") return "is not text";
-  const parsed = parseExact(value);
+  const parsed = parseExact(withPlainLineEnds(value));
   if (!parsed.ok) return parsed.reason;
   const object = parsed.value;
   if (typeof object !== "object" || object === null || Array.isArray(object)) return "is JSON, but no object";

@@ -97,12 +97,6 @@ test("a field may be called __proto__", () => {
   });
 });
 
-test("the result has the siblings' content type if they share one", () => {
-  const cart = { contentType: "application/cart+json" };
-  expect(mergeFields([sibling({}, 1, cart), sibling({}, 2, cart)], "none")).toMatchObject(cart);
-  expect(mergeFields([sibling({}, 1, cart), sibling({})], "none")).toMatchObject({ contentType: "application/json" });
-});
-
 test("the result has every field of every sibling, in any order of merging", () => {
   const objects = fc.array(fc.dictionary(fc.constantFrom("a", "b", "c", "d"), fc.constantFrom(1, "x", null)), {
     minLength: 2,

@@ -30,8 +30,14 @@ let bucket = "b0";
 let tests = 0;
 beforeEach(() => void (bucket = `b${++tests}`));
 
-async function put(key: string, value: string, writer: string, type = "application/json"): Promise<void> {
-  const headers = { "kvorum-writer": writer, "content-type": type };
+async function put(
+  key: string,
+  value: string,
+  writer: string,
+  type = "application/json",
+  expires?: number,
+): Promise<void> {
+  const headers = { "kvorum-writer": writer, "content-type": type, ...(expires && { "kvorum-expires": expires }) };
   expect((await door.ask("PUT", `/v1/kv/${bucket}/${key}`, { headers, body: value })).status).toBe(204);
 }
 
@@ -128,6 +134,73 @@ test("e opens an editor: the command shows the lines that differ, and the file h
   expect(said).toMatch(/ {5}Title\n {2}A {2}back in 14 days\n {2}B {2}back in 30 days\n {5}end/);
   expect(said).toContain("A place is still marked");
   expect(await valueOf("page")).toBe("Title\nback in 14 days\nback in 30 days\nend\n");
+});
+
+/** An editor that runs this script of sed on the file. */
+function sed(script: string): Record<string, string> {
+  writeFileSync(join(folder, "script.sed"), script);
+  return { EDITOR: `sed -i -f ${join(folder, "script.sed")}` };
+}
+
+const WITHOUT_B = "/^=======/,/^>>>>>>>/d\n/^<<<<<<</d\n";
+const WITHOUT_A = "/^<<<<<<</,/^=======/d\n/^>>>>>>>/d\n";
+
+test.each([
+  ["a letter", ["B", ""]],
+  ["each of its fields", ["m", "B", "", ""]],
+  ["the editor", ["e", ""]],
+])("a version that is chosen by %s keeps its bytes, its type and its expiry", async (_, answers) => {
+  const expires = Date.now() + 3_600_000;
+  await put("k", '{"n":1}', "ada");
+  await put("k", '{"n": 2.50}', "bob", "application/price+json", expires);
+  expect(await walk(answers, sed(WITHOUT_A), "k")).toMatch(/bob .*, expires /);
+  const { body, headers } = await door.ask("GET", `/v1/kv/${bucket}/k`);
+  expect([body.toString(), headers["content-type"], headers["kvorum-expires"]]).toEqual([
+    '{"n": 2.50}',
+    "application/price+json",
+    String(expires),
+  ]);
+});
+
+test.each([
+  ["CRLF", "text/plain", "one\r\nold\r\nx 1", "one\r\nnew\r\nx 1"],
+  ["a byte order mark and mixed line ends", "text/plain", "\uFEFFx 1\nold\r\nend\n", "\uFEFFx 1\nnew\r\nend\n"],
+  [
+    "digits, escapes and the order of fields",
+    "application/json",
+    '{"b":1.10,"2":"\\u00e9 old","x":1,"e":[]}',
+    '{"b":1.10,"2":"\\u00e9 new","x":1,"e":[]}',
+  ],
+  [
+    "long numbers in JSON with CRLF",
+    "application/json",
+    '{\r\n\t"id": 12345678901234567890,\r\n\t"x": 1,\r\n\t"s": "old"\r\n}\r\n',
+    '{\r\n\t"id": 12345678901234567890,\r\n\t"x": 1,\r\n\t"s": "new"\r\n}\r\n',
+  ],
+])("the editor keeps %s", async (_, type, first, result) => {
+  await put("k", first, "ada", type);
+  await put("k", first.replace(/(x\W+)1/, "$17"), "bob", type);
+  await walk(["e", "q", "q"], sed(`${WITHOUT_B}s/old/new/\n`), "k");
+  expect(await valueOf("k")).toBe(result);
+});
+
+test("--merge keeps line ends and a byte order mark, and m keeps empty objects", async () => {
+  await put("crlf", '\uFEFF{\r\n  "a": 1\r\n}\r\n', "ada");
+  await put("crlf", '\uFEFF{\r\n  "b": 2\r\n}\r\n', "bob");
+  await new CliProcess(["resolve", bucket, "crlf", "--merge", "--url", `http://127.0.0.1:${door.port}`]).done;
+  expect(await valueOf("crlf")).toBe('\uFEFF{\r\n  "a": 1,\r\n  "b": 2\r\n}\r\n');
+  await put("empty", '{"tags":{},"more":{"x":1},"n":1}', "ada");
+  await put("empty", '{"tags":{},"more":{},"n":2}', "bob");
+  await walk(["m", "B", "A", "", ""], {}, "empty");
+  expect(await valueOf("empty")).toBe('{"tags":{},"more":{},"n":1}');
+});
+
+test("long texts that differ in every line are shown, chosen and restored", async () => {
+  const list = Array.from({ length: 24_000 }, (_, row) => `row ${row} of a list of customers\n`).join("");
+  await put("list", list, "ada", "text/plain");
+  await put("list", list.replaceAll("\n", "\r\n"), "bob", "text/plain");
+  expect(await walk(["B", "u", "A", ""], {}, "list")).toContain("are back");
+  expect((await valueOf("list")) === list).toBe(true);
 });
 
 test("control characters in values and names are escaped", async () => {

@@ -1,80 +1,58 @@
 /** The requests behind a person's actions on a conflict. If the node can undo one, the foot of the page offers that. */
-import { ask, path } from "../../data/api.js";
+import { writeBack, type Choice, type WriteBack } from "@kvorum/core/checks";
+import { get, path } from "../../data/api.js";
+import { conflictPath, decide, post, undoDecision, type Resolved } from "../../data/decisions.js";
 import { tell } from "../../app/undo.js";
-import type { Assigned, Conflict, Resolution, Result, Version } from "./types.js";
-
-const JSON_TYPE = { "Content-Type": "application/json" };
-
-type Name = Pick<Conflict, "bucket" | "key">;
-
-function post<T>(to: string, body: object, method = "POST"): Promise<T> {
-  return ask<T>(method, to, { headers: JSON_TYPE, body: JSON.stringify(body) });
-}
-
-function at({ bucket, key }: Name, what: string): string {
-  return `${path("v1", "conflicts", bucket, key)}/${what}`;
-}
+import { count } from "../../parts/text.js";
+import { letter, type Assigned, type Conflict } from "./types.js";
 
 /**
- * Writes the result with the context of the shown versions. Returns how many versions were written in the meantime;
- * these remain.
+ * Writes the choice in the place of the shown versions. Returns how many versions were written in the meantime; these
+ * remain.
  */
-export async function save(shown: Conflict, result: Result, changed: (now?: Conflict) => void): Promise<number> {
-  const { resolution, context, newer } = await post<Resolved>(at(shown, "resolve"), {
-    context: shown.context,
-    ...result,
-  });
+export async function save(shown: Conflict, choice: Choice, changed: (now?: Conflict) => void): Promise<number> {
+  const result = writeBack(shown.siblings, choice);
+  const resolved = await decide(shown, result, howOf(choice));
   const undo = async (): Promise<void> => {
-    await post(at(shown, "undo"), { resolution: resolution.id });
+    await undoDecision(shown, resolved);
     changed();
   };
   tell({ done: `Saved ${shown.bucket}/${shown.key}.`, undo });
-  changed(newer === 0 ? decided(shown, result, { resolution, context }) : undefined);
-  return newer;
+  changed(resolved.newer === 0 ? decided(shown, result, resolved) : undefined);
+  return resolved.newer;
 }
 
-interface Resolved {
-  readonly resolution: Resolution;
-  readonly context: string;
-  readonly newer: number;
+function howOf(choice: Choice): string {
+  if (choice.kind === "take") return `took version ${letter(choice.from)}`;
+  return choice.kind === "merge" ? "picked field by field" : "wrote a new text";
 }
 
 /** The key as the node's answer describes it, so that the page need not ask for it before it shows the result. */
-function decided(
-  shown: Conflict,
-  { value = "", encoding, contentType = "", delete: isDelete }: Result,
-  { resolution, context }: Pick<Resolved, "resolution" | "context">,
-): Conflict {
+function decided(shown: Conflict, result: WriteBack, { resolution, context }: Resolved): Conflict {
   const [first] = shown.siblings;
   const { at: timestamp, by } = resolution;
   const origin = { node: "", fallback: false, ...(by !== null && { writer: by }) };
-  const version: Version | undefined = first && {
-    ...first,
-    value,
-    encoding: encoding ?? "utf8",
-    contentType,
-    timestamp,
-    origin,
-    deleted: false,
-  };
-  const siblings = isDelete === true || version === undefined ? [] : [version];
+  const siblings =
+    "delete" in result || first === undefined
+      ? []
+      : [{ ...first, ...result, expires: result.expires ?? undefined, timestamp, origin, deleted: false }];
   return { ...shown, context, siblings, assigned: null, postponed: null, history: [resolution, ...shown.history] };
 }
 
-export async function setNote(
-  name: Name,
-  note: { readonly postponed: number | null; readonly assigned: Assigned | null },
-  done: string,
-  changed: () => void,
-): Promise<void> {
-  await post(at(name, "note"), note, "PUT");
-  tell({
-    done,
-    undo: async () => {
-      await post(at(name, "note"), { postponed: null, assigned: null }, "PUT");
-      changed();
-    },
-  });
+type Note = Pick<Conflict, "postponed"> & { readonly assigned: Assigned | null };
+
+/** Undo puts the note back that `conflict` had, unless another person has changed it since. */
+export async function setNote(conflict: Conflict, note: Note, done: string, changed: () => void): Promise<void> {
+  const to = conflictPath(conflict, "note");
+  await post(to, note, "PUT");
+  const textOf = ({ postponed, assigned }: Note): string => JSON.stringify([postponed, assigned?.to, assigned?.note]);
+  const undo = async (): Promise<void> => {
+    if (textOf(await get<Conflict>(conflictPath(conflict))) !== textOf(note))
+      throw new Error("its note was changed since");
+    await post(to, { postponed: conflict.postponed, assigned: conflict.assigned }, "PUT");
+    changed();
+  };
+  tell({ done, undo });
   changed();
 }
 
@@ -116,15 +94,17 @@ export async function applyRule(order: RuleOrder, changed: () => void): Promise<
     [batch, cursor] = [page.batch, page.cursor];
     resolved += page.resolved;
   } while (cursor !== null);
-  const undo = async (): Promise<void> => {
+  const undo = async (): Promise<string | undefined> => {
     let next: string | null = null;
+    let left = 0;
     do {
-      const page: { readonly cursor: string | null } = await post(`${path("v1", "resolutions", batch ?? "")}/undo`, {
-        cursor: next,
-      });
+      const to = path("v1", "resolutions", batch ?? "", "undo");
+      const page: { readonly changed: number; readonly cursor: string | null } = await post(to, { cursor: next });
       next = page.cursor;
+      left += page.changed;
     } while (next !== null);
     changed();
+    return left === 0 ? undefined : `the rule, except for ${count(left, "key")} that changed since.`;
   };
   tell({ done: `The rule decided ${resolved} keys.`, undo: resolved === 0 ? undefined : undo });
   changed();

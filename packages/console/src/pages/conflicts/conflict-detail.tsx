@@ -1,4 +1,5 @@
 /** One conflict: how it happened, the versions side by side, and the result that the person composes from them. */
+import type { Choice } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { Icon } from "../../parts/icon.js";
 import { Empty, sentence, Trouble } from "../../parts/states.js";
@@ -8,7 +9,7 @@ import { Assign } from "./assign.js";
 import { ClockDiagram } from "./clock-diagram.js";
 import { JsonChoice } from "./json-choice.js";
 import { TextChoice } from "./text-choice.js";
-import { letter, type Conflict, type Result } from "./types.js";
+import { letter, type Conflict } from "./types.js";
 import { WholeChoice } from "./whole-choice.js";
 
 const DAY_MS = 86_400_000;
@@ -31,11 +32,11 @@ export function ConflictDetail({ newest, changed }: Props) {
   if (newest.context !== shown.context && (isOver || shown.siblings.length < 2)) setShown(newest);
   const hasNews = newest.context !== shown.context && !isOver;
 
-  const decide = async (result: Result): Promise<void> => {
+  const decide = async (choice: Choice): Promise<void> => {
     setSaving(true);
     setError(undefined);
     try {
-      const newer = await save(shown, result, changed);
+      const newer = await save(shown, choice, changed);
       if (newer > 0)
         setError(
           new Error(`Saved. ${newer === 1 ? "One version" : `${newer} versions`} arrived meanwhile and stay beside it`),
@@ -48,7 +49,7 @@ export function ConflictDetail({ newest, changed }: Props) {
   };
   const postpone = (): void => {
     const done = `Postponed ${shown.bucket}/${shown.key} until tomorrow.`;
-    void setNote(shown, { postponed: Date.now() + DAY_MS, assigned: newest.assigned }, done, changed).catch(setError);
+    void setNote(newest, { postponed: Date.now() + DAY_MS, assigned: newest.assigned }, done, changed).catch(setError);
   };
   const choice = { shown, isSaving, decide };
   return (
@@ -97,7 +98,7 @@ export function ConflictDetail({ newest, changed }: Props) {
 export interface ChoiceProps {
   readonly shown: Conflict;
   readonly isSaving: boolean;
-  readonly decide: (result: Result) => Promise<void>;
+  readonly decide: (choice: Choice) => Promise<void>;
 }
 
 function Versions(props: ChoiceProps) {
@@ -125,12 +126,12 @@ function Versions(props: ChoiceProps) {
         </div>
         <ClockDiagram of={props.shown} />
       </section>
-      <Choice {...props} />
+      <Chooser {...props} />
     </>
   );
 }
 
-function Choice(props: ChoiceProps) {
+function Chooser(props: ChoiceProps) {
   const { kind, siblings } = props.shown;
   const isPlain = siblings.every(({ deleted, encoding }) => !deleted && encoding === "utf8");
   if (isPlain && kind === "json") return <JsonChoice {...props} />;

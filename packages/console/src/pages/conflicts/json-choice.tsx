@@ -2,12 +2,12 @@
 import { useMemo, useState } from "preact/hooks";
 import {
   canJoin,
+  choiceOfFields,
   chosenValue,
   fieldName,
   fieldsOf,
   parseExact,
-  resultOf,
-  stringifyLike,
+  withPlainLineEnds,
   type FieldChoice,
   type JsonField,
   type JsonValue,
@@ -21,7 +21,7 @@ import { letter } from "./types.js";
 import { VersionHead } from "./version-head.js";
 
 export function JsonChoice(props: ChoiceProps) {
-  const parsed = props.shown.siblings.map(({ value }) => parseExact(value));
+  const parsed = props.shown.siblings.map(({ value }) => parseExact(withPlainLineEnds(value)));
   // Numbers that JavaScript would round are compared as text.
   const values = parsed.flatMap((each) => (each.ok ? [each.value] : []));
   return values.length === parsed.length ? <FieldTable {...props} values={values} /> : <TextChoice {...props} />;
@@ -34,12 +34,15 @@ function FieldTable({ shown, isSaving, decide, values }: ChoiceProps & { readonl
   const [choices, setChoices] = useState<ReadonlyMap<string, FieldChoice>>(new Map());
   const [current, setCurrent] = useState(0);
   const [showsAll, setShowsAll] = useState(fields.length - different.length <= 6);
-  const result = resultOf(fields, choices);
+  const [taken, setTaken] = useState<number>();
   const open = different.filter((field) => !choices.has(fieldName(field))).length;
 
   const choose = (field: JsonField, choice: FieldChoice): void =>
     setChoices(new Map([...choices, [fieldName(field), choice]]));
-  const takeAll = (at: number): void => setChoices(new Map(different.map((field) => [fieldName(field), at])));
+  const takeAll = (at: number): void => {
+    setChoices(new Map(different.map((field) => [fieldName(field), at])));
+    setTaken(at);
+  };
   const pick = (at: number): void => {
     const field = different[current];
     if (field === undefined) return;
@@ -59,16 +62,12 @@ function FieldTable({ shown, isSaving, decide, values }: ChoiceProps & { readonl
       .map((_, at) => ({ keys: letter(at).toLowerCase(), label: "pick", shown: at < 2, run: () => pick(at) })),
   ]);
   const save = (): void => {
-    if (result === undefined) return;
-    const [first] = siblings;
-    const from = new Set(choices.values());
-    const [only] = from;
-    const how = from.size === 1 && typeof only === "number" ? `took version ${letter(only)}` : "picked field by field";
-    void decide({
-      value: stringifyLike(result.value, first?.value ?? ""),
-      contentType: first?.contentType ?? "application/json",
-      how,
-    });
+    // Versions with equal fields may still differ in their layout and their expiry.
+    const choice =
+      different.length === 0 && taken !== undefined
+        ? ({ kind: "take", from: taken } as const)
+        : choiceOfFields(fields, choices, withPlainLineEnds(siblings[0]?.value ?? ""));
+    if (choice !== undefined) void decide(choice);
   };
   const rows = showsAll ? fields : different;
   return (

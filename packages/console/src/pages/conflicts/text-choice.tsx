@@ -1,4 +1,5 @@
 /** Texts side by side with only the differing words marked, and an editor for the result that starts from any of them. */
+import { withPlainLineEnds } from "@kvorum/core/checks";
 import { diffWordsWithSpace } from "diff";
 import { useMemo, useState } from "preact/hooks";
 import type { ChoiceProps } from "./conflict-detail.js";
@@ -6,22 +7,22 @@ import { SaveBar } from "./save-bar.js";
 import { letter } from "./types.js";
 import { VersionHead } from "./version-head.js";
 
-/** Longer texts are compared line by line: a comparison of their words would take too long. */
+/** Texts that are longer, or differ in more words, are shown without marks: comparing them would take too long. */
 const DIFF_CHARS_MAX = 50_000;
+const DIFFERENCES_MAX = 1_000;
 
 export function TextChoice({ shown, isSaving, decide }: ChoiceProps) {
   const { siblings } = shown;
-  const [text, setText] = useState(siblings[0]?.value ?? "");
+  const texts = useMemo(() => siblings.map(({ value }) => withPlainLineEnds(value)), [shown]);
+  const [from, setFrom] = useState(0);
+  const [text, setText] = useState(texts[0] ?? "");
   const [isTouched, setTouched] = useState(false);
   const start = (at: number): void => {
-    setText(siblings[at]?.value ?? "");
+    setFrom(at);
+    setText(texts[at] ?? "");
     setTouched(true);
   };
-  const save = (): void => {
-    const taken = siblings.findIndex(({ value }) => value === text);
-    const how = taken === -1 ? "wrote a new text" : `took version ${letter(taken)}`;
-    void decide({ value: text, contentType: siblings[Math.max(0, taken)]?.contentType ?? "text/plain", how });
-  };
+  const save = (): void => void decide(text === texts[from] ? { kind: "take", from } : { kind: "edit", from, text });
   return (
     <>
       <div class="texts">
@@ -61,8 +62,9 @@ export function TextChoice({ shown, isSaving, decide }: ChoiceProps) {
 
 function Words({ of, beside }: { readonly of: string; readonly beside: string }) {
   const parts = useMemo(() => {
-    if (of.length + beside.length > DIFF_CHARS_MAX) return [{ value: of, added: false }];
-    return diffWordsWithSpace(beside, of).filter(({ removed }) => !removed);
+    const isShort = of.length + beside.length <= DIFF_CHARS_MAX;
+    const changes = isShort ? diffWordsWithSpace(beside, of, { maxEditLength: DIFFERENCES_MAX }) : undefined;
+    return changes?.filter(({ removed }) => !removed) ?? [{ value: of, added: false }];
   }, [of, beside]);
   return (
     <p class="words">

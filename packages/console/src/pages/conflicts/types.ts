@@ -1,4 +1,5 @@
 /** The documents of the conflict inbox; docs/guide/inbox.md describes the requests. */
+import type { Resolution } from "../../data/decisions.js";
 
 export type Kind = "json" | "text" | "image" | "binary" | "mixed";
 
@@ -33,7 +34,7 @@ export interface Version {
   readonly contentType: string;
   readonly dot: string;
   readonly timestamp: number;
-  readonly expires?: number;
+  readonly expires?: number | undefined;
   readonly clock: Readonly<Record<string, number>>;
   readonly origin: { readonly node: string; readonly fallback: boolean; readonly writer?: string };
   readonly deleted: boolean;
@@ -41,16 +42,6 @@ export interface Version {
   readonly bytes: number;
   /** Its place in `bases`. */
   readonly base: number;
-}
-
-export interface Resolution {
-  readonly id: string;
-  readonly at: number;
-  readonly by: string | null;
-  readonly how: string;
-  readonly rule: string | null;
-  readonly versions: number;
-  readonly undone: { readonly at: number; readonly by: string | null } | null;
 }
 
 export interface Conflict {
@@ -65,16 +56,6 @@ export interface Conflict {
   readonly postponed: number | null;
   readonly assigned: (Assigned & { readonly by: string | null }) | null;
   readonly history: readonly Resolution[];
-}
-
-/** The value that replaces the versions. */
-export interface Result {
-  readonly value?: string;
-  readonly encoding?: "base64";
-  readonly contentType?: string;
-  readonly delete?: true;
-  /** For the history: "took version B". */
-  readonly how: string;
 }
 
 /** Names a conflict in a list. */

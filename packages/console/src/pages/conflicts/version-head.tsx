@@ -12,7 +12,7 @@ export function VersionHead({
   readonly at: number;
   readonly takeAll?: () => void;
 }) {
-  const { origin, timestamp, deleted } = version;
+  const { origin, timestamp, deleted, expires } = version;
   return (
     <div class="version-head">
       <span class="letter">{letter(at)}</span>
@@ -20,6 +20,7 @@ export function VersionHead({
       <small>
         {clockTime(timestamp)} on {origin.node}
         {origin.fallback && " (as a fallback)"}
+        {expires !== undefined && `, expires ${clockTime(expires)}`}
         {deleted && (
           <>
             {" "}

@@ -13,12 +13,7 @@ export function WholeChoice({ shown, isSaving, decide }: ChoiceProps) {
   const { siblings, key } = shown;
   const [taken, setTaken] = useState<number>();
   const save = (): void => {
-    const version = taken === undefined ? undefined : siblings[taken];
-    if (version === undefined || taken === undefined) return;
-    const how = `took version ${letter(taken)}`;
-    if (version.deleted) return void decide({ delete: true, how });
-    const { value, contentType, encoding } = version;
-    void decide({ value, contentType, how, ...(encoding === "base64" && { encoding }) });
+    if (taken !== undefined) void decide({ kind: "take", from: taken });
   };
   return (
     <>

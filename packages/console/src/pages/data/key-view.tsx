@@ -11,7 +11,7 @@ import { Overwritten } from "./overwritten.js";
 import { Replicas } from "./replicas.js";
 import { TracedRead } from "./traced-read.js";
 import type { StoredKey } from "./types.js";
-import { ValueEditor } from "./value-editor.js";
+import { ValueEditor, type EditorProps } from "./value-editor.js";
 
 const EVERY_MS = 5_000;
 
@@ -23,15 +23,24 @@ export function KeyView({ bucket, name }: { readonly bucket: string; readonly na
     now,
   });
   const [error, setError] = useState<Error>();
-  const remove = async (shown: StoredKey): Promise<void> => {
+  // What was shown first stays while the person changes it, also if another client writes the key.
+  const [held, setHeld] = useState<StoredKey>();
+  const shown = held?.bucket === bucket && held.key === name ? held : stored.value;
+  const changed = async (): Promise<void> => {
+    // The next change must begin with the result of this one. If the read fails, the page's own read says why.
+    await readKey({ bucket, key: name }).then(stored.replace, () => {});
+    setHeld(undefined);
+    stored.again();
+  };
+  const remove = async (key: StoredKey): Promise<void> => {
+    setError(undefined);
     try {
-      await deleteKey(shown);
-      stored.again();
+      await deleteKey(key);
+      await changed();
     } catch (failure) {
       setError(failure as Error);
     }
   };
-  const shown = stored.value;
   return (
     <article class="key">
       <header class="head">
@@ -51,17 +60,17 @@ export function KeyView({ bucket, name }: { readonly bucket: string; readonly na
       </header>
       {error !== undefined && <Trouble error={error} />}
       <Loaded of={stored} what="the value">
-        {(newest) => <Value newest={newest} changed={stored.again} />}
+        {(newest) => <Value shown={shown ?? newest} newest={newest} hold={() => setHeld(shown)} changed={changed} />}
       </Loaded>
-      {shown !== undefined && <Overwritten shown={shown} changed={stored.again} />}
+      {shown !== undefined && <Overwritten shown={shown} changed={changed} />}
       <Replicas bucket={bucket} name={name} versions={shown?.siblings.map(({ dot }) => dot).join() ?? ""} />
       <TracedRead bucket={bucket} name={name} />
     </article>
   );
 }
 
-function Value({ newest, changed }: { readonly newest: StoredKey; readonly changed: () => void }) {
-  const { bucket, key, siblings } = newest;
+function Value(props: EditorProps) {
+  const { bucket, key, siblings } = props.shown;
   const [only, ...others] = siblings;
   if (others.length > 0) {
     return (
@@ -81,7 +90,7 @@ function Value({ newest, changed }: { readonly newest: StoredKey; readonly chang
           ? "This key has no value."
           : `Saved by ${only.origin.writer ?? "a program without a name"} on ${only.origin.node}, ${clockTime(only.timestamp)}.`}
       </p>
-      <ValueEditor newest={newest} changed={changed} />
+      <ValueEditor {...props} key={`${bucket}/${key} ${only?.dot ?? ""}`} />
     </>
   );
 }

@@ -14,7 +14,7 @@ type PastVersion = Version & { readonly bytes: number };
 const PREVIEW_CHARS = 200;
 
 /** Nothing is shown for a key without such values: most buckets keep none. */
-export function Overwritten({ shown, changed }: { readonly shown: StoredKey; readonly changed: () => void }) {
+export function Overwritten({ shown, changed }: { readonly shown: StoredKey; readonly changed: () => Promise<void> }) {
   const { bucket, key, siblings } = shown;
   const history = useResource(
     (signal) =>
@@ -29,7 +29,7 @@ export function Overwritten({ shown, changed }: { readonly shown: StoredKey; rea
     setError(undefined);
     try {
       await restoreVersion(shown, version);
-      changed();
+      await changed();
     } catch (failure) {
       setError(failure as Error);
     }

@@ -36,11 +36,3 @@ export interface StoredKey {
   readonly context: string | null;
   readonly siblings: readonly Version[];
 }
-
-/** A value as it is written. */
-export interface NewValue {
-  readonly body: BodyInit;
-  readonly contentType: string;
-  /** Milliseconds since the epoch; undefined for a value that stays. */
-  readonly expires: number | undefined;
-}

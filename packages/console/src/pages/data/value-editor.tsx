@@ -1,43 +1,67 @@
 /** Shows a value by its type, and writes another one in its place: as text, or from a file. */
-import { parseExact } from "@kvorum/core/checks";
+import { withPlainLineEnds, writeBack, type WrittenValue } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
-import { Content, isImage } from "../../parts/content.js";
+import { get, path } from "../../data/api.js";
+import { useResource } from "../../data/resource.js";
+import { base64Of, Content, isImage } from "../../parts/content.js";
 import { typed } from "../../parts/dialog.js";
 import { Trouble } from "../../parts/states.js";
+import { duration } from "../../parts/time.js";
 import { writeKey } from "./actions.js";
-import type { StoredKey, Version } from "./types.js";
+import type { BucketConfig, StoredKey } from "./types.js";
 
 /** Longer texts are changed in an editor of one's own. */
 const EDITED_CHARS_MAX = 200_000;
 const MINUTE_MS = 60_000;
 
-export function ValueEditor({ newest, changed }: { readonly newest: StoredKey; readonly changed: () => void }) {
-  // What was shown first stays while the person types, also if another client writes the key.
-  const [shown, setShown] = useState(newest);
-  const [text, setText] = useState<string>();
-  const [error, setError] = useState<Error>();
-  const [isSaving, setSaving] = useState(false);
-  const hasNews = dotOf(newest) !== dotOf(shown);
-  if (hasNews && text === undefined) setShown(newest);
+export interface EditorProps {
+  /** What the person sees and changes. */
+  readonly shown: StoredKey;
+  /** As the node has it now. */
+  readonly newest: StoredKey;
+  /** The person has begun a change: `shown` must stay. */
+  readonly hold: () => void;
+  /** Shows the key as it is now. */
+  readonly changed: () => Promise<void>;
+}
+
+export function ValueEditor({ shown, newest, hold, changed }: EditorProps) {
   const [version] = shown.siblings;
   const isText = version === undefined || (version.encoding === "utf8" && !isImage(version));
   const isEdited = isText && (version?.value.length ?? 0) <= EDITED_CHARS_MAX;
+  const [text, setText] = useState(() => (isEdited ? withPlainLineEnds(version?.value ?? "") : ""));
+  const [error, setError] = useState<Error>();
+  const [isSaving, setSaving] = useState(false);
+  const { bucket } = shown;
+  const config = useResource((signal) => get<BucketConfig>(path("v1", "buckets", bucket), { signal }), [bucket]).value;
+  const keepsLastWrite = config?.conflicts === "lww";
+  const hasNews = dotsOf(newest) !== dotsOf(shown);
+  const shownType = version?.contentType ?? "text/plain; charset=utf-8";
 
-  const save = async (form: FormData): Promise<void> => {
+  const valueOf = async (form: FormData): Promise<WrittenValue> => {
     const file = form.get("file");
-    const contentType = typed(form, "type");
-    const body = file instanceof File && file.size > 0 ? file : (text ?? version?.value);
-    if (body === undefined || (version?.encoding === "base64" && !(body instanceof File) && text === undefined))
-      return setError(new Error("choose a file"));
-    if (typeof body === "string" && contentType.includes("json") && !isJson(body))
-      return setError(new Error("this is not JSON, as its type says"));
+    const isFile = file instanceof File && file.name !== "";
+    const bytes = isFile ? ({ value: await base64Of(file), encoding: "base64" } as const) : version;
+    const isTyped = bytes === undefined || (isEdited && !isFile);
+    const kept = writeBack(shown.siblings, isTyped ? { kind: "edit", from: 0, text } : { ...bytes, kind: "value" });
+    const type = typed(form, "type");
+    if (isTyped && isJsonType(type) && !isJson(text)) throw new Error("this is not JSON, as its type says");
+    // The field has no seconds: while it is not changed, the value's own end stays.
+    const end = typed(form, "expires");
+    const expiry = end === localTime(version?.expires) ? {} : { expires: end === "" ? null : new Date(end).getTime() };
+    return {
+      ...kept,
+      contentType: type === shownType.trim() ? shownType : type || "application/octet-stream",
+      ...expiry,
+    };
+  };
+  const save = async (form: FormData): Promise<void> => {
     setSaving(true);
     setError(undefined);
     try {
-      await writeKey(shown, { body, contentType, expires: expiryOf(typed(form, "expires"), version) }, shown);
-      setText(undefined);
-      changed();
+      await writeKey(shown, await valueOf(form));
+      await changed();
     } catch (failure) {
       setError(failure as Error);
     }
@@ -48,7 +72,7 @@ export function ValueEditor({ newest, changed }: { readonly newest: StoredKey; r
   return (
     <form
       class="value-form"
-      key={dotOf(shown)}
+      onInput={hold}
       ref={(element) => void (form = element)}
       onSubmit={(event) => {
         event.preventDefault();
@@ -60,22 +84,28 @@ export function ValueEditor({ newest, changed }: { readonly newest: StoredKey; r
         <textarea
           aria-label="Value"
           spellcheck={false}
-          rows={Math.max(4, Math.min(24, (text ?? version?.value ?? "").split("\n").length + 1))}
-          value={text ?? version?.value ?? ""}
+          rows={Math.max(4, Math.min(24, text.split("\n").length + 1))}
+          value={text}
           onInput={(event) => setText(event.currentTarget.value)}
         />
       )}
-      {hasNews && text !== undefined && (
+      {hasNews && (
         <p class="news" role="status">
           <span>
-            <strong>This key was changed while you were typing.</strong> If you save, both versions are kept.
+            <strong>This key was changed while you were typing.</strong>{" "}
+            {keepsLastWrite
+              ? "This bucket keeps only the last write: if you save, yours replaces the newer value."
+              : "If you save, both versions are kept."}
           </span>
+          <button type="button" class="link" onClick={() => void changed()}>
+            Drop my change
+          </button>
         </p>
       )}
       <div class="fields-row">
         <label>
           Type
-          <input name="type" defaultValue={version?.contentType ?? "text/plain; charset=utf-8"} />
+          <input name="type" defaultValue={shownType} />
         </label>
         <label>
           Expires
@@ -92,31 +122,38 @@ export function ValueEditor({ newest, changed }: { readonly newest: StoredKey; r
           {isSaving ? "Saving" : "Save"} <kbd>Ctrl ↵</kbd>
         </button>
         <small>
-          {version === undefined ? "Writes the first value." : "Replaces the value that is shown, and nothing newer."}
+          {version === undefined && "Writes the first value."}
+          {version === undefined &&
+            config?.ttl !== undefined &&
+            ` Without a date it expires after ${duration(1_000 * config.ttl)}, as the bucket says.`}
+          {version !== undefined &&
+            (keepsLastWrite ? "Replaces the key's value." : "Replaces the value that is shown, and nothing newer.")}
         </small>
       </div>
     </form>
   );
 }
 
-function dotOf({ siblings }: StoredKey): string {
-  return siblings[0]?.dot ?? "";
+function dotsOf({ siblings }: StoredKey): string {
+  return siblings.map(({ dot }) => dot).join();
+}
+
+/** Not the types of JSON Lines and of JSON sequences, whose values hold many documents. */
+function isJsonType(contentType: string): boolean {
+  return /[/+]json\s*(;|$)/i.test(contentType);
 }
 
 function isJson(text: string): boolean {
-  const parsed = parseExact(text);
-  // A number with many digits is JSON all the same.
-  return parsed.ok || parsed.reason !== "is not JSON";
+  try {
+    JSON.parse(withPlainLineEnds(text));
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** As a field for date and time takes it: in the user's own zone, without one. */
 function localTime(atMs: number | undefined): string {
   if (atMs === undefined) return "";
   return new Date(atMs - new Date(atMs).getTimezoneOffset() * MINUTE_MS).toISOString().slice(0, 16);
-}
-
-/** The field has no seconds: while it is not changed, the value's own end stays. */
-function expiryOf(text: string, version: Version | undefined): number | undefined {
-  if (text === "") return undefined;
-  return text === localTime(version?.expires) ? version?.expires : new Date(text).getTime();
 }

@@ -2,7 +2,7 @@
  * `resolve`: replaces a key's siblings by one value, which a person or a rule chooses (Dynamo §4.4). It replaces only the versions that the person has seen:
  * those that `--context` covers, or those that it shows now. Versions that are written later remain.
  */
-import { isUtf8 } from "node:buffer";
+import type { Choice } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
 import type { Envelope, KvorumApi, SiblingView } from "../api.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
@@ -10,7 +10,6 @@ import { CliError, exitCodes, failedError, notFoundError, usageError, type ExitC
 import { mergeFields } from "../merge-fields.js";
 import { InboxApi, type Name } from "../inbox/inbox-api.js";
 import { plural, printable } from "../output.js";
-import { latestEnd, resolutionOf, written, type Resolution } from "../resolution.js";
 import { told } from "./data.js";
 
 interface ResolveOptions extends ClientOptions {
@@ -99,18 +98,14 @@ async function resolve(
   }
   const context = options.context ?? envelope.context ?? "";
   const shown = await shownOf(envelope, options);
-  const resolution = await chosen(cli, { ...envelope, siblings: shown }, options);
-  if (resolution === "stands") {
+  const choice = await chosen(cli, { ...envelope, siblings: shown }, options);
+  if (choice === "stands") {
     if (options.json === true) await cli.printJson({ context: envelope.context, siblings: envelope.siblings.length });
     else cli.say("the key has one value: nothing to resolve");
     return exitCodes.done;
   }
-  const { body, contentType, expires = null } = resolution;
-  const value = isUtf8(body)
-    ? { value: Buffer.from(body).toString("utf8") }
-    : { value: Buffer.from(body).toString("base64"), encoding: "base64" as const };
-  const decision = { ...value, contentType, expires, how: howOf(shown, options) };
-  const stored = await new InboxApi(api).decide({ bucket, key }, context, decision);
+  const decision = { shown, context, choice, contentType: options.contentType, how: howOf(shown, options) };
+  const stored = await new InboxApi(api).decide({ bucket, key }, decision);
   await told(cli, options, `resolved: ${shown.length} became one`, stored);
   return exitCodes.done;
 }
@@ -161,7 +156,7 @@ async function shownOf(envelope: Envelope, { context, pick }: ResolveOptions): P
 }
 
 /** `stands`: there is only one value and no other was given, so nothing is written. */
-async function chosen(cli: Cli, envelope: Envelope, options: ResolveOptions): Promise<Resolution | "stands"> {
+async function chosen(cli: Cli, envelope: Envelope, options: ResolveOptions): Promise<Choice | "stands"> {
   const { siblings } = envelope;
   const { pick, value, context } = options;
   const picked = pick === undefined ? undefined : siblings[pick - 1];
@@ -177,7 +172,9 @@ async function chosen(cli: Cli, envelope: Envelope, options: ResolveOptions): Pr
       const { confirmShown } = await import("../resolve-prompt.js");
       if (!(await confirmShown(cli, envelope, question))) throw cancelled();
     }
-    return picked === undefined ? written(value as string, siblings, options.contentType) : resolutionOf(picked);
+    return pick === undefined
+      ? { kind: "value", value: value ?? "", encoding: "utf8" }
+      : { kind: "take", from: pick - 1 };
   }
   if (options.merge === true) return mergeOf(siblings, options.prefer);
   throw usageError(`${siblings.length} siblings: say how with --pick N, --value V or --merge, or run it at a terminal`);
@@ -187,11 +184,9 @@ function cancelled(): CliError {
   return failedError("cancelled", "Cancelled", "nothing was changed");
 }
 
-function mergeOf(siblings: readonly SiblingView[], prefer: "newest" | undefined): Resolution {
+function mergeOf(siblings: readonly SiblingView[], prefer: "newest" | undefined): Choice {
   const merge = mergeFields(siblings, prefer ?? "none");
-  if (merge.ok) {
-    return { body: Buffer.from(merge.value), contentType: merge.contentType, expires: latestEnd(siblings) };
-  }
+  if (merge.ok) return { kind: "merge", from: merge.like, text: merge.value };
   const way = merge.fields.length > 0 ? "--prefer newest, --pick N or --value V" : "--pick N or --value V";
   throw new CliError(exitCodes.siblings, {
     type: "urn:kvorum:merge-refused",

@@ -1,6 +1,6 @@
 /** Shows the versions of a key at a terminal, so that their differences stand out: fields of JSON, lines and words of text, otherwise type and size. */
-import { fieldsOf, parseExact, type JsonField, type JsonValue } from "@kvorum/core/checks";
-import { diffLines, diffWordsWithSpace } from "diff";
+import { fieldsOf, parseExact, withPlainLineEnds, type JsonField, type JsonValue } from "@kvorum/core/checks";
+import { diffLines, diffWordsWithSpace, type Change } from "diff";
 import { formatTime, plural, printable, type Colours } from "../output.js";
 import { valuePreview } from "../sibling-view.js";
 import type { Conflict, Version } from "./inbox-api.js";
@@ -12,11 +12,23 @@ const LINES_MAX = 200;
 const VALUE_CHARS_MAX = 2_000;
 /** Longer texts are compared line by line: comparing their words would take too long. */
 const WORDS_CHARS_MAX = 20_000;
+/** A comparison ends after so many differing lines or words, because its time grows with their square. */
+const DIFFERENCES = { maxEditLength: 1_000 };
+
+/** Texts that differ in too many lines are each one difference. */
+export function comparedLines(first: string, second: string): readonly Omit<Change, "count">[] {
+  return (
+    diffLines(first, second, DIFFERENCES) ?? [
+      { value: first, added: false, removed: true },
+      { value: second, added: true, removed: false },
+    ]
+  );
+}
 
 /** The versions' JSON values; undefined unless all are JSON that can be merged without rounding a number. */
 export function jsonValues({ kind, siblings }: Conflict): readonly JsonValue[] | undefined {
   if (kind !== "json" || !areTexts(siblings)) return undefined;
-  const parsed = siblings.map(({ value }) => parseExact(value));
+  const parsed = siblings.map(({ value }) => parseExact(withPlainLineEnds(value)));
   const values = parsed.flatMap((each) => (each.ok ? [each.value] : []));
   return values.length === siblings.length ? values : undefined;
 }
@@ -31,9 +43,10 @@ export function writersOf({ siblings }: Conflict, colours: Colours): string {
   const width = Math.max(...names.map(({ length }) => length));
   return siblings
     .map((version, at) => {
-      const { origin, deleted, timestamp } = version;
+      const { origin, deleted, timestamp, expires } = version;
+      const end = expires === undefined ? "" : `, expires ${formatTime(expires)}`;
       const more = `${origin.fallback ? ", as a fallback" : ""}${deleted ? ", deletes the key" : ""}`;
-      const about = colours.dim(`${formatTime(timestamp)} on ${printable(origin.node)}${more}`);
+      const about = colours.dim(`${formatTime(timestamp)} on ${printable(origin.node)}${more}${end}`);
       return `  ${marked(at, colours)}  ${(names[at] as string).padEnd(width)}  ${about}`;
     })
     .join("\n");
@@ -81,7 +94,7 @@ function comparedTexts(siblings: readonly Version[], colours: Colours): string {
       .map(({ value }, at) => linesOf(differing(value, at === 0 ? second : first, at, colours), at, colours))
       .join("\n");
   }
-  const parts = diffLines(first, second);
+  const parts = comparedLines(first, second);
   const lines = parts.flatMap(({ value, added, removed }, place) => {
     if (removed) {
       const next = parts[place + 1];
@@ -127,7 +140,7 @@ function differing(text: string, beside: string, at: number, colours: Colours): 
       .map((line) => (line === "" ? "" : colour(printable(line))))
       .join("\n");
   if (text.length + beside.length > WORDS_CHARS_MAX) return lit(text.slice(0, WORDS_CHARS_MAX));
-  return diffWordsWithSpace(beside, text)
+  return (diffWordsWithSpace(beside, text, DIFFERENCES) ?? [{ value: text, added: true, removed: false }])
     .filter(({ removed }) => !removed)
     .map(({ value, added }) => (added ? lit(value) : safe(value)))
     .join("");

@@ -1,14 +1,15 @@
 /** Lets a person write the result in their own editor. Where two versions differ, the file has both, marked as Git marks a conflict. */
+import { isUtf8 } from "node:buffer";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseExact, stringifyLike } from "@kvorum/core/checks";
-import { diffLines } from "diff";
+import { withPlainLineEnds, type Choice } from "@kvorum/core/checks";
 import { failedError } from "../exit.js";
 import type { Io } from "../io.js";
-import type { Conflict, Version } from "./inbox-api.js";
+import { comparedLines } from "./compare.js";
+import type { Conflict } from "./inbox-api.js";
 import { letterOf } from "./letters.js";
 
 /** Opens `text` in the editor of `VISUAL` or `EDITOR`, and returns what was saved. */
@@ -23,23 +24,25 @@ export async function edited(text: string, extension: string, env: Io["env"]): P
     const child = spawn(`${editor} "${path}"`, { shell: true, stdio: "inherit" });
     const [code] = (await once(child, "exit")) as [number | null];
     if (code !== 0) throw failedError("editor-failed", "The editor failed", `${editor} ended with ${code}`);
-    return await readFile(path, "utf8");
+    const saved = await readFile(path);
+    if (isUtf8(saved)) return saved.toString();
+    throw failedError("editor-failed", "The editor failed", `${editor} did not save UTF-8, and nothing was changed`);
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
 
-/** The first lines of the file, which explain it. */
-export function draftOf({ kind, siblings }: Conflict): string {
-  const texts = siblings.map(({ value }) => (kind === "json" ? indented(value) : value));
+/** The file that the editor gets. It has line feeds only; the result gets the line ends of the first version back. */
+export function draftOf(conflict: Conflict): string {
+  const { siblings } = conflict;
+  const texts = textsOf(conflict);
   const [first = "", second = "", ...others] = texts;
   const name = (at: number): string => `${letterOf(at)} ${siblings[at]?.origin.writer ?? ""}`.trim();
-  const ended = (text: string): string => (text === "" || text.endsWith("\n") ? text : `${text}\n`);
   if (others.length > 0) {
-    const parts = texts.map((text, at) => `${at === 0 ? "<<<<<<<" : "======="} ${name(at)}\n${ended(text)}`);
+    const parts = texts.map((text, at) => `${at === 0 ? "<<<<<<<" : "======="} ${name(at)}\n${text}`);
     return `${parts.join("")}>>>>>>>\n`;
   }
-  const parts = diffLines(ended(first), ended(second));
+  const parts = comparedLines(first, second);
   return parts
     .map(({ value, added, removed }, place) => {
       if (removed)
@@ -50,26 +53,75 @@ export function draftOf({ kind, siblings }: Conflict): string {
     .join("");
 }
 
-export type Edited = { readonly ok: true; readonly value: string } | { readonly ok: false; readonly why: string };
-
-/** Returns the value that the edited file contains, or the reason why it cannot be saved. */
-export function resultOfDraft(text: string, { kind, siblings }: Conflict): Edited {
-  if (text.trim() === "") return { ok: false, why: "The file is empty, and nothing was changed" };
-  if (/^(<{7}|>{7})( |$)/m.test(text)) return { ok: false, why: "A place is still marked with <<<<<<< and >>>>>>>" };
-  const like = siblings[0] as Version;
-  if (kind !== "json") return { ok: true, value: like.value.endsWith("\n") ? text : text.replace(/\n$/, "") };
-  try {
-    JSON.parse(text);
-  } catch (error) {
-    return { ok: false, why: `It is not JSON: ${(error as Error).message}` };
-  }
-  const parsed = parseExact(text);
-  // A number that JavaScript would round is kept as it was written.
-  return { ok: true, value: parsed.ok ? stringifyLike(parsed.value, like.value) : text };
+/** Each version as the file shows it. JSON on one line is hard to edit. */
+function textsOf({ kind, siblings }: Conflict): readonly string[] {
+  return siblings.map(({ value }) => {
+    const text = withPlainLineEnds(value);
+    return ended(kind === "json" && isOneLine(text) && isJson(text) ? laidOut(text, "  ") : text);
+  });
 }
 
-/** JSON on one line is hard to edit. */
-function indented(json: string): string {
-  const parsed = parseExact(json);
-  return parsed.ok && !json.trimEnd().includes("\n") ? JSON.stringify(parsed.value, null, 2) : json;
+export type Edited = { readonly ok: true; readonly choice: Choice } | { readonly ok: false; readonly why: string };
+
+/** Returns what the person has chosen with the edited file, or the reason why it cannot be saved. */
+export function resultOfDraft(saved: string, conflict: Conflict): Edited {
+  const text = withPlainLineEnds(saved);
+  if (text.trim() === "") return { ok: false, why: "The file is empty, and nothing was changed" };
+  const texts = textsOf(conflict);
+  const from = texts.indexOf(ended(text));
+  if (from !== -1) return { ok: true, choice: { kind: "take", from } };
+  const marks = text.match(/^(<{7}|>{7})( .*)?$/gm) ?? [];
+  // A version may itself contain such a line.
+  if (marks.some((mark) => !texts.some((each) => each.split("\n").includes(mark)))) {
+    return { ok: false, why: "A place is still marked with <<<<<<< and >>>>>>>" };
+  }
+  const like = withPlainLineEnds(conflict.siblings[0]?.value ?? "");
+  let result = text.replace(/\n$/, "");
+  if (conflict.kind === "json") {
+    try {
+      JSON.parse(text);
+    } catch (error) {
+      return { ok: false, why: `It is not JSON: ${(error as Error).message}` };
+    }
+    if (isOneLine(like)) result = laidOut(text, "");
+  }
+  return { ok: true, choice: { kind: "edit", from: 0, text: like.endsWith("\n") ? `${result}\n` : result } };
+}
+
+function ended(text: string): string {
+  return text === "" || text.endsWith("\n") ? text : `${text}\n`;
+}
+
+function isOneLine(text: string): boolean {
+  return !text.trimEnd().includes("\n");
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\[\s*\]|\{\s*\}|[[\]{},:]|[^\s"[\]{},:]+/g;
+/** Deeper levels are not indented further, or the file would grow with the square of the depth. */
+const INDENTS_MAX = 40;
+
+/**
+ * Well-formed JSON with other white space: on one line if `indent` is empty. Unlike parsing and printing, this keeps
+ * digits, escapes and the order of fields.
+ */
+function laidOut(json: string, indent: string): string {
+  let depth = 0;
+  const line = (): string => (indent === "" ? "" : `\n${indent.repeat(Math.min(depth, INDENTS_MAX))}`);
+  const spaced = (token: string): string => {
+    if (token === "{" || token === "[") depth++;
+    if (token === "}" || token === "]") depth--;
+    if (token === "{" || token === "[" || token === ",") return token + line();
+    if (token === "}" || token === "]") return line() + token;
+    return token === ":" && indent !== "" ? ": " : token;
+  };
+  return (json.match(JSON_TOKEN) ?? []).map(spaced).join("");
 }

@@ -3,8 +3,8 @@ import {
   canJoin,
   fieldName,
   fieldsOf,
-  resultOf,
-  stringifyLike,
+  choiceOfFields,
+  type Choice,
   type FieldChoice,
   type JsonValue,
 } from "@kvorum/core/checks";
@@ -18,7 +18,7 @@ export async function mergedFields(
   values: readonly JsonValue[],
   like: string,
   { answers, colours }: { readonly answers: Answers; readonly colours: Colours },
-): Promise<string | undefined> {
+): Promise<Choice | undefined> {
   const fields = fieldsOf(values);
   const choices = new Map<string, FieldChoice>();
   const different = fields.filter(({ isSame }) => !isSame);
@@ -34,6 +34,5 @@ export async function mergedFields(
       else if (answer === "j" && canJoin(field)) choices.set(fieldName(field), "join");
     }
   }
-  const result = resultOf(fields, choices);
-  return result === undefined ? undefined : stringifyLike(result.value, like);
+  return choiceOfFields(fields, choices, like);
 }

@@ -1,5 +1,6 @@
 /** The conflict inbox over HTTP (docs/guide/inbox.md), as `kvorum resolve` uses it. */
 import type { ContentKind } from "@kvorum/core";
+import { writeBack, type Choice, type ShownVersion } from "@kvorum/core/checks";
 import type { KvorumApi, SiblingView } from "../api.js";
 import { query, segment } from "../http-client.js";
 
@@ -41,14 +42,13 @@ export interface ConflictList {
   readonly total: number;
 }
 
-/** The value that replaces the versions. */
 export interface Decision {
-  readonly value?: string;
-  readonly encoding?: "utf8" | "base64";
-  readonly contentType?: string;
-  readonly delete?: true;
-  /** When the value expires, in milliseconds since the epoch; null: never. Left out: with the last of the versions. */
-  readonly expires?: number | null;
+  /** The versions among which the person chose, and the context that covers them. */
+  readonly shown: readonly ShownVersion[];
+  readonly context: string;
+  readonly choice: Choice;
+  /** Instead of the type that follows from the choice. */
+  readonly contentType?: string | undefined;
   /** For the history: `took version B`. */
   readonly how: string;
 }
@@ -76,10 +76,13 @@ export class InboxApi {
     return this.api.json(pathOf(name));
   }
 
-  async decide(name: Name, context: string, decision: Decision): Promise<Decided> {
+  async decide(name: Name, { shown, context, choice, contentType, how }: Decision): Promise<Decided> {
+    const result = writeBack(shown, choice);
+    // Release 0.1 refuses an empty type.
+    const typed = "delete" in result ? {} : { contentType: contentType ?? (result.contentType || undefined) };
     const { resolution, ...written } = await this.api.submit<
       Omit<Decided, "id"> & { readonly resolution: { readonly id: string } }
-    >("POST", `${pathOf(name)}/resolve`, { context, ...decision });
+    >("POST", `${pathOf(name)}/resolve`, { context, ...result, ...typed, how });
     return { id: resolution.id, ...written };
   }
 

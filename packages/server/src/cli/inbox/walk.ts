@@ -2,6 +2,7 @@
  * `kvorum resolve` at a terminal: shows one conflict after the other, with its reason and the differences, or that of one key. A decision replaces only the
  * versions that were shown. It can be undone until the command ends, and afterwards with `--undo` or in the console.
  */
+import { withPlainLineEnds, writeBack, type Choice } from "@kvorum/core/checks";
 import { CliError, problemLine } from "../exit.js";
 import { ConnectionError } from "../http-client.js";
 import type { KvorumApi } from "../api.js";
@@ -11,7 +12,7 @@ import { Answers } from "./answers.js";
 import { areTexts, compared, jsonValues, writersOf } from "./compare.js";
 import { draftOf, edited, resultOfDraft } from "./editor.js";
 import { mergedFields } from "./field-merge.js";
-import { InboxApi, type Conflict, type Decision, type Name, type PastDecision } from "./inbox-api.js";
+import { InboxApi, type Conflict, type Name, type PastDecision } from "./inbox-api.js";
 import { letterOf, versionNamed } from "./letters.js";
 
 const DAY_MS = 24 * 3_600_000;
@@ -128,7 +129,7 @@ class Walk {
     for (;;) {
       const answer = await this.answers.ask(question);
       const at = versionNamed(answer ?? "", siblings.length);
-      if (at !== undefined) return await this.#take(conflict, at);
+      if (at !== undefined) return await this.#decide(conflict, { kind: "take", from: at });
       if (answer === undefined || answer === "q") return "quit";
       if (answer === "s") return "next";
       if (answer === "p") return await this.#postpone(conflict);
@@ -138,23 +139,17 @@ class Walk {
     }
   }
 
-  async #take(conflict: Conflict, at: number): Promise<Step> {
-    const how = `took version ${letterOf(at)}`;
-    const version = conflict.siblings[at];
-    if (version === undefined || version.deleted) return await this.#decide(conflict, { delete: true, how });
-    const { value, encoding, contentType } = version;
-    return await this.#decide(conflict, { value, encoding, contentType, how });
-  }
-
   async #merge(conflict: Conflict, values: readonly unknown[]): Promise<Step> {
     const { answers } = this;
-    const [first] = conflict.siblings;
-    const value = await mergedFields(values, first?.value ?? "", { answers, colours: this.#colours });
-    if (value === undefined) return "again";
-    const shown = value.split("\n").map(printable).join("\n");
-    const answer = await answers.ask(`\n${shown}\n\nEnter saves this, q turns back > `);
-    if (answer !== "" && answer !== "y") return "again";
-    return await this.#write(conflict, value, "picked field by field");
+    const like = withPlainLineEnds(conflict.siblings[0]?.value ?? "");
+    const choice = await mergedFields(values, like, { answers, colours: this.#colours });
+    if (choice === undefined) return "again";
+    const result = writeBack(conflict.siblings, choice);
+    const text = withPlainLineEnds("value" in result ? result.value : "");
+    const answer = await answers.ask(
+      `\n${text.split("\n").map(printable).join("\n")}\n\nEnter saves this, q turns back > `,
+    );
+    return answer === "" || answer === "y" ? await this.#decide(conflict, choice) : "again";
   }
 
   async #edit(conflict: Conflict): Promise<Step> {
@@ -163,20 +158,16 @@ class Walk {
     for (;;) {
       text = await this.answers.aside(() => edited(text, extension, this.cli.io.env));
       const result = resultOfDraft(text, conflict);
-      if (result.ok) return await this.#write(conflict, result.value, "wrote a new value");
+      if (result.ok) return await this.#decide(conflict, result.choice);
       const answer = await this.answers.ask(`${result.why}. Enter opens it again, q turns back > `);
       if (answer !== "") return "again";
     }
   }
 
-  async #write(conflict: Conflict, value: string, how: string): Promise<Step> {
-    const contentType = conflict.siblings[0]?.contentType ?? "text/plain";
-    return await this.#decide(conflict, { value, contentType, how });
-  }
-
-  async #decide(conflict: Conflict, decision: Decision): Promise<Step> {
-    const name = { bucket: conflict.bucket, key: conflict.key };
-    const { id, newer } = await this.inbox.decide(name, conflict.context ?? "", decision);
+  async #decide(conflict: Conflict, choice: Choice): Promise<Step> {
+    const { bucket, key, siblings: shown, context } = conflict;
+    const name = { bucket, key };
+    const { id, newer } = await this.inbox.decide(name, { shown, context: context ?? "", choice, how: howOf(choice) });
     this.#decided.push({ name, id });
     if (newer === 0) {
       this.cli.say(`Saved ${titleOf(name)}.`);
@@ -211,6 +202,11 @@ class Walk {
     this.#first.push(last.name);
     return "next";
   }
+}
+
+function howOf(choice: Choice): string {
+  if (choice.kind === "take") return `took version ${letterOf(choice.from)}`;
+  return choice.kind === "merge" ? "picked field by field" : "wrote a new value";
 }
 
 function decidedBefore({ at, by, how, undone }: PastDecision): string {

@@ -3,14 +3,16 @@
  * as by a person.
  */
 import { randomUUID } from "node:crypto";
-import { conflictStory, type ConflictViews } from "@kvorum/core";
+import { compareAge, live, type ConflictViews } from "@kvorum/core";
+import { writeBack, type WriteBack } from "@kvorum/core/checks";
 import { z } from "zod";
 import { eachOf } from "./at-once.js";
 import { remember, readHistory, type Resolution, type Rule } from "./history.js";
 import { NodeFailure, type Name, type NodeKeys } from "./node-keys.js";
 import { readNotes } from "./notes.js";
-import { ChangedSince, resolve, undo, UnknownResolution } from "./resolve.js";
-import { decide, type Decided } from "./rules.js";
+import { resolve, shownVersion } from "./resolve.js";
+import { decide } from "./rules.js";
+import { ChangedSince, undo, UnknownResolution } from "./undo.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
 import { KEPT_SECONDS } from "./key-record.js";
 import { postponedKeys } from "./inbox.js";
@@ -32,7 +34,7 @@ export interface BulkResult extends Name {
   readonly outcome: "resolved" | "skipped" | "failed";
   /** Set if the key was skipped or failed. */
   readonly why?: string;
-  readonly decided?: Decided & { readonly ok: true };
+  readonly decided?: WriteBack;
 }
 
 export interface BulkPage {
@@ -64,8 +66,9 @@ export async function applyRule(keys: NodeKeys, order: BulkOrder): Promise<BulkP
   const page = await keys.ask<ConflictViews>((reply) => keys.node.listConflicts(query, keys.leftMs(), reply));
   const batch = { id: order.batch ?? randomUUID(), rule };
   const done: Done[] = [];
-  const results = await eachOf(page.conflicts, (conflict) => one(keys, conflict, { ...order, batch, done }));
-  if (!dryRun && done.length > 0) await recordPage(keys, { ...batch, bucket: bucket ?? null, by: by ?? null }, done);
+  const results = await eachOf(page.conflicts, (conflict) => one(keys.renewed(), conflict, { ...order, batch, done }));
+  if (!dryRun && done.length > 0)
+    await recordPage(keys.renewed(), { ...batch, bucket: bucket ?? null, by: by ?? null }, done);
   return { batch: dryRun ? null : batch.id, results, cursor: page.cursor };
 }
 
@@ -77,15 +80,14 @@ async function one(
   const name = { bucket, key };
   try {
     const { state, context } = await keys.read(name);
-    const versions = conflictStory(state, keys.nowMs()).versions.filter(({ deleted }) => !deleted);
+    const versions = live(state, keys.nowMs()).toSorted(compareAge).map(shownVersion);
     const result = { ...name, versions: versions.length };
     if (versions.length < 2) return { ...result, outcome: "skipped", why: "it has been resolved meanwhile" };
-    const decided = decide(rule, versions);
-    if (!decided.ok) return { ...result, outcome: "skipped", why: decided.why };
+    const choice = decide(rule, versions);
+    if ("why" in choice) return { ...result, outcome: "skipped", why: choice.why };
+    const decided = writeBack(versions, choice);
     if (dryRun) return { ...result, outcome: "resolved", decided };
-    const { value, contentType } = decided;
-    const how = `rule "${rule}"`;
-    const { resolution } = await resolve(keys, name, { context, value, contentType, how, by, batch });
+    const { resolution } = await resolve(keys, name, { context, result: decided, how: `rule "${rule}"`, by, batch });
     done.push([bucket, key, resolution.id]);
     return { ...result, outcome: "resolved", decided };
   } catch (error) {
@@ -94,21 +96,29 @@ async function one(
   }
 }
 
-/** The keys that each page has resolved are stored in a document of their own, so that no document becomes large. */
+/** So many keys fit into one value, even if JSON takes six bytes for each of their bytes. */
+const DONE_PER_DOCUMENT = 128;
+
+/** The keys that each page has resolved are stored in documents of their own, so that no document becomes large. */
 async function recordPage(
   keys: NodeKeys,
   { id, rule, bucket, by }: { id: string; rule: Rule; bucket: string | null; by: string | null },
   done: readonly Done[],
 ): Promise<void> {
   const known = (await readHistory(keys)).find((each) => each.id === id);
-  const pages = known?.pages ?? 0;
-  await changeDocument(keys, pageName(id, pages), doneKind, { ttlSeconds: KEPT_SECONDS, to: () => done });
+  let pages = known?.pages ?? 0;
+  // Later decisions may have pushed the rule out of the history.
+  while ((await readPage(keys, id, pages)).length > 0) pages++;
+  for (let from = 0; from < done.length; from += DONE_PER_DOCUMENT) {
+    const to = (): readonly Done[] => done.slice(from, from + DONE_PER_DOCUMENT);
+    await changeDocument(keys, pageName(id, pages++), doneKind, { ttlSeconds: KEPT_SECONDS, to });
+  }
   const entry: Resolution = {
     ...{ id, rule, bucket, by, key: null, how: `rule "${rule}"`, batch: id, undone: null },
     at: known?.at ?? keys.nowMs(),
     versions: 0,
     count: (known?.count ?? 0) + done.length,
-    pages: pages + 1,
+    pages,
   };
   await remember(keys, entry);
 }
@@ -125,22 +135,26 @@ export async function undoRule(
   id: string,
   { page, by }: { readonly page: number; readonly by: string | undefined },
 ): Promise<UndonePage> {
-  const entry = (await readHistory(keys)).find((each) => each.id === id && each.key === null);
-  if (entry === undefined || page >= entry.pages) throw new UnknownResolution();
-  const { value: done } = await readDocument(keys, pageName(id, page), doneKind);
+  const [done, next] = await Promise.all([readPage(keys, id, page), readPage(keys, id, page + 1)]);
+  if (done.length === 0) throw new UnknownResolution();
   const results = await eachOf(done, async ([bucket, key, resolution]) => {
     try {
-      await undo(keys, { bucket, key }, resolution, by);
+      await undo(keys.renewed(), { bucket, key }, resolution, by);
       return true;
     } catch (error) {
       if (error instanceof ChangedSince || error instanceof UnknownResolution) return false;
       throw error;
     }
   });
-  const isLast = page + 1 === entry.pages;
-  if (isLast) await remember(keys, { ...entry, undone: { at: keys.nowMs(), by: by ?? null } });
+  const isLast = next.length === 0;
+  const entry = isLast ? (await readHistory(keys.renewed())).find((each) => each.id === id) : undefined;
+  if (entry !== undefined) await remember(keys.renewed(), { ...entry, undone: { at: keys.nowMs(), by: by ?? null } });
   const undone = results.filter(Boolean).length;
   return { undone, changed: results.length - undone, cursor: isLast ? null : String(page + 1) };
+}
+
+async function readPage(keys: NodeKeys, id: string, page: number): Promise<readonly Done[]> {
+  return (await readDocument(keys, pageName(id, page), doneKind)).value;
 }
 
 function pageName(id: string, page: number): string {

@@ -1,6 +1,7 @@
 /**
  * Who resolved which conflicts: the last decisions in the whole cluster, stored in one document (docs/guide/inbox.md).
  */
+import { limits } from "@kvorum/core";
 import { z } from "zod";
 import type { NodeKeys } from "./node-keys.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
@@ -84,6 +85,12 @@ export async function readHistory(keys: NodeKeys): Promise<readonly Resolution[]
 export async function remember(keys: NodeKeys, entry: Resolution): Promise<void> {
   await changeDocument(keys, NAME, resolutionList, {
     ttlSeconds: 0,
-    to: (entries) => newest([entry, ...entries], ENTRIES_MAX),
+    to: (entries) => fitting(newest([entry, ...entries], ENTRIES_MAX)),
   });
+}
+
+/** The first entries that fit into one value: with long keys, these are fewer than {@link ENTRIES_MAX}. */
+function fitting(entries: readonly Resolution[]): readonly Resolution[] {
+  let bytes = 1;
+  return entries.filter((entry) => (bytes += Buffer.byteLength(JSON.stringify(entry)) + 1) <= limits.valueBytesMax);
 }

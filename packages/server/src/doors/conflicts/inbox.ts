@@ -15,7 +15,7 @@ import type { Resolution } from "./history.js";
 import { readRecord } from "./key-record.js";
 import { NodeFailure, type Name, type NodeKeys } from "./node-keys.js";
 import { nameOf, readNotes, type Note, type Notes } from "./notes.js";
-import { restoredFrom } from "./resolve.js";
+import { restoredFrom } from "./undo.js";
 
 /** `open`: without conflicts that were postponed. */
 export const inboxStates = ["all", "open", "postponed"] as const;
@@ -70,15 +70,13 @@ export async function showConflict(keys: NodeKeys, name: Name): Promise<ShownCon
     unless(readRecord(keys, name), undefined),
     unless(readNotes(keys), {} as Notes),
   ]);
-  const originalOf = restoredFrom(keys, name, record);
   const story = conflictStory(state, keys.nowMs());
-  const originals = story.versions.map(originalOf);
+  const originals = await unless(restoredFrom(keys, name, record, story.versions), undefined);
   // If an undo has restored all versions, they are shown with their original writers, times and reason.
-  const isRestored = originals.length > 0 && originals.every((original) => original !== undefined);
   return {
     context,
-    restored: isRestored,
-    story: isRestored ? storyOf(originals, keys.nowMs()) : story,
+    restored: originals !== undefined,
+    story: originals === undefined ? story : storyOf(originals, keys.nowMs()),
     kind: contentKindOf(live(state, keys.nowMs()), keys.primitives.text),
     note: notes[nameOf(name)],
     resolutions: record?.resolutions ?? [],

@@ -8,6 +8,7 @@ import {
   type Clock,
   type Failure,
   type KeyState,
+  type Log,
   type NodeApi,
   type Primitives,
 } from "@kvorum/core";
@@ -40,7 +41,7 @@ export interface KeyWrite {
   readonly value: Uint8Array | undefined;
   readonly contentType?: string;
   readonly context: Uint8Array;
-  /** In seconds; 0: the value never expires. Undefined if `expiresAtMs` is given. */
+  /** In seconds; 0: the value never expires. Without this and `expiresAtMs`, the TTL of the bucket applies. */
   readonly ttlSeconds?: number | undefined;
   /** In milliseconds since the epoch. */
   readonly expiresAtMs?: number | undefined;
@@ -55,6 +56,7 @@ export interface KeysOptions {
   readonly node: NodeApi;
   readonly primitives: Primitives;
   readonly clock: Clock;
+  readonly log: Log;
   readonly timeoutMs: number;
 }
 
@@ -65,6 +67,19 @@ export class NodeKeys {
   constructor(options: KeysOptions) {
     this.#options = options;
     this.#deadlineAtMs = options.clock.monotonicMs() + options.timeoutMs;
+  }
+
+  /**
+   * The same keys with the whole timeout again. Work that grows with the size of a conflict takes one for each step,
+   * and so does work that must not stop half done.
+   */
+  renewed(): NodeKeys {
+    return new NodeKeys(this.#options);
+  }
+
+  /** Whether a write replaces all versions of a key in this bucket, also those that its context does not cover. */
+  keepsLastWrite(bucket: string): boolean {
+    return this.#options.node.bucketConfig(bucket).conflicts === "lww";
   }
 
   get node(): NodeApi {
@@ -121,6 +136,17 @@ export class NodeKeys {
       node.put(request, { kind: "put", ...put, operation: tag }, reply);
     });
     return done.context;
+  }
+
+  /** Runs what follows a write that has succeeded, and must not make its request fail. Undefined if it failed. */
+  async afterwards<T>(lack: string, work: (keys: NodeKeys) => Promise<T>): Promise<T | undefined> {
+    try {
+      return await work(this.renewed());
+    } catch (error) {
+      if (!(error instanceof NodeFailure)) throw error;
+      this.#options.log("warn", lack, { why: error.message });
+      return undefined;
+    }
   }
 
   /** @throws NodeFailure */

@@ -1,10 +1,11 @@
 /**
- * Overwritten values of last-write-wins buckets (decision 56): lists them, and writes one of them again. Restoring is an ordinary write, so what it replaces is
- * overwritten in turn, and can be restored as well.
+ * Overwritten values of last-write-wins buckets (decision 56): lists them, and writes one of them again. Restoring is a decision,
+ * and can be undone as any other.
  */
 import { formatDot, live, type Sibling } from "@kvorum/core";
+import { writeBack } from "@kvorum/core/checks";
 import type { Name, NodeKeys } from "./node-keys.js";
-import { expiryOf } from "./resolve.js";
+import { resolve, shownVersion, type Resolved } from "./resolve.js";
 
 /** The version is not kept any more, or never was. */
 export class UnknownVersion extends Error {
@@ -22,16 +23,22 @@ export async function listOverwritten(keys: NodeKeys, name: Name): Promise<reado
   return versions.filter(({ dot }) => !standing.has(formatDot(dot)));
 }
 
-/** Writes the version with this dot in the place of what stands now. Returns the context of that write. */
+/** Writes the version with this dot in the place of what `context` covers, or else of what stands now. */
 export async function restoreVersion(
   keys: NodeKeys,
   name: Name,
-  dot: string,
-  by: string | undefined,
-): Promise<Uint8Array> {
+  {
+    dot,
+    context,
+    by,
+  }: { readonly dot: string; readonly context: Uint8Array | undefined; readonly by: string | undefined },
+): Promise<Resolved> {
   const version = (await listOverwritten(keys, name)).find((each) => formatDot(each.dot) === dot);
   if (version === undefined) throw new UnknownVersion();
-  const { value, contentType } = version;
-  const { context } = await keys.read(name);
-  return keys.write(name, { value, contentType, context, ...expiryOf([version]), writer: by });
+  return resolve(keys, name, {
+    context: context ?? (await keys.read(name)).context,
+    result: writeBack([shownVersion(version)], { kind: "take", from: 0 }),
+    how: "restored an overwritten value",
+    by,
+  });
 }

@@ -2,33 +2,29 @@
  * Rules that resolve many conflicts at once. A conflict that a rule cannot resolve without losing data remains, and the
  * reason is reported.
  */
-import { isUtf8 } from "node:buffer";
 import { isDeepStrictEqual } from "node:util";
-import type { Sibling } from "@kvorum/core";
-import { parseExact, stringifyLike } from "@kvorum/core/checks";
+import { parseExact, stringifyLike, withPlainLineEnds, type Choice, type ShownVersion } from "@kvorum/core/checks";
 import type { Rule } from "./history.js";
 
-export type Decided =
-  | { readonly ok: true; readonly value: Uint8Array; readonly contentType: string }
-  | { readonly ok: false; readonly why: string };
-
 /** `versions`: two or more values, the oldest first. */
-export function decide(rule: Rule, versions: readonly Sibling[]): Decided {
-  const last = versions.at(-1);
-  if (last === undefined) return { ok: false, why: "there is no value" };
-  if (rule === "newest") return { ok: true, value: last.value, contentType: last.contentType };
+export function decide(rule: Rule, versions: readonly ShownVersion[]): Choice | { readonly why: string } {
+  const last = versions.length - 1;
+  if (rule === "newest") return { kind: "take", from: last };
+  const texts = versions.map(({ value, encoding }) => (encoding === "utf8" ? withPlainLineEnds(value) : undefined));
   const parsed: unknown[] = [];
-  for (const { value } of versions) {
-    const found = isUtf8(value) ? parseExact(textOf(value)) : { ok: false as const, reason: "is not text" };
-    if (!found.ok) return { ok: false, why: `a version ${found.reason}` };
+  for (const text of texts) {
+    const found = text === undefined ? { ok: false as const, reason: "is not text" } : parseExact(text);
+    if (!found.ok) return { why: `a version ${found.reason}` };
     parsed.push(found.value);
   }
   try {
-    const joined = parsed.reduce((a, b) => combine(rule, a, b, ""));
-    const text = stringifyLike(joined, textOf(last.value));
-    return { ok: true, value: Buffer.from(text), contentType: last.contentType };
+    const result = parsed.reduce((a, b) => combine(rule, a, b, ""));
+    // If one version has all the higher numbers, the rule has chosen it.
+    const from = rule === "higher" ? parsed.findLastIndex((value) => isDeepStrictEqual(value, result)) : -1;
+    if (from !== -1) return { kind: "take", from };
+    return { kind: "merge", from: last, text: stringifyLike(result, texts[last] ?? "") };
   } catch (error) {
-    if (error instanceof Differ) return { ok: false, why: error.message };
+    if (error instanceof Differ) return { why: error.message };
     throw error;
   }
 }
@@ -72,8 +68,4 @@ function sorted(value: unknown): string {
 
 function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
-function textOf(value: Uint8Array): string {
-  return Buffer.from(value.buffer, value.byteOffset, value.length).toString("utf8");
 }

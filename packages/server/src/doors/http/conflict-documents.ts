@@ -6,7 +6,8 @@ import type { InboxPage, ShownConflict } from "../conflicts/inbox.js";
 import type { Name } from "../conflicts/node-keys.js";
 import type { Note } from "../conflicts/notes.js";
 import { reasonText } from "../conflicts/reason-text.js";
-import { contextText, siblingDocument, valueDocument } from "./envelope.js";
+import type { Resolved } from "../conflicts/resolve.js";
+import { contextText, siblingDocument } from "./envelope.js";
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -49,6 +50,10 @@ export function conflictDocument(primitives: Primitives, name: Name, shown: Show
   };
 }
 
+export function resolvedDocument({ resolution, context, ...counts }: Resolved): Json {
+  return { resolution: resolutionDocument(resolution), context: contextText(context), ...counts };
+}
+
 export function resolutionDocument(resolution: Resolution): Json {
   const { pages: _pages, ...document } = resolution;
   return document;
@@ -60,7 +65,7 @@ export function bulkDocument({ batch, results, cursor }: BulkPage): Json {
     batch,
     results: results.map(({ decided, ...result }) => ({
       ...result,
-      ...(decided !== undefined && { ...valueDocument(decided.value), contentType: decided.contentType }),
+      ...decided,
     })),
     resolved: count("resolved"),
     skipped: count("skipped"),

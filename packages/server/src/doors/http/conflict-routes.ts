@@ -8,10 +8,12 @@ import { applyRule, undoRule } from "../conflicts/bulk.js";
 import { readHistory } from "../conflicts/history.js";
 import { inboxStates, listInbox, showConflict } from "../conflicts/inbox.js";
 import { NOTES_MAX, setNote } from "../conflicts/notes.js";
-import { closeConflict, resolve, undo } from "../conflicts/resolve.js";
+import { resolve, type Decision } from "../conflicts/resolve.js";
+import { undo } from "../conflicts/undo.js";
 import { hasAll, requireAll, scoped } from "./credentials.js";
 import * as documents from "./conflict-documents.js";
 import { bulkOrder, bulkUndoOrder, noteChange, resolveOrder, undoOrder } from "./conflict-schemas.js";
+import { valueDocument } from "./envelope.js";
 import type { Exchange } from "./exchange.js";
 import { keysOf, order, SMALL, work } from "./key-work.js";
 import { checkedBucket, flag, keyNamesOf, oneOf, pageOf, timeoutOf, wholeNumber } from "./parameters.js";
@@ -78,27 +80,21 @@ function decide(exchange: Exchange, target: Target): void {
   const { limits } = exchange.door;
   const name = keyNamesOf(target);
   // The JSON of a value may be larger than the value: base64 adds a third, and a control character takes six letters.
-  order(exchange, target, resolveOrder, 6 * limits.valueBytesMax, async (keys, asked, by) => {
-    const decision = decisionOf(asked, limits.valueBytesMax);
-    const resolved = await resolve(keys, name, { ...decision, by });
-    await settled(exchange, closeConflict(keys, name, resolved));
-    const { resolution, context, siblings, newer } = resolved;
-    const text = Buffer.from(context).toString("base64url");
-    return { resolution: documents.resolutionDocument(resolution), context: text, siblings, newer };
+  order(exchange, target, resolveOrder, SMALL + 6 * limits.valueBytesMax, async (keys, asked, by) => {
+    const { context, how = "" } = asked;
+    const decision = { context: Buffer.from(context ?? "", "base64url"), result: resultOf(asked), how, by };
+    return documents.resolvedDocument(await resolve(keys, name, decision));
   });
 }
 
-function decisionOf(asked: z.infer<typeof resolveOrder>, bytesMax: number): Omit<Parameters<typeof resolve>[2], "by"> {
-  const { context, value, encoding = "utf8", contentType, how = "", delete: isDelete = false, expires } = asked;
+function resultOf(asked: z.infer<typeof resolveOrder>): Decision["result"] {
+  const { value, encoding = "utf8", contentType, delete: isDelete = false, expires } = asked;
   if (isDelete === (value !== undefined)) {
     throw new ProblemError("bad-parameter", 'the body has a "value", or "delete": true, and not both');
   }
-  const bytes = value === undefined ? undefined : Buffer.from(value, encoding);
-  if (bytes !== undefined && bytes.length > bytesMax) {
-    throw new ProblemError("too-large", `a value has at most ${bytesMax} bytes, and this one has ${bytes.length}`);
-  }
-  const token = Buffer.from(context, "base64url");
-  return { context: token, value: bytes, contentType: contentType ?? "application/octet-stream", how, expires };
+  if (value === undefined) return { delete: true };
+  // Text that was sent in base64 is compared with the versions as text.
+  return { ...valueDocument(Buffer.from(value, encoding)), contentType, expires };
 }
 
 function takeBack(exchange: Exchange, target: Target): void {
@@ -157,15 +153,6 @@ function takeBackMany(exchange: Exchange, target: Target): void {
   order(exchange, target, bulkUndoOrder, SMALL, (keys, { cursor }, by) =>
     undoRule(keys, id, { page: Number(cursor ?? 0), by }),
   );
-}
-
-/** What only the history lacks if it fails. */
-async function settled({ door }: Exchange, bookkeeping: Promise<void>): Promise<void> {
-  try {
-    await bookkeeping;
-  } catch (error) {
-    door.log("warn", "a decision is not in the history", { why: String(error) });
-  }
 }
 
 function bucketIn(query: Query): { readonly bucket?: string } {

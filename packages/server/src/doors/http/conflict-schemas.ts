@@ -88,18 +88,28 @@ export const conflict = z.object({
   history: z.array(resolution),
 });
 
+const shownContext = z
+  .string()
+  .min(1)
+  .max(limits.contextCharsMax)
+  .nullable()
+  .meta({ description: "Of what was shown; null for a key that was never written" });
+
 export const resolveOrder = z.strictObject({
-  context: z.string().min(1).max(limits.contextCharsMax).meta({ description: "Of what was shown" }),
+  context: shownContext,
   value: z.string().optional(),
   encoding: z.enum(["utf8", "base64"]).optional(),
-  contentType: words(limits.contentTypeBytesMax).min(1).optional(),
+  contentType: words(limits.contentTypeBytesMax).optional().meta({ description: "Left out: that of the versions" }),
   delete: z.boolean().optional().meta({ description: "Instead of a value" }),
   expires: timestamp
     .min(1)
     .max(limits.expiresAtMsMax)
     .nullable()
     .optional()
-    .meta({ description: "When the value expires; null: never. Left out: with the last of the versions" }),
+    .meta({
+      description:
+        "When the value expires; null: never. Left out: with the version that has this value, or else with the last of those shown; if none was shown, by the TTL of the bucket",
+    }),
   how: words(200).optional().meta({ description: "For the history" }),
 });
 
@@ -108,6 +118,10 @@ export const resolved = z.object({
   context: z.string(),
   siblings: count,
   newer: count.meta({ description: "Versions that were written meanwhile. They stay" }),
+  overwritten: count.meta({
+    description:
+      "Versions that were written meanwhile in a last-write-wins bucket. They were replaced, and undo restores them",
+  }),
 });
 
 export const valueHistory = z.object({
@@ -120,8 +134,9 @@ export const valueHistory = z.object({
 
 export const restoreOrder = z.strictObject({
   dot: z.string().max(200).meta({ description: "Of a version in the key's history" }),
+  context: shownContext.optional(),
 });
-export const restored = z.object({ context: z.string() });
+export const restored = resolved.extend({});
 
 export const undoOrder = z.strictObject({ resolution: z.string() });
 export const undone = z.object({ siblings: count });
@@ -151,6 +166,7 @@ export const bulkResult = z.object({
       value: z.string().optional(),
       encoding: z.enum(["utf8", "base64"]).optional(),
       contentType: z.string().optional(),
+      expires: timestamp.nullable().optional(),
     }),
   ),
   resolved: count,

@@ -1,7 +1,8 @@
 /** Overwritten values of a key in a last-write-wins bucket: to view, and to restore (decision 56). */
 import { listOverwritten, restoreVersion } from "../conflicts/overwritten.js";
+import { resolvedDocument } from "./conflict-documents.js";
 import { restoreOrder } from "./conflict-schemas.js";
-import { contextText, siblingDocument } from "./envelope.js";
+import { siblingDocument } from "./envelope.js";
 import type { Exchange } from "./exchange.js";
 import { keysOf, order, SMALL, work } from "./key-work.js";
 import { keyNamesOf, timeoutOf } from "./parameters.js";
@@ -26,7 +27,8 @@ function show(exchange: Exchange, target: Target): void {
 
 function restore(exchange: Exchange, target: Target): void {
   const name = keyNamesOf(target);
-  order(exchange, target, restoreOrder, SMALL, async (keys, { dot }, by) => ({
-    context: contextText(await restoreVersion(keys, name, dot, by)),
-  }));
+  order(exchange, target, restoreOrder, SMALL, async (keys, { dot, context: shown }, by) => {
+    const context = shown === undefined ? undefined : Buffer.from(shown ?? "", "base64url");
+    return resolvedDocument(await restoreVersion(keys, name, { dot, context, by }));
+  });
 }

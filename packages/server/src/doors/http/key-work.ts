@@ -3,7 +3,7 @@ import { ok } from "@kvorum/core";
 import type { z } from "zod";
 import { NodeFailure, NodeKeys } from "../conflicts/node-keys.js";
 import { UnknownVersion } from "../conflicts/overwritten.js";
-import { ChangedSince, UnknownResolution } from "../conflicts/resolve.js";
+import { ChangedSince, UnknownResolution } from "../conflicts/undo.js";
 import { readBody } from "./body.js";
 import type { Exchange } from "./exchange.js";
 import { readDocument } from "./json-body.js";
@@ -32,8 +32,8 @@ export function order<S extends z.ZodType>(
 }
 
 export function keysOf({ door }: Exchange, timeoutMs: number): NodeKeys {
-  const { node, primitives, clock } = door;
-  return new NodeKeys({ node, primitives, clock, timeoutMs });
+  const { node, primitives, clock, log } = door;
+  return new NodeKeys({ node, primitives, clock, log, timeoutMs });
 }
 
 /** Answers with what a promise gives; what it is rejected with becomes a problem. */

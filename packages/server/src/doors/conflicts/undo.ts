@@ -1,0 +1,137 @@
+/**
+ * Takes a decision back, and nothing else (SPEC, I238). That no other version stands is not enough for this: a later
+ * write may have expired, and a later delete may have left no tombstone. The key must show that the decision was its
+ * last write.
+ */
+import { clockJson, compareAge, conflictStory, equalBytes, versionsOf } from "@kvorum/core";
+import type { KeyState, Sibling } from "@kvorum/core";
+import { decisionWrite, expiring, isWrittenBy, shownIn, undoWrite, unharmed, writeAmong } from "./decision-writes.js";
+import { remember } from "./history.js";
+import { changeRecord, readRecord, stateBefore, type KeyRecord } from "./key-record.js";
+import type { KeyWrite, Name, NodeKeys } from "./node-keys.js";
+
+/** The key has changed since the decision, or another decision followed. */
+export class ChangedSince extends Error {
+  override readonly name = "ChangedSince";
+}
+
+export class UnknownResolution extends Error {
+  override readonly name = "UnknownResolution";
+}
+
+const RESOLVED_AGAIN = "it was resolved again since";
+
+/**
+ * Restores the versions that a decision replaced, each with its own type and expiry, and returns the number of values.
+ * After a failure, a second call continues where the first one stopped.
+ */
+export async function undo(keys: NodeKeys, name: Name, id: string, by: string | undefined): Promise<number> {
+  const known = await readRecord(keys, name);
+  const resolution = known?.resolutions.find((each) => each.id === id);
+  if (known === undefined || resolution === undefined) throw new UnknownResolution();
+  if (known.resolutions[0]?.id !== id) throw new ChangedSince(RESOLVED_AGAIN);
+  const before = await stateBefore(keys, known);
+  if (before === undefined) throw new UnknownResolution();
+  const writes = writesThatRestore(id, replacedVersions(keys, known, before));
+  const names = writes.map(({ operation }) => operation);
+  const { state, context } = await keys.renewed().read(name);
+  refuseChanged(known, before, state, isWrittenBy(keys, name, [decisionWrite(id), ...names]));
+  const due = writes.filter(({ expiresAtMs = Infinity }) => expiresAtMs > keys.nowMs());
+  const values = due.filter(({ value }) => value !== undefined).length;
+  if (values === 0 && due.length < writes.length) throw new ChangedSince("what it replaced has expired since");
+  if (due.length > 1 && keys.keepsLastWrite(name.bucket)) {
+    throw new ChangedSince(`the bucket keeps only the last write now, and cannot hold ${due.length} versions`);
+  }
+  // Release 0.1 marked a decision as undone before it restored the versions, so its undo may be unfinished.
+  if (resolution.undone !== null && known.wrote !== undefined) return values;
+
+  // All restored versions are written with this context, so that each replaces the result and none replaces another.
+  // The context is stored first, because a second attempt after a failure must use the same one. A key whose tombstone
+  // is gone has none, and a delete without one would remove the versions that were restored before it.
+  const undoneWith = known.undoneWith ?? (Buffer.from(context).toString("base64url") || known.shown);
+  if (known.undoneWith === null) {
+    const begin = (now = known): KeyRecord => {
+      if (now.resolutions[0]?.id !== id) throw new ChangedSince(RESOLVED_AGAIN);
+      return { ...now, undoneWith };
+    };
+    await unharmed(changeRecord(keys.renewed(), name, begin));
+  }
+  const placeOf = writeAmong(keys, name, names);
+  const standing = new Set(versionsOf(state).map(placeOf));
+  for (const write of due) {
+    if (standing.has(writes.indexOf(write))) continue;
+    await keys.renewed().write(name, { ...write, context: Buffer.from(undoneWith, "base64url") });
+  }
+
+  const entry = { ...resolution, undone: resolution.undone ?? { at: keys.nowMs(), by: by ?? null } };
+  await keys.afterwards("an undo is not in the history", async (later) => {
+    await changeRecord(later, name, (now = known) => ({ ...now, resolutions: [entry, ...now.resolutions] }));
+    if (resolution.batch === null) await remember(later, entry);
+  });
+  return values;
+}
+
+type Restoring = Omit<KeyWrite, "context"> & { readonly operation: string };
+
+/** If the decision gave the key its first value, a delete takes it back. */
+function writesThatRestore(id: string, versions: readonly Sibling[]): readonly Restoring[] {
+  if (versions.length === 0) return [{ value: undefined, operation: undoWrite(id, 0) }];
+  return versions.map(({ deleted, value, contentType, expiresAtMs, origin: { writer } }, at) => ({
+    ...(deleted ? { value: undefined } : { value, contentType, ...expiring(expiresAtMs ?? null) }),
+    writer,
+    operation: undoWrite(id, at),
+  }));
+}
+
+/** @throws ChangedSince unless `now` follows from `before` by the decision, and by its undo if that has begun */
+function refuseChanged(known: KeyRecord, before: KeyState, now: KeyState, isOwn: (version: Sibling) => boolean): void {
+  const versions = versionsOf(now);
+  const other = versions.toSorted(compareAge).findLast((version) => !isOwn(version));
+  if (other !== undefined) {
+    throw new ChangedSince(`${other.origin.writer ?? "an unnamed client"} has changed this key since`);
+  }
+  const isOnlyWrite = writesBetween(before, now) === 1;
+  if (versions.length > 0) {
+    // With last-write-wins, the decision has also replaced a write that came after its record was stored.
+    if (known.replacedAll !== true || known.undoneWith !== null || isOnlyWrite) return;
+    throw new ChangedSince("another client wrote this key at the same time");
+  }
+  // The decision's value has expired, and the key's clock is still there.
+  if (isOnlyWrite && known.undoneWith === null && now.vector.compare(before.vector) === "after") return;
+  // The decision's own tombstone is gone. No later write can have seen the versions that it deleted.
+  if (known.wrote === "delete" && now.vector.isEmpty && known.resolutions[0]?.undone === null) return;
+  throw new ChangedSince("this key was deleted or has expired since");
+}
+
+/** The number of writes that `now` has seen, and `before` has not. */
+function writesBetween(before: KeyState, now: KeyState): number {
+  const seen = clockJson(before.vector);
+  const counters = Object.entries(clockJson(now.vector));
+  return counters.reduce((sum, [actor, n]) => sum + Math.max(0, n - (seen[actor] ?? 0)), 0);
+}
+
+/** The versions that the last decision replaced, the oldest first. */
+function replacedVersions(keys: NodeKeys, known: KeyRecord, before: KeyState): readonly Sibling[] {
+  if (known.replacedAll === true) return conflictStory(before, 0).versions;
+  return shownIn(keys, before, Buffer.from(known.shown, "base64url"));
+}
+
+/** If an undo has written all of `versions`, returns them as they were first written. */
+export async function restoredFrom(
+  keys: NodeKeys,
+  name: Name,
+  known: KeyRecord | undefined,
+  versions: readonly Sibling[],
+): Promise<readonly Sibling[] | undefined> {
+  const last = known?.resolutions[0];
+  if (known === undefined || last === undefined || known.undoneWith === null) return undefined;
+  const before = await stateBefore(keys, known);
+  const replaced = before === undefined ? [] : replacedVersions(keys, known, before);
+  const names = replaced.map((_, at) => undoWrite(last.id, at));
+  const placeOf = writeAmong(keys, name, names);
+  const originals = versions.flatMap((version) => {
+    const original = replaced[placeOf(version) ?? -1];
+    return original !== undefined && equalBytes(original.value, version.value) ? [original] : [];
+  });
+  return originals.length > 0 && originals.length === versions.length ? originals : undefined;
+}

@@ -1,0 +1,287 @@
+/** A decision changes only what was shown, and its undo only the decision: over HTTP, on a real node in memory. */
+import { createHash } from "node:crypto";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import type { Clock, Node } from "@kvorum/core";
+import { systemClock } from "../../../client/src/system-clock.js";
+import { memoryNode } from "../../../client/src/testing/memory-node.js";
+import { openDoor, type Answer, type Harness } from "./harness.js";
+
+const HOUR_MS = 3_600_000;
+const MIB = 1024 * 1024;
+
+let aheadMs = 0;
+const clock: Clock = { ...systemClock, wallMs: () => systemClock.wallMs() + aheadMs };
+let door: Harness;
+let node: Node;
+let close: () => Promise<void>;
+beforeEach(async () => {
+  aheadMs = 0;
+  const started = await memoryNode(clock);
+  ({ node, close } = started);
+  door = await openDoor({}, 0, { node, primitives: started.primitives, clock });
+});
+afterEach(async () => {
+  await door.door.close();
+  await close();
+});
+
+type Headers = Partial<Record<"context" | "expires" | "ttl" | "writer", string | number>> & { type?: string };
+
+async function put(
+  key: string,
+  body: string | undefined,
+  { type = "text/plain", ...more }: Headers = {},
+): Promise<string> {
+  const headers = Object.fromEntries(Object.entries(more).map(([name, value]) => [`kvorum-${name}`, value]));
+  const answer = await (body === undefined
+    ? door.ask("DELETE", `/v1/kv/${key}`, { headers })
+    : door.ask("PUT", `/v1/kv/${key}`, { headers: { ...headers, "content-type": type }, body }));
+  expect(answer.status).toBe(204);
+  return String(answer.headers["kvorum-context"]);
+}
+
+const post = (path: string, body: object, method = "POST"): Promise<Answer> =>
+  door.ask(method, path, { headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
+
+interface Version {
+  readonly value: string;
+  readonly contentType: string;
+  readonly expires?: number;
+}
+
+async function show(key: string): Promise<{ context: string | null; siblings: Version[]; history: { id: string }[] }> {
+  return (await door.ask("GET", `/v1/conflicts/${key}`)).json() as never;
+}
+
+/** As an ordinary read gives them. */
+async function versions(key: string): Promise<Version[]> {
+  const answer = await door.ask("GET", `/v1/kv/${key}`, { headers: { accept: "application/vnd.kvorum+json" } });
+  const siblings = answer.json()["siblings"] as Version[];
+  return siblings.map(({ value, contentType, expires }) => ({ value, contentType, ...(expires && { expires }) }));
+}
+
+const values = async (key: string): Promise<string[]> => (await versions(key)).map(({ value }) => value);
+
+/** Returns the function that undoes the decision. */
+async function decide(key: string, result: object): Promise<() => Promise<Answer>> {
+  const answer = await post(`/v1/conflicts/${key}/resolve`, { context: (await show(key)).context, ...result });
+  expect([answer.status, answer.json()["detail"]]).toEqual([200, undefined]);
+  const { id } = answer.json()["resolution"] as { id: string };
+  return () => post(`/v1/conflicts/${key}/undo`, { resolution: id });
+}
+
+const recordOf = (key: string): string =>
+  `_kvorum/key%2F${createHash("sha256").update(key).digest("hex").slice(0, 32)}`;
+
+/** Until the key's next write, reads find nothing of it, as when its tombstone has been removed. */
+function forget(key: string): void {
+  vi.restoreAllMocks();
+  const get = node.get.bind(node);
+  const isKey = (id: Uint8Array): boolean => Buffer.from(id).toString() === key;
+  const nothing = { body: new Uint8Array(), context: new Uint8Array() };
+  const reads = vi
+    .spyOn(node, "get")
+    .mockImplementation((request, command, reply) =>
+      get(request, command, (got) =>
+        reply(got.ok && isKey(command.id) ? { ...got, value: { ...got.value, ...nothing } } : got),
+      ),
+    );
+  const write = node.put.bind(node);
+  vi.spyOn(node, "put").mockImplementation((request, command, reply) => {
+    if (isKey(command.id)) reads.mockRestore();
+    write(request, command, reply);
+  });
+}
+
+describe("expiry, type and line ends", () => {
+  test.each(["newest", "higher"])(
+    "stay with the version that the rule %s chooses, and return by undo",
+    async (rule) => {
+      await post("/v1/buckets/b", { ttl: 60 }, "PUT");
+      await put("b/k", "1", { ttl: "none" });
+      await put("b/k", "2.0", { ttl: 3_600, type: "application/json" });
+      const before = await versions("b/k");
+      const { batch } = (await post("/v1/resolutions", { rule })).json();
+      expect(await versions("b/k")).toEqual([before[1]]);
+      await post(`/v1/resolutions/${String(batch)}/undo`, {});
+      expect(await versions("b/k")).toEqual(before);
+    },
+  );
+
+  test("of a union are those of all its versions", async () => {
+    const expires = clock.wallMs() + HOUR_MS;
+    await put("b/k", "[\r\n 1\r\n]\r\n", { expires });
+    await put("b/k", "[\r\n 2\r\n]\r\n", { expires: expires - 5 });
+    await post("/v1/resolutions", { rule: "union" });
+    expect(await versions("b/k")).toEqual([{ value: "[\r\n 1,\r\n 2\r\n]\r\n", contentType: "text/plain", expires }]);
+  });
+
+  test("follow from the shown versions if a request leaves them out, never from one that came later", async () => {
+    const expires = clock.wallMs() + HOUR_MS;
+    await put("b/chosen", "a");
+    await put("b/chosen", "b", { expires, type: "text/csv" });
+    await decide("b/chosen", { value: "b" });
+    expect(await versions("b/chosen")).toEqual([{ value: "b", contentType: "text/csv", expires }]);
+
+    for (const value of ["a", "b"]) await put("b/new", value, { expires });
+    const { context } = await show("b/new");
+    await put("b/new", "later");
+    await decide("b/new", { context, value: "c" });
+    expect(await versions("b/new")).toContainEqual({ value: "c", contentType: "text/plain", expires });
+  });
+
+  test("a version that has expired since it was shown cannot be chosen", async () => {
+    const expires = clock.wallMs() + HOUR_MS;
+    await put("b/k", "stays");
+    await put("b/k", "ends", { expires });
+    const { context } = await show("b/k");
+    aheadMs = 2 * HOUR_MS;
+    const answer = await post("/v1/conflicts/b/k/resolve", { context, value: "ends", expires });
+    expect([answer.status, answer.json()["detail"]]).toEqual([400, expect.stringContaining("expired at")]);
+    expect(await values("b/k")).toEqual(["stays"]);
+  });
+
+  test("a first value gets the TTL of its bucket, undo deletes it, and a delete needs a context", async () => {
+    await post("/v1/buckets/b", { ttl: 60 }, "PUT");
+    const undo = await decide("b/k", { value: "first" });
+    expect((await versions("b/k"))[0]?.expires).toBeLessThanOrEqual(clock.wallMs() + 60_000);
+    expect((await post("/v1/conflicts/b/k/resolve", { context: null, delete: true })).status).toBe(400);
+    expect([(await undo()).json(), await values("b/k")]).toEqual([{ siblings: 0 }, []]);
+  });
+});
+
+describe("undo", () => {
+  beforeEach(async () => {
+    for (const value of ["a", "b"]) await put("b/k", value);
+  });
+
+  test("is refused after another client's write, also when that has expired", async () => {
+    const undo = await decide("b/k", { value: "a" });
+    await put("b/k", "theirs", { context: String((await show("b/k")).context), ttl: 60 });
+    aheadMs = HOUR_MS;
+    expect([(await undo()).status, await values("b/k")]).toEqual([409, []]);
+  });
+
+  test("is refused after another client's delete, also when its tombstone is gone", async () => {
+    const undo = await decide("b/k", { value: "a" });
+    await put("b/k", undefined);
+    forget("b/k");
+    expect([(await undo()).status, await values("b/k")]).toEqual([409, []]);
+  });
+
+  test("restores what a delete removed when its tombstone is gone, but only once", async () => {
+    const undo = await decide("b/k", { delete: true });
+    forget("b/k");
+    expect([(await undo()).status, await values("b/k")]).toEqual([200, ["a", "b"]]);
+    await put("b/k", undefined);
+    forget("b/k");
+    expect((await undo()).status).toBe(409);
+  });
+
+  test("restores the versions that are left when the chosen one has expired", async () => {
+    await put("b/k", "ends", { ttl: 60 });
+    const undo = await decide("b/k", { value: "ends" });
+    aheadMs = HOUR_MS;
+    expect(await values("b/k")).toEqual([]);
+    expect([(await undo()).json(), await values("b/k")]).toEqual([{ siblings: 2 }, ["a", "b"]]);
+  });
+
+  test("is refused if all that the decision replaced has expired", async () => {
+    await put("b/one", "old", { ttl: 60 });
+    const undo = await decide("b/one", { value: "new", expires: null });
+    aheadMs = HOUR_MS;
+    expect([(await undo()).status, await values("b/one")]).toEqual([409, ["new"]]);
+  });
+
+  test("is refused if the bucket can no longer hold the versions", async () => {
+    const undo = await decide("b/k", { value: "a" });
+    await post("/v1/buckets/b", { conflicts: "lww" }, "PUT");
+    expect([(await undo()).status, await values("b/k")]).toEqual([409, ["a"]]);
+  });
+
+  test("with last-write-wins restores the value that was overwritten, not the one that was shown", async () => {
+    await post("/v1/buckets/last", { conflicts: "lww" }, "PUT");
+    const context = await put("last/k", "shown");
+    await put("last/k", "program");
+    const undo = await decide("last/k", { context, value: "person" });
+    expect([(await undo()).status, await values("last/k")]).toEqual([200, ["program"]]);
+  });
+
+  test("works for the last decision, even if the clock went back before it", async () => {
+    aheadMs = 400;
+    await decide("b/k", { value: "first" });
+    aheadMs = 0;
+    const undo = await decide("b/k", { value: "second" });
+    expect([(await undo()).status, await values("b/k")]).toEqual([200, ["first"]]);
+  });
+
+  test("continues after a failure, and counts as done only then", async () => {
+    const undo = await decide("b/k", { value: "c" });
+    const write = node.put.bind(node);
+    const writes = vi.spyOn(node, "put").mockImplementation((request, command, reply) => {
+      if (Buffer.from(command.value ?? []).toString() !== "b") return write(request, command, reply);
+      reply({ ok: false, failure: { code: "overloaded", detail: "busy", effect: "none" } });
+    });
+    expect((await undo()).status).toBe(503);
+    expect((await show("b/k")).history).toMatchObject([{ undone: null }]);
+    writes.mockRestore();
+    expect([(await undo()).status, await values("b/k")]).toEqual([200, ["a", "b"]]);
+  });
+
+  test("of a rule works when later decisions have pushed it out of the history", async () => {
+    const { batch } = (await post("/v1/resolutions", { rule: "newest" })).json();
+    await put("_kvorum/history", undefined);
+    expect((await post(`/v1/resolutions/${String(batch)}/undo`, {})).json()).toMatchObject({ undone: 1, cursor: null });
+    expect(await values("b/k")).toEqual(["a", "b"]);
+  });
+
+  test("works with a record of release 0.1", async () => {
+    const undo = await decide("b/k", { value: "c" });
+    const { body, headers } = await door.ask("GET", `/v1/kv/${recordOf("b/k")}`);
+    const end = body.indexOf("\n");
+    const { bucket, key, resolutions, shown, undoneWith } = JSON.parse(body.toString("utf8", 0, end)) as never;
+    const line = JSON.stringify({ bucket, key, resolutions, shown, undoneWith });
+    const old = Buffer.concat([Buffer.from(line), body.subarray(end)]);
+    const context = { "kvorum-context": headers["kvorum-context"] };
+    expect((await door.ask("PUT", `/v1/kv/${recordOf("b/k")}`, { headers: context, body: old })).status).toBe(204);
+    expect([(await undo()).status, await values("b/k")]).toEqual([200, ["a", "b"]]);
+  });
+});
+
+describe("every conflict that the store accepts can be resolved and undone", () => {
+  const digest = async (key: string): Promise<string> =>
+    createHash("sha256")
+      .update(JSON.stringify(await versions(key)))
+      .digest("hex");
+  const longKey = (number: number): string => encodeURIComponent(String(number).padEnd(1_024, '"'));
+
+  test.each([
+    { count: 2, bytes: 600_000 },
+    { count: 9, bytes: MIB },
+    { count: 256, bytes: 10 },
+  ])("$count versions of $bytes bytes, under a key of 1,024 bytes", async ({ count, bytes }) => {
+    const key = `b/${longKey(0)}`;
+    for (let at = 0; at < count; at++) await put(key, String(at).padEnd(bytes, "x"));
+    const before = await digest(key);
+    const undo = await decide(key, { value: "0".padEnd(bytes, "x") });
+    expect(await values(key)).toHaveLength(1);
+    expect([(await undo()).json(), await digest(key)]).toEqual([{ siblings: count }, before]);
+
+    const { batch, resolved } = (await post("/v1/resolutions", { rule: "newest" })).json();
+    expect([resolved, (await values(key)).length]).toEqual([1, 1]);
+    await post(`/v1/resolutions/${String(batch)}/undo`, {});
+    expect(await digest(key)).toBe(before);
+  });
+
+  test("500 long keys by one request of a rule", async () => {
+    for (let at = 0; at < 1_000; at++) await put(`b/${longKey(at >> 1)}`, String(at));
+    const { batch, resolved } = (await post("/v1/resolutions", { rule: "newest", limit: 500 })).json();
+    let [undone, cursor]: [number, unknown] = [0, null];
+    do {
+      const page = (await post(`/v1/resolutions/${String(batch)}/undo`, { cursor })).json();
+      undone += Number(page["undone"]);
+      cursor = page["cursor"] ?? null;
+    } while (cursor !== null);
+    expect([resolved, undone]).toEqual([500, 500]);
+  });
+});
