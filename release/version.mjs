@@ -1,12 +1,18 @@
 /**
  * `npm run release -- 0.2.0`: gives all packages this version, and what stands under "Unreleased" in the changelog its heading. It changes files only, and
- * prints the commands that publish.
+ * prints the commands that publish. With `--later` it only sets the version, as a change of a format needs; `--current` then releases that version.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { parseArgs } from "node:util";
 
 const CHART = join("deploy", "helm", "Chart.yaml");
-const [version = ""] = process.argv.slice(2);
+const FRAME = "packages/core/src/wire/frame.ts";
+const VERSIONS = "test/upgrade/versions.json";
+const { values: flags, positionals } = parseArgs({
+  options: { later: { type: "boolean" }, current: { type: "boolean" } },
+  allowPositionals: true,
+});
 
 const read = (path) => readFileSync(path, "utf8");
 const writeJson = (path, document) => writeFileSync(path, `${JSON.stringify(document, null, 2)}\n`);
@@ -25,12 +31,15 @@ const folders = JSON.parse(read("package.json")).workspaces;
 const manifests = new Map(folders.map((folder) => [folder, JSON.parse(read(join(folder, "package.json")))]));
 const names = new Set([...manifests.values()].map(({ name }) => name));
 const [{ version: current }] = manifests.values();
+const [version = ""] = flags.current ? [current] : positionals;
 
 if (!/^\d+\.\d+\.\d+(-[0-9a-z.]+)?$/.test(version)) refuse("the version is missing, such as 0.2.0 or 1.0.0-rc.1");
-if (!isAfter(version, current)) refuse(`${version} does not come after ${current}`);
+if (!flags.current && !isAfter(version, current))
+  refuse(`${version} does not come after ${current}; --current releases ${current} itself`);
 const changelog = read("CHANGELOG.md");
 const [, changes = ""] = /^## \[Unreleased\]\n([\s\S]*?)(?=^## \[|$(?![\s\S]))/m.exec(changelog) ?? [];
-if (changes.trim() === "") refuse("CHANGELOG.md has nothing under Unreleased");
+if (!flags.later && changes.trim() === "") refuse("CHANGELOG.md has nothing under Unreleased");
+if (changelog.includes(`## [${version}]`)) refuse(`${version} is released already`);
 
 /** The manifest, or its copy in package-lock.json, with the new version of each of our packages. */
 function renewed(manifest) {
@@ -51,10 +60,20 @@ if (existsSync(CHART)) {
   const chart = read(CHART).replace(/^version: .*$/m, `version: ${version}`);
   writeFileSync(CHART, chart.replace(/^appVersion: .*$/m, `appVersion: ${version}`));
 }
+if (existsSync(FRAME)) writeFileSync(FRAME, read(FRAME).replace(/(?<=const RELEASE = ").*(?=")/, version));
+if (existsSync(VERSIONS)) {
+  const rows = JSON.parse(read(VERSIONS));
+  const { folderFormat, protocol } = rows.at(-1);
+  if (version !== current) writeJson(VERSIONS, [...rows, { version, folderFormat, protocol }]);
+}
+if (flags.later) {
+  console.log(`All packages have version ${version}. \`npm run release -- --current\` releases it.`);
+  process.exit(0);
+}
 const heading = `## [Unreleased]\n\n## [${version}] - ${new Date().toISOString().slice(0, 10)}\n`;
 writeFileSync("CHANGELOG.md", changelog.replace("## [Unreleased]\n", heading));
 
 console.log(`All packages have version ${version}. To publish it:
 
-  npm run keep-release        # the next upgrade is tested from it
-  git commit -am "Release ${version}" && git tag v${version} && git push origin HEAD v${version}`);
+  npm run keep-release        # later releases are tested against it
+  git add -A && git commit -m "Release ${version}" && git tag v${version} && git push origin HEAD v${version}`);

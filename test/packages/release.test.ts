@@ -75,6 +75,20 @@ it("npm run release gives all packages one version, and the changelog a heading"
   });
   expect(read(folder, "CHANGELOG.md")).toMatch(/## \[Unreleased\]\n\n## \[9\.1\.0\] - \d{4}-\d\d-\d\d\n\n### Fixed/);
   expect((await release("9.2.0")).said).toContain("nothing under Unreleased");
+
+  // A change of the protocol raises the version long before the release.
+  const [frame, table] = ["packages/core/src/wire/frame.ts", "test/upgrade/versions.json"];
+  for (const file of [frame, table]) {
+    mkdirSync(dirname(join(folder, file)), { recursive: true });
+    copyFileSync(join(root, file), join(folder, file));
+  }
+  expect((await release("9.2.0 --later")).status).toBe(0);
+  expect(read(folder, frame)).toContain('RELEASE = "9.2.0"');
+  expect(JSON.parse(read(folder, table)).at(-1).version).toBe("9.2.0");
+  expect(read(folder, "CHANGELOG.md")).not.toContain("9.2.0");
+  writeFileSync(join(folder, "CHANGELOG.md"), "## [Unreleased]\n- Another thing.\n");
+  expect((await release("--current")).said).toContain("git tag v9.2.0");
+  expect((await release("--current")).status).toBe(1);
 });
 
 it("the steps of the workflow publish all packages, also if the first attempt fails halfway", async () => {

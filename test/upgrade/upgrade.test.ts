@@ -1,50 +1,159 @@
-/**
- * A rolling upgrade from the last release, which `release.mjs.br` contains (`npm run keep-release`): old and new members work as one cluster, and clients
- * that repeat what failed lose nothing.
- */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { brotliDecompressSync } from "node:zlib";
-import { afterAll, expect, it } from "vitest";
+/** Today's members and clients meet the real ones of each release (I196, I216). */
+import { once } from "node:events";
+import { connect as dial } from "node:net";
+import { buffer } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
+import * as today from "@kvorum/client";
+import { frameFor } from "@kvorum/client/internal";
+import { PROTOCOL_VERSION, RELEASE } from "@kvorum/core";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { useCluster } from "../support/cluster.js";
 import { kv } from "../support/http.js";
 import type { KvorumNode } from "../support/node.js";
 import { restartAll, ServiceClients } from "../support/service.js";
+import { until } from "../support/until.js";
+import { FIRST_RELEASE, releases, useRelease } from "./releases.js";
 
-const folder = mkdtempSync(join(tmpdir(), "kvorum-release-"));
-const release = join(folder, "kvorum.mjs");
-writeFileSync(release, brotliDecompressSync(readFileSync(new URL("release.mjs.br", import.meta.url))));
-afterAll(() => rmSync(folder, { recursive: true }));
+type Client = typeof today;
+const load = (file: string): Promise<Client> => import(/* @vite-ignore */ pathToFileURL(file).href);
 
-// With tokens, because then members also prove to each other who they are, which the last release does in another way (decision 50).
-const token = `kvorum_${"1f".repeat(26)}`;
-const cluster = useCluster({ program: release, flags: ["--auth", "--join-token", token] });
+/** Uses each kind of request that a typed client sends, with new keys. */
+async function useEverything(client: Client, kvorum: today.Kvorum, name: string): Promise<void> {
+  const bucket = kvorum.bucket(name, { codec: client.text() });
+  expect(await kvorum.configure(name, { r: "all", w: "all" })).toMatchObject({ r: "all" });
+  const keys = Array.from({ length: 20 }, (_, at) => `k${at}`);
+  const stored = await bucket.putMany(keys.map((key) => ({ key, value: key })));
+  expect(stored.filter(({ ok }) => !ok)).toEqual([]);
+  await bucket.put("k0", "beside", { context: null, ttl: 3600, w: "all" });
+  const read = await bucket.get("k0", { r: "all", explain: true });
+  expect(read?.siblings.map(({ value }) => value).toSorted()).toEqual(["beside", "k0"]);
+  await expect(bucket.put("k1", "again", { ifAbsent: true })).rejects.toMatchObject({ code: "exists" });
+  expect((await bucket.update("k1", (value) => `${value}!`, { w: "all" })).value).toBe("k1!");
+  await bucket.delete("k2", { w: "all" });
+  const listed = [];
+  for await (const key of bucket.keys()) listed.push(key);
+  expect(listed.toSorted()).toEqual(keys.filter((key) => key !== "k2").toSorted());
+  const conflicts = [];
+  for await (const { key } of bucket.conflicts()) conflicts.push(key);
+  expect(conflicts).toEqual(["k0"]);
+}
 
-it("members of two releases are one cluster, and a rolling upgrade loses nothing", async () => {
-  const { nodes } = cluster();
-  const ready = new Set(nodes);
-  const clients = new ServiceClients(ready, 500, 20);
-  const upgrade = async (node: KvorumNode): Promise<void> => {
-    await node.start({ program: undefined });
-    // Both kinds of members have to see each other as up, and agree on the ring.
-    await cluster().settled();
+/** A program that writes new keys, one after the other, and repeats nothing itself. Returns the function that stops it and checks all of them. */
+function keepWriting(client: Client, kvorum: today.Kvorum, name: string): () => Promise<void> {
+  const bucket = kvorum.bucket(name, { codec: client.text() });
+  const keys: string[] = [];
+  const failures: unknown[] = [];
+  const stop = new AbortController();
+  const writing = (async () => {
+    for (let at = 0; !stop.signal.aborted; at++, await sleep(10)) {
+      await bucket.put(`k${at}`, `k${at}`).then(
+        () => keys.push(`k${at}`),
+        (error: unknown) => failures.push(error),
+      );
+    }
+  })();
+  return async () => {
+    stop.abort();
+    await writing;
+    expect(failures).toEqual([]);
+    expect(keys.length).toBeGreaterThan(0);
+    for (const key of keys) expect((await bucket.get(key, { r: "all" }))?.siblings).toMatchObject([{ value: key }]);
   };
-  await restartAll(nodes, ready, { delayMs: 100, readyMs: 500, start: upgrade });
-  await clients.stop();
-  expect(clients.failures).toEqual([]);
-  for (const [at, key] of clients.written.entries()) {
-    if (at % 10 > 0) continue;
-    const { status, body } = await cluster()
-      .node(at % 3)
-      .http.get(`${kv("service", key)}?r=all`);
-    expect([key, status, body.toString()]).toEqual([key, 200, key]);
-  }
-  const { members } = await cluster()
-    .node(0)
-    .http.json<{ members: readonly { name: string; version: string }[] }>("/v1/cluster");
-  const { version } = JSON.parse(
-    readFileSync(new URL("../../packages/server/package.json", import.meta.url), "utf8"),
-  ) as { version: string };
-  expect(members.map((member) => member.version)).toEqual([version, version, version]);
+}
+
+describe("a cluster of the last release", () => {
+  const release = useRelease(String(releases.at(-1)));
+  // With tokens, because then members also prove to each other who they are.
+  const cluster = useCluster({
+    program: release.program,
+    flags: ["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`],
+  });
+
+  it("is upgraded member by member under load, while its clients and today's go on and lose nothing", async () => {
+    const { nodes } = cluster();
+    const programs = await Promise.all(
+      Object.entries({ old: await load(release.client), new: today }).map(async ([name, client]) => {
+        const kvorum = await client.connect(
+          nodes.map(({ peer }) => peer),
+          { token: cluster().node(0).http.token, timeout: 60_000 },
+        );
+        onTestFinished(() => kvorum.close());
+        return { name, client, kvorum, check: keepWriting(client, kvorum, name) };
+      }),
+    );
+    const ready = new Set(nodes);
+    const clients = new ServiceClients(ready, 500, 20);
+    const upgrade = async (node: KvorumNode): Promise<void> => {
+      await node.start({ program: undefined });
+      // Both kinds of members have to see each other as up, and agree on the ring.
+      await cluster().settled();
+      for (const { name, client, kvorum } of programs) await useEverything(client, kvorum, `${name}-${node.name}`);
+    };
+    await restartAll(nodes, ready, { delayMs: 100, readyMs: 500, start: upgrade });
+    await clients.stop();
+    expect(clients.failures).toEqual([]);
+    for (const { check } of programs) await check();
+    for (const [at, key] of clients.written.entries()) {
+      if (at % 10 > 0) continue;
+      const { status, body } = await cluster()
+        .node(at % 3)
+        .http.get(`${kv("service", key)}?r=all`);
+      expect([key, status, body.toString()]).toEqual([key, 200, key]);
+    }
+    const { members } = await cluster().node(0).http.json<{ members: readonly { version: string }[] }>("/v1/cluster");
+    expect(members.map((member) => member.version)).toEqual([RELEASE, RELEASE, RELEASE]);
+    expect(nodes.flatMap(({ log }) => log).filter((line) => /invalid message|met a release/.test(line))).toEqual([]);
+  });
+});
+
+describe("the first release", () => {
+  const release = useRelease(FIRST_RELEASE);
+  const old = useCluster({ count: 1, prefix: "old", program: release.program });
+  const current = useCluster({ count: 1 });
+  const both = new RegExp(`0\\.1\\.0 of commit b8fd16d.*${RELEASE}.*stop all members.*upgrading\\.md`);
+  const linesOf = ({ log }: KvorumNode, part: string): string[] =>
+    log.filter((line) => line.includes("met a release") && line.includes(part));
+
+  it("today's client says which member it met, and what to do", async () => {
+    const error: unknown = await today
+      .connect([old().node(0).peer], { timeout: 60_000 })
+      .catch((each: unknown) => each);
+    expect(error).toMatchObject({ code: "protocol", message: expect.stringMatching(both) });
+  });
+
+  it("its client is told the same by today's member, which writes one line for many attempts", async () => {
+    const { connect } = await load(release.client);
+    const node = current().node(0);
+    for (let attempt = 0; attempt < 5; attempt++)
+      await expect(connect([node.peer], { name: "shop".repeat(attempt * 10 + 1) })).rejects.toThrow(both);
+    await until("the line is in the log", () => linesOf(node, '"client"').length > 0);
+    expect(linesOf(node, '"client"')).toEqual([expect.stringMatching(both)]);
+    expect(node.log.filter((line) => line.includes("invalid message"))).toEqual([]);
+  });
+
+  it.each([
+    ["its node dials today's", "joiner", () => [old(), current()] as const],
+    ["today's node dials its node", "member", () => [current(), old()] as const],
+  ])("%s: today's writes both versions and the steps to its log", async (_, role, sides) => {
+    const [from, to] = sides();
+    const joining = await from.plan("joining");
+    // It never gets ready.
+    joining.start({ seeds: [to.node(0).peer] }).catch(() => {});
+    const node = from === current() ? joining : to.node(0);
+    await until("the line is in the log", () => linesOf(node, `"${role}"`).length > 0);
+    await joining.kill();
+    expect(linesOf(node, `"${role}"`)).toEqual([expect.stringMatching(both)]);
+  });
+
+  it("a release that is too far ahead is refused in its own protocol, with both numbers", async () => {
+    const node = current().node(0);
+    const socket = dial(node.options.peerPort, "127.0.0.1");
+    await once(socket, "connect");
+    socket.write(frameFor(PROTOCOL_VERSION + 2, 1, new Uint8Array(20)));
+    const answer = await buffer(socket);
+    expect([...answer.subarray(2, 4)]).toEqual([PROTOCOL_VERSION + 2, 2]);
+    expect(answer.toString()).toMatch(new RegExp(`protocol ${PROTOCOL_VERSION + 2}.*protocol ${PROTOCOL_VERSION}`));
+    await until("the line is in the log", () => linesOf(node, `protocol ${PROTOCOL_VERSION + 2}`).length === 1);
+  });
 });

@@ -1,0 +1,66 @@
+/** Programs and scripts that were written for any release work with today's packages (I215). */
+import { execFile } from "node:child_process";
+import { copyFileSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { startCluster, type LocalCluster } from "kvorum/testing";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { answersOf } from "./face/answers.js";
+import { commandsOf } from "./face/commands.js";
+import { typesOf } from "./face/types.js";
+import { releases, useRelease } from "./releases.js";
+
+const root = fileURLToPath(new URL("../..", import.meta.url));
+const run = async (command: string, args: readonly string[], cwd: string): Promise<string> => {
+  const ended = await promisify(execFile)(command, args, { cwd }).catch((error: Error & { stdout: string }) => {
+    throw new Error(`${error.message}\n${error.stdout}`);
+  });
+  return ended.stdout;
+};
+
+/** Lines that no longer hold, on purpose. */
+const changed = [
+  // Without a terminal it needs the context of the versions that were shown (docs/guide/upgrading.md).
+  /^script resolve c two --pick 1 (exits with 0|prints \.context)/,
+  // These commands failed in e6a9945, by mistake.
+  /^script (check --data|restore) \$\/backup .*(exits with 5|prints \.(detail|title|type))/,
+];
+
+it("no exported name or type, flag, setting, route, field, exit code or metric of a release is gone", async () => {
+  const recorded = readFileSync(new URL("public-face.txt", import.meta.url), "utf8")
+    .trimEnd()
+    .split("\n");
+  const today = new Set([...typesOf(root, recorded), ...(await commandsOf(root)), ...(await answersOf())]);
+  const gone = recorded.filter((line) => !today.has(line) && !changed.some((pattern) => pattern.test(line)));
+  expect(gone).toEqual([]);
+});
+
+describe.each(releases)("the programs of %s", (release) => {
+  const { programs } = useRelease(release);
+  let cluster: LocalCluster;
+  beforeAll(async () => {
+    copyFileSync(new URL(`programs/${release}.ts`, import.meta.url), join(programs, "uses.ts"));
+    const sources = readdirSync(programs).filter((file) => file.endsWith(".ts"));
+    const flags = ["--strict", "--skipLibCheck", "--target", "es2023", "--module", "nodenext", "--types", "node"];
+    await run(join(root, "node_modules/.bin/tsc"), ["--ignoreConfig", ...flags, ...sources], programs);
+    cluster = await startCluster(1);
+  });
+  afterAll(() => cluster?.close());
+
+  it.each([
+    ["shopping-cart.js", "1 version: book, lamp, pen, ink"],
+    ["stock-count.js", "1 version after the write-back"],
+    ["account-balance.js", "2 balances, the latest: 7500 cents"],
+    ["document.js", '"tags":["dynamo","new","paper"],"title":"Ready"'],
+    ["person-decides.js", "decided: delivery in June"],
+    ["likes.js", "17 likes"],
+  ])("compile and run: the example %s", async (file, line) => {
+    expect(await run(process.execPath, [file, ...cluster.seeds], programs)).toContain(line);
+  });
+
+  it("compile and run: the fake, an embedded node, a cluster, and what later releases have changed", async () => {
+    expect(await run(process.execPath, ["smoke.mjs", "1"], programs)).toContain("works on Node");
+    expect(await run(process.execPath, ["uses.js", join(programs, "data")], programs)).toBe("end\n");
+  });
+});

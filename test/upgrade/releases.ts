@@ -1,0 +1,49 @@
+/** The releases that `npm run keep-release` has stored in `releases/`, so that a clone without history and network can test against them. */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { brotliDecompressSync } from "node:zlib";
+import { afterAll } from "vitest";
+
+/** A row of `versions.json`. */
+export interface Version {
+  readonly version: string;
+  readonly folderFormat: number;
+  readonly protocol: number;
+  /** Its name in `releases/`. The last row has none until it is released. */
+  readonly release?: string;
+}
+
+const pathOf = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+
+export const versions = JSON.parse(readFileSync(pathOf("versions.json"), "utf8")) as readonly Version[];
+export const releases = versions.flatMap(({ release }) => release ?? []);
+/** The only release whose members and clients cannot be in one cluster with today's. */
+export const FIRST_RELEASE = "b8fd16d";
+
+export interface Unpacked {
+  /** Its command, `kvorum`. */
+  readonly program: string;
+  /** Its `@kvorum/client`. */
+  readonly client: string;
+  /** The folder with programs that were written for it. Their imports find today's packages. */
+  readonly programs: string;
+}
+
+/** Unpacks a release for the tests of the calling file or block. */
+export function useRelease(release: string): Unpacked {
+  const folder = mkdtempSync(pathOf("../../node_modules/.kvorum-release-"));
+  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+  const packed = readFileSync(pathOf(`releases/${release}.json.br`));
+  const files = JSON.parse(brotliDecompressSync(packed).toString()) as Record<string, string>;
+  for (const [name, text] of Object.entries({ ...files, "package.json": '{ "type": "module" }' })) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text);
+  }
+  symlinkSync(pathOf("../../node_modules"), join(folder, "programs/node_modules"));
+  return {
+    program: join(folder, "kvorum.mjs"),
+    client: join(folder, "client.mjs"),
+    programs: join(folder, "programs"),
+  };
+}
