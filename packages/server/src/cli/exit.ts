@@ -3,7 +3,7 @@
  * scripts.
  */
 
-export const exitCodes = { done: 0, failed: 1, usage: 2, notFound: 3, siblings: 4, storage: 5 } as const;
+export const exitCodes = { done: 0, failed: 1, usage: 2, notFound: 3, siblings: 4, storage: 5, partial: 6 } as const;
 export type ExitCode = (typeof exitCodes)[keyof typeof exitCodes];
 
 /** A problem document as the HTTP API returns it. Problems that the command line finds itself have no `status`. */

@@ -6,7 +6,7 @@ import { asTyped, examples } from "./examples.js";
 
 const exitCodesHelp = `
 Exit codes: 0 done, 1 failed, 2 usage or configuration, 3 not found, 4 siblings,
-5 storage fault`;
+5 storage fault, 6 partial backup`;
 
 interface Group {
   readonly commands: readonly string[];

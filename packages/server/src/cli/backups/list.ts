@@ -1,28 +1,44 @@
-/** `kvorum backups`: what is in a place. */
-import { listBackups, readBackupOf, type Backup } from "../../tools/backups/catalogue.js";
+/** `kvorum backups`: what is in a place, and how much of it can be restored. */
+import { bytesOf } from "../../tools/backups/catalogue.js";
+import { lackOf } from "../../tools/backups/choose.js";
+import { Place, type Judged } from "../../tools/backups/place.js";
 import { openStore } from "../../tools/backups/store.js";
 import type { Cli } from "../cli.js";
+import { exitCodes } from "../exit.js";
 import { formatBytes, printable } from "../output.js";
 import { columns } from "../table.js";
 
-export async function showBackups(cli: Cli, place: string, json: boolean): Promise<void> {
-  const store = await openStore(place, cli.io.env);
-  const backups: Backup[] = [];
-  for (const name of await listBackups(store)) backups.push(await readBackupOf(store, name));
-  const rows = backups.map(({ at, cluster, members, missing, recipients }) => ({
-    ...{ at: new Date(at).toISOString(), cluster, members: members.map(({ name }) => name) },
-    missing: missing.map(({ name }) => name),
-    bytes: members.flatMap(({ files }) => files).reduce((sum, { bytes }) => sum + bytes, 0),
-    encrypted: recipients.length > 0,
+export interface ListOptions {
+  readonly json?: boolean;
+  readonly verify?: boolean;
+}
+
+export async function showBackups(cli: Cli, address: string, { json, verify = false }: ListOptions): Promise<void> {
+  const place = await Place.read(await openStore(address, cli.io.env), { verify });
+  const { unreadable } = place;
+  const backups: Judged[] = [];
+  for (const each of place.backups) backups.push(await place.judge(each));
+  const damaged = backups.filter(({ isDamaged }) => isDamaged);
+  if (verify && damaged.length + unreadable.length > 0) cli.exit = exitCodes.failed;
+  const rows = backups.map(({ name, backup, state, members, missing, isDamaged }) => ({
+    ...{ name, at: new Date(backup.at).toISOString(), cluster: backup.cluster, state, damaged: isDamaged, members },
+    missing: missing.map((member) => member.name),
+    bytes: bytesOf(backup),
+    encrypted: backup.recipients.length > 0,
   }));
-  if (json) return await cli.printJson({ backups: rows });
-  if (rows.length === 0) return cli.say(`${store.place}: no backups`);
-  const cells = rows.map(({ at, members, missing, bytes, encrypted }) => [
+  if (json === true) return await cli.printJson({ backups: rows, unreadable });
+  const cells = rows.map(({ at, members, missing, bytes, encrypted, state, cluster }) => [
     at,
     formatBytes(bytes),
-    printable(members.join(" ")),
+    printable(members.join(" ")) || "-",
     printable(missing.join(" ")) || "-",
     encrypted ? "yes" : "no",
+    state,
+    printable(cluster),
   ]);
-  await cli.print(columns(cli.colours, ["time", "size", "members", "missing", "encrypted"], cells));
+  const head = ["time", "size", "members", "missing", "encrypted", "state", "cluster"];
+  if (rows.length > 0) await cli.print(columns(cli.colours, head, cells));
+  else if (unreadable.length === 0) cli.say(`${place.store.place}: no backups`);
+  for (const each of damaged) cli.say(printable(`${each.name}: ${lackOf(each)}`));
+  for (const { name, why } of unreadable) cli.say(printable(`${name} can't be restored: ${why}`));
 }

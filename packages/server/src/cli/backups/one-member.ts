@@ -3,8 +3,6 @@
  * back up one node after the other mean the member at U.
  */
 import { existsSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FORMAT_FILE } from "../../data-folder/format-file.js";
 import { checkFolder, type FolderReport } from "../../tools/check-folder.js";
@@ -12,17 +10,23 @@ import type { Cli } from "../cli.js";
 import { usageError } from "../exit.js";
 import { printable } from "../output.js";
 import { chosen, restoreFrom, type ChoiceOptions } from "./restore.js";
+import { inScratch } from "./scratch.js";
 
 /** Whether `folder` holds the backups of a cluster, and is not a copy of one data folder. */
 export function isPlace(folder: string): boolean {
   return folder.startsWith("s3://") || (!existsSync(join(folder, FORMAT_FILE)) && existsSync(join(folder, "backups")));
 }
 
-export async function memberAtUrl(cli: Cli, options: ChoiceOptions): Promise<string> {
-  const { via, members } = (await chosen(cli, options)).backup;
+/** The member, and the name of the backup. It may be a fragment, because the other members are not asked for. */
+export async function memberAtUrl(
+  cli: Cli,
+  options: ChoiceOptions,
+): Promise<{ readonly member: string; readonly at: string }> {
+  const { found } = await chosen(cli, options, { orFragment: true });
+  const { via, members } = found.backup;
   const names = members.map(({ name }) => name);
   const name = via ?? (names.length === 1 ? names[0] : undefined);
-  if (name !== undefined) return name;
+  if (name !== undefined) return { member: name, at: found.name };
   throw usageError(
     `${options.from} holds ${printable(names.join(", "))}: use restore --from, with --member for one of them, or with --rehearse to check all`,
   );
@@ -30,14 +34,11 @@ export async function memberAtUrl(cli: Cli, options: ChoiceOptions): Promise<str
 
 export async function checkMemberAtUrl(cli: Cli, from: string): Promise<FolderReport> {
   const choice = { from, at: undefined, key: undefined };
-  const member = await memberAtUrl(cli, choice);
+  const { member, at } = await memberAtUrl(cli, choice);
   cli.say(`checking ${printable(member)} in a temporary folder; restore --from --rehearse checks all members`);
-  const temporary = await mkdtemp(join(tmpdir(), "kvorum-check-"));
-  try {
+  return await inScratch(cli, async (temporary) => {
     const data = join(temporary, "data");
-    await restoreFrom(cli, { ...choice, data, member, newCluster: "check" });
+    await restoreFrom(cli, { ...choice, at, data, member, newCluster: "check" });
     return await checkFolder(data);
-  } finally {
-    await rm(temporary, { recursive: true, force: true });
-  }
+  });
 }

@@ -1,22 +1,29 @@
 /**
- * `kvorum restore --rehearse`: restores a backup into a temporary folder, starts all its members on this machine, and
- * says what they have. So a backup is known to come back before it is needed.
+ * `kvorum restore --rehearse`: restores a backup into a temporary folder, starts its members on this machine, and says
+ * what they have. So a backup is known to come back before it is needed.
  */
-import { mkdtemp, readFile, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ClusterView } from "@kvorum/core";
 import { openConfigOf } from "../../config/open-options.js";
 import type { NodeConfig } from "../../config/node-config.js";
 import { ADMIN_TOKEN_FILE } from "../../data-folder/member-key.js";
 import type { RunningNode } from "../../runtime/run-node.js";
 import { checkFolder } from "../../tools/check-folder.js";
-import { restoreBackup } from "../../tools/backups/restore-backup.js";
+import type { Restored } from "../../tools/restore-folder.js";
+import type { KvorumApi } from "../api.js";
+import { allKeys } from "../bulk/all-keys.js";
 import type { Cli } from "../cli.js";
-import { exitCodes, failedError } from "../exit.js";
+import { exitCodes, failedError, messageOf } from "../exit.js";
 import { formatBytes, plural, printable } from "../output.js";
-import { chosen, type ChoiceOptions } from "./restore.js";
+import { chosen, fetched, type ChoiceOptions } from "./restore.js";
+import { inScratch } from "./scratch.js";
 
-const SETTLED_WITHIN_MS = 10 * 60_000;
+/** A rehearsal fails if its members get no further for so long. */
+const STUCK_MS = 2 * 60_000;
+const TELL_MS = 5_000;
+const LOOK_MS = 100;
 
 interface Member {
   readonly name: string;
@@ -25,46 +32,53 @@ interface Member {
   readonly damages: number;
 }
 
+interface Bucket {
+  readonly name: string;
+  readonly keys: number;
+}
+
 export async function rehearsed(
   cli: Cli,
   options: ChoiceOptions & { readonly json: boolean | undefined },
 ): Promise<void> {
-  const choice = await chosen(cli, options);
-  const { at, cluster, missing } = choice.backup;
-  const scratch = await mkdtemp(join(tmpdir(), "kvorum-rehearsal-"));
-  try {
-    const restored = await restoreBackup({ ...choice, data: scratch, member: undefined, newCluster: undefined });
-    const members: Member[] = [];
+  const choice = await chosen(cli, options, { orFragment: true });
+  const { found, skipped } = choice;
+  const { name: backup, state, missing } = found;
+  const members: Member[] = [];
+  const buckets = await inScratch(cli, async (scratch) => {
+    const restored = await fetched(cli, choice, { data: scratch, member: undefined, newCluster: undefined });
     for (const { name, data } of restored) {
+      cli.say(`checking ${printable(name)}`);
       const { keys, bytes, damagedRecords, damagedFacts, problems } = await checkFolder(data);
       members.push({ name, keys, bytes, damages: damagedRecords.length + damagedFacts.length + problems.length });
     }
-    const buckets = await bucketsOf(cli, restored);
-    if (members.some(({ damages }) => damages > 0) || missing.length > 0) cli.exit = exitCodes.failed;
-    const time = new Date(at).toISOString();
-    if (options.json === true) return await cli.printJson({ at: time, cluster, members, missing, buckets });
-    const lines = [
-      `the backup of ${time} comes back`,
-      ...members.map(({ name, keys, bytes, damages }) => {
-        const damage = damages === 0 ? "" : `, ${plural(damages, "damage")}`;
-        return `member ${printable(name)}: ${plural(keys, "record")}, ${formatBytes(bytes)}${damage}`;
-      }),
-      ...missing.map(({ name, why }) => `member ${printable(name)} is missing: ${printable(why)}`),
-      ...buckets.map(({ name, keys }) => `bucket ${name}: ${plural(keys, "key")}`),
-    ];
-    await cli.print(`${lines.join("\n")}\n`);
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
+    return await bucketsOf(cli, restored);
+  });
+  const isDamaged = members.some(({ damages }) => damages > 0);
+  if (isDamaged || missing.length + skipped.length > 0) cli.exit = exitCodes.failed;
+  const at = new Date(found.backup.at).toISOString();
+  if (options.json === true) {
+    return await cli.printJson({ at, cluster: found.backup.cluster, backup, state, members, missing, skipped, buckets });
   }
+  const verdict = state === "fragment" ? "is a fragment" : isDamaged ? "has damage" : "comes back";
+  const lines = [
+    `the backup of ${at} ${verdict}`,
+    ...members.map(({ name, keys, bytes, damages }) => {
+      const damage = damages === 0 ? "" : `, ${plural(damages, "damage")}`;
+      return `member ${printable(name)}: ${plural(keys, "record")}, ${formatBytes(bytes)}${damage}`;
+    }),
+    ...missing.map(({ name, why }) => `member ${printable(name)} is missing: ${printable(why)}`),
+    ...buckets.map(({ name, keys }) => `bucket ${name}: ${plural(keys, "key")}`),
+  ];
+  await cli.print(`${lines.join("\n")}\n`);
 }
 
-/** Starts the restored members as a cluster of their own, and asks it for its buckets. */
-async function bucketsOf(
-  cli: Cli,
-  restored: readonly { readonly name: string; readonly data: string }[],
-): Promise<readonly { readonly name: string; readonly keys: number }[]> {
+/** Starts the restored members as a cluster of their own, and counts the keys of its buckets. */
+async function bucketsOf(cli: Cli, restored: readonly Restored[]): Promise<readonly Bucket[]> {
   const nodes: RunningNode[] = [];
+  const apis: KvorumApi[] = [];
   try {
+    cli.say(`starting ${plural(restored.length, "member")}`);
     for (const { name, data } of restored) {
       const seeds = nodes.slice(0, 1).map(({ peerAddress }) => peerAddress);
       const local = { listen: "127.0.0.1:0", http: "127.0.0.1:0", gossipInterval: "200ms" };
@@ -73,16 +87,60 @@ async function bucketsOf(
       // The cluster may have asked for tokens that we do not have. So this one always does, and gives us one.
       nodes.push(await cli.services.runNode({ ...config, auth: true, newAdminToken: seeds.length === 0 }, () => {}));
     }
-    const urls = nodes.map(({ httpAddress }) => `http://${httpAddress}`);
     const token = (await readFile(join(restored[0]?.data as string, ADMIN_TOKEN_FILE), "utf8")).trim();
-    if (!(await cli.services.untilServing(urls, SETTLED_WITHIN_MS, token))) {
-      throw failedError("not-restored", "The cluster did not start", "the restored members found no agreement");
-    }
-    const { buckets } = await cli
-      .apiOf({ url: urls[0] as string, token }, 1)
-      .json<{ buckets: readonly { readonly name: string; readonly keys: number }[] }>("/v1/buckets");
-    return buckets;
+    apis.push(...nodes.map(({ httpAddress }) => cli.apiOf({ url: `http://${httpAddress}`, token }, 1)));
+    await settle(cli, apis, restored);
+    return await counted(cli, apis[0] as KvorumApi);
   } finally {
+    for (const { http } of apis) http.close();
     await Promise.all(nodes.map((node) => node.stop()));
   }
+}
+
+/** Waits until the members have merged their copies. */
+async function settle(cli: Cli, apis: readonly KvorumApi[], restored: readonly Restored[]): Promise<void> {
+  const names = restored.map(({ name }) => name);
+  let last = "";
+  let changedMs = performance.now();
+  for (let toldMs = changedMs; ; await sleep(LOOK_MS)) {
+    const awaited = await awaitedBy(apis, names).catch(messageOf);
+    if (awaited === undefined) return;
+    const nowMs = performance.now();
+    if (awaited !== last) [last, changedMs] = [awaited, nowMs];
+    if (nowMs - changedMs > STUCK_MS) {
+      throw failedError("not-restored", "The cluster did not start", `the restored members got no further: ${awaited}`);
+    }
+    if (nowMs - toldMs < TELL_MS) continue;
+    toldMs = nowMs;
+    cli.say(printable(`waiting: ${awaited}`));
+  }
+}
+
+/** What the cluster still waits for. It would wait for ever for members that the backup lacks, so those are removed. */
+async function awaitedBy(apis: readonly KvorumApi[], names: readonly string[]): Promise<string | undefined> {
+  const views: ClusterView[] = await Promise.all(apis.map((api) => api.cluster()));
+  const members = views.flatMap((view) => view.members);
+  const unseen = members.find(({ name, status }) => names.includes(name) && ["down", "suspect"].includes(status));
+  if (unseen !== undefined) return `${unseen.name} is not reached yet`;
+  const absent = views[0]?.members.find(({ name }) => !names.includes(name));
+  if (absent !== undefined) {
+    await apis[0]?.remove(absent.name, true);
+    return `${absent.name} is being removed`;
+  }
+  const transfers = views.flatMap((view) => view.transfers);
+  const keys = transfers.reduce((sum, { done }) => sum + done, 0);
+  if (transfers.length > 0) return `${plural(transfers.length, "transfer")} between the members, at ${plural(keys, "key")}`;
+  return views.every(({ settled }) => settled) ? undefined : "the members do not agree on the ring yet";
+}
+
+/** Lists all keys, because the counts of `/v1/buckets` are only those of the fullest member. */
+async function counted(cli: Cli, api: KvorumApi): Promise<readonly Bucket[]> {
+  const buckets: Bucket[] = [];
+  for (const { name } of (await api.json<{ buckets: readonly Bucket[] }>("/v1/buckets")).buckets) {
+    cli.say(`counting the keys of ${name}`);
+    let keys = 0;
+    for await (const _ of allKeys(api, name)) keys++;
+    buckets.push({ name, keys });
+  }
+  return buckets;
 }

@@ -1,16 +1,22 @@
 /** Finds the backup that `kvorum restore --from` shall restore, and restores it. */
+import type { KeyObject } from "node:crypto";
 import { ConfigError } from "../../config/config-error.js";
-import type { Backup } from "../../tools/backups/catalogue.js";
-import { findBackup, restoreBackup } from "../../tools/backups/restore-backup.js";
+import { bytesOf, timeOf } from "../../tools/backups/catalogue.js";
+import { findBackup, lackOf, type Found, type Wish } from "../../tools/backups/choose.js";
+import { Place, type Judged } from "../../tools/backups/place.js";
+import { restoreBackup, type RestoreBackupOptions } from "../../tools/backups/restore-backup.js";
 import { openStore, type BackupStore } from "../../tools/backups/store.js";
 import type { Restored } from "../../tools/restore-folder.js";
+import { progressBar } from "../bulk/progress.js";
 import type { Cli } from "../cli.js";
-import { printable } from "../output.js";
+import { exitCodes, usageError } from "../exit.js";
+import { formatBytes, printable } from "../output.js";
 import { readKeys } from "./keys.js";
 
 export interface ChoiceOptions {
   readonly from: string;
   readonly at: string | undefined;
+  readonly cluster?: string | undefined;
   readonly key: string | undefined;
 }
 
@@ -20,38 +26,90 @@ export interface RestoreFromOptions extends ChoiceOptions {
   readonly newCluster: string | undefined;
 }
 
-export interface Choice {
+export interface Choice extends Found {
   readonly store: BackupStore;
-  readonly backup: Backup;
-  readonly identities: Awaited<ReturnType<typeof readKeys>>;
+  readonly identities: readonly KeyObject[];
 }
 
-/** @throws ConfigError if a key is missing, or if the time is invalid */
-export async function chosen(cli: Cli, { from, at, key }: ChoiceOptions): Promise<Choice> {
+export interface RestoredFrom extends Pick<Judged, "state" | "missing"> {
+  readonly restored: readonly Restored[];
+  /** The name of the backup. */
+  readonly backup: string;
+}
+
+/** Chooses the backup, and says which newer ones it passes over, and which other clusters the place has. */
+export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, "orFragment"> = {}): Promise<Choice> {
+  const { from, at, cluster, key } = options;
   const identities = await readKeys(key);
-  const time = at === undefined ? Infinity : Date.parse(at);
-  if (Number.isNaN(time)) throw new ConfigError(`--at ${JSON.stringify(at)} is no time such as 2026-12-24T10:00:00Z`);
+  const time = at === undefined ? {} : timeWished(at);
   const store = await openStore(from, cli.io.env);
-  const backup = await findBackup(store, time);
-  if (backup.recipients.length > 0 && identities.length === 0) {
-    throw new ConfigError(
-      `the backup is encrypted for ${backup.recipients.join(", ")}: give --key with its secret key`,
+  const choice = await findBackup(await Place.read(store), { ...wish, ...time, cluster });
+  const { found, skipped, others } = choice;
+  for (const { name, why } of skipped) cli.say(printable(`passing over ${name}: ${why}`));
+  if (others.length > 0) {
+    const clusters = [found, ...others].map(
+      ({ name, backup }) => `${backup.cluster} (${name}, ${formatBytes(bytesOf(backup))})`,
     );
+    const text = `${store.place} has backups of the clusters ${clusters.join(" and ")}`;
+    // After all disks were lost, the newest backups may be those of an empty cluster that came up in its place.
+    if (at === undefined && others.some(({ backup }) => bytesOf(backup) > 2 * bytesOf(found.backup))) {
+      throw usageError(`${text}. The newest is much smaller than an older one: choose with --cluster`);
+    }
+    cli.say(printable(`${text}. Taking the first; --cluster chooses another`));
   }
-  return { store, backup, identities };
+  return { ...choice, store, identities };
 }
 
-export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promise<readonly Restored[]> {
+function timeWished(text: string): Pick<Wish, "at" | "isExact"> {
+  const named = timeOf(text.replace(/\.json$/, ""));
+  if (named !== undefined) return { at: named, isExact: true };
+  // `backup --json` gives the time in milliseconds.
+  const at = /^\d{13}$/.test(text) ? Number(text) : Date.parse(text);
+  if (!Number.isNaN(at)) return { at };
+  throw new ConfigError(`--at ${JSON.stringify(text)} is no time such as 2026-12-24T10:00:00Z, and no name of a backup`);
+}
+
+export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promise<RestoredFrom> {
   const { data, member, newCluster } = options;
-  const choice = await chosen(cli, options);
-  cli.say(`restoring the backup of ${new Date(choice.backup.at).toISOString()}`);
-  const restored = await restoreBackup({ ...choice, data, member, newCluster });
+  // A member that returns to its cluster needs only the cluster's id, which any backup has.
+  const isJoining = member !== undefined && newCluster === undefined;
+  const choice = await chosen(cli, options, { orFragment: isJoining });
+  const { name, state, missing, isDamaged } = choice.found;
+  const target = { data, member, newCluster };
+  const restored = isJoining ? await restoreBackup({ ...choice, ...target }) : await fetched(cli, choice, target);
   if (member === undefined) {
-    for (const { name } of choice.backup.missing) {
+    for (const each of missing) {
       cli.say(
-        `${printable(name)} is not in this backup: start it with an empty folder and --seeds, and the others fill it. Until then reads may fail`,
+        `${printable(each.name)} is not in this backup: start it with an empty folder and --seeds, and the others fill it. Until then reads may fail`,
       );
     }
+    // The caller may have seen this backup when it was better.
+    if (isDamaged && options.at !== undefined) cli.exit = exitCodes.partial;
   }
-  return restored;
+  return { restored, backup: name, state, missing };
+}
+
+/** Restores the data of a backup, and shows how far that is. @throws ConfigError if the key is missing */
+export async function fetched(
+  cli: Cli,
+  choice: Choice,
+  target: Pick<RestoreBackupOptions, "data" | "member" | "newCluster">,
+): Promise<readonly Restored[]> {
+  const { found, identities } = choice;
+  const { recipients, at, cluster, members } = found.backup;
+  if (recipients.length > 0 && identities.length === 0) {
+    throw new ConfigError(`the backup is encrypted for ${recipients.join(", ")}: give --key with its secret key`);
+  }
+  cli.say(`restoring the backup of ${new Date(at).toISOString()}, of cluster ${printable(cluster)}`);
+  if (found.state !== "whole") cli.say(printable(`it is ${found.state === "fragment" ? "a fragment" : found.state}: ${lackOf(found)}`));
+  const wanted = members.filter(({ name }) => found.members.includes(name) && name === (target.member ?? name));
+  const bar = progressBar(cli.io.stderr, bytesOf({ ...found.backup, members: wanted }));
+  let current: string | undefined;
+  const onFetched = (member: string, bytes: number): void => {
+    // A log gets a line for each member instead of the bar.
+    if (member !== current && cli.io.stderr.isTTY !== true) cli.say(`fetching ${printable(member)}`);
+    current = member;
+    bar.advance(bytes, () => printable(member));
+  };
+  return await restoreBackup({ ...choice, ...target, onFetched }).finally(() => bar.clear());
 }

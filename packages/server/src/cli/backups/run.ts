@@ -1,15 +1,17 @@
 /** `kvorum backup` of a whole cluster: once, or at intervals until it is told to stop. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseRecipient } from "../../tools/backups/age/age-keys.js";
-import { backupName, listBackups, timeOf } from "../../tools/backups/catalogue.js";
+import { bytesOf, filesOf } from "../../tools/backups/catalogue.js";
+import { lackOf } from "../../tools/backups/choose.js";
+import { Place } from "../../tools/backups/place.js";
 import { pruneBackups } from "../../tools/backups/prune.js";
 import { openStore, type BackupStore } from "../../tools/backups/store.js";
-import { takeBackup, type BackupSource } from "../../tools/backups/take-backup.js";
-import type { KvorumApi } from "../api.js";
+import { NoBackupError, takeBackup } from "../../tools/backups/take-backup.js";
 import type { Cli, ClientOptions } from "../cli.js";
 import { exitCodes, messageOf, type ExitCode } from "../exit.js";
 import { formatBytes, plural, printable } from "../output.js";
 import { StopRequest } from "../stop-request.js";
+import { sourcesOf } from "./sources.js";
 
 export interface ClusterBackupOptions extends ClientOptions {
   readonly to: string;
@@ -17,9 +19,13 @@ export interface ClusterBackupOptions extends ClientOptions {
   readonly every?: number;
   readonly keep?: number;
   readonly encryptTo?: readonly string[];
+  readonly verify?: boolean;
 }
 
-/** After a failure the next attempt comes this soon, or after `--every` if that is shorter. */
+/**
+ * After a failure the next attempt comes this soon, or after `--every` if that is shorter. The pause doubles with each
+ * partial backup in a row, so that those that are kept span more than some minutes.
+ */
 const RETRY_MS = 60_000;
 /** The longest time that a timer of Node.js can wait is 24 days. */
 const WAIT_MS_MAX = 86_400_000;
@@ -31,8 +37,9 @@ export async function backUpCluster(cli: Cli, options: ClusterBackupOptions): Pr
   if (every === undefined) return void (cli.exit = await backUpOnce(cli, store, options));
   const stop = new StopRequest(cli.io);
   try {
-    // A process that is restarted goes on in the rhythm of the last backup.
-    let dueMs = (timeOf((await listBackups(store)).at(-1) ?? "") ?? -Infinity) + every;
+    let dueMs = await Promise.race([firstDueMs(cli, store, options, every), stop.requested]);
+    if (dueMs === undefined) return;
+    let partials = 0;
     while (await isDue(dueMs, stop)) {
       const startedMs = Date.now();
       const running = backUpOnce(cli, store, options).catch((error: unknown) => {
@@ -41,7 +48,9 @@ export async function backUpCluster(cli: Cli, options: ClusterBackupOptions): Pr
       });
       const exit = await Promise.race([running, stop.requested]);
       if (exit === undefined) return;
-      dueMs = exit === exitCodes.done ? startedMs + every : Date.now() + Math.min(every, RETRY_MS);
+      const pauseMs = exit === exitCodes.partial ? RETRY_MS * 2 ** partials++ : RETRY_MS;
+      if (exit === exitCodes.done) partials = 0;
+      dueMs = exit === exitCodes.done ? startedMs + every : Date.now() + Math.min(every, pauseMs);
     }
   } finally {
     stop.dispose();
@@ -60,53 +69,52 @@ async function isDue(dueMs: number, stop: StopRequest): Promise<boolean> {
   return false;
 }
 
-async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOptions): Promise<ExitCode> {
-  let exit: ExitCode = exitCodes.done;
-  await cli.client(options, async (api) => {
-    const { cluster, node, members } = await api.cluster();
-    const sources = members.map((member) =>
-      // Behind a tunnel or a published port, --url reaches a member whose own address does not.
-      sourceOf(cli, options, api, member.name === node ? { ...member, http: new URL(api.http.url).host } : member),
-    );
-    const { backup, newBytes } = await takeBackup({
-      store,
-      cluster,
-      via: node,
-      members: sources,
-      recipients: options.encryptTo ?? [],
-    });
-    const removed = options.keep === undefined ? 0 : await pruneBackups(store, options.keep);
-    const { missing } = backup;
-    const bytes = backup.members.flatMap(({ files }) => files).reduce((sum, file) => sum + file.bytes, 0);
-    if (missing.length > 0) exit = exitCodes.failed;
-    const name = backupName(backup.at);
-    if (options.json === true) {
-      const names = backup.members.map((member) => member.name);
-      const files = backup.members.flatMap((member) => member.files).length;
-      const report = { name, at: backup.at, cluster, members: names, missing, bytes, newBytes, removed };
-      return await cli.printJson({ ...report, to: store.place, files });
-    }
-    const size = `${formatBytes(bytes)}, ${formatBytes(newBytes)} of it new`;
-    cli.say(`${name}: ${plural(backup.members.length, "member")}, ${size}, in ${store.place}`);
-    for (const { name: member, why } of missing) cli.say(`without ${printable(member)}: ${printable(why)}`);
-  });
-  return exit;
+/**
+ * A process that is restarted goes on in the rhythm of this cluster's last backup, if that one is whole and not from the
+ * future. Otherwise a backup is due now.
+ */
+async function firstDueMs(cli: Cli, store: BackupStore, options: ClientOptions, every: number): Promise<number> {
+  const place = await Place.read(store);
+  const api = cli.apiOf(options, 1);
+  const view = await api.cluster().catch(() => undefined);
+  api.http.close();
+  const last = place.backups.findLast(({ backup }) => backup.cluster === view?.cluster);
+  if (last === undefined || last.backup.at > Date.now() || (await place.judge(last)).state !== "whole") return 0;
+  return last.backup.at + every;
 }
 
-function sourceOf(
-  cli: Cli,
-  options: ClientOptions,
-  api: KvorumApi,
-  member: { readonly name: string; readonly http: string; readonly status: string },
-): BackupSource {
-  const { name, http, status } = member;
-  const away = status === "down" ? "it is down" : http === "" ? "it serves no HTTP" : undefined;
-  return {
-    ...{ name, away },
-    async snapshot(have) {
-      const url = `${new URL(api.http.url).protocol}//${http}`;
-      // The connection is closed when the stream ends.
-      return await cli.apiOf({ ...options, url, token: cli.tokenFor(options) }, 1).backup(have);
-    },
-  };
+async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOptions): Promise<ExitCode> {
+  const { keep, encryptTo: recipients = [], verify = false } = options;
+  const api = cli.apiOf(options, 1);
+  const sources = await sourcesOf(cli, options, api).finally(() => api.http.close());
+  const { place, taken, faults, newBytes } = await takeBackup({ ...sources, store, recipients, verify });
+  const { name, backup, state, members, missing } = taken;
+  const { at, cluster } = backup;
+  if (state === "lost") throw new NoBackupError(`${name} was written, but can't be restored: ${lackOf(taken)}`);
+  const bytes = bytesOf(backup);
+  if (options.json !== true) {
+    const size = `${formatBytes(bytes)}, ${formatBytes(newBytes)} of it new`;
+    cli.say(`${name}: ${plural(members.length, "member")}, ${size}, in ${store.place}`);
+    for (const { name: member, why } of missing) cli.say(`without ${printable(member)}: ${printable(why)}`);
+    if (state !== "whole") cli.say(verdicts[state]);
+  }
+  if (faults.length > 0) {
+    cli.say(printable(`earlier backups have lost ${plural(faults.length, "file")}, which this one does not need: ${faults[0]}`));
+  }
+  for (const each of place.unreadable) cli.say(printable(`${each.name} can't be restored, and stays: ${each.why}`));
+  const others = new Set(place.backups.map((each) => each.backup.cluster).filter((each) => each !== cluster));
+  if (keep !== undefined && others.size > 0) {
+    cli.say(printable(`this is cluster ${cluster}; --keep leaves the backups of ${[...others].join(", ")} alone`));
+  }
+  const removed = keep === undefined ? 0 : await pruneBackups(place, cluster, keep);
+  if (options.json === true) {
+    const report = { name, at, cluster, state, members, missing, bytes, newBytes, removed };
+    await cli.printJson({ ...report, to: store.place, files: filesOf(backup).length });
+  }
+  return state === "whole" ? exitCodes.done : exitCodes.partial;
 }
+
+const verdicts = {
+  partial: "the backup is partial, with enough owners of each partition",
+  fragment: "the backup is a fragment, with too few owners of some partitions: restore takes it only by its name",
+};

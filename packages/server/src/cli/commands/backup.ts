@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import type { Command } from "commander";
 import type { BackupReport } from "../../tools/backup-folder.js";
 import type { Restored } from "../../tools/restore-folder.js";
+import type { ListOptions } from "../backups/list.js";
 import {
   addClientCommand,
   addCommand,
@@ -24,6 +25,7 @@ interface BackupOptions extends ClientOptions {
   readonly every?: number;
   readonly keep?: number;
   readonly encryptTo?: readonly string[];
+  readonly verify?: boolean;
 }
 
 interface RestoreOptions {
@@ -31,6 +33,7 @@ interface RestoreOptions {
   readonly from?: string;
   readonly member?: string;
   readonly at?: string;
+  readonly cluster?: string;
   readonly key?: string;
   readonly newCluster?: string;
   readonly rehearse?: boolean;
@@ -43,10 +46,11 @@ export function addBackupCommands(program: Command, cli: Cli): void {
   addClientCommand(program, "backup", "back up a running cluster, again and again with --every")
     .requiredOption("--to <place>", `where backups are kept: ${PLACE}`)
     .option("--every <duration>", "go on until SIGTERM, with a backup after each such time", duration)
-    .option("--keep <count>", "remove all backups but the newest ones", wholeNumber(1, 1_000_000))
+    .option("--keep <count>", "keep so many whole backups of this cluster, and remove older ones", wholeNumber(1, 1_000_000))
     .option("--encrypt-to <key,…>", "encrypt for these public keys (kvorum backup-key)", (text: string) =>
       text.split(","),
     )
+    .option("--verify", "first read the files of earlier backups, and store damaged ones again")
     .option("--node", "only the node at --url; --to is a new folder, a data folder that needs no restore")
     .option("--data <dir>", "only this data folder, on this machine; --to is a new folder on the same disk")
     .addHelpText("after", backupHelp)
@@ -54,10 +58,11 @@ export function addBackupCommands(program: Command, cli: Cli): void {
 
   addCommand(program, "backups", "list the backups in a place")
     .argument("<place>", PLACE)
+    .option("--verify", "read every file; the exit code is 1 if a backup is damaged")
     .option("--json", "one JSON document on stdout")
-    .action(async (place: string, { json }: { readonly json?: boolean }) => {
+    .action(async (place: string, options: ListOptions) => {
       const { showBackups } = await import("../backups/list.js");
-      await showBackups(cli, place, json === true);
+      await showBackups(cli, place, options);
     });
 
   addCommand(program, "backup-key", "make a key for encrypted backups: the file keeps it, its public part is printed")
@@ -75,7 +80,8 @@ export function addBackupCommands(program: Command, cli: Cli): void {
       "the data folder to make; with --from and without --member, a folder for those of all members",
     )
     .option("--member <name>", "with --from: only this member")
-    .option("--at <time>", "with --from: the newest backup from before, such as 2026-12-24T10:00:00Z")
+    .option("--at <time>", "with --from: a backup's name, or the newest one up to a time such as 2026-12-24T10:00:00Z")
+    .option("--cluster <id>", "with --from: only backups of this cluster")
     .option("--key <file>", "with --from: the key of an encrypted backup")
     .option(
       "--new-cluster <label>",
@@ -92,13 +98,19 @@ export function addBackupCommands(program: Command, cli: Cli): void {
 
 const backupHelp = `
 A backup contains every write that was acknowledged before it began. Files that
-did not change since the last one are not sent again. Only one process may back
-up to a place. The exit code is 1 where a member is missing in the backup.
+the place still holds unchanged are not sent again. The exit code is 6 if a
+member is missing in the backup, and 1 if there is no backup.
+
+--keep never removes a whole backup for a partial one, nor backups of another
+cluster.
 
 s3:// takes AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION from the
 environment, and AWS_ENDPOINT_URL for other servers than Amazon's.`;
 
 const restoreHelp = `
+--from takes the newest backup that has enough owners of each partition. One with
+fewer is restored only if --at gives its name.
+
 A lost cluster comes back with its data. On one machine, --data gets a folder for
 each member. On the members' own machines, each is restored with --member, and
 with the same --new-cluster everywhere.
@@ -108,14 +120,14 @@ instance, which the others fill. The backup's data would bring back what was
 deleted since.`;
 
 async function backup(cli: Cli, options: BackupOptions): Promise<void> {
-  const { data, node, every, keep, encryptTo, json } = options;
+  const { data, node, every, keep, encryptTo, verify, json } = options;
   const isOne = data !== undefined || node === true;
   if (data !== undefined && (node === true || options.url !== undefined)) {
     throw usageError("--data is a folder on this machine, and --node or --url a running node: give one of the two");
   }
-  if (isOne && (every !== undefined || keep !== undefined || encryptTo !== undefined || options.to.startsWith("s3:"))) {
+  if (isOne && ([every, keep, encryptTo, verify].some((flag) => flag !== undefined) || options.to.startsWith("s3:"))) {
     throw usageError(
-      "--every, --keep, --encrypt-to and s3:// are for backups of the whole cluster: leave out --data and --node",
+      "--every, --keep, --encrypt-to, --verify and s3:// are for backups of the whole cluster: leave out --data and --node",
     );
   }
   if (!isOne) {
@@ -153,7 +165,7 @@ async function downloaded(cli: Cli, options: BackupOptions): Promise<BackupRepor
 }
 
 async function restore(cli: Cli, folder: string | undefined, options: RestoreOptions): Promise<void> {
-  const { data, from, member, at, key, newCluster, rehearse, json } = options;
+  const { data, from, member, at, cluster, key, newCluster, rehearse, json } = options;
   if ((folder === undefined) === (from === undefined)) {
     throw usageError(
       "restore takes a backup's folder, or --from with the place of a cluster's backups: one of the two",
@@ -162,26 +174,30 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
   if (folder !== undefined) {
     const { isPlace, memberAtUrl } = await import("../backups/one-member.js");
     if (isPlace(folder)) {
-      const one = rehearse === true ? undefined : (member ?? (await memberAtUrl(cli, { from: folder, at, key })));
-      return await restore(cli, undefined, { ...options, from: folder, ...(one !== undefined && { member: one }) });
+      const one = rehearse === true || member !== undefined ? {} : await memberAtUrl(cli, { from: folder, at, cluster, key });
+      return await restore(cli, undefined, { ...options, from: folder, ...one });
     }
   }
   if (rehearse === true && from !== undefined && data === undefined) {
     const { rehearsed } = await import("../backups/rehearse.js");
-    return await rehearsed(cli, { from, at, key, json });
+    return await rehearsed(cli, { from, at, cluster, key, json });
   }
   if (data === undefined || rehearse === true)
     throw usageError("restore takes either --data, or --from with --rehearse");
   let restored: readonly Restored[];
+  let source = {};
   if (from !== undefined) {
     const { restoreFrom } = await import("../backups/restore.js");
-    restored = await restoreFrom(cli, { from, data, member, at, key, newCluster });
+    ({ restored, ...source } = await restoreFrom(cli, { from, data, member, at, cluster, key, newCluster }));
   } else {
     const { restoreFolder } = await import("../../tools/restore-folder.js");
-    restored = [await restoreFolder({ from: folder as string, data, newCluster, log: progressOn(cli) })];
+    const { staged } = await import("../../tools/staged-folder.js");
+    restored = await staged([data], (stage) => restoreFolder({ from: folder as string, data: stage.data, newCluster, log: progressOn(cli) }));
   }
-  if (json === true)
-    return await cli.printJson(from === undefined || member !== undefined ? restored[0] : { members: restored });
+  if (json === true) {
+    const made = from === undefined || member !== undefined ? restored[0] : { members: restored };
+    return await cli.printJson({ ...made, ...source });
+  }
   for (const each of restored) cli.say(restoredText(each));
   if (from !== undefined && member === undefined) cli.say("start all of them, at their old addresses or with --seeds");
 }

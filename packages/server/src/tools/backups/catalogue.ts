@@ -2,30 +2,46 @@
  * The list of what a backup contains (docs/formats/backup.md): one JSON file for each backup, which is written last. It
  * names the files of all members, some of which were stored by earlier backups.
  */
+import { createHash } from "node:crypto";
 import { z } from "zod";
 import { BACKUP_FILE_NAME, wholeOf } from "../read-backup.js";
 import type { BackupStore } from "./store.js";
 
-export const CATALOGUE_FORMAT = 1;
+export const CATALOGUE_FORMAT = 2;
 const FOLDER = "backups/";
 export const FILES_FOLDER = "files/";
 
 const storedName = z.string().regex(/^files\/(?:[A-Za-z0-9_-][A-Za-z0-9._-]*\/){2}[A-Za-z0-9][A-Za-z0-9._-]*$/);
+const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const file = z.strictObject({
   name: z.string().regex(BACKUP_FILE_NAME),
   bytes: z.int().nonnegative(),
   /** Of the contents, before encryption. */
-  sha256: z.string().regex(/^[0-9a-f]{64}$/),
+  sha256,
   /** Set for a file that never changes again. */
   id: z.string().optional(),
   /** Where its contents are. */
   stored: storedName,
+  /** Size and checksum after encryption, with which the file can be checked without the secret key. From format 2 on. */
+  encrypted: z.strictObject({ bytes: z.int().nonnegative(), sha256 }).optional(),
+  /** The file's stamp in the place when its checksum was last known to be right. From format 2 on. */
+  stamp: z.string().optional(),
+});
+/** Partitions that have the same owners. */
+const partitionGroup = z.strictObject({
+  count: z.int().positive(),
+  /** The owners, without those that were still receiving the data. */
+  holders: z.array(z.string()),
+  /** Among so many of them, one has each write that a majority of the owners acknowledged. */
+  needed: z.int().positive(),
 });
 const backup = z.strictObject({
-  format: z.literal(CATALOGUE_FORMAT),
+  format: z.literal([1, CATALOGUE_FORMAT]),
   createdBy: z.string(),
   /** When it began, in ms since the epoch. It contains everything that was acknowledged before. */
   at: z.int().positive(),
+  /** Like `at`, but above that of all backups that were in the place, also after a clock was wrong. From format 2 on. */
+  order: z.int().positive().optional(),
   cluster: z.string(),
   /** The member that answered at `--url`. */
   via: z.string().optional(),
@@ -33,9 +49,12 @@ const backup = z.strictObject({
   recipients: z.array(z.string()),
   members: z.array(z.strictObject({ name: z.string().min(1), files: z.array(file) })).min(1),
   missing: z.array(z.strictObject({ name: z.string(), why: z.string() })),
+  /** From format 2 on. */
+  partitions: z.array(partitionGroup).optional(),
 });
 
 export type StoredFile = z.infer<typeof file>;
+export type PartitionGroup = z.infer<typeof partitionGroup>;
 export type Backup = z.infer<typeof backup>;
 
 /** A catalogue is damaged, or of another version. */
@@ -55,30 +74,52 @@ export function timeOf(name: string): number | undefined {
   return Number.isNaN(at) ? undefined : at;
 }
 
-/** The names of all backups, oldest first. */
+/** The name of the backup that stored a file. */
+export function storedBy(stored: string): string {
+  return stored.slice(FILES_FOLDER.length).split("/")[0] ?? "";
+}
+
+export function filesOf({ members }: Backup): StoredFile[] {
+  return members.flatMap(({ files }) => files);
+}
+
+export function bytesOf(contents: Backup): number {
+  return filesOf(contents).reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+/** The names of all backups, in the order of their times. */
 export async function listBackups(store: BackupStore): Promise<readonly string[]> {
-  const names = (await store.list(FOLDER)).map(({ name }) => name.slice(FOLDER.length).replace(/\.json$/, ""));
+  const paths = (await store.list(FOLDER)).map(({ name }) => name).filter((path) => path.endsWith(".json"));
+  const names = paths.map((path) => path.slice(FOLDER.length, -".json".length));
   return names.filter((name) => timeOf(name) !== undefined).toSorted();
 }
 
 export async function readBackupOf(store: BackupStore, name: string): Promise<Backup> {
   const path = `${FOLDER}${name}.json`;
-  const document = parseJson((await wholeOf(await store.get(path))).toString());
-  const { format } = z
-    .looseObject({ format: z.int().catch(0) })
-    .catch({ format: 0 })
-    .parse(document);
-  if (format > CATALOGUE_FORMAT) {
-    throw new CatalogueError(`${path} has format ${format}, this reads ${CATALOGUE_FORMAT}: use a newer Kvorum`);
+  const { check, ...document } = z
+    .record(z.string(), z.unknown())
+    .catch({})
+    .parse(parseJson((await wholeOf(await store.get(path))).toString()));
+  const { format } = document;
+  if (typeof format === "number" && format > CATALOGUE_FORMAT) {
+    throw new CatalogueError(`${path} has format ${format}, this reads up to ${CATALOGUE_FORMAT}: use a newer Kvorum`);
   }
   const read = backup.safeParse(document);
-  if (!read.success) throw new CatalogueError(`${path} in ${store.place} is damaged: use another backup (--at)`);
+  const isUnchanged = check === (format === 1 ? undefined : checkOf(document));
+  if (!read.success || !isUnchanged || read.data.at !== timeOf(name)) throw new CatalogueError(`${path} is damaged`);
   return read.data;
 }
 
 export async function writeBackup(store: BackupStore, contents: Backup): Promise<void> {
-  const bytes = Buffer.from(`${JSON.stringify(contents)}\n`);
-  await store.put(`${FOLDER}${backupName(contents.at)}.json`, only(bytes));
+  await putJson(store, `${FOLDER}${backupName(contents.at)}.json`, { ...contents, check: checkOf(contents) });
+}
+
+export async function putJson(store: BackupStore, path: string, document: unknown): Promise<void> {
+  await store.put(path, only(Buffer.from(`${JSON.stringify(document)}\n`)));
+}
+
+function checkOf(document: object): string {
+  return createHash("sha256").update(JSON.stringify(document)).digest("hex");
 }
 
 export async function removeBackup(store: BackupStore, name: string): Promise<void> {

@@ -2,23 +2,24 @@
  * Makes data folders from a backup in a {@link BackupStore}: of one member or of all. Every file is compared with the
  * checksum in the catalogue before a folder is made.
  */
-import { createHash, randomBytes, type KeyObject } from "node:crypto";
-import { mkdir, rm } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+import { randomBytes, type KeyObject } from "node:crypto";
+import { mkdir } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { DataFolderError } from "../../data-folder/errors.js";
-import { FORMAT_FILE } from "../../data-folder/format-file.js";
 import { PRIVATE_FOLDER } from "../../data-folder/private.js";
-import { LOG_FOLDER, refuseExisting } from "../log-folder.js";
+import { createPrimitives, LOG_FOLDER, logFolderOf, ownerOf } from "../log-folder.js";
 import { written } from "../receive-backup.js";
 import { makeJoiningFolder, restoreFolder, type Restored } from "../restore-folder.js";
+import { staged, type StagedFolder } from "../staged-folder.js";
 import { decrypted } from "./age/age-file.js";
-import { backupName, listBackups, readBackupOf, timeOf, type Backup, type StoredFile } from "./catalogue.js";
+import type { StoredFile } from "./catalogue.js";
+import { Meter } from "./meter.js";
+import type { Judged } from "./place.js";
 import type { BackupStore } from "./store.js";
-import { hashed } from "./take-backup.js";
 
 export interface RestoreBackupOptions {
   readonly store: BackupStore;
-  readonly backup: Backup;
+  readonly found: Judged;
   /** The secret keys, if the backup is encrypted. */
   readonly identities: readonly KeyObject[];
   /** The data folder to make, or the folder that gets one data folder for each member. */
@@ -27,83 +28,80 @@ export interface RestoreBackupOptions {
   readonly member: string | undefined;
   /** See {@link restoreFolder}. All members need a label: without one, a new one is drawn. */
   readonly newCluster: string | undefined;
-}
-
-/** The newest backup that began at `at` or before. @throws DataFolderError if no backup is that old */
-export async function findBackup(store: BackupStore, at = Infinity): Promise<Backup> {
-  const names = await listBackups(store);
-  const name = names.findLast((each) => (timeOf(each) as number) <= at);
-  if (name !== undefined) return await readBackupOf(store, name);
-  const [oldest] = names;
-  const why = oldest === undefined ? "there is no backup" : `the oldest backup is from ${oldest}`;
-  throw new DataFolderError(`${store.place}: ${why}`);
+  /** Called for each piece that was fetched. */
+  readonly onFetched?: (member: string, bytes: number) => void;
 }
 
 export async function restoreBackup(options: RestoreBackupOptions): Promise<readonly Restored[]> {
-  const { backup, member, newCluster, data } = options;
+  const { found, member, newCluster, data } = options;
   if (member === undefined) {
-    const label = newCluster ?? `${backupName(backup.at)} ${randomBytes(8).toString("hex")}`;
-    const restored: Restored[] = [];
-    for (const { name } of backup.members) restored.push(await restoreMember(options, name, join(data, name), label));
-    return restored;
+    const label = newCluster ?? `${found.name} ${randomBytes(8).toString("hex")}`;
+    const targets = found.members.map((name) => join(data, folderName(name)));
+    return await staged(targets, (folder, at) => restoreMember(options, found.members[at] as string, folder, label));
   }
-  // The other members have its data, and newer: nothing needs to be read.
-  if (newCluster === undefined) return [await makeJoiningFolder(data, { name: member, cluster: backup.cluster })];
-  return [await restoreMember(options, member, data, newCluster)];
+  if (newCluster === undefined) {
+    // The other members have its data, and newer: nothing needs to be read.
+    return await staged([data], (folder) =>
+      makeJoiningFolder(folder.data, { name: member, cluster: found.backup.cluster }),
+    );
+  }
+  if (!found.members.includes(member)) {
+    const why = found.missing.find(({ name }) => name === member)?.why;
+    throw new DataFolderError(
+      `the backup has no ${member}${why === undefined ? "" : ` (${why})`}; it has ${found.members.join(", ")}`,
+    );
+  }
+  return await staged([data], (folder) => restoreMember(options, member, folder, newCluster));
+}
+
+function folderName(member: string): string {
+  if (member === basename(member) && !/^\.\.?$/.test(member)) return member;
+  throw new DataFolderError(`no folder can be named ${JSON.stringify(member)}: restore this member with --member`);
 }
 
 async function restoreMember(
-  { store, backup, identities }: RestoreBackupOptions,
+  options: RestoreBackupOptions,
   name: string,
-  data: string,
+  { scratch, data }: StagedFolder,
   newCluster: string,
 ): Promise<Restored> {
-  const files = backup.members.find((each) => each.name === name)?.files;
-  if (files === undefined) {
-    const why = backup.missing.find((each) => each.name === name)?.why;
-    const has = backup.members.map((each) => each.name).join(", ");
+  const { members, cluster } = options.found.backup;
+  await mkdir(join(scratch, LOG_FOLDER), { recursive: true, ...PRIVATE_FOLDER });
+  for (const file of members.find((each) => each.name === name)?.files ?? []) {
+    const path = join(scratch, file.name);
+    await written(path, async (handle) => {
+      for await (const chunk of contentsOf(options, file)) {
+        await handle.writeFile(chunk);
+        options.onFetched?.(name, chunk.length);
+      }
+    }).catch((error: unknown) => {
+      if (error instanceof DataFolderError) throw error;
+      throw new DataFolderError(`${path} can't be written: ${(error as Error).message}`, { cause: error });
+    });
+  }
+  const owner = await ownerOf(await logFolderOf(scratch), await createPrimitives());
+  if (owner !== undefined && (owner.name !== name || owner.cluster !== cluster)) {
     throw new DataFolderError(
-      `the backup has no ${name}${why === undefined ? "" : `, which could not be backed up (${why})`}; it has ${has}`,
+      `what the backup has as ${name} of cluster ${cluster} is ${owner.name} of cluster ${owner.cluster}: restore another backup (--at)`,
     );
   }
-  const target = resolve(data);
-  await refuseExisting(target);
-  const received = `${target}.restoring`;
-  await rm(received, { recursive: true, force: true });
-  try {
-    await mkdir(dirname(received), { recursive: true });
-    await mkdir(join(received, LOG_FOLDER), { recursive: true, ...PRIVATE_FOLDER });
-    // FORMAT last: without it, an incomplete folder does not count as a backup.
-    const ordered = files.toSorted((a, b) => Number(a.name === FORMAT_FILE) - Number(b.name === FORMAT_FILE));
-    for (const file of ordered) await fetchFile(store, backup, file, identities, join(received, file.name));
-    return await restoreFolder({ from: received, data: target, newCluster, move: true });
-  } finally {
-    await rm(received, { recursive: true, force: true });
-  }
+  return await restoreFolder({ from: scratch, data, newCluster, move: true });
 }
 
-async function fetchFile(
-  store: BackupStore,
-  { recipients }: Backup,
+/** The contents of a file, decrypted. They may only be used if this ends without an error. */
+export async function* contentsOf(
+  { store, found, identities }: Pick<RestoreBackupOptions, "store" | "found" | "identities">,
   { stored, bytes, sha256, name }: StoredFile,
-  identities: readonly KeyObject[],
-  path: string,
-): Promise<void> {
-  const hash = createHash("sha256");
-  let length = 0;
+): AsyncGenerator<Uint8Array> {
+  const meter = new Meter();
   try {
     const contents = await store.get(stored);
-    const plain = hashed(recipients.length === 0 ? contents : decrypted(contents, identities), hash);
-    await written(path, async (file) => {
-      for await (const chunk of plain) {
-        length += chunk.length;
-        await file.writeFile(chunk);
-      }
-    });
+    yield* meter.through(found.backup.recipients.length === 0 ? contents : decrypted(contents, identities));
   } catch (error) {
     throw new DataFolderError(`${stored} of the backup can't be read: ${(error as Error).message}`, { cause: error });
   }
-  if (length !== bytes || hash.digest("hex") !== sha256) {
+  const fetched = meter.end();
+  if (fetched.bytes !== bytes || fetched.sha256 !== sha256) {
     throw new DataFolderError(`${stored} of the backup (${name}) is damaged: restore another backup (--at)`);
   }
 }

@@ -1,8 +1,9 @@
 /**
- * One backup of a running cluster. All members take their snapshots at the same time, and send only files that the
- * backup before does not have. The catalogue is written last, so an interrupted backup does not count as a backup.
+ * One backup of a running cluster. All members take their snapshots at the same time, and send only files that the place
+ * does not hold. The catalogue is written last, so an interrupted backup does not count as a backup.
  */
-import { createHash } from "node:crypto";
+import { randomInt } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { limits } from "@kvorum/core";
 import { version } from "../../version.js";
 import { BrokenBackupError, readBackup } from "../read-backup.js";
@@ -12,11 +13,15 @@ import {
   CATALOGUE_FORMAT,
   FILES_FOLDER,
   listBackups,
-  readBackupOf,
+  storedBy,
   writeBackup,
   type Backup,
+  type PartitionGroup,
   type StoredFile,
 } from "./catalogue.js";
+import { Meter } from "./meter.js";
+import { orderOf, Place, type Judged, type Trouble } from "./place.js";
+import { listNotes, removeNote, writeNote, type Note } from "./running.js";
 import type { BackupStore } from "./store.js";
 
 /** A member of the cluster, as the backup sees it. */
@@ -36,10 +41,17 @@ export interface BackupOptions {
   readonly members: readonly BackupSource[];
   /** The public keys for which files are encrypted; none to store them as they are. */
   readonly recipients: readonly string[];
+  readonly partitions: readonly PartitionGroup[];
+  /** Read all files of earlier backups before counting on them. */
+  readonly verify?: boolean;
 }
 
 export interface TakenBackup {
-  readonly backup: Backup;
+  /** The place after the backup, and the backup as it is found there. */
+  readonly place: Place;
+  readonly taken: Judged;
+  /** What is wrong with the files of earlier backups that this one could not use. */
+  readonly faults: readonly string[];
   /** The size of the files that this backup has stored. */
   readonly newBytes: number;
 }
@@ -57,65 +69,129 @@ export class NoBackupError extends Error {
   override readonly name = "NoBackupError";
 }
 
-export async function takeBackup({ store, cluster, via, members, recipients }: BackupOptions): Promise<TakenBackup> {
-  const earlier = await earlierFiles(store, cluster, recipients);
-  const at = Date.now();
-  const startedMs = performance.now();
-  const missing: { name: string; why: string }[] = [];
+export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
+  const { store, cluster, via, recipients, partitions, verify = false } = options;
+  const before = await Place.read(store, { verify });
+  // So that pruning, too, knows which backups are damaged.
+  if (verify) for (const each of before.backups) if (each.backup.cluster === cluster) await before.judge(each);
+  const { held, faults } = await heldFiles(before, options);
+  const { at, note, usable } = await begin(store, held);
   let newBytes = 0;
-  const taken = await Promise.all(
+  try {
+    const { members, missing } = await receiveAll(options, note.name, usable);
+    const stamps = new Map((await store.list(`${FILES_FOLDER}${note.name}/`)).map(({ name, stamp }) => [name, stamp]));
+    for (const file of members.flatMap(({ files }) => files)) {
+      if (storedBy(file.stored) !== note.name) continue;
+      file.stamp = stamps.get(file.stored);
+      newBytes += file.bytes;
+    }
+    const order = before.backups.reduce((most, { backup }) => Math.max(most, orderOf(backup) + 1), at);
+    await writeBackup(store, {
+      ...{ format: CATALOGUE_FORMAT, createdBy: `kvorum ${version}`, at, order, cluster, via },
+      ...{ recipients: [...recipients], members, missing, partitions: [...partitions] },
+    });
+  } finally {
+    await removeNote(store, note);
+  }
+  // Read back, because what counts is what a restore will find.
+  const place = await before.again();
+  const written = place.backups.find(({ name }) => name === note.name);
+  if (written === undefined) {
+    const why = place.unreadable.find(({ name }) => name === note.name)?.why ?? "its catalogue is not listed";
+    throw new NoBackupError(`the backup was written, but can't be read back from ${store.place}: ${why}`);
+  }
+  return { place, taken: await place.judge(written), faults, newBytes };
+}
+
+/** A file that never changes, as the backup `from` has it for `member`. */
+interface Held {
+  readonly from: string;
+  readonly member: string;
+  readonly file: StoredFile;
+}
+
+/** For each member, the files of its newest backup that never change, and that are in the place as they were stored. */
+async function heldFiles(
+  place: Place,
+  { cluster, recipients, members }: BackupOptions,
+): Promise<{ readonly held: readonly Held[]; readonly faults: readonly string[] }> {
+  const alike = place.backups.filter(
+    ({ backup }) => backup.cluster === cluster && backup.recipients.join() === recipients.join(),
+  );
+  const held: Held[] = [];
+  const faults: string[] = [];
+  for (const { name: member } of members) {
+    const isIt = ({ name }: { readonly name: string }): boolean => name === member;
+    const newest = alike.findLast(({ backup }) => backup.members.some(isIt));
+    if (newest === undefined) continue;
+    for (const file of newest.backup.members.find(isIt)?.files ?? []) {
+      // An encrypted file of format 1 can't be checked, so it is sent once more.
+      if (file.id === undefined || (recipients.length > 0 && file.encrypted === undefined)) continue;
+      const fault = await place.faultOf(file, newest.backup);
+      const stamp = place.files.get(file.stored)?.stamp;
+      if (fault === undefined) held.push({ from: newest.name, member, file: { ...file, stamp } });
+      else faults.push(fault);
+    }
+  }
+  return { held, faults };
+}
+
+/** Finds a name that no other backup has, and keeps other processes from pruning the files that are `usable`. */
+async function begin(
+  store: BackupStore,
+  held: readonly Held[],
+): Promise<{ readonly at: number; readonly note: Note; readonly usable: readonly Held[] }> {
+  const needs = held.map(({ file }) => file.stored);
+  for (;;) {
+    const at = Date.now();
+    const note = await writeNote(store, backupName(at), needs);
+    const notes = await listNotes(store);
+    const names = await listBackups(store);
+    if (!names.includes(note.name) && !notes.some(({ name, path }) => name === note.name && path !== note.path)) {
+      // Files with a later name, left by a wrong clock, are not used: pruning relies on it.
+      const usable = held.filter(({ from, file }) => names.includes(from) && storedBy(file.stored) < note.name);
+      return { at, note, usable };
+    }
+    await removeNote(store, note);
+    await sleep(randomInt(1, 20));
+  }
+}
+
+async function receiveAll(
+  { store, members, recipients }: BackupOptions,
+  backup: string,
+  usable: readonly Held[],
+): Promise<Pick<Backup, "members" | "missing">> {
+  const startedMs = performance.now();
+  const missing: Trouble[] = [];
+  const received = await Promise.all(
     members.map(async (member, place) => {
-      if (member.away !== undefined) {
-        missing.push({ name: member.name, why: member.away });
-        return undefined;
-      }
-      const held = earlier.get(member.name) ?? new Map<string, StoredFile>();
+      const { name, away } = member;
+      if (away !== undefined) return void missing.push({ name, why: away });
+      const own = usable.filter((each) => each.member === name);
+      const held = new Map(own.map(({ file }) => [file.id as string, file]));
+      const folder = `${FILES_FOLDER}${backup}/${place + 1}-${name.replaceAll(/[^A-Za-z0-9._-]/g, "_")}/`;
       try {
         const stream = await member.snapshot([...held.keys()].slice(-HAVE_MAX));
         if (performance.now() - startedMs > SPREAD_MS_MAX) throw new Error("its snapshot came too late");
-        const folder = `${FILES_FOLDER}${backupName(at)}/${place + 1}-${member.name.replaceAll(/[^A-Za-z0-9._-]/g, "_")}/`;
-        const received = await receive(stream, { store, folder, held, recipients });
-        newBytes += received.newBytes;
-        return { name: member.name, files: received.files };
+        return { name, files: await receive(stream, { store, folder, held, recipients }) };
       } catch (error) {
-        missing.push({ name: member.name, why: (error as Error).message });
+        missing.push({ name, why: (error as Error).message });
+        // Repeated attempts would fill the place. What can't be removed now is pruned after a day.
+        await removeFolder(store, folder).catch(() => undefined);
         return undefined;
       }
     }),
   );
-  const complete = taken.filter((member) => member !== undefined);
-  if (complete.length === 0) {
-    throw new NoBackupError(
-      `no member could be backed up: ${missing.map(({ name, why }) => `${name}: ${why}`).join("; ")}`,
-    );
-  }
-  const createdBy = `kvorum ${version}`;
-  const backup: Backup = {
-    ...{ format: CATALOGUE_FORMAT, createdBy, at, cluster, via },
-    ...{ recipients: [...recipients], members: complete, missing },
-  };
-  await writeBackup(store, backup);
-  return { backup, newBytes };
+  const complete = received.filter((member) => member !== undefined);
+  if (complete.length > 0) return { members: complete, missing };
+  throw new NoBackupError(
+    `no member could be backed up: ${missing.map(({ name, why }) => `${name}: ${why}`).join("; ")}`,
+  );
 }
 
-/**
- * The files of the newest backup that never change, by member and id. Older backups are not considered, because another
- * process may be removing them.
- */
-async function earlierFiles(
-  store: BackupStore,
-  cluster: string,
-  recipients: readonly string[],
-): Promise<ReadonlyMap<string, ReadonlyMap<string, StoredFile>>> {
-  const newest = (await listBackups(store)).at(-1);
-  const backup = newest === undefined ? undefined : await readBackupOf(store, newest);
-  if (backup?.cluster !== cluster || backup.recipients.join() !== recipients.join()) return new Map();
-  return new Map(
-    backup.members.map(({ name, files }) => [
-      name,
-      new Map(files.flatMap((file) => (file.id === undefined ? [] : [[file.id, file] as const]))),
-    ]),
-  );
+async function removeFolder(store: BackupStore, folder: string): Promise<void> {
+  for (const { name } of await store.list(folder)) await store.remove(name);
 }
 
 interface Receiving {
@@ -128,32 +204,23 @@ interface Receiving {
 async function receive(
   stream: AsyncIterable<Uint8Array>,
   { store, folder, held, recipients }: Receiving,
-): Promise<{ readonly files: StoredFile[]; readonly newBytes: number }> {
+): Promise<StoredFile[]> {
   const files: StoredFile[] = [];
-  let newBytes = 0;
   await readBackup(stream, async ({ name, bytes, id, isHeld, contents }) => {
     if (isHeld) {
       const file = held.get(id as string);
-      if (file?.name !== name) throw new BrokenBackupError(`${name} was left out, and no earlier backup has it`);
+      if (file?.name !== name || file.bytes !== bytes) {
+        throw new BrokenBackupError(`${name} was left out, and no earlier backup has it`);
+      }
       files.push(file);
       return;
     }
-    const hash = createHash("sha256");
-    const read = hashed(contents, hash);
     const stored = folder + name.replace(/^log\//, "");
-    await store.put(stored, recipients.length === 0 ? read : encrypted(read, recipients));
-    newBytes += bytes;
-    files.push({ name, bytes, sha256: hash.digest("hex"), ...(id !== undefined && { id }), stored });
+    const plain = new Meter();
+    const sealed = recipients.length === 0 ? undefined : new Meter();
+    const read = plain.through(contents);
+    await store.put(stored, sealed?.through(encrypted(read, recipients)) ?? read);
+    files.push({ name, ...plain.end(), id, stored, encrypted: sealed?.end() });
   });
-  return { files, newBytes };
-}
-
-export async function* hashed(
-  contents: AsyncIterable<Uint8Array>,
-  hash: ReturnType<typeof createHash>,
-): AsyncGenerator<Uint8Array> {
-  for await (const chunk of contents) {
-    hash.update(chunk);
-    yield chunk;
-  }
+  return files;
 }

@@ -1,112 +1,255 @@
-/** Backups of several members in a folder: what is sent again, what is removed, and what happens without a member. */
-import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+/** What a backup sends again, what is listed as whole, what is pruned, and what a restore takes. */
+import { mkdtemp, readFile, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, it } from "vitest";
-import { backupStream, type BackupFile } from "../../../src/tools/backup-stream.js";
-import { listBackups, readBackupOf, writeBackup } from "../../../src/tools/backups/catalogue.js";
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { drawKeys } from "../../../src/tools/backups/age/age-keys.js";
+import { filesOf, listBackups, type Backup } from "../../../src/tools/backups/catalogue.js";
+import { findBackup, type Wish } from "../../../src/tools/backups/choose.js";
+import { partitionGroups } from "../../../src/tools/backups/coverage.js";
 import { FolderStore } from "../../../src/tools/backups/folder-store.js";
+import { Place } from "../../../src/tools/backups/place.js";
 import { pruneBackups } from "../../../src/tools/backups/prune.js";
-import { findBackup, restoreBackup } from "../../../src/tools/backups/restore-backup.js";
-import { openStore } from "../../../src/tools/backups/store.js";
-import { takeBackup, type BackupSource } from "../../../src/tools/backups/take-backup.js";
+import type { BackupStore } from "../../../src/tools/backups/store.js";
+import { takeBackup, type BackupOptions, type TakenBackup } from "../../../src/tools/backups/take-backup.js";
+import { down, memberOf, MemoryStore, type Log } from "./memory-place.js";
+import { NAMES, RING } from "./model.js";
 
-let folder: string;
-let store: FolderStore;
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), "kvorum-backups-"));
-  store = new FolderStore(join(folder, "place"));
+const LOG = { "1.log": "closed segment", "2.log": "open" };
+const HOUR_MS = 3_600_000;
+let store: MemoryStore;
+beforeEach(() => {
+  store = new MemoryStore();
+  vi.useFakeTimers({ toFake: ["Date"] });
 });
-afterEach(() => rm(folder, { recursive: true, force: true }));
+afterEach(() => void vi.useRealTimers());
 
-/** A member with these files. Those with an id never change. */
-async function member(
-  name: string,
-  files: Readonly<Record<string, { text: string; id?: string }>>,
-): Promise<BackupSource> {
-  const sent: BackupFile[] = [];
-  for (const [file, { text, id }] of Object.entries(files)) {
-    const path = join(folder, `${name}-${file}`);
-    await writeFile(path, text);
-    sent.push({ name: `log/${file}`, path, bytes: text.length, id });
-  }
-  return { name, away: undefined, snapshot: (have) => Promise.resolve(backupStream(sent, new Set(have))) };
+type Options = Partial<BackupOptions> & { readonly without?: readonly string[]; readonly log?: Log };
+
+/** A backup of four members, a minute after the last one. */
+function take({ without = [], log = LOG, ...options }: Options = {}): Promise<TakenBackup> {
+  vi.setSystemTime(Date.now() + 60_000);
+  const members = NAMES.map((name) => (without.includes(name) ? down(name) : memberOf(name, log)));
+  return takeBackup({ store, cluster: "c1", members, recipients: [], partitions: partitionGroups(RING), ...options });
 }
 
-const closed = { text: "closed segment", id: "00112233445566aa" };
-const take = (members: readonly BackupSource[], cluster = "c1"): ReturnType<typeof takeBackup> =>
-  takeBackup({ store, cluster, members, recipients: [] });
+const prune = async (keep: number, cluster = "c1"): Promise<number> => pruneBackups(await Place.read(store), cluster, keep);
+const find = async (wish?: Wish): ReturnType<typeof findBackup> => findBackup(await Place.read(store), wish);
 const stored = async (): Promise<number> => (await store.list("files/")).length;
+const closedOf = ({ taken }: TakenBackup): string => filesOf(taken.backup)[0]?.stored as string;
+const pathOf = ({ taken }: TakenBackup): string => `backups/${taken.name}.json`;
+const textOf = (name: string): string => store.files.get(name)?.contents.toString() ?? "";
 
-it("a file that never changes is stored once, until no backup needs it", async () => {
-  const first = await take([await member("n1", { "1.log": closed, "2.log": { text: "one" } })]);
-  expect(first.newBytes).toBe(closed.text.length + 3);
-  const second = await take([await member("n1", { "1.log": closed, "2.log": { text: "one two" } })]);
-  expect(second.newBytes).toBe(7);
-  expect(await stored()).toBe(3);
-  expect(await pruneBackups(store, 1)).toBe(1);
-  expect(await stored()).toBe(2);
-  await take([await member("n1", { "3.log": { text: "merged" } })]);
-  expect(await pruneBackups(store, 1)).toBe(1);
-  expect(await stored()).toBe(1);
+async function states(of: BackupStore = store, verify = false): Promise<string[]> {
+  const place = await Place.read(of, { verify });
+  return await Promise.all(place.backups.map(async (each) => (await place.judge(each)).state));
+}
+
+/** Rewrites a catalogue as format 1 has it. */
+function asFormat1(taken: TakenBackup): void {
+  const later = new Set(["order", "partitions", "check", "encrypted", "stamp"]);
+  const backup = JSON.parse(textOf(pathOf(taken)), (key, value: unknown) => (later.has(key) ? undefined : value)) as Backup;
+  store.write(pathOf(taken), Buffer.from(JSON.stringify({ ...backup, format: 1 })));
+}
+
+it("a file that never changes is stored once, is not read again, and stays until no backup needs it", async () => {
+  const read: string[] = [];
+  store = new MemoryStore(new Map(), (request, name) => void (request === "get" && read.push(name)));
+  expect((await take()).newBytes).toBe(4 * 18);
+  expect((await take()).newBytes).toBe(4 * 4);
+  expect([await stored(), await prune(1), await stored()]).toEqual([12, 1, 8]);
+  await take({ log: { "3.log": "merged" } });
+  expect([await prune(1), await stored()]).toEqual([1, 4]);
+  expect(read.filter((name) => name.startsWith("files/"))).toEqual([]);
 });
 
-it("another cluster in the same place sends everything", async () => {
-  await take([await member("n1", { "1.log": closed })]);
-  expect((await take([await member("n1", { "1.log": closed })], "c2")).newBytes).toBe(closed.text.length);
+it("a member that was missing in the last backup does not send everything again", async () => {
+  await take();
+  await take({ without: ["n1"] });
+  expect((await take()).newBytes).toBe(4 * 4);
 });
 
-it("a backup without a member says why, and never replaces the last whole one", async () => {
-  const n1 = await member("n1", { "1.log": closed });
-  const failing: BackupSource = { name: "n2", away: undefined, snapshot: () => Promise.reject(new Error("no space")) };
-  const whole = await take([n1]);
-  for (let i = 0; i < 3; i++) {
-    const { backup } = await take([n1, failing, { ...failing, name: "n3", away: "it is down" }]);
-    expect(backup.missing).toEqual([
-      { name: "n3", why: "it is down" },
-      { name: "n2", why: "no space" },
-    ]);
-  }
-  expect(await pruneBackups(store, 1)).toBe(2);
-  expect((await findBackup(store, whole.backup.at)).missing).toEqual([]);
-  await expect(take([failing])).rejects.toThrow("n2: no space");
-  expect(await listBackups(store)).toHaveLength(2);
+const harms: Record<string, (name: string) => unknown> = {
+  "is gone": (name) => store.files.delete(name),
+  "is archived": (name) => Object.assign(store.files.get(name) ?? {}, { isArchived: true }),
+  "is damaged: it has 1 bytes": (name) => store.write(name, Buffer.from("x")),
+  "is damaged": (name) => store.write(name, Buffer.alloc(store.files.get(name)?.contents.length ?? 0)),
+};
+it.each(Object.keys(harms).flatMap((why) => [[why, 0] as const, [why, 2] as const]))(
+  "a file that %s is stored again, with %i recipients",
+  async (why, count) => {
+    const recipients = Array.from({ length: count }, () => drawKeys().recipient);
+    const name = closedOf(await take({ recipients }));
+    harms[why]?.(name);
+    const { newBytes, faults } = await take({ recipients });
+    expect([newBytes, faults]).toEqual([4 * 4 + 14, [expect.stringContaining(`${name} ${why}`)]]);
+    expect(await states()).toEqual(["partial", "whole"]);
+  },
+);
+
+it("a folder shows a changed file that has its old size and time", async () => {
+  const folder = new FolderStore(await mkdtemp(join(tmpdir(), "kvorum-backups-")));
+  onTestFinished(() => rm(folder.place, { recursive: true }));
+  const path = join(folder.place, closedOf(await take({ store: folder })));
+  const { atime, mtime } = await stat(path);
+  await writeFile(path, (await readFile(path, "utf8")).toUpperCase());
+  await utimes(path, atime, mtime);
+  await take({ store: folder });
+  expect(await states(folder)).toEqual(["partial", "whole"]);
 });
 
-it("finds the newest backup before a time, and says what there is instead", async () => {
-  const { backup } = await take([await member("n1", { "1.log": closed })]);
-  const later = { ...backup, at: backup.at + 1000 };
-  await writeBackup(store, later);
-  expect(await findBackup(store)).toEqual(later);
-  expect(await findBackup(store, later.at - 1)).toEqual(backup);
-  await expect(findBackup(store, backup.at - 1)).rejects.toThrow("the oldest backup is from");
-  await expect(findBackup(new FolderStore(join(folder, "none")))).rejects.toThrow("there is no backup");
+it("verifying finds a file that changed and kept its stamp; a copied place stays whole", async () => {
+  const name = closedOf(await take());
+  store.files.get(name)?.contents.fill(0);
+  expect([await states(), await states(store, true)]).toEqual([["whole"], ["partial"]]);
+  expect((await take({ verify: true })).newBytes).toBe(4 * 4 + 14);
+  for (const [each, { contents }] of store.files) store.write(each, contents);
+  expect(await states()).toEqual(["partial", "whole"]);
 });
 
-it("a changed file or catalogue is refused, and leaves no data folder", async () => {
-  const { backup } = await take([await member("n1", { "1.log": closed })]);
-  const [name = ""] = (await store.list("files/")).map((file) => file.name);
-  await writeFile(join(store.place, name), "closed segmenT");
-  const data = join(folder, "data");
-  const options = { store, backup, identities: [], data, member: "n1", newCluster: "l" };
-  await expect(restoreBackup(options)).rejects.toThrow("is damaged");
-  await expect(restoreBackup({ ...options, member: "n2" })).rejects.toThrow("the backup has no n2; it has n1");
-  expect((await readdir(folder)).filter((each) => each.startsWith("data"))).toEqual([]);
-
-  const [at = ""] = await listBackups(store);
-  const path = join(store.place, "backups", `${at}.json`);
-  const text = await readFile(path, "utf8");
-  await writeFile(path, text.replace("log/1.log", "../1.log"));
-  await expect(readBackupOf(store, at)).rejects.toThrow("damaged");
-  await writeFile(path, text.replace('"format":1', '"format":2'));
-  await expect(readBackupOf(store, at)).rejects.toThrow("use a newer Kvorum");
+it("a place that drops what it is given yields no whole backup", async () => {
+  const dropping = new MemoryStore(store.files, (request, name) => {
+    if (request === "put" && name.startsWith("backups/")) store.files.delete([...store.files.keys()].at(-1) ?? "");
+  });
+  expect((await take({ store: dropping })).taken.state).toBe("partial");
 });
 
-it("s3:// needs an address and credentials", async () => {
-  await expect(openStore("s3://my_bucket/x", {})).rejects.toThrow("s3://BUCKET/FOLDER");
-  await expect(openStore("s3://bucket", {})).rejects.toThrow("AWS_ACCESS_KEY_ID");
-  await expect(openStore("gs://bucket", {})).rejects.toThrow("neither a folder nor an address such as s3://");
-  const keys = { AWS_ACCESS_KEY_ID: "a", AWS_SECRET_ACCESS_KEY: "b" };
-  await expect(openStore("s3://bucket", { ...keys, AWS_ENDPOINT_URL: "minio" })).rejects.toThrow("a URL such as");
-  expect((await openStore("s3://bucket/a/", keys)).place).toBe("s3://bucket/a/");
+it("another cluster sends everything, and prunes only its own backups", async () => {
+  const old = await take();
+  expect((await take({ cluster: "c2" })).newBytes).toBe(old.newBytes);
+  for (let i = 0; i < 2; i++) await take({ cluster: "c2" });
+  expect(await prune(2, "c2")).toBe(1);
+  const { found, others } = await find();
+  expect([found.backup.cluster, others.map(({ name }) => name)]).toEqual(["c2", [old.taken.name]]);
+  expect((await find({ cluster: "c1" })).found.state).toBe("whole");
+  await expect(find({ cluster: "c3" })).rejects.toThrow("no backup of cluster c3, only of c1, c2");
+});
+
+it("a worse backup never displaces a better one", async () => {
+  for (const without of [[], ["n1"], ["n1", "n2"]]) for (let i = 0; i < 3; i++) await take({ without });
+  await prune(2);
+  expect(await states()).toEqual(["whole", "whole", "partial", "partial", "fragment", "fragment"]);
+  for (let i = 0; i < 2; i++) await take();
+  await prune(2);
+  expect(await states()).toEqual(["whole", "whole"]);
+});
+
+it("a backup that has lost a file does not displace a whole one", async () => {
+  await take({ log: { "0.log": "old" } });
+  store.files.delete(closedOf(await take()));
+  expect(await prune(1)).toBe(0);
+});
+
+it("a member whose stream is cut leaves no files, and without any member there is no backup", async () => {
+  const cut = memberOf("n2", LOG, { isCut: true });
+  const { taken } = await take({ members: [memberOf("n1", LOG), cut] });
+  expect(taken.missing).toEqual([{ name: "n2", why: "the backup was cut off before its end" }]);
+  await expect(take({ members: [cut] })).rejects.toThrow("n2: the backup was cut off");
+  expect(store.files.size).toBe(3);
+});
+
+it("a fragment is taken only by its name, and says what it lacks", async () => {
+  const first = (await take({ without: ["n2", "n3", "n4"] })).taken;
+  await expect(find()).rejects.toThrow(`4 of 4 partitions, and has nothing of 1. To restore it all the same, give --at ${first.name}`);
+  const partial = (await take({ without: ["n4"] })).taken;
+  const fragment = (await take({ without: ["n3", "n4"] })).taken;
+  const { found, skipped } = await find();
+  expect(found.name).toBe(partial.name);
+  expect(skipped).toEqual([{ name: fragment.name, why: expect.stringContaining("2 of 4 partitions") }]);
+  expect((await find({ at: fragment.backup.at })).found.state).toBe("fragment");
+  expect((await find({ at: fragment.backup.at + 1 })).found.name).toBe(partial.name);
+});
+
+it("an owner that is still being filled does not count, and one replica can spare no member", async () => {
+  const filling = partitionGroups(RING, (name) => name !== "n1");
+  expect((await take({ without: ["n2"], partitions: filling })).taken.state).toBe("fragment");
+  const single = partitionGroups(NAMES.map((name, partition) => ({ partition, owners: [name] })));
+  expect((await take({ without: ["n2"], partitions: single })).taken.state).toBe("fragment");
+});
+
+it("finds the newest backup up to a time, and says what there is instead", async () => {
+  await expect(find()).rejects.toThrow("there is no backup");
+  const { at } = (await take()).taken.backup;
+  await take();
+  expect((await find({ at: at + 1 })).found.backup.at).toBe(at);
+  await expect(find({ at: at + 1, isExact: true })).rejects.toThrow("there is no backup 2");
+  await expect(find({ at: at - 1 })).rejects.toThrow("the oldest backup is from");
+});
+
+it("a backup from a clock that was ahead does not stay the newest", async () => {
+  const now = Date.now();
+  vi.setSystemTime(now + 1000 * HOUR_MS);
+  await take();
+  vi.setSystemTime(now);
+  const { name } = (await take()).taken;
+  expect((await find()).found.name).toBe(name);
+  await prune(1);
+  expect([await listBackups(store), await states()]).toEqual([[name], ["whole"]]);
+});
+
+it.each([
+  ["", "is damaged", () => ""],
+  ["a path", "is damaged", (text: string) => text.replace("log/1.log", "../1.log")],
+  ["its cluster", "is damaged", (text: string) => text.replace('"c1"', '"c2"')],
+  ["its format", "use a newer Kvorum", (text: string) => text.replace('"format":2', '"format":3')],
+])("only its own backup suffers from a changed catalogue: %s", async (_, why, change) => {
+  const first = await take();
+  const second = await take();
+  const text = textOf(pathOf(second));
+  store.write(pathOf(second), Buffer.from(change(text)));
+  expect(await find()).toMatchObject({ found: { name: first.taken.name }, skipped: [{ name: second.taken.name }] });
+  await expect(find({ at: second.taken.backup.at })).rejects.toThrow(why);
+  vi.setSystemTime(Date.now() + 48 * HOUR_MS);
+  for (let i = 0; i < 2; i++) await take({ log: { "3.log": "merged" } });
+  expect(await prune(1)).toBe(2);
+  // Its files have stayed, so a copy of the catalogue brings it back.
+  store.write(pathOf(second), Buffer.from(text));
+  expect(await states()).toEqual(["whole", "whole"]);
+});
+
+it("a run keeps the files that it counts on while another run prunes their backup", async () => {
+  await take();
+  const slow = new MemoryStore(store.files, async (request, name) => {
+    if (request !== "put" || !name.startsWith("backups/")) return;
+    await take({ log: { "3.log": "merged" } });
+    expect(await prune(1)).toBe(1);
+  });
+  const { taken, newBytes } = await take({ store: slow });
+  expect([taken.state, newBytes]).toEqual(["whole", 4 * 4]);
+});
+
+it("two runs of the same millisecond get different names", async () => {
+  const options = { cluster: "c1", members: [memberOf("n1", LOG)], recipients: [], partitions: [] };
+  const ticking = new MemoryStore(store.files, (request) => {
+    if (request === "remove") vi.setSystemTime(Date.now() + 1);
+  });
+  await Promise.all([1, 2].map(() => takeBackup({ ...options, store: ticking })));
+  expect(await states()).toEqual(["whole", "whole"]);
+});
+
+it("what a killed run left is pruned after a day", async () => {
+  const killed = new MemoryStore(store.files, (request, name) => {
+    if (request === "remove" || (request === "put" && name.startsWith("backups/"))) throw new Error("killed");
+  });
+  await expect(take({ store: killed })).rejects.toThrow("killed");
+  await prune(1);
+  expect(store.files.size).toBe(9);
+  vi.setSystemTime(Date.now() + 25 * HOUR_MS);
+  await prune(1);
+  expect(store.files.size).toBe(0);
+});
+
+it.each([0, 1, 3])("catalogues of format 1 are judged, used and pruned, with %i recipients", async (count) => {
+  const recipients = Array.from({ length: count }, () => drawKeys().recipient);
+  const log = { ...LOG, empty: "", one: "x".repeat(65_536), more: "x".repeat(65_537) };
+  const old: TakenBackup[] = [];
+  for (const without of [[], ["n1"], ["n1", "n2"]]) old.push(await take({ without, recipients, log }));
+  old.forEach(asFormat1);
+  expect(await states()).toEqual(["whole", "partial", "fragment"]);
+  // Encrypted files have no checksum in format 1, so they are sent once more.
+  expect((await take({ recipients })).newBytes).toBe(count === 0 ? 4 * 4 : 4 * 18);
+  store.write(closedOf(old[0] as TakenBackup), Buffer.from("cut"));
+  expect((await states())[0]).toBe("partial");
+  await take({ recipients });
+  expect([await prune(1), await states(), await stored()]).toEqual([4, ["whole"], 8]);
 });

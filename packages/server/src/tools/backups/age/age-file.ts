@@ -48,6 +48,13 @@ export async function* encrypted(
     yield seal(key, chunkNonce(counter++, isLast), chunk);
 }
 
+/** The size of what {@link encrypted} makes of `bytes` for so many recipients. */
+export function encryptedBytes(bytes: number, recipients: number): number {
+  const header = `${INTRO}\n`.length + recipients * "-> X25519 \n\n".length + "--- \n".length;
+  const keys = (2 * recipients + 1) * base64(Buffer.alloc(32)).length;
+  return header + keys + NONCE_BYTES + bytes + Math.max(1, Math.ceil(bytes / CHUNK_BYTES)) * TAG_BYTES;
+}
+
 /** Decrypts what {@link encrypted} or `age` has made. @throws UnreadableError */
 export async function* decrypted(
   contents: AsyncIterable<Uint8Array>,

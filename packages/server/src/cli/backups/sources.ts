@@ -1,0 +1,84 @@
+/**
+ * Finds the members to back up. Each is asked who it is and whom it knows: another node may have a member's address by
+ * now, and the member at `--url` may not have heard of one that has joined.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ClusterView, MemberView } from "@kvorum/core";
+import { partitionGroups } from "../../tools/backups/coverage.js";
+import type { BackupOptions, BackupSource } from "../../tools/backups/take-backup.js";
+import type { KvorumApi } from "../api.js";
+import type { Cli, ClientOptions } from "../cli.js";
+import { CliError, messageOf } from "../exit.js";
+
+/** A member sends one backup at a time. We wait so long for that of another process to end. */
+const BUSY_MS_MAX = 30_000;
+const BUSY_PAUSE_MS = 200;
+
+export async function sourcesOf(
+  cli: Cli,
+  options: ClientOptions,
+  api: KvorumApi,
+): Promise<Pick<BackupOptions, "cluster" | "via" | "members" | "partitions">> {
+  const first = await api.cluster();
+  const ring = await api.ring();
+  const { cluster, node: via } = first;
+  const { protocol, host } = new URL(api.http.url);
+  const connect = ({ name, http }: MemberView): KvorumApi => {
+    // Behind a tunnel or a published port, --url reaches a member whose own address does not.
+    const url = `${protocol}//${name === via ? host : http}`;
+    return cli.apiOf({ ...options, url, token: cli.tokenFor(options) }, 1);
+  };
+  const sources = new Map<string, BackupSource>();
+  const views = new Map<string, ClusterView>();
+  for (let asked = first.members; asked.length > 0;) {
+    const answers = await Promise.all(asked.map((member) => viewOf(member, first, connect)));
+    for (const [at, member] of asked.entries()) {
+      const { name } = member;
+      const answer = answers[at] as ClusterView | string;
+      if (typeof answer !== "string") views.set(name, answer);
+      const away = typeof answer === "string" ? answer : undefined;
+      sources.set(name, { name, away, snapshot: (have) => snapshotOf(connect(member), have) });
+    }
+    const unknown = [...views.values()].flatMap(({ members }) => members).filter(({ name }) => !sources.has(name));
+    asked = [...new Map(unknown.map((member) => [member.name, member])).values()];
+  }
+  const transfers = [...views.values()].flatMap((view) => view.transfers);
+  const filling = new Set(transfers.map(({ to, partition }) => `${partition} ${to}`));
+  const partitions = partitionGroups(ring.partitions, (name, partition) => !filling.has(`${partition} ${name}`));
+  return { cluster, via, members: [...sources.values()], partitions };
+}
+
+/** The member's own view of the cluster, or why it can't be backed up. */
+async function viewOf(
+  member: MemberView,
+  first: ClusterView,
+  connect: (member: MemberView) => KvorumApi,
+): Promise<ClusterView | string> {
+  if (member.name === first.node) return first;
+  if (member.status === "down") return "it is down";
+  if (member.http === "") return "it serves no HTTP";
+  const api = connect(member);
+  try {
+    const view = await api.cluster();
+    if (view.cluster === first.cluster && view.node === member.name) return view;
+    return `${view.node} of cluster ${view.cluster} answers at its address ${member.http}`;
+  } catch (error) {
+    return messageOf(error);
+  } finally {
+    api.http.close();
+  }
+}
+
+/** The connection is closed when the stream ends. */
+async function snapshotOf(api: KvorumApi, have: readonly string[]): Promise<AsyncIterable<Uint8Array>> {
+  for (const endMs = performance.now() + BUSY_MS_MAX; ; await sleep(BUSY_PAUSE_MS)) {
+    try {
+      return await api.backup(have);
+    } catch (error) {
+      const isBusy = error instanceof CliError && error.problem.type === "urn:kvorum:overloaded";
+      if (isBusy && performance.now() < endMs) continue;
+      api.http.close();
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,54 @@
+/** Whether some members of a cluster have all of its data between them. */
+import type { Backup, PartitionGroup } from "./catalogue.js";
+
+/** From worst to best. */
+export const states = ["lost", "fragment", "partial", "whole"] as const;
+/**
+ * - `whole`: all members.
+ * - `partial`: not all members, but enough owners of each partition.
+ * - `fragment`: too few owners of some partitions.
+ * - `lost`: no member.
+ */
+export type State = (typeof states)[number];
+
+export interface Coverage {
+  readonly state: State;
+  /** How many partitions have too few owners, and how many of those have none. Unknown for catalogues of format 1. */
+  readonly partitions?: { readonly all: number; readonly short: number; readonly absent: number };
+}
+
+export function isAtLeast(state: State, other: State): boolean {
+  return states.indexOf(state) >= states.indexOf(other);
+}
+
+/** Groups the partitions by their owners. `isFilled` is false for an owner that is still receiving the partition. */
+export function partitionGroups(
+  ring: readonly { readonly partition: number; readonly owners: readonly string[] }[],
+  isFilled: (member: string, partition: number) => boolean = () => true,
+): PartitionGroup[] {
+  const groups = new Map<string, PartitionGroup>();
+  for (const { partition, owners } of ring) {
+    const holders = owners.filter((owner) => isFilled(owner, partition)).toSorted();
+    const needed = Math.max(1, Math.ceil(owners.length / 2));
+    const key = JSON.stringify([holders, needed]);
+    groups.set(key, { count: (groups.get(key)?.count ?? 0) + 1, holders, needed });
+  }
+  return [...groups.values()];
+}
+
+/** What the members named in `present` have of the backup's cluster. */
+export function coverageOf({ members, missing, partitions }: Backup, present: readonly string[]): Coverage {
+  const lacking = members.length + missing.length - present.length;
+  if (lacking === 0) return { state: "whole" };
+  if (present.length === 0) return { state: "lost" };
+  // Format 1 does not name the owners. With the default of three replicas, any one member can be spared.
+  if (partitions === undefined) return { state: lacking === 1 ? "partial" : "fragment" };
+  const counts = { all: 0, short: 0, absent: 0 };
+  for (const { count, holders, needed } of partitions) {
+    const there = holders.filter((name) => present.includes(name)).length;
+    counts.all += count;
+    if (there < needed) counts.short += count;
+    if (there === 0) counts.absent += count;
+  }
+  return { state: counts.short === 0 ? "partial" : "fragment", partitions: counts };
+}

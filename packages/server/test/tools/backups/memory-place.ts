@@ -1,0 +1,81 @@
+/** A place and members in memory, for tests of backups that need many runs. */
+import { createHash } from "node:crypto";
+import { MAGIC, marks, STREAM_VERSION } from "../../../src/tools/backup-stream.js";
+import { wholeOf } from "../../../src/tools/read-backup.js";
+import type { BackupStore, ListedFile } from "../../../src/tools/backups/store.js";
+import type { BackupSource } from "../../../src/tools/backups/take-backup.js";
+
+export type Files = Map<string, { contents: Buffer; stamp: string; isArchived: boolean }>;
+
+let stamps = 0;
+
+export class MemoryStore implements BackupStore {
+  readonly place = "memory";
+
+  /** `before` runs before each request, and may delay or fail it. */
+  constructor(
+    readonly files: Files = new Map(),
+    readonly before: (request: string, name: string) => Promise<void> | void = () => undefined,
+  ) {}
+
+  write(name: string, contents: Buffer): void {
+    this.files.set(name, { contents, stamp: String(stamps++), isArchived: false });
+  }
+
+  async put(name: string, contents: AsyncIterable<Uint8Array>): Promise<void> {
+    const whole = await wholeOf(contents);
+    await this.before("put", name);
+    this.write(name, whole);
+  }
+
+  async get(name: string): Promise<AsyncIterable<Uint8Array>> {
+    await this.before("get", name);
+    const file = this.files.get(name);
+    if (file === undefined || file.isArchived) throw new Error(`${name} is not there`);
+    return only(file.contents);
+  }
+
+  async list(folder: string): Promise<readonly ListedFile[]> {
+    await this.before("list", folder);
+    return [...this.files]
+      .filter(([name]) => name.startsWith(folder))
+      .map(([name, { contents, stamp, isArchived }]) => ({ name, bytes: contents.length, stamp, isArchived }));
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.before("remove", name);
+    this.files.delete(name);
+  }
+}
+
+/** The files of a member's log, by name. Those whose text begins with `closed` never change. */
+export type Log = Readonly<Record<string, string>>;
+
+export function memberOf(name: string, log: Log, { isCut = false } = {}): BackupSource {
+  const snapshot = (have: readonly string[]): Promise<AsyncIterable<Uint8Array>> => {
+    const stream = streamOf(log, have);
+    return Promise.resolve(only(isCut ? stream.subarray(0, -40) : stream));
+  };
+  return { name, away: undefined, snapshot };
+}
+
+export function down(name: string): BackupSource {
+  return { ...memberOf(name, {}), away: "it is down" };
+}
+
+function streamOf(log: Log, have: readonly string[]): Buffer {
+  const parts: Uint8Array[] = [MAGIC, Buffer.from([STREAM_VERSION])];
+  for (const [file, text] of Object.entries(log)) {
+    const id = text.startsWith("closed") ? createHash("sha256").update(text).digest("hex").slice(0, 16) : "";
+    const mark = id === "" ? marks.file : have.includes(id) ? marks.held : marks.closed;
+    const head = Buffer.from([mark, 0, `log/${file}`.length, 0, 0, 0, 0, 0, 0, 0, 0]);
+    head.writeUInt32BE(text.length, 7);
+    parts.push(head, Buffer.from(`log/${file}`), Buffer.from(id, "hex"), Buffer.from(mark === marks.held ? "" : text));
+  }
+  const body = Buffer.concat([...parts, Buffer.from([marks.end, 0, 0, 0, Object.keys(log).length])]);
+  return Buffer.concat([body, createHash("sha256").update(body).digest()]);
+}
+
+async function* only(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes;
+}

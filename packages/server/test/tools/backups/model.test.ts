@@ -1,0 +1,83 @@
+/** Random histories of a place (model.ts). `KVORUM_BACKUP_SEED=N` runs that one alone. */
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { drawKeys, parseIdentities } from "../../../src/tools/backups/age/age-keys.js";
+import { findBackup } from "../../../src/tools/backups/choose.js";
+import { timeOf } from "../../../src/tools/backups/catalogue.js";
+import { partitionGroups } from "../../../src/tools/backups/coverage.js";
+import { Place } from "../../../src/tools/backups/place.js";
+import { pruneBackups } from "../../../src/tools/backups/prune.js";
+import { contentsOf } from "../../../src/tools/backups/restore-backup.js";
+import { takeBackup } from "../../../src/tools/backups/take-backup.js";
+import { wholeOf } from "../../../src/tools/read-backup.js";
+import type { Log } from "./memory-place.js";
+import { History, RING, type Commands } from "./model.js";
+
+const ONE = process.env["KVORUM_BACKUP_SEED"];
+const COUNT = process.env["KVORUM_TEST_LONG"] === undefined ? 15 : 500;
+const SEEDS = ONE === undefined ? Array.from({ length: COUNT }, (_, at) => at + 1) : [Number(ONE)];
+const { recipient, identity } = drawKeys();
+const identities = parseIdentities(identity);
+
+const commands: Commands = {
+  async backUp(store, { cluster, members, isEncrypted, keep }) {
+    const recipients = isEncrypted ? [recipient] : [];
+    const { place, taken } = await takeBackup({ store, cluster, members, recipients, partitions: partitionGroups(RING) });
+    if (keep !== undefined) await pruneBackups(place, cluster, keep);
+    return taken.state === "whole" ? taken.name : undefined;
+  },
+  async look(store) {
+    const place = await Place.read(store);
+    const judged = await Promise.all(place.backups.map((each) => place.judge(each)));
+    return {
+      listed: judged.filter(({ state }) => state === "whole").map(({ name }) => name),
+      chosen: (await findBackup(place).catch(() => undefined))?.found.name,
+      restore: (name) => restored(place, name),
+    };
+  },
+};
+
+async function restored(place: Place, name: string): Promise<Record<string, Log>> {
+  const { found } = await findBackup(place, { at: timeOf(name) });
+  const logs: Record<string, Record<string, string>> = {};
+  for (const member of found.backup.members) {
+    for (const file of member.files) {
+      const contents = await wholeOf(contentsOf({ store: place.store, found, identities }, file));
+      (logs[member.name] ??= {})[file.name.slice("log/".length)] = contents.toString();
+    }
+  }
+  return logs;
+}
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ["Date"] }));
+afterEach(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
+
+async function runAll(tested: Commands): Promise<void> {
+  for (const seed of SEEDS) {
+    const history = new History(tested, seed);
+    await history.run().catch((error: unknown) => {
+      throw new Error(`seed ${seed}: ${(error as Error).message}\n${history.story.join("\n")}`);
+    });
+  }
+}
+
+it("what is listed as whole restores, and the newest whole backup of each cluster stays", { timeout: 1_800_000 }, async () => {
+  await expect(runAll(commands)).resolves.toBeUndefined();
+});
+
+it.runIf(ONE === undefined)("the model finds a place that trusts its catalogues", async () => {
+  vi.spyOn(Place.prototype, "faultOf").mockResolvedValue(undefined);
+  await expect(runAll(commands)).rejects.toThrow(/is (listed|reported) as whole/);
+});
+
+it.runIf(ONE === undefined)("the model finds pruning that keeps only the newest backups", async () => {
+  const backUp: Commands["backUp"] = async (store, run) => {
+    const name = await commands.backUp(store, { ...run, keep: undefined });
+    const { backups } = await Place.read(store);
+    for (const old of backups.slice(0, -(run.keep ?? Infinity))) await store.remove(`backups/${old.name}.json`);
+    return name;
+  };
+  await expect(runAll({ ...commands, backUp })).rejects.toThrow(/whole backups? of/);
+});
