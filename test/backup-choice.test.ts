@@ -38,7 +38,10 @@ let partial: Said;
 
 beforeAll(async () => {
   await mkdir(path("tmp"));
-  for (let i = 0; i < KEYS; i++) await cluster().node(0).http.put(`${kv("b", `k${i}`)}?w=all`, "v".repeat(5_000));
+  for (let i = 0; i < KEYS; i++)
+    await cluster()
+      .node(0)
+      .http.put(`${kv("b", `k${i}`)}?w=all`, "v".repeat(5_000));
   // A node closes its segment when it stops.
   await cluster().node(0).stop();
   await cluster().node(0).start();

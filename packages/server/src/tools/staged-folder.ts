@@ -24,7 +24,10 @@ class StagedFolder {
     const target = resolve(data);
     try {
       await mkdir(dirname(target), { recursive: true });
-      const staged = new StagedFolder(target, (await mkdir(target, { recursive: true, ...PRIVATE_FOLDER })) !== undefined);
+      const staged = new StagedFolder(
+        target,
+        (await mkdir(target, { recursive: true, ...PRIVATE_FOLDER })) !== undefined,
+      );
       const names = (await readdir(target)).filter((name) => name !== "lost+found");
       const left = names.includes(STAGE) ? [LOG_FOLDER, STAGE] : [];
       if (names.some((name) => !left.includes(name))) {

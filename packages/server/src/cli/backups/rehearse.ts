@@ -58,7 +58,16 @@ export async function rehearsed(
   if (isDamaged || missing.length + skipped.length > 0) cli.exit = exitCodes.failed;
   const at = new Date(found.backup.at).toISOString();
   if (options.json === true) {
-    return await cli.printJson({ at, cluster: found.backup.cluster, backup, state, members, missing, skipped, buckets });
+    return await cli.printJson({
+      at,
+      cluster: found.backup.cluster,
+      backup,
+      state,
+      members,
+      missing,
+      skipped,
+      buckets,
+    });
   }
   const verdict = state === "fragment" ? "is a fragment" : isDamaged ? "has damage" : "comes back";
   const lines = [
@@ -129,7 +138,8 @@ async function awaitedBy(apis: readonly KvorumApi[], names: readonly string[]): 
   }
   const transfers = views.flatMap((view) => view.transfers);
   const keys = transfers.reduce((sum, { done }) => sum + done, 0);
-  if (transfers.length > 0) return `${plural(transfers.length, "transfer")} between the members, at ${plural(keys, "key")}`;
+  if (transfers.length > 0)
+    return `${plural(transfers.length, "transfer")} between the members, at ${plural(keys, "key")}`;
   return views.every(({ settled }) => settled) ? undefined : "the members do not agree on the ring yet";
 }
 

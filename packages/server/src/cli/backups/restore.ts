@@ -66,7 +66,9 @@ function timeWished(text: string): Pick<Wish, "at" | "isExact"> {
   // `backup --json` gives the time in milliseconds.
   const at = /^\d{13}$/.test(text) ? Number(text) : Date.parse(text);
   if (!Number.isNaN(at)) return { at };
-  throw new ConfigError(`--at ${JSON.stringify(text)} is no time such as 2026-12-24T10:00:00Z, and no name of a backup`);
+  throw new ConfigError(
+    `--at ${JSON.stringify(text)} is no time such as 2026-12-24T10:00:00Z, and no name of a backup`,
+  );
 }
 
 export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promise<RestoredFrom> {
@@ -101,7 +103,8 @@ export async function fetched(
     throw new ConfigError(`the backup is encrypted for ${recipients.join(", ")}: give --key with its secret key`);
   }
   cli.say(`restoring the backup of ${new Date(at).toISOString()}, of cluster ${printable(cluster)}`);
-  if (found.state !== "whole") cli.say(printable(`it is ${found.state === "fragment" ? "a fragment" : found.state}: ${lackOf(found)}`));
+  if (found.state !== "whole")
+    cli.say(printable(`it is ${found.state === "fragment" ? "a fragment" : found.state}: ${lackOf(found)}`));
   const wanted = members.filter(({ name }) => found.members.includes(name) && name === (target.member ?? name));
   const bar = progressBar(cli.io.stderr, bytesOf({ ...found.backup, members: wanted }));
   let current: string | undefined;

@@ -99,7 +99,11 @@ async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOp
     if (state !== "whole") cli.say(verdicts[state]);
   }
   if (faults.length > 0) {
-    cli.say(printable(`earlier backups have lost ${plural(faults.length, "file")}, which this one does not need: ${faults[0]}`));
+    cli.say(
+      printable(
+        `earlier backups have lost ${plural(faults.length, "file")}, which this one does not need: ${faults[0]}`,
+      ),
+    );
   }
   for (const each of place.unreadable) cli.say(printable(`${each.name} can't be restored, and stays: ${each.why}`));
   const others = new Set(place.backups.map((each) => each.backup.cluster).filter((each) => each !== cluster));

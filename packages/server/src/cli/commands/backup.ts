@@ -46,7 +46,11 @@ export function addBackupCommands(program: Command, cli: Cli): void {
   addClientCommand(program, "backup", "back up a running cluster, again and again with --every")
     .requiredOption("--to <place>", `where backups are kept: ${PLACE}`)
     .option("--every <duration>", "go on until SIGTERM, with a backup after each such time", duration)
-    .option("--keep <count>", "keep so many whole backups of this cluster, and remove older ones", wholeNumber(1, 1_000_000))
+    .option(
+      "--keep <count>",
+      "keep so many whole backups of this cluster, and remove older ones",
+      wholeNumber(1, 1_000_000),
+    )
     .option("--encrypt-to <key,…>", "encrypt for these public keys (kvorum backup-key)", (text: string) =>
       text.split(","),
     )
@@ -174,7 +178,8 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
   if (folder !== undefined) {
     const { isPlace, memberAtUrl } = await import("../backups/one-member.js");
     if (isPlace(folder)) {
-      const one = rehearse === true || member !== undefined ? {} : await memberAtUrl(cli, { from: folder, at, cluster, key });
+      const one =
+        rehearse === true || member !== undefined ? {} : await memberAtUrl(cli, { from: folder, at, cluster, key });
       return await restore(cli, undefined, { ...options, from: folder, ...one });
     }
   }
@@ -192,7 +197,9 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
   } else {
     const { restoreFolder } = await import("../../tools/restore-folder.js");
     const { staged } = await import("../../tools/staged-folder.js");
-    restored = await staged([data], (stage) => restoreFolder({ from: folder as string, data: stage.data, newCluster, log: progressOn(cli) }));
+    restored = await staged([data], (stage) =>
+      restoreFolder({ from: folder as string, data: stage.data, newCluster, log: progressOn(cli) }),
+    );
   }
   if (json === true) {
     const made = from === undefined || member !== undefined ? restored[0] : { members: restored };

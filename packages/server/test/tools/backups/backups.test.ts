@@ -33,7 +33,8 @@ function take({ without = [], log = LOG, ...options }: Options = {}): Promise<Ta
   return takeBackup({ store, cluster: "c1", members, recipients: [], partitions: partitionGroups(RING), ...options });
 }
 
-const prune = async (keep: number, cluster = "c1"): Promise<number> => pruneBackups(await Place.read(store), cluster, keep);
+const prune = async (keep: number, cluster = "c1"): Promise<number> =>
+  pruneBackups(await Place.read(store), cluster, keep);
 const find = async (wish?: Wish): ReturnType<typeof findBackup> => findBackup(await Place.read(store), wish);
 const stored = async (): Promise<number> => (await store.list("files/")).length;
 const closedOf = ({ taken }: TakenBackup): string => filesOf(taken.backup)[0]?.stored as string;
@@ -48,7 +49,9 @@ async function states(of: BackupStore = store, verify = false): Promise<string[]
 /** Rewrites a catalogue as format 1 has it. */
 function asFormat1(taken: TakenBackup): void {
   const later = new Set(["order", "partitions", "check", "encrypted", "stamp"]);
-  const backup = JSON.parse(textOf(pathOf(taken)), (key, value: unknown) => (later.has(key) ? undefined : value)) as Backup;
+  const backup = JSON.parse(textOf(pathOf(taken)), (key, value: unknown) =>
+    later.has(key) ? undefined : value,
+  ) as Backup;
   store.write(pathOf(taken), Buffer.from(JSON.stringify({ ...backup, format: 1 })));
 }
 
@@ -150,7 +153,9 @@ it("a member whose stream is cut leaves no files, and without any member there i
 
 it("a fragment is taken only by its name, and says what it lacks", async () => {
   const first = (await take({ without: ["n2", "n3", "n4"] })).taken;
-  await expect(find()).rejects.toThrow(`4 of 4 partitions, and has nothing of 1. To restore it all the same, give --at ${first.name}`);
+  await expect(find()).rejects.toThrow(
+    `4 of 4 partitions, and has nothing of 1. To restore it all the same, give --at ${first.name}`,
+  );
   const partial = (await take({ without: ["n4"] })).taken;
   const fragment = (await take({ without: ["n3", "n4"] })).taken;
   const { found, skipped } = await find();

@@ -21,7 +21,13 @@ const identities = parseIdentities(identity);
 const commands: Commands = {
   async backUp(store, { cluster, members, isEncrypted, keep }) {
     const recipients = isEncrypted ? [recipient] : [];
-    const { place, taken } = await takeBackup({ store, cluster, members, recipients, partitions: partitionGroups(RING) });
+    const { place, taken } = await takeBackup({
+      store,
+      cluster,
+      members,
+      recipients,
+      partitions: partitionGroups(RING),
+    });
     if (keep !== undefined) await pruneBackups(place, cluster, keep);
     return taken.state === "whole" ? taken.name : undefined;
   },
@@ -63,9 +69,13 @@ async function runAll(tested: Commands): Promise<void> {
   }
 }
 
-it("what is listed as whole restores, and the newest whole backup of each cluster stays", { timeout: 1_800_000 }, async () => {
-  await expect(runAll(commands)).resolves.toBeUndefined();
-});
+it(
+  "what is listed as whole restores, and the newest whole backup of each cluster stays",
+  { timeout: 1_800_000 },
+  async () => {
+    await expect(runAll(commands)).resolves.toBeUndefined();
+  },
+);
 
 it.runIf(ONE === undefined)("the model finds a place that trusts its catalogues", async () => {
   vi.spyOn(Place.prototype, "faultOf").mockResolvedValue(undefined);

@@ -121,11 +121,15 @@ export class History {
     await Promise.all(Array.from({ length: runs }, () => this.#oneRun()));
     const after = this.#whole();
     for (const cluster of new Set(before.map((each) => each.cluster))) {
-      const [had, has] = [before, after].map((all) => all.filter((each) => each.cluster === cluster)) as [Taken[], Taken[]];
+      const [had, has] = [before, after].map((all) => all.filter((each) => each.cluster === cluster)) as [
+        Taken[],
+        Taken[],
+      ];
       if ((has.at(-1)?.step ?? -1) < (had.at(-1) as Taken).step) {
         throw new Error(`the newest whole backup of ${cluster} is gone`);
       }
-      if (has.length < Math.min(had.length, this.#keep)) throw new Error(`too few whole backups of ${cluster} are left`);
+      if (has.length < Math.min(had.length, this.#keep))
+        throw new Error(`too few whole backups of ${cluster} are left`);
     }
   }
 
@@ -186,7 +190,10 @@ export class History {
     const unlisted = this.#whole().find(({ name }) => !listed.includes(name));
     if (unlisted !== undefined) throw new Error(`${unlisted.name} is whole, and is not listed so`);
     const enough = this.#taken.filter((each) => this.#intact(each) >= NAMES.length - 1);
-    const isRight = chosen === undefined ? enough.length === 0 : enough.some(({ name, step }) => name === chosen && step === enough.at(-1)?.step);
+    const isRight =
+      chosen === undefined
+        ? enough.length === 0
+        : enough.some(({ name, step }) => name === chosen && step === enough.at(-1)?.step);
     if (!isRight) throw new Error(`restore takes ${chosen} instead of ${enough.at(-1)?.name}`);
   }
 
@@ -196,7 +203,8 @@ export class History {
 
   /** How many members of the backup can be restored. */
   #intact({ needs }: Taken): number {
-    return needs.filter((files) => files.every((name) => this.#store.files.has(name) && !this.#harmed.has(name))).length;
+    return needs.filter((files) => files.every((name) => this.#store.files.has(name) && !this.#harmed.has(name)))
+      .length;
   }
 
   #below(count: number): number {
