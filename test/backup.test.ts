@@ -70,18 +70,29 @@ it("backups of running nodes, from the folder and over HTTP, are complete althou
   await traffic;
 });
 
-it("a backup over HTTP that is cut off leaves no files, and the next one is complete", async () => {
+it("a backup over HTTP goes on where it was cut off, and leaves no files if it cannot", async () => {
   const { folder } = cluster();
   const node = cluster().node(1);
   const whole = (await node.http.get("/v1/backup")).body.length;
-  for (const end of [300, Math.floor(whole * 0.3), whole - 10]) {
+  const isPutAway = async (): Promise<boolean> => !(await readdir(node.options.data)).includes(SNAPSHOT);
+  for (const [end, how] of [
+    [Math.floor(whole * 0.3), ["--node"]],
+    [whole - 10, []],
+  ] as const) {
+    await until("the node has put its snapshot away", isPutAway);
+    // It cuts every connection after so many bytes.
     const proxy = await cutProxy(node.options.httpPort, end, "cut");
-    const cut = await kvorum(["backup", "--node", "--url", proxy.url, "--to", join(folder, "cut")]);
+    await json("backup", ...how, "--url", proxy.url, "--to", join(folder, `resumed-${end}`));
     proxy.close();
-    expect([cut.code, cut.stderr], `cut off at ${end}`).toEqual([1, expect.stringContaining("nothing was kept")]);
-    expect(await readdir(folder)).not.toContain("cut");
+    await json("check", "--data", join(folder, `resumed-${end}`));
   }
-  await until("the node has put its snapshot away", async () => !(await readdir(node.options.data)).includes(SNAPSHOT));
+  const proxy = await cutProxy(node.options.httpPort, 1000, "stall");
+  const cut = kvorum(["backup", "--node", "--url", proxy.url, "--to", join(folder, "cut")]);
+  await proxy.reached;
+  await until("the command has begun its folder", async () => (await readdir(folder)).includes("cut"));
+  proxy.close();
+  expect(await cut).toMatchObject({ code: 1, stderr: expect.stringContaining("nothing was kept") });
+  expect(await readdir(folder)).not.toContain("cut");
   await json("backup", "--node", "--url", urlOf(node), "--to", join(folder, "after-cuts"));
   await json("check", "--data", join(folder, "after-cuts"));
 });

@@ -2,6 +2,7 @@
  * A node refuses a data folder with one line when the folder has a newer format, is in use, or belongs to another cluster or member. A node with an
  * empty folder takes over the place of a member that is down, and gets its data from the other owners (known disaster 3).
  */
+import { renameSync } from "node:fs";
 import { cp, mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -9,6 +10,7 @@ import { Cluster, useCluster, type ClusterView } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import { freePort, KvorumNode } from "./support/node.js";
 import { kvorum, type Ended } from "./support/program.js";
+import { until } from "./support/until.js";
 import { tagOf, valueOf } from "./support/values.js";
 
 const cluster = useCluster({ flags: ["--no-read-repair", "--no-anti-entropy", "--no-hints"] });
@@ -202,7 +204,7 @@ describe("an empty folder under a member's name", () => {
       keys.push(`away${i}`);
       expect((await first.http.put(kv("refilled", `away${i}`), valueOf(`away${i}`))).status).toBe(204);
     }
-    await cluster().sees(lost.name, "down");
+    // It waits by itself until the others see the old one down.
     await lost.start({ seeds: [first.peer] });
     await cluster().settled();
 
@@ -220,4 +222,26 @@ describe("an empty folder under a member's name", () => {
     expectRefusal(await start({ name: lost.name, data: old, seeds: [first.peer] }), 5);
     expect((await lost.http.put(`${kv("refilled", "after")}?w=all`, "v")).status).toBe(204);
   });
+});
+
+it.each([
+  ["log", ""],
+  ["lmdb", "lmdb"],
+])("an idle node with the engine %s ends when its folder or subfolder is swapped", async (engine, subfolder) => {
+  const data = join(cluster().folder, `swapped-${engine}`);
+  const ports = { httpPort: await freePort(), peerPort: await freePort() };
+  const node = new KvorumNode({ name: "alone", data, flags: ["--engine", engine], ...ports });
+  await node.start();
+  const swapped = join(data, subfolder);
+  await cp(swapped, `${data}.copy`, { recursive: true });
+  const ended = node.ended();
+  renameSync(swapped, `${data}.old`);
+  renameSync(`${data}.copy`, swapped);
+  expect(await ended).toBe(5);
+  expect(node.log.join("\n")).toContain("was deleted or moved while the node ran");
+  await node.start({ flags: ["--engine", engine, "--zone", "moved", "--change-zone"] });
+  await until("the member is in its new zone", async () =>
+    JSON.stringify(await node.http.json("/v1/cluster")).includes('"zone":"moved"'),
+  );
+  await node.stop();
 });

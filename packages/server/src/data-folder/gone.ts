@@ -1,36 +1,45 @@
-/** Notices that a node's data folder was deleted or moved while the node runs. Its open files would go on taking writes, which no restart finds. */
+/** Notices that a node's data folder was deleted, moved or swapped for another while the node runs. */
 import { access } from "node:fs/promises";
 import { join } from "node:path";
 import { FORMAT_FILE } from "./format-file.js";
+import { hasMoved, NO_SUCH_PATH, pin } from "./pinned.js";
 
 const LOOK_MS = 1_000;
 
-export async function isGone(folder: string): Promise<boolean> {
-  try {
-    await access(join(folder, FORMAT_FILE));
-    return false;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "ENOENT";
-  }
+export interface FolderWatch {
+  /** Looks now. */
+  readonly isGone: () => Promise<boolean>;
+  readonly end: () => void;
 }
 
-/** Looks once a second, for nodes that get no writes. Calls `onGone` once. Returns the function that ends it. */
-export function watchFolder(folder: string, onGone: () => void): () => void {
+/** Looks once a second, for nodes that get no writes. Calls `onGone` once. */
+export function watchFolder(
+  { path, storagePath }: { readonly path: string; readonly storagePath: string },
+  onGone: () => void,
+): FolderWatch {
+  const pinned = [pin(path), pin(storagePath)];
+  const lacksFormat = (): Promise<boolean> =>
+    access(join(path, FORMAT_FILE)).then(
+      () => false,
+      ({ code }: NodeJS.ErrnoException) => NO_SUCH_PATH.includes(code),
+    );
+  const isGone = async (): Promise<boolean> =>
+    (await Promise.all([lacksFormat(), ...pinned.map(hasMoved)])).includes(true);
   let isWatching = true;
   const end = (): void => {
     isWatching = false;
     clearInterval(timer);
   };
   const timer = setInterval(() => {
-    void isGone(folder).then((gone) => {
+    void isGone().then((gone) => {
       if (!gone || !isWatching) return;
       end();
       onGone();
     });
   }, LOOK_MS).unref();
-  return end;
+  return { isGone, end };
 }
 
 export function goneText(folder: string): string {
-  return `the data folder ${folder} was deleted or moved while the node ran, so the node ends; start it again on an empty folder, under its name and with --seeds, and the other members fill it`;
+  return `the data folder ${folder} was deleted or moved while the node ran, so the node ends; start it again on that folder, on a restored one, or on an empty one under its name and with --seeds, which the other members fill`;
 }

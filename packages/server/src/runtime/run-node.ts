@@ -27,7 +27,7 @@ import { isExposed } from "../config/exposure.js";
 import type { NodeConfig } from "../config/node-config.js";
 import { openDataFolder, type DataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
-import { goneText, isGone, watchFolder } from "../data-folder/gone.js";
+import { goneText, watchFolder } from "../data-folder/gone.js";
 import { readMemberKey, writeMemberKey } from "../data-folder/member-key.js";
 import { markLeft } from "../data-folder/left.js";
 import { createHttpDoor, type HttpDoor } from "../doors/http/door.js";
@@ -161,7 +161,8 @@ async function startOn(
     log("error", detail);
     fatal.send(new StorageError(detail));
   };
-  const watches = [watchFolder(folder.path, onGone), watchDescriptors(faults)];
+  const folderWatch = watchFolder(folder, onGone);
+  const watches = [folderWatch.end, watchDescriptors(faults)];
   const starter = new Starter({
     ...{ primitives, storage, network, log, faults, clock: systemClock, name: config.name },
     rng: new Rng(randomInt(2 ** 32)),
@@ -181,7 +182,7 @@ async function startOn(
     onNode: (node, begin) => composed.send({ node, begin }),
     onFatal: (kind, reason) => {
       const send = (gone: boolean): void => (gone ? onGone() : fatal.send(errorOf(kind, reason, folder.path)));
-      void isGone(folder.path).then(send);
+      void folderWatch.isGone().then(send);
     },
     onDeparted: () => void markLeft(folder.path, log).then(() => departed.send("departed")),
   });
@@ -215,11 +216,14 @@ async function startOn(
     node = first.node;
     node.observeRequests(spanObserver(config.name, primitives));
     const access = starter.access as Access;
-    if (config.auth) {
+    // A cluster goes on asking for tokens without --auth.
+    if (config.auth || (config.newAdminToken && access.isRequired)) {
       const isFounder = node.membership.memberTable.members().length === 1;
       const { name, newAdminToken: isLost } = config;
       const joinToken = isFounder ? config.joinToken : undefined;
       await requireTokens({ ...{ access, primitives, name, joinToken, isLost, log }, folder: folder.path });
+    } else if (config.newAdminToken) {
+      log("warn", "--new-admin-token is ignored: this cluster asks for no tokens; --auth turns them on");
     }
     door = createHttpDoor({
       ...{ node, primitives, clock: systemClock, metrics, snapshots, log, faults, access, slowRequests },

@@ -232,6 +232,20 @@ describe("import", () => {
     expect(fake.keys.get("b/vast")?.[0]?.bytes.equals(Buffer.alloc(3 * 1024 * 1024, 7))).toBe(true);
   });
 
+  test.each([true, false])("fails if another cluster answers before the end (connection cut: %s)", async (isCut) => {
+    fake.documents.set("/v1/cluster", { cluster: "old", members: [] });
+    fake.fault = ({ method }, response) => {
+      if (method !== "PUT") return false;
+      fake.documents.set("/v1/cluster", { cluster: "new", members: [] });
+      if (isCut) response.destroy();
+      return isCut;
+    };
+    writeFileSync(join(folder, "k"), "v");
+    const { exit, json } = await kvorum(["import", "b", "--dir", folder, "--json"]);
+    expect([exit, json]).toMatchObject([1, { type: "urn:kvorum:cluster-changed" }]);
+    expect(fake.seen.filter(({ method }) => method === "PUT")).toHaveLength(1);
+  });
+
   async function importLines(stdin: string, options: Partial<ImportOptions> = {}) {
     const http = new HttpClient(fake.url);
     const source = readJsonLines(Readable.from([Buffer.from(stdin)]));
