@@ -77,6 +77,130 @@ test("a bucket and a key are made, changed, undone and deleted, with the user's 
   await opened.check();
 });
 
+/** The versions of a key, the oldest first. */
+async function stored(path: string): Promise<{ value: string; contentType: string; expires?: number | undefined }[]> {
+  const { siblings } = await cluster().node(1).http.envelope(path);
+  return siblings.map(({ value, contentType, expires }) => ({ value, contentType, expires }));
+}
+
+const valuesOf = async (path: string): Promise<string[]> => (await stored(path)).map(({ value }) => value);
+
+async function visit(at: string): Promise<void> {
+  await opened.page.goto(`${cluster().node(0).http.url}/#${at}`);
+  await opened.page.getByRole("heading", { name: at.split("/").slice(2).join("/") }).waitFor();
+}
+
+/** Presses a button, and waits until the foot of the page tells the outcome. */
+async function press(button: RegExp, outcome: string | RegExp): Promise<void> {
+  await opened.page.getByRole("button", { name: button }).click();
+  await opened.page.locator(".foot").getByText(outcome).waitFor();
+}
+
+test.each([
+  { bucket: "both", conflicts: "siblings", saved: ["program", "person"], undone: ["program", "person"] },
+  { bucket: "last", conflicts: "lww", saved: ["person"], undone: ["program"] },
+])("undo of an edit keeps what a program wrote meanwhile: $conflicts", async ({ bucket, conflicts, saved, undone }) => {
+  const { page } = opened;
+  const { http } = cluster().node(0);
+  const key = kv(bucket, "k");
+  await http.put(`/v1/buckets/${bucket}`, JSON.stringify({ conflicts }));
+  const { headers } = await http.put(key, "shown", { "content-type": "text/plain" });
+  await visit(`/data/${bucket}/k`);
+  await page.getByRole("textbox", { name: "Value" }).fill("person");
+  await http.put(key, "program", { "kvorum-context": String(headers["kvorum-context"]), "kvorum-writer": "sync" });
+  if (conflicts === "lww") {
+    await page.getByText("yours replaces the newer value").waitFor();
+    await opened.picture("edit-changed-meanwhile");
+    await opened.check();
+  }
+  await press(/^Save/, `Saved ${bucket}/k`);
+  expect(await valuesOf(key)).toEqual(saved);
+  await press(/Undo/, /^(Undone|Can't undo: sync has changed this key since$)/);
+  expect(await valuesOf(key)).toEqual(undone);
+});
+
+test("an overwritten value and a deleted one come back with their expiry, and that can be undone", async () => {
+  const { http } = cluster().node(0);
+  const key = kv("last", "past");
+  await http.put(key, "old", { "kvorum-ttl": "3600" });
+  const old = await stored(key);
+  await http.put(key, "new");
+  await visit("/data/last/past");
+  await press(/^Restore/, "Restored last/past");
+  expect(await stored(key)).toEqual(old);
+  await press(/Undo/, "Undone");
+  expect(await stored(key)).toMatchObject([{ value: "new", expires: undefined }]);
+  await opened.page.getByText(/^Saved by a program without/).waitFor();
+  await press(/^Delete$/, "Deleted last/past");
+  expect(await valuesOf(key)).toEqual([]);
+  await press(/Undo/, "Undone");
+  expect(await valuesOf(key)).toEqual(["new"]);
+});
+
+test("an edit keeps line ends, a byte order mark, long numbers and the expiry", async () => {
+  const key = kv("files", "mixed");
+  const text = '\uFEFF{\r\n "id": 12345678901234567890,\n "n": "old"\r\n}\r\n';
+  await cluster().node(0).http.put(key, text, { "content-type": "application/json", "kvorum-ttl": "3600" });
+  const [before] = await stored(key);
+  await visit("/data/files/mixed");
+  const value = opened.page.getByRole("textbox", { name: "Value" });
+  await value.fill((await value.inputValue()).replace("old", "new"));
+  await press(/^Save/, "Saved files/mixed");
+  expect(await stored(key)).toEqual([{ ...before, value: text.replace("old", "new") }]);
+});
+
+test("a new key gets the TTL of its bucket", async () => {
+  await cluster().node(0).http.put("/v1/buckets/sessions", '{"ttl":3600}');
+  await visit("/data/sessions/new");
+  await opened.page.getByRole("textbox", { name: "Value" }).fill("guest");
+  await opened.page.getByText("Without a date it expires after 1 h").waitFor();
+  await opened.picture("new-key-ttl");
+  await press(/^Save/, "Saved sessions/new");
+  expect((await stored(kv("sessions", "new")))[0]?.expires).toBeLessThan(Date.now() + 2 * 3_600_000);
+});
+
+test.each([
+  ["json", "application/json", '{"n":1}', '{ "n": 2.50 }\r\n', /Take all of version B/],
+  ["text", "text/plain", "one\r\ntwo\r\n", "one\r\nthree\r\n", /Take all of version B/],
+  ["file", "image/svg+xml", "<svg/>", "<svg></svg>", undefined],
+])("a chosen version keeps its bytes and its own expiry: %s", async (name, type, first, second, button) => {
+  const { page } = opened;
+  const { http } = cluster().node(0);
+  const key = kv("chosen", name);
+  await http.put(key, first, { "content-type": type });
+  await http.put(key, second, { "content-type": type, "kvorum-ttl": "3600" });
+  const before = await stored(key);
+  await visit(`/conflicts/chosen/${name}`);
+  if (button === undefined) await page.getByRole("radio", { name: "Take version B" }).check();
+  else await page.getByRole("button", { name: button }).click();
+  await opened.picture(`chosen-${name}`);
+  await press(/Save result/, `Saved chosen/${name}`);
+  expect(await stored(key)).toEqual([before[1]]);
+  await press(/Undo/, "Undone");
+  expect(await stored(key)).toEqual(before);
+});
+
+test("a text that is written in the place of two versions keeps their line ends", async () => {
+  await visit("/conflicts/chosen/text");
+  await opened.page.getByRole("textbox", { name: /Result/ }).fill("one\ntwo\nthree\n");
+  await press(/Save result/, /^Saved chosen\/text/);
+  expect(await stored(kv("chosen", "text"))).toMatchObject([{ value: "one\r\ntwo\r\nthree\r\n", expires: undefined }]);
+});
+
+test("undo of a postponement leaves the conflict assigned", async () => {
+  const { http } = cluster().node(0);
+  const assigned = { to: "ada", note: "ask the customer" };
+  await http.put("/v1/conflicts/chosen/json/note", JSON.stringify({ postponed: null, assigned }));
+  await opened.page.reload();
+  await visit("/conflicts/chosen/json");
+  await opened.page.getByText("ask the customer").waitFor();
+  await press(/^Postpone$/, "Postponed");
+  await press(/Undo/, "Undone");
+  const { body } = await http.get("/v1/conflicts/chosen/json");
+  expect(JSON.parse(body.toString())).toMatchObject({ postponed: null, assigned });
+  await opened.check();
+});
+
 test("a killed node shows in ring and health", async () => {
   const { page } = opened;
   await page.getByRole("link", { name: "Cluster", exact: true }).click();

@@ -1,5 +1,6 @@
 /** A typed bucket: its codec converts values to bytes, and its resolver merges conflicting versions in the client (Dynamo §4.4). */
 import { sharedLimits, type Trace } from "@kvorum/core";
+import { lastExpiry } from "@kvorum/core/checks";
 import type { Codec } from "../codecs/codec.js";
 import { contextText } from "../context-text.js";
 import { ValidationError } from "../errors.js";
@@ -9,7 +10,7 @@ import type {
   PutOptions as RawPutOptions,
   WriteResult,
 } from "../request-options.js";
-import type { ReadResult } from "../read-result.js";
+import type { RawSibling, ReadResult } from "../read-result.js";
 import { lastWriteWins, type LwwAdvice } from "../resolvers/lww.js";
 import { Undecided, type Resolver } from "../resolvers/resolver.js";
 import { PacedTransport } from "../transports/paced.js";
@@ -19,7 +20,7 @@ import { Deadline } from "../waits/deadline.js";
 import { NO_OPTIONS, readingOf, writingOf } from "./asked.js";
 import { errorAt } from "./error-at.js";
 import { foundSiblings, foundValue, type Resolved, type Siblings, type Written } from "./found.js";
-import { contentTypeOf, expiresOf, keeping } from "./kept.js";
+import { chosenOf, contentTypeOf, keeping, sourcesOf } from "./kept.js";
 import { inLanes } from "./lanes.js";
 import { conflictsOf, keysOf, type Conflict } from "./lists.js";
 import { checkOptions } from "./option-check.js";
@@ -54,6 +55,13 @@ export interface Entry<T> {
 export type PutOutcome =
   | ({ readonly key: string; readonly ok: true } & Written)
   | { readonly key: string; readonly ok: false; readonly error: unknown };
+
+/** A read after its resolver. */
+interface Current<T> {
+  readonly found: Resolved<T>;
+  /** The versions that the value stems from. */
+  readonly sources: readonly RawSibling[];
+}
 
 /**
  * One queue for the whole process, not one for each client: a {@link Counter} counts under the name of the process, so two clients must
@@ -110,18 +118,12 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
       const resolve = options.resolve ?? this.#resolve;
       if (resolve === undefined) return await this.#siblingsOf(read, deadline);
       const given = this.#resolvedOf(key, read, resolve);
-      const found = given instanceof Promise ? await deadline.within("codec", given) : given;
+      const current = given instanceof Promise ? await deadline.within("codec", given) : given;
+      const { found } = current;
       if (options.writeBack !== true || found.siblings === 1) return found;
       const { signal, sloppy } = options;
       const writing = { signal, sloppy, timeout: deadline.left("codec"), context: found.context };
-      const kept = { ...writing, ...keeping(found.expires) };
-      const { context } = await this.#write(
-        key,
-        found.value,
-        kept,
-        deadline,
-        contentTypeOf(this.#codec, read.siblings),
-      );
+      const { context } = await this.#writeBack(key, current, { ...writing, ...keeping(found.expires) }, deadline);
       return { ...found, context: contextText(context) };
     } catch (error) {
       throw errorAt(`${this.name}/${key}`, error, deadline.timeoutMs);
@@ -263,19 +265,25 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     deadline: Deadline,
   ): Promise<Resolved<T>> {
     const { read, current } = await this.#readNow(key, options, deadline);
-    const changed = change(current?.value);
+    const changed = change(current?.found.value);
     const value = isThenable(changed) ? await deadline.within("change", changed) : changed;
     if (value === undefined) {
       throw new ValidationError("bad-value", "the update gave undefined: return the new value, or use delete");
     }
     const { w, sloppy, ttl, signal, explain } = options;
-    const expiry = ttl !== undefined ? { ttl } : current === undefined ? {} : keeping(current.expires);
+    const expiry = ttl !== undefined ? { ttl } : current === undefined ? {} : keeping(current.found.expires);
     const context = read.contextText || null;
     const writing = { timeout: deadline.left("change"), signal, w, sloppy, context, explain, ...expiry };
-    const written = await this.#write(key, value, writing, deadline, contentTypeOf(this.#codec, read.siblings));
+    const written = await this.#write(
+      key,
+      value,
+      writing,
+      deadline,
+      contentTypeOf(this.#codec, current?.sources ?? []),
+    );
     tell(options, written.trace);
     const result = { value, context: contextText(written.context), siblings: Math.max(1, read.siblings.length) };
-    return foundValue(result, ttl === undefined ? current?.expires : undefined, written.trace);
+    return foundValue(result, ttl === undefined ? current?.found.expires : undefined, written.trace);
   }
 
   async #touchNow(
@@ -289,13 +297,24 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     const { w, sloppy, signal, explain } = options;
     const context = read.contextText;
     const writing = { timeout: deadline.left("codec"), signal, w, sloppy, context, explain, ttl };
-    const [only, other] = read.siblings;
-    const contentType = contentTypeOf(this.#codec, read.siblings);
-    const writes =
-      only !== undefined && other === undefined
-        ? this.#transport.put(this.name, key, only.value, { ...this.#writing(writing), contentType: only.contentType })
-        : this.#write(key, current.value, writing, deadline, contentType);
-    return writtenOf(options, await writes);
+    return writtenOf(options, await this.#writeBack(key, current, writing, deadline));
+  }
+
+  /** Writes the value of a read again. The only version, or one that the resolver chose, keeps its bytes. */
+  async #writeBack(
+    key: string,
+    { found, sources }: Current<T>,
+    options: PutOptions,
+    deadline: Deadline,
+  ): Promise<WriteResult> {
+    const kept =
+      found.siblings === 1 ? sources[0] : await deadline.within("codec", chosenOf(this.#codec, found, sources));
+    if (kept === undefined)
+      return this.#write(key, found.value, options, deadline, contentTypeOf(this.#codec, sources));
+    return this.#transport.put(this.name, key, kept.value, {
+      ...this.#writing(options),
+      contentType: kept.contentType,
+    });
   }
 
   /** The read of an update. `current` is undefined if the key has no value. */
@@ -303,7 +322,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     key: string,
     options: UpdateOptions<T>,
     deadline: Deadline,
-  ): Promise<{ readonly read: ReadResult; readonly current: Resolved<T> | undefined }> {
+  ): Promise<{ readonly read: ReadResult; readonly current: Current<T> | undefined }> {
     const reading = this.#reading({ ...options, explain: false, timeout: deadline.left("turn") });
     const read = await this.#transport.get(this.name, key, reading);
     if (read.siblings.length === 0) return { read, current: undefined };
@@ -328,18 +347,24 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   }
 
   /** Synchronous if the codec decodes synchronously, as nearly all do. */
-  #resolvedOf(key: string, read: ReadResult, resolve: Resolver<T>): Resolved<T> | Promise<Resolved<T>> {
+  #resolvedOf(key: string, read: ReadResult, resolve: Resolver<T>): Current<T> | Promise<Current<T>> {
     const [first] = read.siblings;
     const context = read.contextText;
     if (resolve === lastWriteWins) this.#lwwAdvice.check(this.name);
     if (first !== undefined && read.siblings.length === 1) {
-      return after(decoded(this.#codec, first, context), (value) =>
-        foundValue({ value, context, siblings: 1 }, first.expires, read.trace),
-      );
+      return after(decoded(this.#codec, first, context), (value) => ({
+        found: foundValue({ value, context, siblings: 1 }, first.expires, read.trace),
+        sources: read.siblings,
+      }));
     }
     return after(decodedSiblings(this.#codec, read.siblings, context), (siblings) => {
       const value = resolved(resolve, { bucket: this.name, key, siblings, context });
-      return foundValue({ value, context, siblings: siblings.length }, expiresOf(value, siblings), read.trace);
+      const dots = new Set(sourcesOf(value, siblings, resolve).map(({ dot }) => dot));
+      const sources = read.siblings.filter(({ dot }) => dots.has(dot));
+      return {
+        found: foundValue({ value, context, siblings: siblings.length }, lastExpiry(sources), read.trace),
+        sources,
+      };
     });
   }
 

@@ -1,22 +1,31 @@
 /** What a value keeps if it is read and written back: its content type and its expiry time. */
+import { isDeepStrictEqual } from "node:util";
 import type { Codec } from "../codecs/codec.js";
 import type { PutOptions as RawPutOptions } from "../request-options.js";
 import type { RawSibling, Sibling } from "../read-result.js";
-
-type Expiring = Pick<Sibling<unknown>, "expires">;
+import { lastWriteWins } from "../resolvers/lww.js";
+import { newest, type Resolver } from "../resolvers/resolver.js";
+import { decoded } from "./values.js";
 
 /**
- * When a value that was merged from `siblings` expires, in milliseconds since the epoch: with the last of them, and
- * never if one of them never does. If a resolver returns the value of one sibling, that one's expiry time is kept.
+ * The siblings that a resolver's result stems from, and whose type and expiry it keeps: the one whose value it returned,
+ * or else all. Equal numbers or strings don't tell which sibling was meant; then all that have the value count.
  */
-export function expiresOf<T>(value: T, siblings: readonly Sibling<T>[]): number | undefined {
-  const chosen = siblings.find((sibling) => Object.is(sibling.value, value));
-  return chosen === undefined ? latestOf(siblings) : chosen.expires;
+export function sourcesOf<T>(value: T, siblings: readonly Sibling<T>[], resolve: Resolver<T>): readonly Sibling<T>[] {
+  if (resolve === lastWriteWins) return [newest(siblings)];
+  const chosen = siblings.filter((sibling) => Object.is(sibling.value, value));
+  return chosen.length > 0 ? chosen : siblings;
 }
 
-function latestOf(siblings: readonly Expiring[]): number | undefined {
-  const latest = Math.max(...siblings.map(({ expires }) => expires ?? Infinity));
-  return latest === Infinity ? undefined : latest;
+/** The version that `value` is, if a resolver chose it. Its bytes may hold what the codec drops, such as unknown fields. */
+export async function chosenOf<T>(
+  codec: Codec<T>,
+  { value, context }: { readonly value: T; readonly context: string },
+  [only, other]: readonly RawSibling[],
+): Promise<RawSibling | undefined> {
+  if (only === undefined || other !== undefined) return undefined;
+  // A resolver that merges into its first argument returns that sibling's value too.
+  return isDeepStrictEqual(await decoded(codec, only, context), value) ? only : undefined;
 }
 
 /** The write options that keep `expires`. A value that never expires must not get the `ttl` of its bucket. */

@@ -1,7 +1,7 @@
 /** What a put without a context replaces, and which properties a value keeps when the client writes it back. */
 import type { Clock } from "@kvorum/core";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { json, resolvers, text, type Kvorum } from "../../src/index.js";
+import { bytes, json, resolvers, text, type Kvorum } from "../../src/index.js";
 import { Kvorum as Client } from "../../src/kvorum.js";
 import { systemClock } from "../../src/system-clock.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
@@ -172,4 +172,46 @@ test("a call with `explain` returns the path of its request, also if there is no
   expect(await texts(one).get("explained", { explain: (trace) => seen.push(trace) })).toBeUndefined();
   expect(seen).toEqual([expect.objectContaining(path)]);
   expect(await texts(one).put("explained", "v")).not.toHaveProperty("trace");
+});
+
+describe("a version that a resolver chooses", () => {
+  const TYPE = "application/price+json";
+  const lww = () => (one as Kvorum).bucket("chosen", { codec: json<unknown>(), resolve: resolvers.lww() });
+
+  /** The first version stays, and the second, newer one expires. Returns that one as it is stored. */
+  async function conflict(key: string, first: string, second: string) {
+    const raw = (contentType: string) => (other as Kvorum).bucket("chosen", { codec: { ...bytes(), contentType } });
+    await raw("application/json").put(key, Buffer.from(first), { context: null });
+    const writtenAt = Date.now();
+    await vi.waitUntil(() => Date.now() > writtenAt + 1, { interval: 1, timeout: 60_000 });
+    await raw(TYPE).put(key, Buffer.from(second), { context: null, ttl: 3_600 });
+    const stored = async () =>
+      ((await raw(TYPE).getSiblings(key))?.siblings ?? []).map(({ value, contentType, expires }) => ({
+        text: Buffer.from(value).toString(),
+        contentType,
+        expires,
+      }));
+    return { stored, newer: (await stored()).find(({ expires }) => expires !== undefined) };
+  }
+
+  test.each([
+    ["another value", "1", '{ "price": 2.50 }\r\n'],
+    ["the same value as an older one", "7", "7"],
+  ])("keeps its bytes, type and expiry when it is written back: %s", async (key, first, second) => {
+    const { stored, newer } = await conflict(key, first, second);
+    await lww().get(key, { writeBack: true });
+    expect(await stored()).toEqual([newer]);
+  });
+
+  test("keeps its type and expiry in an update", async () => {
+    const { stored, newer } = await conflict("updated", "7", "7");
+    await lww().update("updated", () => 8);
+    expect(await stored()).toEqual([{ ...newer, text: "8" }]);
+  });
+
+  test("is written as the resolver left it, if that has merged into it", async () => {
+    const { stored } = await conflict("merged", '{"a":1}', '{"b":2}');
+    await lww().get("merged", { writeBack: true, resolve: resolvers.merge((a, b) => Object.assign(a as object, b)) });
+    expect((await stored()).map(({ text: each }) => JSON.parse(each) as unknown)).toEqual([{ a: 1, b: 2 }]);
+  });
 });

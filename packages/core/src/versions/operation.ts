@@ -10,6 +10,12 @@ export interface Operation {
   readonly check: bigint;
 }
 
+/**
+ * The `check` of a write by which an undo restores a version. Its id alone names the version. Members of every release
+ * pass it on as any other check, and the coordinator lets such a write go beyond the usual bounds on siblings.
+ */
+export const RESTORING_CHECK = 0x756e646f_756e646fn;
+
 export const OPERATION_ID_BYTES = 16;
 /** A client that names its writes itself draws the first bytes of their ids once, and counts in the others (big-endian). */
 export const OPERATION_CLIENT_BYTES = 9;

@@ -257,20 +257,25 @@ describe("every conflict that the store accepts can be resolved and undone", () 
 
   test.each([
     { count: 2, bytes: 600_000 },
-    { count: 9, bytes: MIB },
     { count: 256, bytes: 10 },
   ])("$count versions of $bytes bytes, under a key of 1,024 bytes", async ({ count, bytes }) => {
     const key = `b/${longKey(0)}`;
     for (let at = 0; at < count; at++) await put(key, String(at).padEnd(bytes, "x"));
     const before = await digest(key);
-    const undo = await decide(key, { value: "0".padEnd(bytes, "x") });
-    expect(await values(key)).toHaveLength(1);
-    expect([(await undo()).json(), await digest(key)]).toEqual([{ siblings: count }, before]);
-
     const { batch, resolved } = (await post("/v1/resolutions", { rule: "newest" })).json();
     expect([resolved, (await values(key)).length]).toEqual([1, 1]);
     await post(`/v1/resolutions/${String(batch)}/undo`, {});
     expect(await digest(key)).toBe(before);
+  });
+
+  test("versions that have grown beyond the bound on their size", async () => {
+    const contexts: string[] = [];
+    for (let at = 0; at < 10; at++) contexts.push(await put("b/k", "small"));
+    for (const [at, context] of contexts.entries()) await put("b/k", String(at).repeat(MIB), { context });
+    const before = await digest("b/k");
+    const undo = await decide("b/k", { value: "0".repeat(MIB) });
+    expect([(await undo()).json(), await digest("b/k")]).toEqual([{ siblings: 10 }, before]);
+    expect((await door.ask("PUT", "/v1/kv/b/k", { body: "one more" })).json()["type"]).toMatch(/too-many-siblings/);
   });
 
   test("500 long keys by one request of a rule", async () => {

@@ -6,6 +6,7 @@
 import { CLIENT_GONE, fail, ok, type Failure, type Outcome } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import { SYSTEM_BUCKET } from "../../base/names.js";
 import { IdempotencyMemory } from "../../replication/idempotency-memory.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, PutCommand, PutDone } from "../../wire/messages.js";
@@ -179,6 +180,9 @@ export class Coordinator {
     const { valueBytesMax } = this.node.settings;
     const size = command.value?.length ?? 0;
     if (size <= valueBytesMax) return undefined;
+    // A lower limit is meant for clients' values: the records for undo and the history must still fit.
+    const isOwn = String.fromCharCode(...command.id).startsWith(`${SYSTEM_BUCKET}/`);
+    if (isOwn && size <= limits.valueBytesMax) return undefined;
     return fail("too-large", `the value is ${size} bytes, and the limit is ${valueBytesMax}`).failure;
   }
 }

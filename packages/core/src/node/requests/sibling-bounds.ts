@@ -3,6 +3,7 @@
  * and transfer never drop data because of a limit.
  */
 import { limits } from "../../base/limits.js";
+import { RESTORING_CHECK } from "../../versions/operation.js";
 import type { Sibling } from "../../versions/sibling.js";
 import type { NodeSettings } from "../api/settings.js";
 
@@ -17,6 +18,12 @@ export interface SiblingsAfter {
   readonly stateBytesBefore: () => number;
 }
 
+/**
+ * An undo may restore so many times the bounds. A key gets beyond them when several owners accept writes at the same
+ * time, or when its versions grow one by one.
+ */
+const RESTORING_FACTOR = 5;
+
 type Bounds = Pick<NodeSettings, "siblingsMax" | "siblingsBytesMax" | "valueBytesMax">;
 
 /**
@@ -24,13 +31,15 @@ type Bounds = Pick<NodeSettings, "siblingsMax" | "siblingsBytesMax" | "valueByte
  * add a sibling is allowed as long as the state fits into a message.
  */
 export function siblingProblem(bounds: Bounds, { before, after, ...state }: SiblingsAfter): string | undefined {
-  const { siblingsMax, siblingsBytesMax, valueBytesMax } = bounds;
+  const isRestoring = after.some((each) => each.operation?.check === RESTORING_CHECK && !before.includes(each));
+  const factor = isRestoring ? RESTORING_FACTOR : 1;
+  const siblingsMax = factor * bounds.siblingsMax;
   if (after.length > before.length && after.length > siblingsMax) {
     return `the key has ${before.length} siblings, at most ${siblingsMax} are kept`;
   }
   // A second value is always allowed, however large: two clients that write at the same time must both keep their
   // value.
-  const most = Math.max(siblingsBytesMax, valueBytesMax);
+  const most = factor * Math.max(bounds.siblingsBytesMax, bounds.valueBytesMax);
   const bytes = bytesBeyondLargest(after);
   if (after.length > before.length && bytes > most) {
     return `the key has ${before.length} siblings, and with this one ${bytes} bytes beside the largest, at most ${most} are kept`;

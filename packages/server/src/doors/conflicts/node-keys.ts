@@ -3,6 +3,7 @@
  */
 import {
   EMPTY_STATE,
+  RESTORING_CHECK,
   Reader,
   decodeState,
   type Clock,
@@ -50,6 +51,8 @@ export interface KeyWrite {
   readonly operation?: string;
   /** This is the first attempt, so the owners need not search for an earlier one. */
   readonly isFirst?: boolean;
+  /** An undo writes a version that the key has held before. Needs `operation`. */
+  readonly restores?: boolean;
 }
 
 export interface KeysOptions {
@@ -130,7 +133,8 @@ export class NodeKeys {
       ifAbsent: false,
       hops: 0,
     };
-    const tag = operation === undefined ? undefined : node.operationOf(operation, put, isFirst ? 1 : undefined);
+    const named = operation === undefined ? undefined : node.operationOf(operation, put, isFirst ? 1 : undefined);
+    const tag = named !== undefined && write.restores === true ? { ...named, check: RESTORING_CHECK } : named;
     const done = await this.ask<PutDone>((reply) => {
       const request = node.request(id, { door: "http", timeoutMs: this.leftMs() });
       node.put(request, { kind: "put", ...put, operation: tag }, reply);

@@ -60,7 +60,7 @@ export async function undo(keys: NodeKeys, name: Name, id: string, by: string | 
   const standing = new Set(versionsOf(state).map(placeOf));
   for (const write of due) {
     if (standing.has(writes.indexOf(write))) continue;
-    await keys.renewed().write(name, { ...write, context: Buffer.from(undoneWith, "base64url") });
+    await keys.renewed().write(name, { ...write, restores: true, context: Buffer.from(undoneWith, "base64url") });
   }
 
   const entry = { ...resolution, undone: resolution.undone ?? { at: keys.nowMs(), by: by ?? null } };

@@ -101,15 +101,10 @@ export const resolveOrder = z.strictObject({
   encoding: z.enum(["utf8", "base64"]).optional(),
   contentType: words(limits.contentTypeBytesMax).optional().meta({ description: "Left out: that of the versions" }),
   delete: z.boolean().optional().meta({ description: "Instead of a value" }),
-  expires: timestamp
-    .min(1)
-    .max(limits.expiresAtMsMax)
-    .nullable()
-    .optional()
-    .meta({
-      description:
-        "When the value expires; null: never. Left out: with the version that has this value, or else with the last of those shown; if none was shown, by the TTL of the bucket",
-    }),
+  expires: timestamp.min(1).max(limits.expiresAtMsMax).nullable().optional().meta({
+    description:
+      "When the value expires; null: never. Left out: with the version that has this value, or else with the last of those shown; if none was shown, by the TTL of the bucket",
+  }),
   how: words(200).optional().meta({ description: "For the history" }),
 });
 

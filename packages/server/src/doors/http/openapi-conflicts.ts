@@ -39,7 +39,7 @@ export const conflictOperations: readonly OperationDescription[] = [
     path: "/v1/kv/{bucket}/{key}/restore",
     operationId: "restoreValue",
     tags: ["keys"],
-    summary: "Write an overwritten version again, in the place of what stands now",
+    summary: "Write an overwritten version again, in the place of what was shown or stands now; it can be undone",
     parameters: [...keyInPath, ...parameters.writer, parameters.timeout],
     requestBody: { required: true, content: jsonContent("RestoreOrder") },
     responses: { "200": json("Restored", "It is written"), ...problems(...write, "too-large", "not-found") },
