@@ -12,7 +12,8 @@ import { KvorumApi } from "../packages/server/dist/cli/api.js";
 import { exportAll } from "../packages/server/dist/cli/bulk/exporter.js";
 import { HttpStore } from "../packages/server/dist/cli/bulk/http-store.js";
 import { importAll } from "../packages/server/dist/cli/bulk/importer.js";
-import { jsonEntry, readJsonLines } from "../packages/server/dist/cli/bulk/json-lines.js";
+import { readInput } from "../packages/server/dist/cli/bulk/input/read-input.js";
+import { jsonEntry } from "../packages/server/dist/cli/bulk/json-lines.js";
 import { MemberStore } from "../packages/server/dist/cli/bulk/member-store.js";
 import { HttpClient } from "../packages/server/dist/cli/http-client.js";
 import { Child } from "./dist/child.js";
@@ -49,12 +50,12 @@ async function measure(name, count, open) {
     console.log([name, what, rate, ...micros.map((each) => each.toFixed(0))].join(" | "));
   };
   await timed("import", async () => {
-    const lines = readJsonLines(Readable.from(linesOf(count)));
+    const lines = readInput(Readable.from(linesOf(count)));
     return (await importAll(store, lines, { blind: false })).stored;
   });
   await timed("export", async () => {
     let bytes = 0;
-    const onEntry = (key, value) => void (bytes += JSON.stringify(jsonEntry(key, value)).length);
+    const onEntry = (key, versions) => void (bytes += JSON.stringify(jsonEntry(key, versions)).length);
     return (await exportAll(store, { prefix: undefined, siblings: "refuse", onEntry })).exported;
   });
   await store.close();
@@ -66,4 +67,4 @@ async function measure(name, count, open) {
 const [count = 200_000, overHttp = 20_000] = process.argv.slice(2).map(Number);
 console.log("way | what | keys a second | node, µs a key | client, µs a key");
 await measure("one request a key, HTTP", overHttp, async (api) => new HttpStore(api, "b"));
-await measure("kvorum import, export", count, (api) => MemberStore.open(api, "b"));
+await measure("kvorum import, export", count, async (api) => MemberStore.open(api, "b", await api.cluster()));

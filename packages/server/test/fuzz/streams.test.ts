@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { json, open } from "kvorum";
-import { readJsonLines } from "../../src/cli/bulk/json-lines.js";
+import { InputError } from "../../src/cli/bulk/input/input-error.js";
+import { readInput } from "../../src/cli/bulk/input/read-input.js";
 import { DataFolderError } from "../../src/data-folder/errors.js";
 import { StorageError } from "../../src/runtime/storage-error.js";
 import { backupFolder } from "../../src/tools/backup-folder.js";
@@ -70,18 +71,27 @@ describe("a hostile", () => {
     }
   });
 
-  it("line of an import is refused by its number", async () => {
+  it("input of an import is refused by its line or as a whole", async () => {
     await fuzz({
       name: "import",
       valid: [
         Buffer.from(
           '{"key":"a","value":"1","contentType":"text/plain","expires":1900000000000}\n{"key":"b","value":"AQ==","encoding":"base64"}\n',
         ),
+        Buffer.from('[{"key":"a","siblings":[{"value":[1.0]},\n{"value":"2"}]}]'),
+        Buffer.from('{"Items":[{"id":{"S":"a"},"n":{"NS":["1"]}}],"Count":1}'),
+        Buffer.from('key;value;id\r\na;"1""";2\r\n'),
       ],
       short: 500,
       async read(input) {
-        for await (const items of readJsonLines(Readable.from([Buffer.from(input)])))
-          for (const item of items) if (item.rejected === undefined) expect(item.entry.key).not.toBe("");
+        for (const key of [[], ["id"]]) {
+          try {
+            for await (const items of readInput(Readable.from([Buffer.from(input)]), { key }))
+              for (const { entry } of items) expect(entry?.key).not.toBe("");
+          } catch (error) {
+            if (!(error instanceof InputError)) throw error;
+          }
+        }
       },
     });
   });

@@ -1,6 +1,7 @@
 /** The content type of a file by its extension: a small table of common ones; all others count as plain bytes. */
 
 export const DEFAULT_CONTENT_TYPE = "application/octet-stream";
+export const JSON_TYPE = "application/json";
 
 const byEnding: ReadonlyMap<string, string> = new Map([
   ["txt", "text/plain; charset=utf-8"],

@@ -1,4 +1,5 @@
-/** One key to import, from a folder or from JSON lines, or the reason why an item of the source is not imported. */
+/** One key to import, from a folder or from a record, or the reason why an item of the source is not imported. */
+import type { BucketChange } from "@kvorum/core";
 import type { LazyBody } from "../http-client.js";
 
 export interface ImportEntry {
@@ -9,6 +10,8 @@ export interface ImportEntry {
   readonly expires?: number | null | undefined;
   /** The value, or a function that reads it when it is about to be sent, so that only the values of running requests are in memory. */
   readonly value: Uint8Array | (() => Promise<Uint8Array | LazyBody>);
+  /** Further versions of the key, which become siblings of this one. The last is the newest. */
+  readonly later?: readonly ImportEntry[] | undefined;
 }
 
 /** An item that is not imported, with the reason. The command lists each of them. */
@@ -20,14 +23,27 @@ export interface Rejected {
   readonly kind: "skipped" | "failed";
 }
 
-export type SourceItem =
-  | { readonly entry: ImportEntry; readonly rejected?: never; readonly progress: number }
-  | { readonly rejected: Rejected; readonly entry?: never; readonly progress: number };
+export type SourceItem = { readonly progress: number } & (
+  | { readonly entry: ImportEntry; readonly rejected?: never; readonly settings?: never }
+  | { readonly rejected: Rejected; readonly entry?: never; readonly settings?: never }
+  | { readonly settings: BucketChange; readonly entry?: never; readonly rejected?: never }
+);
+
+/** `read`: the entry of a line, or the reason why it has none. */
+export function itemOf(read: ImportEntry | string, line: number): SourceItem {
+  if (typeof read !== "string") return { entry: read, progress: 0 };
+  return { rejected: { where: `line ${line}`, reason: read, kind: "failed" }, progress: 0 };
+}
 
 /**
  * What an import reads. Items come in lists, in the order of the source: waiting for each of a million lines would take a third of the import.
  */
 export type ImportSource = AsyncIterable<readonly SourceItem[]> | Iterable<readonly SourceItem[]>;
+
+/** All versions of an entry, the oldest first. */
+export function versionsOf(entry: ImportEntry): readonly ImportEntry[] {
+  return entry.later === undefined ? [entry] : [entry, ...entry.later];
+}
 
 export async function bodyOf({ value }: ImportEntry): Promise<Uint8Array | LazyBody> {
   return typeof value === "function" ? await value() : value;

@@ -3,23 +3,23 @@
  * decides, and the summary lists them.
  */
 import type { SiblingView } from "../api.js";
-import { newestOf } from "../merge-fields.js";
+import { byAge } from "../merge-fields.js";
 import { eachAtOnce } from "./pool.js";
 import type { BulkStore, StoredValue } from "./store.js";
 
 /**
  * What `export` does with a key that has siblings. `refuse`: leaves it out and exits with 4. `newest`: exports the
- * newest sibling. `skip`: leaves it out.
+ * newest sibling. `skip`: leaves it out. `all`: exports all of them.
  */
-export type SiblingRule = "refuse" | "newest" | "skip";
+export type SiblingRule = "refuse" | "newest" | "skip" | "all";
 
 export interface ExportOptions {
   readonly prefix: string | undefined;
   /** Undefined: as many at once as suits the store. */
   readonly concurrency?: number | undefined;
   readonly siblings: SiblingRule;
-  /** Returns a promise if the export must wait. */
-  readonly onEntry: (key: string, value: StoredValue) => Promise<void> | undefined;
+  /** Gets the versions of a key, the oldest first. Returns a promise if the export must wait. */
+  readonly onEntry: (key: string, versions: readonly StoredValue[]) => Promise<void> | undefined;
 }
 
 export interface ExportSummary {
@@ -41,7 +41,7 @@ export async function exportAll(store: BulkStore, options: ExportOptions): Promi
         if (only === undefined) yield key;
         else {
           summary.exported++;
-          const written = onEntry(key, only);
+          const written = onEntry(key, [only]);
           if (written !== undefined) await written;
         }
       }
@@ -51,14 +51,15 @@ export async function exportAll(store: BulkStore, options: ExportOptions): Promi
     const found = await store.read(key);
     if (found.length > 1) summary.conflicts.push(key);
     const chosen = choose(found, rule);
-    if (chosen === undefined) return;
+    if (chosen.length === 0) return;
     summary.exported++;
     await onEntry(key, chosen);
   });
   return summary;
 }
 
-function choose(siblings: readonly SiblingView[], rule: SiblingRule): SiblingView | undefined {
-  if (siblings.length <= 1) return siblings[0];
-  return rule === "newest" ? newestOf(siblings) : undefined;
+function choose(siblings: readonly SiblingView[], rule: SiblingRule): readonly SiblingView[] {
+  if (siblings.length <= 1) return siblings;
+  const oldestFirst = siblings.toSorted(byAge);
+  return rule === "all" ? oldestFirst : rule === "newest" ? oldestFirst.slice(-1) : [];
 }

@@ -5,7 +5,7 @@ import type { KvorumApi, SiblingView } from "../api.js";
 import { CliError } from "../exit.js";
 import { ConnectionError } from "../http-client.js";
 import { allKeys } from "./all-keys.js";
-import { bodyOf, type ImportEntry } from "./entry.js";
+import { bodyOf, versionsOf, type ImportEntry } from "./entry.js";
 import { refuseOtherCluster } from "./same-cluster.js";
 import type { BulkStore, ListedKey } from "./store.js";
 
@@ -28,10 +28,14 @@ export class HttpStore implements BulkStore {
 
   gather(): undefined {}
 
-  /** All attempts use the same context and idempotency key, so the cluster recognises them as one write. */
   async write(entry: ImportEntry, blind: boolean): Promise<void> {
-    const body = await bodyOf(entry);
     const context = blind ? undefined : await this.#persist(() => this.api.context(this.bucket, entry.key));
+    for (const version of versionsOf(entry)) await this.#put(version, context);
+  }
+
+  /** All attempts use the same context and idempotency key, so the cluster recognises them as one write. */
+  async #put(entry: ImportEntry, context: string | undefined): Promise<void> {
+    const body = await bodyOf(entry);
     const idempotencyKey = randomUUID();
     const { contentType, expires } = entry;
     const ending = expires === null ? { ttl: "none" } : { expires };

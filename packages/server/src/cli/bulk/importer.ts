@@ -3,7 +3,9 @@ import { ByteWindow, KvorumError } from "@kvorum/client/internal";
 import { limits } from "@kvorum/core/checks";
 import { CliError, messageOf, problemLine } from "../exit.js";
 import { ConnectionError } from "../http-client.js";
-import type { ImportEntry, ImportSource, Rejected, SourceItem } from "./entry.js";
+import { versionsOf, type ImportEntry, type ImportSource, type Rejected, type SourceItem } from "./entry.js";
+import type { ImportedBucket } from "./imported-bucket.js";
+import { KeyCount } from "./key-count.js";
 import { eachAtOnce } from "./pool.js";
 import { isOtherCluster } from "./same-cluster.js";
 import type { BulkStore, Gathering } from "./store.js";
@@ -16,11 +18,18 @@ export interface ImportOptions {
    * of the new one.
    */
   readonly blind: boolean;
+  /** Applies settings, and knows whether siblings can be stored. */
+  readonly bucket?: ImportedBucket;
   readonly onProgress?: (done: number, summary: ImportSummary) => void;
 }
 
 export interface ImportSummary {
+  /** Different keys. While the import runs, a repeated key still counts each time. */
   stored: number;
+  /** Entries that were stored under the key of an earlier one. */
+  repeated: number;
+  /** Values that were left out because their time is over. */
+  expired: number;
   /** The size of all stored values together. */
   bytes: number;
   retries: number;
@@ -41,11 +50,20 @@ export async function importAll(
   source: ImportSource,
   options: ImportOptions,
 ): Promise<ImportSummary> {
-  const summary: ImportSummary = { stored: 0, bytes: 0, retries: 0, skipped: [], tooLarge: [], failed: [] };
+  const summary: ImportSummary = {
+    stored: 0,
+    repeated: 0,
+    expired: 0,
+    bytes: 0,
+    retries: 0,
+    skipped: [],
+    tooLarge: [],
+    failed: [],
+  };
   const importer = new Importer(store, options, summary);
   const handle = async ({ entry, rejected, progress }: SourceItem): Promise<void> => {
     if (entry !== undefined) await importer.store(entry);
-    else (rejected.kind === "skipped" ? summary.skipped : summary.failed).push(rejected);
+    else if (rejected !== undefined) (rejected.kind === "skipped" ? summary.skipped : summary.failed).push(rejected);
     options.onProgress?.(progress, summary);
   };
   // Who limits the keys that are written at the same time wants single writes.
@@ -60,6 +78,8 @@ export async function importAll(
     summary.stopped = error instanceof CliError ? problemLine(error.problem) : messageOf(error);
   }
   summary.retries = store.retries;
+  summary.repeated = summary.stored - importer.keys.end();
+  summary.stored -= summary.repeated;
   return summary;
 }
 
@@ -73,8 +93,15 @@ async function* leftBy(
   for await (const items of source) {
     let gathered = 0;
     for (const item of items) {
-      if (item.entry !== undefined && gathering?.take(item.entry, options.blind) === true) gathered += item.progress;
-      else yield item;
+      const { entry, settings } = item;
+      if (settings !== undefined) await options.bucket?.configure(settings);
+      // A gathered value would overtake an earlier one of its key that still waits.
+      if (entry !== undefined && !importer.alone.has(entry.key) && gathering?.take(entry, options.blind) === true) {
+        gathered += item.progress;
+        continue;
+      }
+      if (entry !== undefined) importer.alone.set(entry.key, entry);
+      yield item;
     }
     if (gathered > 0) options.onProgress?.(gathered, summary);
     await gathering?.settled();
@@ -85,6 +112,9 @@ async function* leftBy(
 class Importer {
   /** The error that showed that the cluster can't be reached. */
   gone: unknown;
+  readonly keys = new KeyCount();
+  /** The last entry of each key that is being written alone. */
+  readonly alone = new Map<string, ImportEntry>();
   /**
    * The size of the smallest value that the server has refused as too large. Values of at least this size are not sent
    * any more.
@@ -109,21 +139,38 @@ class Importer {
     if (this.gone !== undefined) throw this.gone;
     const bytes = await this.#window.enter(() => entry.bytes);
     try {
-      if (entry.bytes >= this.#refusedBytes) return this.#tooLarge(entry);
-      await this.to.write(entry, this.options.blind);
-      this.ended(entry, undefined);
+      const live = this.#withoutExpired(entry);
+      if (live === undefined) return;
+      if (live.bytes >= this.#refusedBytes) return this.#tooLarge(live);
+      if (live.later !== undefined && (await this.options.bucket?.keepsSiblings()) === false) {
+        throw new Error('has siblings, of which this bucket would keep one: its setting "conflicts" is lww');
+      }
+      await this.to.write(live, this.options.blind);
+      this.ended(live, undefined);
     } catch (error) {
       this.ended(entry, error);
       if (isGone(error)) throw error;
     } finally {
       this.#window.leave(bytes);
+      if (this.alone.get(entry.key) === entry) this.alone.delete(entry.key);
     }
+  }
+
+  /** Writing a value that has expired would remove the key's live value. */
+  #withoutExpired(entry: ImportEntry): ImportEntry | undefined {
+    if (entry.later === undefined && typeof entry.expires !== "number") return entry;
+    const versions = versionsOf(entry);
+    const live = versions.filter(({ expires }) => (expires ?? Infinity) > Date.now());
+    this.summary.expired += versions.length - live.length;
+    const [first, ...later] = live;
+    return first && { ...first, later: later.length === 0 ? undefined : later };
   }
 
   readonly ended = (entry: ImportEntry, error: unknown): void => {
     if (error === undefined) {
       this.summary.stored++;
-      this.summary.bytes += entry.bytes;
+      this.keys.add(entry.key);
+      for (const { bytes } of versionsOf(entry)) this.summary.bytes += bytes;
       return;
     }
     if (isTooLarge(error)) return this.#tooLarge(entry);
@@ -133,8 +180,9 @@ class Importer {
   };
 
   #tooLarge(entry: ImportEntry): void {
-    this.#refusedBytes = Math.min(this.#refusedBytes, entry.bytes);
-    const reason = `${entry.bytes} bytes are more than the server takes`;
+    const bytes = Math.max(...versionsOf(entry).map((version) => version.bytes));
+    this.#refusedBytes = Math.min(this.#refusedBytes, bytes);
+    const reason = `${bytes} bytes are more than the server takes`;
     this.summary.tooLarge.push({ where: entry.key, reason, kind: "failed" });
   }
 }

@@ -1,100 +1,75 @@
 /**
- * JSON lines, `{"key","value","encoding"?,"contentType"?,"expires"?}`: `import` reads them, `export` writes them. A value is
- * a text, or any other JSON value, which is stored as JSON.
+ * Kvorum's own lines, which `export` writes and `import` reads: `{"key","value","encoding"?,"contentType"?,"expires"?}`, `{"key","siblings":[…]}` with
+ * such values, and `{"settings":{…}}`. A value is a text, or any other JSON value, which is stored as JSON.
  */
-import { isUtf8 } from "node:buffer";
-import type { Readable } from "node:stream";
-import { expiresProblem, keyProblem } from "@kvorum/core/checks";
-import { DEFAULT_CONTENT_TYPE } from "./content-types.js";
-import type { ImportEntry, SourceItem } from "./entry.js";
+import type { BucketChange, BucketConfig } from "@kvorum/core";
+import { expiresProblem, keyProblem, nestingProblem } from "@kvorum/core/checks";
+import { DEFAULT_CONTENT_TYPE, JSON_TYPE } from "./content-types.js";
+import type { ImportEntry } from "./entry.js";
+import { compact, fieldText, isObject, partsOf } from "./input/json-parts.js";
 import type { StoredValue } from "./store.js";
 
-/** Enough for a value of 16 MiB in which every byte is escaped. */
-export const LINE_BYTES_MAX = 128 * 1024 * 1024;
-const NEWLINE = 0x0a;
-const JSON_TYPE = "application/json";
+type Fields = Readonly<Record<string, unknown>>;
 
-/**
- * `progress` is the number of bytes read so far. Only a line feed ends a line: node:readline also breaks at U+2028,
- * which JSON texts may contain.
- */
-export async function* readJsonLines(
-  source: Readable,
-  lineBytesMax = LINE_BYTES_MAX,
-): AsyncGenerator<readonly SourceItem[]> {
-  let number = 0;
-  for await (const lines of linesOf(source, lineBytesMax)) {
-    const items: SourceItem[] = [];
-    for (const line of lines) {
-      number++;
-      if (isBlank(line)) continue;
-      const progress = line.length + 1;
-      const parsed = parseLine(line);
-      if (typeof parsed !== "string") items.push({ entry: parsed, progress });
-      else items.push({ rejected: { where: `line ${number}`, reason: parsed, kind: "failed" }, progress });
-    }
-    yield items;
-  }
-}
+export const LINE_FIELDS: readonly string[] = ["key", "value", "encoding", "contentType", "expires"];
 
-/** The lines that end in each chunk. @throws Error for a line above `lineBytesMax`: where the next line begins is then unknown. */
-async function* linesOf(source: Readable, lineBytesMax: number): AsyncGenerator<readonly Buffer[]> {
-  let parts: Buffer[] = [];
-  let pending = 0;
-  for await (const chunk of source) {
-    const bytes = chunk as Buffer;
-    const lines: Buffer[] = [];
-    let from = 0;
-    for (let end = bytes.indexOf(NEWLINE); end >= 0; end = bytes.indexOf(NEWLINE, from)) {
-      const last = bytes.subarray(from, end);
-      lines.push(parts.length === 0 ? last : Buffer.concat([...parts, last]));
-      parts = [];
-      pending = 0;
-      from = end + 1;
-    }
-    if (lines.length > 0) yield lines;
-    if (from === bytes.length) continue;
-    parts.push(bytes.subarray(from));
-    pending += bytes.length - from;
-    if (pending > lineBytesMax) throw new Error(`a line of more than ${lineBytesMax} bytes: this is not JSON lines`);
-  }
-  if (pending > 0) yield [Buffer.concat(parts)];
-}
-
-function isBlank(line: Buffer): boolean {
-  return line.every((byte) => byte === 0x20 || byte === 0x09 || byte === 0x0d);
-}
-
-const known = new Set(["key", "value", "encoding", "contentType", "expires"]);
-
-/** Returns the entry, or the reason why the line is not one. */
-function parseLine(line: Buffer): ImportEntry | string {
-  if (!isUtf8(line)) return "is not UTF-8";
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(line.toString("utf8"));
-  } catch {
-    return "is not JSON";
-  }
-  if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) return "is no JSON object";
-  const fields = parsed as Record<string, unknown>;
-  const isJson = typeof fields["value"] !== "string" && fields["value"] !== undefined;
-  const value = isJson ? JSON.stringify(fields["value"]) : fields["value"];
-  const { key, encoding = "utf8", contentType = isJson ? JSON_TYPE : DEFAULT_CONTENT_TYPE, expires } = fields;
-  const foreign = Object.keys(parsed).find((field) => !known.has(field));
-  if (foreign !== undefined) return `has the unknown field ${JSON.stringify(foreign)}`;
+/** Returns the entry, or the reason why the line is not one. `json`: the line's text, which has the digits of its numbers. */
+export function lineEntry(fields: Fields, json: string): ImportEntry | string {
+  const { key, siblings } = fields;
+  const foreign = foreignField(fields, siblings === undefined ? LINE_FIELDS : ["key", "siblings"]);
+  if (foreign !== undefined) return foreign;
   if (typeof key !== "string") return `needs a "key" that is a string`;
-  if (typeof value !== "string") return `needs a "value"`;
-  if (typeof contentType !== "string") return `has a "contentType" that is no string`;
-  if (!isEnd(expires)) return `has an "expires" that is no moment in milliseconds since the epoch, nor null`;
   const problem = keyProblem(key);
   if (problem !== undefined) return problem;
-  const bytes = decode(value, encoding);
+  if (siblings === undefined) return versionOf(key, fields, json);
+  if (!Array.isArray(siblings) || siblings.length === 0 || !siblings.every(isObject))
+    return `has "siblings" that are no list of objects`;
+  const texts = partsOf(fieldText(json, "siblings") as string);
+  const versions = siblings.map(
+    (each, at) => foreignField(each, LINE_FIELDS.slice(1)) ?? versionOf(key, each, texts[at] as string),
+  );
+  const reason = versions.find((version) => typeof version === "string");
+  if (reason !== undefined) return `has a sibling that ${reason}`;
+  const [first, ...later] = versions as [ImportEntry, ...ImportEntry[]];
+  return { ...first, later };
+}
+
+function foreignField(fields: Fields, known: readonly string[]): string | undefined {
+  const foreign = Object.keys(fields).find((field) => !known.includes(field));
+  return foreign === undefined ? undefined : `has the unknown field ${JSON.stringify(foreign)}`;
+}
+
+function versionOf(key: string, fields: Fields, json: string): ImportEntry | string {
+  const { value, encoding = "utf8", expires } = fields;
+  if (value === undefined) return `needs a "value"`;
+  const { contentType = typeof value === "string" ? DEFAULT_CONTENT_TYPE : JSON_TYPE } = fields;
+  if (typeof contentType !== "string") return `has a "contentType" that is no string`;
+  if (expires !== undefined && expires !== null) {
+    if (typeof expires !== "number")
+      return `has an "expires" that is no moment in milliseconds since the epoch, nor null`;
+    const problem = expiresProblem(expires);
+    if (problem !== undefined) return `has a wrong "expires": ${problem}`;
+  }
+  let text = value;
+  if (typeof text !== "string") {
+    const written = fieldText(json, "value") as string;
+    const tooDeep = nestingProblem(written);
+    if (tooDeep !== undefined) return `has a "value" that ${tooDeep}`;
+    text = storedJson(written, value);
+  }
+  const bytes = decode(text as string, encoding);
   return typeof bytes === "string" ? bytes : { key, bytes: bytes.length, contentType, expires, value: bytes };
 }
 
-function isEnd(expires: unknown): expires is number | null | undefined {
-  return expires === undefined || expires === null || expiresProblem(expires as number) === undefined;
+/**
+ * Compact JSON, if that differs from the line in layout alone: an export then gives it as an object again. A value that JavaScript would write in
+ * another way, such as one with 10.0 or a long number, is stored as it stands in its line.
+ */
+function storedJson(written: string, value: unknown): string {
+  const printed = JSON.stringify(value);
+  if (printed === written) return written;
+  const compacted = compact(written);
+  return compacted === printed || written.includes("\n") ? compacted : written;
 }
 
 /** Refuses texts that an export would write differently, such as base64 with stray characters. */
@@ -109,26 +84,48 @@ function decode(value: string, encoding: unknown): Buffer | string {
   return bytes.toString("base64").replace(/=+$/, "") === plain ? bytes : `has a "value" that is not base64`;
 }
 
-/**
- * The line from which {@link readJsonLines} reads the same key, bytes, content type and expiry. Fields with default values are
- * left out. `bucketHasTtl`: the bucket gives new values a TTL, so the line of a value that never expires must say so.
- */
-export function jsonEntry(key: string, sibling: StoredValue, bucketHasTtl = false): Readonly<Record<string, unknown>> {
-  const { expires = bucketHasTtl ? null : undefined } = sibling;
-  const json = jsonOf(sibling);
+/** Undefined if the line is not one of settings. The server checks their values. */
+export function settingsOf(fields: Fields): BucketChange | undefined {
+  const { settings } = fields;
+  return isObject(settings) && "conflicts" in settings && Object.keys(fields).length === 1
+    ? (settings as BucketChange)
+    : undefined;
+}
+
+/** Without `n`, which belongs to the cluster. */
+export function settingsLine({ conflicts, r, w, ttl }: BucketConfig): { readonly settings: BucketChange } {
+  return { settings: { conflicts, r, w, ttl: ttl ?? null } };
+}
+
+export interface LineStyle {
+  /** The bucket gives new values a TTL, so the line of a value that never expires must say so. */
+  readonly bucketHasTtl?: boolean;
+  /** Every value is a string, also one that is JSON. */
+  readonly asText?: boolean | undefined;
+}
+
+/** The line from which `import` reads the same key, bytes, content types and expiries. Fields with default values are left out. */
+export function jsonEntry(key: string, versions: readonly StoredValue[], style: LineStyle = {}): Fields {
+  if (versions.length === 1) return { key, ...versionFields(versions[0] as StoredValue, style) };
+  return { key, siblings: versions.map((version) => versionFields(version, style)) };
+}
+
+function versionFields(version: StoredValue, { bucketHasTtl = false, asText = false }: LineStyle): Fields {
+  const { expires = bucketHasTtl ? null : undefined } = version;
+  const json = asText ? undefined : jsonOf(version);
   const usualType = json === undefined ? DEFAULT_CONTENT_TYPE : JSON_TYPE;
   return {
-    key,
-    value: json ?? sibling.value,
-    ...(sibling.encoding === "utf8" ? {} : { encoding: sibling.encoding }),
-    ...(sibling.contentType === usualType ? {} : { contentType: sibling.contentType }),
+    value: json ?? version.value,
+    ...(version.encoding === "utf8" ? {} : { encoding: version.encoding }),
+    ...(version.contentType === usualType ? {} : { contentType: version.contentType }),
     ...(expires !== undefined && { expires }),
   };
 }
 
-/** The object or list that the value is, if an import gives the same bytes again. White space, for example, would be lost. */
+/** The object or list that the value is, if it has the same bytes after a script has parsed and printed it. Long numbers, for example, would be rounded. */
 function jsonOf({ value, encoding, contentType }: StoredValue): object | undefined {
-  if (encoding !== "utf8" || contentType !== JSON_TYPE || !/^[{[]/.test(value)) return undefined;
+  if (encoding !== "utf8" || contentType !== JSON_TYPE || !/^[{[]/.test(value) || nestingProblem(value) !== undefined)
+    return undefined;
   try {
     const parsed = JSON.parse(value) as object;
     return JSON.stringify(parsed) === value ? parsed : undefined;

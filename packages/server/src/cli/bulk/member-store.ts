@@ -16,7 +16,7 @@ import type { ClusterView } from "@kvorum/core";
 import type { KvorumApi, SiblingView } from "../api.js";
 import { readAll } from "../io.js";
 import { allKeys } from "./all-keys.js";
-import { bodyOf, type ImportEntry } from "./entry.js";
+import { bodyOf, versionsOf, type ImportEntry } from "./entry.js";
 import { KeyFilter } from "./key-filter.js";
 import type { BulkStore, Gathering, ListedKey, StoredValue } from "./store.js";
 
@@ -82,10 +82,11 @@ export class MemberStore implements BulkStore {
     };
   }
 
-  /** A value is only gathered if its key is new, so that it replaces nothing, and if it is in memory and does not expire. */
+  /** A value is only gathered if its key is new, so that it replaces nothing, and if it is in memory, alone and does not expire. */
   #gather(batches: PutBatches<ImportEntry>, entry: ImportEntry, blind: boolean): boolean {
     const { key, value, contentType, expires } = entry;
-    const isPlain = typeof value !== "function" && expires === undefined && batches.takes(value.length);
+    const isPlain =
+      typeof value !== "function" && expires === undefined && entry.later === undefined && batches.takes(value.length);
     if (!isPlain || (!this.#isListed && !blind)) return false;
     const id = this.raw.keyOf(this.bucket, key);
     if (this.#known.add(id.hash)) return false;
@@ -94,13 +95,18 @@ export class MemberStore implements BulkStore {
   }
 
   async write(entry: ImportEntry, blind: boolean): Promise<void> {
-    const { key, contentType, expires } = entry;
-    const body = await bodyOf(entry);
-    const value = "open" in body ? await readAll(body.open()) : body;
+    const { key } = entry;
     const mayExist = this.#known.add(this.raw.keyOf(this.bucket, key).hash) || !this.#isListed;
     if (mayExist) await this.#batches?.ended(key);
     if (++this.#written === FEW_KEYS && !blind) void this.#list();
     const context = blind || !mayExist ? undefined : await this.#contextOf(key);
+    for (const version of versionsOf(entry)) await this.#put(version, context);
+  }
+
+  async #put(entry: ImportEntry, context: Uint8Array | undefined): Promise<void> {
+    const { key, contentType, expires } = entry;
+    const body = await bodyOf(entry);
+    const value = "open" in body ? await readAll(body.open()) : body;
     await this.transport.put(this.bucket, key, value, {
       context,
       contentType,

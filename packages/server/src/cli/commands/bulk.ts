@@ -1,17 +1,20 @@
 /** `import` and `export`: many keys at a time. Each key that was not stored or not written is listed by name. */
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
-import { Option, type Command } from "commander";
+import { TextDecoder } from "node:util";
+import { InvalidArgumentError, Option, type Command } from "commander";
 import type { KvorumApi } from "../api.js";
 import { exportAll, type ExportSummary, type SiblingRule } from "../bulk/exporter.js";
 import type { ImportSource, Rejected, SourceItem } from "../bulk/entry.js";
+import { ImportedBucket } from "../bulk/imported-bucket.js";
 import type { ImportSummary } from "../bulk/importer.js";
-import { jsonEntry, readJsonLines } from "../bulk/json-lines.js";
+import { InputError } from "../bulk/input/input-error.js";
+import { jsonEntry, settingsLine } from "../bulk/json-lines.js";
 import { progressBar } from "../bulk/progress.js";
 import type { BulkStore, StoredValue } from "../bulk/store.js";
 import { walk } from "../bulk/walk.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
-import { exitCodes, messageOf, usageError, type ExitCode } from "../exit.js";
+import { exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
 import { formatBytes, keyLine, plural, printable } from "../output.js";
 
 interface BulkOptions extends ClientOptions {
@@ -20,6 +23,9 @@ interface BulkOptions extends ClientOptions {
 
 interface ImportCommandOptions extends BulkOptions {
   readonly dir?: string;
+  readonly key?: readonly string[];
+  readonly encoding?: string;
+  readonly settings: boolean;
   readonly blind?: boolean;
   readonly allowTooLarge?: boolean;
 }
@@ -27,6 +33,8 @@ interface ImportCommandOptions extends BulkOptions {
 interface ExportCommandOptions extends BulkOptions {
   readonly prefix?: string;
   readonly siblings: SiblingRule;
+  readonly settings?: boolean;
+  readonly text?: boolean;
 }
 
 /** How much of a file is read or written at once. */
@@ -41,38 +49,50 @@ export function addBulkCommands(program: Command, cli: Cli): void {
       "keys at the same time (default: 512, or 32 if only HTTP can be reached)",
     ).argParser(wholeNumber(1, 1024));
 
-  addClientCommand(
-    program,
-    "import",
-    "store JSON lines, or a folder with one key per file; replaces what a quorum sees",
-  )
+  addClientCommand(program, "import", "store the records of a file, or the files of a folder")
     .argument("<bucket>")
-    .argument("[file]", 'JSON lines {"key","value","encoding"?,"contentType"?,"expires"?}; - is stdin')
+    .argument(
+      "[file]",
+      'JSON lines {"key","value"}, a JSON array, CSV, TSV or a DynamoDB export, also gzipped; - is stdin',
+    )
+    .option(
+      "--key <field>",
+      "store each record as JSON under this field; several, as in pk,sk, are joined with /",
+      (field: string, before: readonly string[] = []) => [...before, field],
+    )
+    .option("--encoding <name>", "of a file that is not UTF-8 or UTF-16, such as windows-1250", encodingName)
+    .option("--no-settings", "keep the bucket's settings, although the export has its own")
     .option("--dir <dir>", "store each file below it under its path; links are not followed")
     .option("--blind", "do not read first: faster for an empty bucket, but existing values become siblings")
     .option("--allow-too-large", "exit 0 although values were too large for the server; they are named all the same")
     .addOption(concurrency())
     .action(async (bucket: string, file: string | undefined, options: ImportCommandOptions) => {
       if ((file === undefined) === (options.dir === undefined)) {
-        throw usageError("import takes a file of JSON lines (- is stdin) or --dir DIR, one of the two");
+        throw usageError("import takes a file (- is stdin) or --dir DIR, one of the two");
+      }
+      if (options.dir !== undefined && (options.key ?? options.encoding) !== undefined) {
+        throw usageError("--key and --encoding are for a file of records: with --dir, each file's path is its key");
       }
       const source =
-        options.dir === undefined ? await linesSource(cli, file as string) : await folderSource(options.dir);
-      await cli.client(
-        options,
-        (api) => runImport(cli, api, bucket, source, options),
-        options.concurrency ?? HTTP_CONNECTIONS,
-      );
+        options.dir === undefined ? await recordSource(cli, file as string, options) : await folderSource(options.dir);
+      await cli
+        .client(options, (api) => runImport(cli, api, bucket, source, options), options.concurrency ?? HTTP_CONNECTIONS)
+        .finally(source.close);
     });
 
   addClientCommand(program, "export", "write a bucket as the JSON lines that import reads")
     .argument("<bucket>")
     .option("--prefix <prefix>", "only keys that begin with it")
     .addOption(
-      new Option("--siblings <rule>", "keys with siblings: report and exit 4, write the newest value, or skip")
-        .choices(["refuse", "newest", "skip"])
+      new Option(
+        "--siblings <rule>",
+        "keys with siblings: report and exit 4, write all of them, write the newest, or skip",
+      )
+        .choices(["refuse", "all", "newest", "skip"])
         .default("refuse"),
     )
+    .option("--settings", "begin with a line of the bucket's settings, which import applies")
+    .option("--text", "write every value as a string, also those that are JSON")
     .addOption(concurrency())
     .action((bucket: string, options: ExportCommandOptions) =>
       cli.client(options, (api) => runExport(cli, api, bucket, options), options.concurrency ?? HTTP_CONNECTIONS),
@@ -83,15 +103,37 @@ interface Source {
   readonly items: ImportSource;
   /** The total of all items' progress, for the progress bar; 0 if unknown. */
   readonly total: number;
+  /** An input that is still open would keep the process alive. */
+  readonly close?: () => void;
 }
 
-async function linesSource(cli: Cli, file: string): Promise<Source> {
-  if (file === "-") return { items: readJsonLines(cli.io.stdin), total: 0 };
-  return await readable(file, async () => {
-    const found = await stat(file);
-    if (found.isDirectory()) throw new Error("it is a folder; give it with --dir");
-    return { items: readJsonLines(createReadStream(file, { highWaterMark: CHUNK_BYTES })), total: found.size };
-  });
+function encodingName(name: string): string {
+  try {
+    return new TextDecoder(name).encoding;
+  } catch {
+    throw new InvalidArgumentError("It is a name such as windows-1252, iso-8859-2 or shift_jis.");
+  }
+}
+
+/** Reads the first piece before the import begins, so that an input of the wrong form ends the command with one message. */
+async function recordSource(cli: Cli, file: string, { key, encoding }: ImportCommandOptions): Promise<Source> {
+  const { readInput } = await import("../bulk/input/read-input.js");
+  const name = file === "-" ? "stdin" : file;
+  const found = file === "-" ? undefined : await readable(file, () => stat(file));
+  if (found?.isDirectory() === true) throw usageError(`${file} cannot be read: it is a folder; give it with --dir`);
+  const stream = found === undefined ? cli.io.stdin : createReadStream(file, { highWaterMark: CHUNK_BYTES });
+  const pieces = readInput(stream, { key, encoding, onNote: (note) => cli.say(printable(`${name} ${note}`)) });
+  const next = (more: string): Promise<IteratorResult<readonly SourceItem[]>> =>
+    pieces.next().catch((error: unknown) => {
+      stream.destroy();
+      if (!(error instanceof InputError)) throw usageError(`${name} cannot be read: ${messageOf(error)}`);
+      throw failedError("bad-input", "Bad input", printable(`${name} ${error.message}${more}`));
+    });
+  let piece = await next(". Nothing was stored");
+  const items = async function* (): AsyncGenerator<readonly SourceItem[]> {
+    for (; piece.done !== true; piece = await next("")) yield piece.value;
+  };
+  return { items: items(), total: found?.size ?? 0, close: () => void stream.destroy() };
 }
 
 /**
@@ -127,6 +169,7 @@ async function runImport(
   const importOptions = {
     concurrency: options.concurrency,
     blind: options.blind ?? false,
+    bucket: new ImportedBucket(api, bucket, options.settings, (note) => cli.say(note)),
     onProgress: (by: number, now: ImportSummary) =>
       bar.advance(by, () => `${plural(now.stored, "key")} stored, ${formatBytes(now.bytes)}`),
   };
@@ -142,10 +185,12 @@ async function runImport(
 }
 
 function tellImport(cli: Cli, summary: ImportSummary, seconds: number): void {
-  const { stored, bytes, retries, skipped, tooLarge, failed, stopped } = summary;
+  const { stored, repeated, expired, bytes, retries, skipped, tooLarge, failed, stopped } = summary;
   tellEach(cli, "skipped", skipped);
   tellEach(cli, "too large", tooLarge);
   tellEach(cli, "failed", failed);
+  if (expired > 0) cli.say(`expired: ${plural(expired, "value")} left out; what the bucket has under such keys stays`);
+  if (repeated > 0) cli.say(`repeated: ${plural(repeated, "record")} had the key of an earlier one`);
   if (stopped !== undefined) cli.say(`stopped, the rest was not tried: ${stopped}`);
   const rate = `${Math.round(stored / seconds).toLocaleString("en-US")} keys/s, ${formatBytes(bytes / seconds)}/s`;
   cli.say(
@@ -165,19 +210,22 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
   // No bar if the exported lines go to a terminal: they would overwrite each other.
   const bar = progressBar(cli.io.stderr, 0, json || cli.io.stdout.isTTY !== true);
   let written = 0;
-  const hasTtl = (await api.bucket(bucket)).ttl !== undefined;
+  const config = await api.bucket(bucket);
+  const style = { bucketHasTtl: config.ttl !== undefined, asText: options.text };
+  const settings = options.settings === true ? settingsLine(config) : undefined;
+  if (settings !== undefined && json) entries.push(settings);
   const { withStore } = await import("../bulk/store.js");
   // Lines are written together: a write for each would cost more than reading its key.
-  let lines = "";
+  let lines = settings === undefined || json ? "" : `${JSON.stringify(settings)}\n`;
   const print = (): Promise<void> => {
     const text = lines;
     lines = "";
     return cli.print(text);
   };
-  const onEntry = (key: string, value: StoredValue): Promise<void> | undefined => {
+  const onEntry = (key: string, versions: readonly StoredValue[]): Promise<void> | undefined => {
     written++;
     bar.advance(1, () => `${plural(written, "key")} written`);
-    const entry = jsonEntry(key, value, hasTtl);
+    const entry = jsonEntry(key, versions, style);
     if (json) entries.push(entry);
     else lines += `${JSON.stringify(entry)}\n`;
     return lines.length < CHUNK_BYTES ? undefined : print();
@@ -198,9 +246,9 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
 
 function tellExport(cli: Cli, { exported, conflicts }: ExportSummary, rule: SiblingRule): ExitCode {
   const made = { refuse: "not written", skip: "skipped", newest: "its newest value written" } as const;
-  for (const key of conflicts) cli.say(`siblings: ${keyLine(key)}: ${made[rule]}`);
+  if (rule !== "all") for (const key of conflicts) cli.say(`siblings: ${keyLine(key)}: ${made[rule]}`);
   cli.say(`exported ${plural(exported, "key")}; ${plural(conflicts.length, "key")} with siblings`);
   if (conflicts.length === 0 || rule !== "refuse") return exitCodes.done;
-  cli.say("resolve them, or export with --siblings newest or --siblings skip");
+  cli.say("resolve them, or export with --siblings all, --siblings newest or --siblings skip");
   return exitCodes.siblings;
 }

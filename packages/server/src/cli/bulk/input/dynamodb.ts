@@ -1,0 +1,52 @@
+/** Turns DynamoDB's items into plain JSON. Numbers keep their digits, sets become lists, and binary values stay base64. */
+import { isObject } from "./json-parts.js";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const TYPES = new Set(["S", "N", "B", "SS", "NS", "BS", "M", "L", "BOOL", "NULL"]);
+
+/** The attributes of a line of an export, `{"Item":{…}}`, or of an item of a scan. Undefined for other records. */
+export function attributesOf(record: Fields): Fields | undefined {
+  const { Item: item } = record;
+  if (isObject(item) && Object.keys(record).length === 1 && areTyped(item)) return item;
+  return areTyped(record) ? record : undefined;
+}
+
+function areTyped(fields: Fields): boolean {
+  const values = Object.values(fields);
+  return values.length > 0 && values.every((value) => typeOf(value) !== undefined);
+}
+
+function typeOf(value: unknown): string | undefined {
+  const [type = "", other] = isObject(value) ? Object.keys(value) : [];
+  return other === undefined && TYPES.has(type) ? type : undefined;
+}
+
+/** Fields are sorted, since DynamoDB gives them in any order. @throws TypeError for what DynamoDB would not write */
+export function plainJson(attributes: Fields): string {
+  const names = Object.keys(attributes).toSorted();
+  return `{${names.map((name) => `${JSON.stringify(name)}:${attributeJson(attributes[name])}`).join()}}`;
+}
+
+function attributeJson(attribute: unknown): string {
+  const type = typeOf(attribute);
+  const value = type === undefined ? undefined : (attribute as Fields)[type];
+  if ((type === "S" || type === "B") && typeof value === "string") return JSON.stringify(value);
+  if (type === "N" && typeof value === "string") return numberJson(value);
+  if (type === "BOOL" && typeof value === "boolean") return String(value);
+  if (type === "NULL") return "null";
+  if (type === "M" && isObject(value)) return plainJson(value);
+  if (type === "L" && Array.isArray(value)) return `[${value.map(attributeJson).join()}]`;
+  if (type?.length === 2 && Array.isArray(value)) {
+    return `[${value.map((element: unknown) => attributeJson({ [type.charAt(0)]: element })).join()}]`;
+  }
+  throw new TypeError(`has ${JSON.stringify(attribute).slice(0, 60)}, which is no attribute of DynamoDB`);
+}
+
+/** DynamoDB also takes `+1`, `.5` and `007`, which JSON does not. */
+function numberJson(text: string): string {
+  const [, sign, whole, fraction, exponent = ""] =
+    /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?([eE][+-]?\d+)?$/.exec(text) ?? [];
+  if (whole === undefined) throw new TypeError(`has the number ${JSON.stringify(text.slice(0, 60))}, which is none`);
+  return `${sign === "-" ? "-" : ""}${whole.replace(/^0+/, "") || "0"}${fraction ? `.${fraction}` : ""}${exponent}`;
+}

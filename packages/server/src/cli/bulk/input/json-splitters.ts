@@ -1,0 +1,159 @@
+/** Finds the records of JSON input piece by piece, so that a file of any size fits in memory: lines, or the items of documents. */
+import { InputError } from "./input-error.js";
+
+export interface JsonSplitter {
+  /** Whether a record that is not JSON leaves the next one intact. */
+  readonly isByLine: boolean;
+  /** The size of the record that has not ended yet. */
+  readonly pending: number;
+  push(text: string, isLast: boolean, onRecord: (json: string, line: number) => void): void;
+}
+
+/** The answer of `aws dynamodb scan` or `query`, and of `kvorum export --json`. A record of the user's may have a field `Items` too. */
+const WRAPPER =
+  /^\{\s*(?:(?:"(?:Count|ScannedCount)"\s*:\s*\d+\s*,\s*)*"Items"\s*:\s*\[\s*(?:\]\s*(?:\}|,\s*"(?:Count|ScannedCount)")|\{\s*"[^"]*"\s*:\s*\{\s*"(?:[SNB]S?|[ML]|BOOL|NULL)")|"bucket"\s*:\s*"[^"]*"\s*,\s*"entries"\s*:\s*\[)/;
+
+/** Undefined if the input that begins with `head` is not JSON. */
+export function splitterFor(head: string, isLast: boolean, onNote: (note: string) => void): JsonSplitter | undefined {
+  const text = head.trimStart();
+  if (WRAPPER.test(text)) return new JsonDocuments(2, onNote);
+  if (/^\[\s*(?:[{\]]|$)/.test(text)) return new JsonDocuments(1, onNote);
+  const [first = "", ...others] = text.split(/\n\s*/, 10).map((line) => line.trimEnd());
+  const hasLines = others.some((line) => /^\{\s*".*\}$/.test(line));
+  // JSON lines may begin with a bad line.
+  if (!first.startsWith("{"))
+    return hasLines
+      ? new JsonLines()
+      : first.startsWith("[") && isJson(text)
+        ? new JsonDocuments(1, onNote)
+        : undefined;
+  const isByLine =
+    others.length === 0 && !isLast
+      ? !/\}\s*\{/.test(first)
+      : isJson(first) || (/\n\{/.test(text) && hasLines && !/(?:^\{|\},|\[)$/.test(first));
+  return isByLine ? new JsonLines() : new JsonDocuments(0, onNote);
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Only a line feed ends a line: node:readline also breaks at U+2028, which JSON texts may contain. */
+class JsonLines implements JsonSplitter {
+  readonly isByLine = true;
+  #rest = "";
+  #line = 0;
+
+  get pending(): number {
+    return this.#rest.length;
+  }
+
+  push(text: string, isLast: boolean, onRecord: (json: string, line: number) => void): void {
+    const lines = text.split("\n");
+    lines[0] = this.#rest + lines[0];
+    this.#rest = isLast ? "" : (lines.pop() as string);
+    for (const line of lines) {
+      this.#line++;
+      // This also removes the byte order marks of files that were joined.
+      const json = line.trim();
+      if (json !== "") onRecord(json, this.#line);
+    }
+  }
+}
+
+/** Documents of any layout, one after the other. Records are at `recordDepth`: 0 the documents, 1 the items of arrays, 2 those of a wrapper's list. */
+class JsonDocuments implements JsonSplitter {
+  readonly isByLine = false;
+  #depth = 0;
+  #line = 1;
+  #isInString = false;
+  #isEscaped = false;
+  #isInList: boolean;
+  /** The line in which the current record began; 0 between records. */
+  #recordLine = 0;
+  #record = "";
+  /** The current wrapper without its records and white space. */
+  #wrapper = "";
+
+  constructor(
+    readonly recordDepth: 0 | 1 | 2,
+    readonly onNote: (note: string) => void,
+  ) {
+    this.#isInList = recordDepth === 0;
+  }
+
+  get pending(): number {
+    return this.#record.length + this.#wrapper.length;
+  }
+
+  push(text: string, isLast: boolean, onRecord: (json: string, line: number) => void): void {
+    let from = 0;
+    const end = (at: number): void => {
+      onRecord((this.#record + text.slice(from, at)).trimEnd(), this.#recordLine);
+      this.#record = "";
+      this.#recordLine = 0;
+    };
+    for (let at = 0; at < text.length; at++) {
+      const character = text[at] as string;
+      if (this.#isInString) this.#inString(character);
+      else if (character === "\n") this.#line++;
+      else if (character > " " && character !== "\ufeff") {
+        if (this.#isInList && this.#depth === this.recordDepth) {
+          if (character === "," || character === "]") {
+            if (this.#recordLine > 0) end(at);
+            if (character === ",") continue;
+            this.#isInList = false;
+          } else if (this.#recordLine === 0) {
+            this.#recordLine = this.#line;
+            from = at;
+          }
+        }
+        if (this.#step(character)) end(at + 1);
+      }
+    }
+    if (this.#recordLine > 0) this.#record += text.slice(from);
+    if (isLast) this.#finish();
+  }
+
+  #inString(character: string): void {
+    if (character === "\n") throw new InputError(`is not JSON: a string in line ${this.#line} does not end`);
+    if (this.#recordLine === 0) this.#wrapper += character;
+    if (this.#isEscaped) this.#isEscaped = false;
+    else if (character === "\\") this.#isEscaped = true;
+    else if (character === '"') this.#isInString = false;
+  }
+
+  /** Takes a character outside of strings, and returns whether it closes a record. */
+  #step(character: string): boolean {
+    if (this.#depth === 0) {
+      if (character !== (this.recordDepth === 1 ? "[" : "{")) {
+        throw new InputError(
+          `is not JSON: line ${this.#line} has ${JSON.stringify(character)} after the end of a document`,
+        );
+      }
+      this.#wrapper = "";
+    }
+    if (this.#recordLine === 0) this.#wrapper += character;
+    if (character === '"') this.#isInString = true;
+    else if (character === "{" || character === "[") {
+      if (++this.#depth === this.recordDepth) this.#isInList = /(?:^|"Items":|"entries":)\[$/.test(this.#wrapper);
+    } else if (character === "}" || character === "]") {
+      if (--this.#depth === this.recordDepth) return this.#recordLine > 0;
+      if (this.#depth < this.recordDepth && this.#recordLine > 0)
+        throw new InputError(`is not JSON: line ${this.#line} has a stray "}"`);
+    }
+    return false;
+  }
+
+  #finish(): void {
+    if (this.#depth > 0) throw new InputError(`is cut off: its JSON is not complete at the end, in line ${this.#line}`);
+    if (/"LastEvaluatedKey":\{|"NextToken":"/.test(this.#wrapper)) {
+      this.onNote("is not the last page of its scan: the table has more items");
+    }
+  }
+}

@@ -1,0 +1,159 @@
+/** Makes entries of the rows of CSV and TSV. The header is the first row that has the key's column, which also shows the delimiter. */
+import Papa from "papaparse";
+import { plural } from "../../output.js";
+import { itemOf, type ImportEntry, type SourceItem } from "../entry.js";
+import { LINE_FIELDS, lineEntry } from "../json-lines.js";
+import { DAMAGED, isDamaged } from "./decoder.js";
+import { InputError, namesOf } from "./input-error.js";
+import { keyFields, recordEntry } from "./keys.js";
+
+/** Those with a space come first: where both fit the header, the space belongs to the delimiter. */
+const DELIMITERS = [", ", "; ", ",", ";", "\t", "|"];
+/** Titles and notes may stand above the header. */
+const HEADER_ROWS_MAX = 30;
+
+type Row = readonly string[];
+
+interface Header {
+  readonly delimiter: string;
+  /** How many rows stand above it. */
+  readonly at: number;
+  readonly names: Row;
+}
+
+export class TableReader {
+  readonly #newline: "\n" | "\r";
+  readonly #header: Header;
+  readonly #keyColumns: readonly number[];
+  /** `"name":` for each column; with Kvorum's own columns, the name of the field. */
+  readonly #labels: Row;
+  #rows = 0;
+  #line = 1;
+  #rest = "";
+
+  /** @throws InputError if `head` has no header that fits. */
+  constructor(
+    head: string,
+    readonly key: readonly string[],
+  ) {
+    this.#newline = /^[^\n]*\r[^\r\n]/.test(head.slice(0, 4096)) ? "\r" : "\n";
+    this.#header = this.#headerOf(head);
+    const { names } = this.#header;
+    this.#keyColumns = this.#columnsIn(names);
+    const ownField = (name: string): string =>
+      LINE_FIELDS.find((field) => field.toLowerCase() === name.toLowerCase()) ?? "";
+    this.#labels = names.map((name) => (key.length === 0 ? ownField(name) : `${JSON.stringify(name)}:`));
+    const named = (key.length === 0 ? names.map((name) => name.toLowerCase()) : names).filter((name) => name !== "");
+    const twice = named.find((name, at) => named.indexOf(name) < at);
+    if (twice !== undefined) throw new InputError(`has two columns named ${JSON.stringify(twice)}: rename one`);
+    if (names.some((name, at) => name !== "" && this.#labels[at] === "")) throw new InputError(this.#misfit(names));
+    if (isDamaged(names.join()))
+      throw new InputError(`has a header that ${DAMAGED}: name the encoding with --encoding`);
+  }
+
+  get pending(): number {
+    return this.#rest.length;
+  }
+
+  push(text: string, isLast: boolean): SourceItem[] {
+    const input = this.#rest + text;
+    const { data, errors, meta } = this.#parse(input, this.#header.delimiter, isLast);
+    this.#rest = isLast ? "" : input.slice(meta.cursor);
+    // An error in the row that the next piece continues may be none.
+    const broken = errors.find(({ row = 0 }) => row < data.length && this.#rows + row >= this.#header.at);
+    const mayBeDamaged = isDamaged(input);
+    const items: SourceItem[] = [];
+    for (const [at, row] of data.entries()) {
+      const line = this.#line++;
+      if (at === broken?.row) {
+        throw new InputError(`has a quotation mark in line ${line} that is not closed, or not doubled within its cell`);
+      }
+      for (const cell of row) if (cell.includes(this.#newline)) this.#line += cell.split(this.#newline).length - 1;
+      // Rows are split at line feeds, so that a file may mix both kinds of line end.
+      if (row.at(-1)?.endsWith("\r") === true) row.push((row.pop() as string).replace(/\r+$/, ""));
+      if (this.#rows++ <= this.#header.at || row.every(isBlank) || this.#isHeader(row)) continue;
+      items.push(itemOf(mayBeDamaged && isDamaged(row.join()) ? DAMAGED : this.#entryOf(row), line));
+    }
+    return items;
+  }
+
+  /** Files that were joined repeat it. */
+  #isHeader(row: Row): boolean {
+    return this.#header.names.every((name, at) => name === (row[at] ?? "").trim());
+  }
+
+  #entryOf(row: Row): ImportEntry | string {
+    const { names } = this.#header;
+    if (row.length < names.length || row.some((cell, at) => !names[at] && !isBlank(cell))) {
+      const cause =
+        row.length === names.length
+          ? "a cell in a column without a name"
+          : `${plural(row.length, "cell")}, and the header has ${names.length}`;
+      return `has ${cause}`;
+    }
+    if (this.key.length === 0) return this.#ownEntry(row);
+    const parts = this.#keyColumns.map((at) => row[at] as string);
+    if (parts.includes(""))
+      return `has an empty ${JSON.stringify(names[this.#keyColumns[parts.indexOf("")] as number])}`;
+    let json = "";
+    for (let at = 0; at < names.length; at++)
+      if (names[at] !== "") json += `,${this.#labels[at]}${JSON.stringify(row[at])}`;
+    return recordEntry(parts, `{${json.slice(1)}}`);
+  }
+
+  #ownEntry(row: Row): ImportEntry | string {
+    const fields: Record<string, unknown> = {};
+    for (const [at, field] of this.#labels.entries()) {
+      const cell = row[at] as string;
+      if (field === "key" || field === "value") fields[field] = cell;
+      else if (field !== "" && !isBlank(cell))
+        fields[field] = field === "expires" && /^\s*\d+\s*$/.test(cell) ? Number(cell) : cell.trim();
+    }
+    return lineEntry(fields, "");
+  }
+
+  #parse(text: string, delimiter: string, isLast: boolean, preview = 0): Papa.ParseResult<string[]> {
+    const parser = new Papa.Parser({ delimiter, newline: this.#newline, preview });
+    return parser.parse(text, 0, !isLast) as Papa.ParseResult<string[]>;
+  }
+
+  #headerOf(head: string): Header {
+    const stated = /^"?sep=(.)"?\s*?[\r\n]/i.exec(head)?.[1];
+    const rows = (stated === undefined ? DELIMITERS : [stated]).flatMap((delimiter) =>
+      this.#parse(head, delimiter, true, HEADER_ROWS_MAX).data.map((row, at): Header => {
+        const names = row.map((name) => name.trim());
+        return { delimiter, at, names: names.slice(0, names.findLastIndex((name) => name !== "") + 1) };
+      }),
+    );
+    const widest = rows.toSorted((a, b) => b.names.length - a.names.length || a.at - b.at);
+    const fitting = widest.filter(({ names }) => !this.#columnsIn(names).includes(-1));
+    // A row of data may have the column's name as a cell, and a title may be that name alone.
+    const first = Math.min(...fitting.filter(({ names }) => names.length > 1).map(({ at }) => at));
+    const header = fitting.find(({ at }) => at === first) ?? fitting[0];
+    if (header !== undefined) return header;
+    const { names = [] } = widest[0] ?? {};
+    if (head.includes("\0")) throw new InputError("is no text: import reads JSON, CSV and TSV, and files with --dir");
+    throw new InputError(
+      names.length > 1 ? this.#misfit(names) : "is neither JSON nor a table with a header (CSV, TSV)",
+    );
+  }
+
+  /** The places of the columns that are needed; -1 for one that is missing. */
+  #columnsIn(names: Row): number[] {
+    const placeOf = (wanted: string): number =>
+      names.includes(wanted)
+        ? names.indexOf(wanted)
+        : names.findIndex((name) => name.toLowerCase() === wanted.toLowerCase());
+    return (this.key.length === 0 ? ["key", "value"] : keyFields(this.key, (name) => placeOf(name) >= 0)).map(placeOf);
+  }
+
+  #misfit(names: Row): string {
+    const table = `is a table (CSV) whose first row has ${namesOf(names)}`;
+    if (this.key.length > 0) return `${table}, and not ${namesOf(this.key)}, which --key names`;
+    return `${table}: give --key COLUMN to store each row under one of its columns, or begin it with the header key,value`;
+  }
+}
+
+function isBlank(cell: string): boolean {
+  return cell.trim() === "";
+}
