@@ -14,7 +14,8 @@ import type { SiblingView } from "../../src/cli/api.js";
 import type { SourceItem } from "../../src/cli/bulk/entry.js";
 import { HttpStore } from "../../src/cli/bulk/http-store.js";
 import { importAll, type ImportOptions } from "../../src/cli/bulk/importer.js";
-import { jsonEntry, readJsonLines } from "../../src/cli/bulk/json-lines.js";
+import { readInput } from "../../src/cli/bulk/input/read-input.js";
+import { jsonEntry } from "../../src/cli/bulk/json-lines.js";
 import { KeyFilter } from "../../src/cli/bulk/key-filter.js";
 import { walk } from "../../src/cli/bulk/walk.js";
 import { HttpClient } from "../../src/cli/http-client.js";
@@ -97,7 +98,7 @@ describe("reading JSON lines", () => {
     const chunks = Array.from({ length: Math.ceil(bytes.length / chunk) }, (_, i) =>
       bytes.subarray(i * chunk, (i + 1) * chunk),
     );
-    return readJsonLines(Readable.from(chunks));
+    return readInput(Readable.from(chunks));
   };
   const reasons = async (text: string | Buffer) =>
     (await collect(lines(text))).flat().map(({ rejected }) => rejected && `${rejected.where}: ${rejected.reason}`);
@@ -114,7 +115,7 @@ describe("reading JSON lines", () => {
     );
     await fc.assert(
       fc.asyncProperty(entries, fc.integer({ min: 3, max: 50 }), async (wanted, chunk) => {
-        const text = wanted.map(({ key, ...entry }) => JSON.stringify(jsonEntry(key, stored(entry)))).join("\n");
+        const text = wanted.map(({ key, ...entry }) => JSON.stringify(jsonEntry(key, [stored(entry)]))).join("\n");
         const found = (await collect(lines(text, chunk))).flat();
         const back = found.map(({ entry }) => ({
           key: entry?.key,
@@ -134,10 +135,13 @@ describe("reading JSON lines", () => {
     expect(values.map(String)).toEqual([`{"x":[1]}`, `{"x":1}`, "null"]);
     const json = "application/json";
     expect(entries.map((entry) => entry?.contentType)).toEqual([json, "application/octet-stream", json]);
-    expect(jsonEntry("a", stored({ value: `{"x":[1]}`, contentType: json }))).toEqual({ key: "a", value: { x: [1] } });
+    expect(jsonEntry("a", [stored({ value: `{"x":[1]}`, contentType: json })])).toEqual({
+      key: "a",
+      value: { x: [1] },
+    });
     // Parsing this one would change it.
     const spaced = { value: `{"x": 1}`, contentType: json };
-    expect(jsonEntry("a", stored(spaced))).toEqual({ key: "a", ...spaced });
+    expect(jsonEntry("a", [stored(spaced)])).toEqual({ key: "a", ...spaced });
   });
 
   test("reports invalid lines with their number and reads the others; empty lines and CRLF are allowed", async () => {
@@ -172,8 +176,11 @@ describe("reading JSON lines", () => {
   });
 
   test("stops at a line that is too long, before it fills the memory", async () => {
-    const endless = readJsonLines(Readable.from([Buffer.alloc(60), Buffer.alloc(60)]), 100);
-    await expect(collect(endless)).rejects.toThrow("a line of more than 100 bytes");
+    const endless = readInput(
+      Readable.from([`{"key":"a","value":"`, "v".repeat(100), "v"].map((text) => Buffer.from(text))),
+      { headBytes: 10, recordCharsMax: 100 },
+    );
+    await expect(collect(endless)).rejects.toThrow("a record of more than 100 characters");
   });
 });
 
@@ -248,7 +255,7 @@ describe("import", () => {
 
   async function importLines(stdin: string, options: Partial<ImportOptions> = {}) {
     const http = new HttpClient(fake.url);
-    const source = readJsonLines(Readable.from([Buffer.from(stdin)]));
+    const source = readInput(Readable.from([Buffer.from(stdin)]));
     const store = new HttpStore(new KvorumApi(http), "b", undefined, [1, 1, 1]);
     return await importAll(store, source, { concurrency: 4, blind: false, ...options }).finally(() => http.close());
   }

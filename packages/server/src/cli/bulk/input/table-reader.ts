@@ -7,7 +7,7 @@ import { DAMAGED, isDamaged } from "./decoder.js";
 import { InputError, namesOf } from "./input-error.js";
 import { keyFields, recordEntry } from "./keys.js";
 
-/** Those with a space come first: where both fit the header, the space belongs to the delimiter. */
+/** Those with a space come first: where both fit the header, spaces before cells are only layout. */
 const DELIMITERS = [", ", "; ", ",", ";", "\t", "|"];
 /** Titles and notes may stand above the header. */
 const HEADER_ROWS_MAX = 30;
@@ -56,8 +56,9 @@ export class TableReader {
   }
 
   push(text: string, isLast: boolean): SourceItem[] {
-    const input = this.#rest + text;
-    const { data, errors, meta } = this.#parse(input, this.#header.delimiter, isLast);
+    const [delimiter = "", space] = this.#header.delimiter;
+    const input = space === undefined ? this.#rest + text : withoutSpaces(this.#rest + text, delimiter);
+    const { data, errors, meta } = this.#parse(input, delimiter, isLast);
     this.#rest = isLast ? "" : input.slice(meta.cursor);
     // An error in the row that the next piece continues may be none.
     const broken = errors.find(({ row = 0 }) => row < data.length && this.#rows + row >= this.#header.at);
@@ -131,6 +132,7 @@ export class TableReader {
     const first = Math.min(...fitting.filter(({ names }) => names.length > 1).map(({ at }) => at));
     const header = fitting.find(({ at }) => at === first) ?? fitting[0];
     if (header !== undefined) return header;
+    if (/^\s*(?:\[\s*)?\{\s*"/m.test(head)) throw new InputError("has other text before its JSON: remove that");
     const { names = [] } = widest[0] ?? {};
     if (head.includes("\0")) throw new InputError("is no text: import reads JSON, CSV and TSV, and files with --dir");
     throw new InputError(
@@ -150,8 +152,13 @@ export class TableReader {
   #misfit(names: Row): string {
     const table = `is a table (CSV) whose first row has ${namesOf(names)}`;
     if (this.key.length > 0) return `${table}, and not ${namesOf(this.key)}, which --key names`;
-    return `${table}: give --key COLUMN to store each row under one of its columns, or begin it with the header key,value`;
+    return `${table}: give --key COLUMN to store each row under one of its columns, or give it the header key,value and no other columns`;
   }
+}
+
+/** Removes the spaces at the beginning of each cell, and leaves what is quoted as it is. */
+function withoutSpaces(text: string, delimiter: string): string {
+  return text.replace(new RegExp(`([${delimiter}\\r\\n]|^(?=[ "])) *("[^"]*(?:""[^"]*)*"?)?`, "g"), "$1$2");
 }
 
 function isBlank(cell: string): boolean {
