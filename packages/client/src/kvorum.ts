@@ -92,12 +92,23 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
 
   /**
    * Changes a bucket's configuration for all programs: default quorums, and whether the cluster keeps siblings or only the newest write
-   * (`lww`).
+   * (`lww`). Only the settings that `change` names are changed. Resolves when a majority of the members has the change on disk, and
+   * those that are up apply it.
    */
   async configure(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
     checkOptions(options);
     const { timeout, signal } = options;
     return at(bucket, this.#transport.setBucketConfig(bucket, change, { timeoutMs: timeout, signal }));
+  }
+
+  /**
+   * Deletes a bucket for all programs: its keys, its settings, and their overwritten values and undo records. This can't be undone. The
+   * name can be used again at once, with the default settings.
+   */
+  async deleteBucket(bucket: string, options: CallOptions = {}): Promise<void> {
+    checkOptions(options);
+    const { timeout, signal } = options;
+    await at(bucket, this.#transport.deleteBucket(bucket, { timeoutMs: timeout, signal }));
   }
 
   /** Closes all connections. Calls that still wait reject with a ClosedError. */

@@ -144,6 +144,10 @@ export class RawClient implements Transport {
     return this.#askAnyone(message, bucketConfigOf, options);
   }
 
+  async deleteBucket(bucket: string, options: CallOptions = {}): Promise<BucketConfig> {
+    return this.#askAnyone({ kind: "client-delete-bucket", bucket: checked(bucket) }, bucketConfigOf, options);
+  }
+
   get cluster(): string {
     return clusterIdText(this.session.clusterId);
   }

@@ -43,6 +43,10 @@ export class TransportAround implements Transport {
     return this.inner.setBucketConfig(bucket, change, options);
   }
 
+  deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig> {
+    return this.inner.deleteBucket(bucket, options);
+  }
+
   close(): Promise<void> {
     return this.inner.close();
   }

@@ -27,7 +27,16 @@ const DEFAULT_CONTENT_TYPE = "application/octet-stream";
 /** The functions of an embedded node that a transport uses. */
 export type EmbeddedApi = Pick<
   NodeApi,
-  "cluster" | "keyOf" | "request" | "get" | "put" | "listKeys" | "listConflicts" | "bucketConfig" | "setBucketConfig"
+  | "cluster"
+  | "keyOf"
+  | "request"
+  | "get"
+  | "put"
+  | "listKeys"
+  | "listConflicts"
+  | "bucketConfig"
+  | "setBucketConfig"
+  | "deleteBucket"
 >;
 
 export interface NodeTransportOptions {
@@ -112,6 +121,11 @@ export class NodeTransport implements Transport {
     const problem = bucketChangeProblem(change, api.bucketConfig(bucket).n);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
     return this.#ask(options, (_, reply) => api.setBucketConfig(bucket, change, reply));
+  }
+
+  async deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig> {
+    checkBucket(bucket);
+    return this.#ask(options, (_, reply) => this.#options.api.deleteBucket(bucket, reply));
   }
 
   close(): Promise<void> {

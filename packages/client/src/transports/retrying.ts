@@ -79,6 +79,10 @@ export class RetryingTransport extends TransportAround {
     return this.#run("write", options, (each) => this.inner.setBucketConfig(bucket, change, each));
   }
 
+  override deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig> {
+    return this.#run("write", options, (each) => this.inner.deleteBucket(bucket, each));
+  }
+
   /** Repeats a read of the inner transport. */
   reading<T>(run: (options: CallOptions) => Promise<T>, options: CallOptions = {}): Promise<T> {
     return this.#run("read", options, run);

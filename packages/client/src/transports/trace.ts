@@ -17,7 +17,15 @@ export const REQUEST_CHANNEL = "kvorum.request";
 
 /** One request. All its events carry the same object, and later events find more fields filled in. */
 export interface RequestTrace {
-  readonly operation: "get" | "put" | "delete" | "list-keys" | "list-conflicts" | "bucket-config" | "set-bucket-config";
+  readonly operation:
+    | "get"
+    | "put"
+    | "delete"
+    | "list-keys"
+    | "list-conflicts"
+    | "bucket-config"
+    | "set-bucket-config"
+    | "delete-bucket";
   readonly bucket: string | undefined;
   readonly key: string | undefined;
   /** `host:port` of the member that was asked last, or `embedded`. */
@@ -83,6 +91,10 @@ export class TracedTransport extends TransportAround {
   override setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig> {
     const run: Traced<BucketConfig> = (trace) => this.inner.setBucketConfig(bucket, change, withTrace(options, trace));
     return watched("set-bucket-config", bucket, run);
+  }
+
+  override deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig> {
+    return watched("delete-bucket", bucket, (trace) => this.inner.deleteBucket(bucket, withTrace(options, trace)));
   }
 }
 

@@ -36,6 +36,8 @@ export interface Transport {
   listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage>;
   bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig>;
   setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig>;
+  /** Resolves with the default settings. */
+  deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig>;
   /** Resolves when all resources are released. Calls that still wait reject. */
   close(): Promise<void>;
 }

@@ -19,6 +19,11 @@ export interface AccessControl extends Authorizer {
   nowMs: () => number;
   /** The members, each with the address that it has published. The node sets this when it is composed. */
   members: () => readonly { readonly instance: number; readonly address: string | undefined }[];
+  /**
+   * Makes a change of tokens on a majority of the members; an urgent one also without. The node sets this when it is
+   * composed.
+   */
+  onQuorum: <T>(make: (done: Reply<T>) => void, reply: Reply<T>, isUrgent: boolean) => void;
   /** By which members know each other; undefined if they don't prove anything. A new member gets it with its welcome. */
   readonly memberKey: Uint8Array | undefined;
   /** Why a node may not join; undefined if it may. `isFinal`: no other member would say otherwise later. */
@@ -45,6 +50,7 @@ export const openAccess: AccessControl & TokenAdmin = {
   isRequired: false,
   nowMs: () => 0,
   members: () => [],
+  onQuorum: (make, reply) => make(reply),
   memberKey: undefined,
   identify: () => everyone,
   joinProblem: () => undefined,

@@ -140,6 +140,11 @@ export class GossipState {
     return isCounted && this.#self.bytes + key.length + value.length <= limits.gossipOriginBytesMax;
   }
 
+  /** How much this node publishes, as a share of what it may: from 0 to 1. */
+  get fullness(): number {
+    return Math.max(this.#self.size / limits.gossipEntriesMax, this.#self.bytes / limits.gossipOriginBytesMax);
+  }
+
   /** Publishes all entries again as a later incarnation, so that peers drop a false claim. `boot` must be on disk. */
   reincarnate(boot: number, mark: Uint8Array): void {
     assert(boot > this.#self.boot, "a boot rises");

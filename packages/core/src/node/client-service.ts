@@ -41,6 +41,8 @@ export function serveClient(
     }
     case "client-bucket":
       return reply(ok(bucketSaid(api.bucketConfig(request.bucket))));
+    case "client-delete-bucket":
+      return api.deleteBucket(request.bucket, answered(reply, bucketSaid));
     case "client-puts":
       return api.putMany(request, timeoutMs, reply);
     case "client-set-bucket": {

@@ -6,6 +6,7 @@ import type { Link } from "../ports/network.js";
 import type { Envelope, GetCommand, Hello, Join, Message, PutCommand } from "../wire/messages.js";
 import { ClientGate, isFromClient } from "./access/client-gate.js";
 import type { Admission } from "./admin/admission.js";
+import type { BucketAdmin } from "./admin/bucket-admin.js";
 import type { DoorReports } from "./admin/door-reports.js";
 import type { RepairAdmin } from "./admin/repair-admin.js";
 import type { RiskReport } from "./admin/risk-report.js";
@@ -47,6 +48,7 @@ export interface DispatcherOptions {
   readonly doorReports: DoorReports;
   readonly admission: Admission;
   readonly repairAdmin: RepairAdmin;
+  readonly bucketAdmin: BucketAdmin;
   /** Why this node accepts no requests, for example because it is stopping. Undefined if it accepts them. */
   readonly refusal: () => Outcome<never> | undefined;
 }
@@ -131,6 +133,9 @@ export class Dispatcher {
       case "report":
         if (isMember) answer(this.#options.doorReports.own(message.topic));
         return;
+      case "facts-kept":
+        if (isMember) this.#options.bucketAdmin.handle(message, answer);
+        return;
       case "reap":
       case "quiescence":
         if (isMember) this.#options.reapService.handle(message, answer);
@@ -142,6 +147,7 @@ export class Dispatcher {
       case "client-conflicts":
       case "client-bucket":
       case "client-set-bucket":
+      case "client-delete-bucket":
       case "client-puts":
       case "client-states":
         return serveClient(
@@ -183,6 +189,7 @@ export class Dispatcher {
       case "quiescence-said":
       case "risk-said":
       case "report-said":
+      case "facts-kept-said":
       case "start-said":
       case "digests-said":
       case "stores-said":
@@ -219,6 +226,7 @@ export class Dispatcher {
     const { environment, membership } = this.#options;
     if (
       message.kind === "gossip" ||
+      message.kind === "facts-kept" ||
       environment.injectedBugs.has("stale-ring-accepted") ||
       membership.memberTable.nameOf(instance) !== undefined
     )

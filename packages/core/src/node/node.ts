@@ -12,7 +12,9 @@ import { FOREIGN_CLUSTER, OWN_PROCESS } from "../wire/handshake.js";
 import type { ClientPuts, ClientPutsSaid } from "../wire/client-messages.js";
 import type { GetCommand, Got, Hello, OperationTag, PutCommand, PutDone } from "../wire/messages.js";
 import { operationTag } from "../wire/operation-tag.js";
+import { AdminQuorum } from "./admin/admin-quorum.js";
 import { Admission } from "./admin/admission.js";
+import { BucketAdmin } from "./admin/bucket-admin.js";
 import { DoorReports } from "./admin/door-reports.js";
 import { Explainer } from "./admin/explainer.js";
 import { MembershipAdmin } from "./admin/membership-admin.js";
@@ -49,6 +51,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
   readonly doorReports: DoorReports;
   readonly valueHistory: MembersHistory;
+  afterDeletion = (_bucket: string, done: () => void): void => done();
   readonly #parts: NodeParts;
   readonly #intake: Intake;
   readonly #coordinator: Coordinator;
@@ -60,6 +63,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   /** Handles the messages that other members and clients send. */
   readonly dispatcher: Dispatcher;
   readonly #membershipAdmin: MembershipAdmin;
+  readonly #bucketAdmin: BucketAdmin;
   #startedAtMs = 0;
   #stopping = false;
 
@@ -77,6 +81,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#lister = lister;
 
     // admin
+    const { facts, bucketSweeper: sweeper } = parts;
+    const quorum = new AdminQuorum({ environment, facts, peers, membership, placements });
+    environment.access.onQuorum = (make, reply, isUrgent) => quorum.change(make, reply, { isUrgent });
+    this.#bucketAdmin = new BucketAdmin({ environment, facts, peers, membership, buckets, sweeper, quorum });
+    sweeper.deleteVersions = (command, done) =>
+      this.put(this.request(command.id, { door: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
     const transferService = new TransferService({ environment, storage, placements, replica, stats });
     this.#explainer = new Explainer({
       environment,
@@ -94,7 +104,14 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       replicaService,
       configured: () => buckets.configured(),
     });
-    this.#membershipAdmin = new MembershipAdmin({ environment, peers, membership, placements, transferService });
+    this.#membershipAdmin = new MembershipAdmin({
+      environment,
+      peers,
+      membership,
+      placements,
+      transferService,
+      quorum,
+    });
     this.#repairAdmin = new RepairAdmin({ environment, peers, membership, antiEntropy });
     this.doorReports = new DoorReports({ environment, peers, membership });
     this.valueHistory = new MembersHistory({ environment, peers, membership, placements, states, replicaService });
@@ -127,6 +144,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       doorReports: this.doorReports,
       admission: new Admission({ environment, membership, peers, table: assignments, boot: parts.boot }),
       repairAdmin: this.#repairAdmin,
+      bucketAdmin: this.#bucketAdmin,
       refusal: () => this.#refusal(),
     });
   }
@@ -139,10 +157,14 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.ringChanged(membership.memberTable.ring);
     if (this.#parts.ended) return;
     this.#parts.boot.begin();
+    this.#parts.catchUpWithOthers();
     membership.start(addresses);
     settleOwnZone(this.#parts);
     keyCount.start(identity.partitions);
     overwritten.start();
+    this.#parts.buckets.start();
+    this.#parts.bucketSweeper.start();
+    this.#bucketAdmin.start();
     this.#parts.handoff.begin();
     antiEntropy.start();
     scrub.start();
@@ -163,6 +185,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   #end(done: () => void): void {
     const { storage, environment } = this.#parts;
     this.#parts.quiet();
+    this.#bucketAdmin.stop();
     // Wait for all flushes first. If the disk had no space for a write, actors are retired, and the record must contain
     // that.
     storage.apply({}, () => {
@@ -274,9 +297,16 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   setBucketConfig(bucket: string, config: api.BucketChange, reply: api.Reply<api.BucketConfig>): void {
-    const { buckets, membership } = this.#parts;
     const answer = this.#intake.enter(reply);
-    if (answer !== undefined) buckets.set(bucket, config, membership.stamp(buckets.stampOf(bucket)), answer);
+    if (answer !== undefined) this.#bucketAdmin.set(bucket, config, answer);
+  }
+
+  deleteBucket(bucket: string, reply: api.Reply<api.BucketConfig>): void {
+    const answer = this.#intake.enter(reply);
+    if (answer === undefined) return;
+    this.#bucketAdmin.delete(bucket, (outcome) =>
+      outcome.ok ? this.afterDeletion(bucket, () => answer(outcome)) : answer(outcome),
+    );
   }
 
   explain(id: Uint8Array, timeoutMs: number, reply: api.Reply<api.Explanation>): void {
@@ -338,7 +368,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const { memberTable } = membership;
     const isKnown = memberTable.isMember(this.self) && !memberTable.isIncomplete && !boot.isInQuestion && clock.isKnown;
     const isWriting = storage.stalledMs < limits.diskStallMs && !storage.isFull;
-    return this.#refusal() === undefined && isKnown && isWriting;
+    return this.#refusal() === undefined && isKnown && isWriting && this.#parts.catchUp.isDone;
   }
 
   /** Requests of clients that have not been answered yet. */

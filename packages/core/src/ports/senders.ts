@@ -39,6 +39,7 @@ const rules: { readonly [K in MessageKind]: readonly [Size, readonly Sender[]] }
   "client-conflicts": clients("small"),
   "client-bucket": clients("small"),
   "client-set-bucket": clients("small"),
+  "client-delete-bucket": clients("small"),
   "client-puts": clients("list"),
   "client-states": clients("small"),
 
@@ -108,6 +109,8 @@ const rules: { readonly [K in MessageKind]: readonly [Size, readonly Sender[]] }
   "risk-said": reply("list"),
   "start-said": reply("small"),
   "report-said": reply("any"),
+  "facts-kept": request("any"),
+  "facts-kept-said": reply("any"),
 };
 
 const allowed = new Map<Sender, AllowedFrames>();

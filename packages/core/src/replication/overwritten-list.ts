@@ -67,6 +67,11 @@ export class OverwrittenList {
     return this.#count;
   }
 
+  /** The `at` of the newest value. */
+  get lastAt(): number {
+    return this.#lastAt;
+  }
+
   get kiB(): number {
     return this.#kiB;
   }
@@ -98,6 +103,16 @@ export class OverwrittenList {
       if ((this.#times[this.#first] as number) >= ms * PARTS_OF_MS) return;
       this.#removeFirst(remove);
     }
+  }
+
+  /** Forgets a value that the caller removes from the disk. Returns false if the slot has a value that was added after `lastAt`. */
+  drop(hash: bigint, slot: number, lastAt: number): boolean {
+    for (let at = this.#newestOf(hash); at >= this.#first; at = (this.#older[at] as number) - 1) {
+      if (this.#hashes[at] !== hash || this.#slots[at] !== slot || this.#sizes[at] === 0) continue;
+      if ((this.#times[at] as number) > lastAt) return false;
+      this.#forget(at);
+    }
+    return true;
   }
 
   #isAllowed(nowMs: number): boolean {

@@ -119,6 +119,11 @@ export const clientCodecs: { readonly [K in (ClientRequest | ClientReply)["kind"
       return { kind: "client-set-bucket", bucket, r, w, conflicts, ttl };
     },
   },
+  "client-delete-bucket": {
+    number: 112,
+    write: (writer, message) => writer.string(message.bucket),
+    read: (reader) => ({ kind: "client-delete-bucket", bucket: reader.string() }),
+  },
   "client-bucket-said": {
     number: 86,
     write(writer, message) {

@@ -86,6 +86,12 @@ export interface ClientSetBucket {
   readonly ttl: number | null | undefined;
 }
 
+/** Deletes a bucket's keys and settings. The answer has the default settings. */
+export interface ClientDeleteBucket {
+  readonly kind: "client-delete-bucket";
+  readonly bucket: string;
+}
+
 export interface ClientBucketSaid {
   readonly kind: "client-bucket-said";
   readonly n: number;
@@ -141,5 +147,12 @@ export interface ClientPutsSaid {
   readonly receipts: readonly PutReceipt[];
 }
 
-export type ClientRequest = ClientList | ClientConflicts | ClientBucket | ClientSetBucket | ClientPuts | ClientStates;
+export type ClientRequest =
+  | ClientList
+  | ClientConflicts
+  | ClientBucket
+  | ClientSetBucket
+  | ClientDeleteBucket
+  | ClientPuts
+  | ClientStates;
 export type ClientReply = ClientListed | ClientConflictsListed | ClientBucketSaid | ClientPutsSaid | ClientStatesSaid;

@@ -3,6 +3,7 @@
  * describes the layouts.
  */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
+import { adminCodecs } from "./admin-codecs.js";
 import { clientCodecs } from "./client-codecs.js";
 import { greetingCodecs } from "./greeting/greeting-codecs.js";
 import { hintCodecs } from "./hint-codecs.js";
@@ -347,6 +348,7 @@ const codecs: { readonly [K in MessageKind]: MessageCodec<K> } = {
   ...clientCodecs,
   ...exchangeCodecs,
   ...reapCodecs,
+  ...adminCodecs,
   ...sharedCodecs,
 };
 

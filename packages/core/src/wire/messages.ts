@@ -2,6 +2,7 @@
 import type { Failure } from "../base/failure.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import type { Trace } from "../base/trace.js";
+import type { AskFactsKept, FactsKeptSaid } from "./admin-messages.js";
 import type { ClientReply, ClientRequest } from "./client-messages.js";
 import type { Hello, Proof, Refused } from "./greeting/greeting-messages.js";
 import type { HintRequest } from "./hint-messages.js";
@@ -370,6 +371,8 @@ export type Message =
   | ExchangeReply
   | ReapRequest
   | ReapReply
+  | AskFactsKept
+  | FactsKeptSaid
   | AskReport
   | ReportSaid
   | AskRisk

@@ -325,6 +325,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     ...{ cursor: text, total: natural },
   }),
   "client-bucket": fc.record({ kind: kind("client-bucket"), bucket: text }),
+  "client-delete-bucket": fc.record({ kind: kind("client-delete-bucket"), bucket: text }),
   "client-set-bucket": fc.record({
     kind: kind("client-set-bucket"),
     ...{ bucket: text, r: quorum, w: quorum },
@@ -370,6 +371,8 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
   "start-said": fc.record({ kind: kind("start-said"), answer: fc.constantFrom(...startAnswers) }),
   report: fc.record({ kind: kind("report"), topic: text }),
   "report-said": fc.record({ kind: kind("report-said"), json: text }),
+  "facts-kept": fc.record({ kind: kind("facts-kept"), deleted: list(text) }),
+  "facts-kept-said": fc.record({ kind: kind("facts-kept-said"), stamp: u48, unfinished: list(text) }),
   risk: fc.record({ kind: kind("risk") }),
   "risk-said": fc.record({
     ...{ kind: kind("risk-said"), upMs: natural, filling: list(u16), damaged: natural, hints: natural },

@@ -4,6 +4,7 @@
  */
 import type { Readable } from "node:stream";
 import type {
+  BucketChange,
   BucketConfig,
   ClusterView,
   ConflictPage,
@@ -151,6 +152,14 @@ export class KvorumApi {
   /** How a bucket is configured. */
   bucket(bucket: string): Promise<BucketConfig> {
     return this.json(`/v1/buckets/${bucketSegment(bucket)}`);
+  }
+
+  setBucket(bucket: string, change: BucketChange): Promise<BucketConfig> {
+    return this.submit("PUT", `/v1/buckets/${bucketSegment(bucket)}`, change);
+  }
+
+  async deleteBucket(bucket: string): Promise<void> {
+    expect(await this.http.send({ method: "DELETE", path: `/v1/buckets/${bucketSegment(bucket)}` }), 204);
   }
 
   cluster(): Promise<ClusterView> {

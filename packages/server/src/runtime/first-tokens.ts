@@ -58,7 +58,7 @@ function add(
   about: Pick<TokenRecord, "kind" | "name" | "rights" | "buckets" | "expiresAtMs">,
 ): Promise<void> {
   const record = { ...about, id: tokenIdOf(text) as string, hash: hashOfToken(primitives, text) };
-  return kept((done) => access.addToken(record, ({ ok }) => done(ok)));
+  return kept((done) => access.addOwnToken(record, ({ ok }) => done(ok)));
 }
 
 function kept(write: (done: (isKept: boolean) => void) => void): Promise<void> {

@@ -197,6 +197,11 @@ export class FakeNode implements NodeApi {
     reply(ok(this.config));
   }
 
+  deleteBucket(_bucket: string, reply: Reply<BucketConfig>): void {
+    this.config = { n: 3, r: "quorum", w: "quorum", conflicts: "siblings" };
+    reply(ok(this.config));
+  }
+
   explain(id: Uint8Array, _timeoutMs: number, reply: Reply<Explanation>): void {
     this.explained.push(Buffer.from(id).toString());
     const replica = {

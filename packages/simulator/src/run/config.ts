@@ -26,6 +26,8 @@ export interface RunConfig extends WorldShape {
   readonly ownShare?: number;
   /** Of the clients, how many load new keys, several at once. */
   readonly batchShare?: number;
+  /** How many administrators change the settings of a bucket meanwhile (workload/administrators.ts). */
+  readonly administrators?: number;
   /** One member sends invalid messages to the others (run/erring.ts). */
   readonly errs?: boolean;
   /** One more member joins when the clients have finished. */
@@ -75,6 +77,7 @@ function drawAny(rng: Rng): RunConfig {
     briefShare: rng.fork("brief").pick([0, 0, 0.1, 0.3]),
     ownShare: rng.fork("own").pick([0, 0, 0.5, 1]),
     batchShare: rng.fork("batches").pick([0, 0, 0.3]),
+    administrators: rng.fork("administrators").pick([0, 0, 0, 1, 3]),
     lateJoin: rng.chance(0.2),
   };
 }

@@ -6,6 +6,7 @@ import { limits, type InjectedBug, type Primitives } from "@kvorum/core";
 import type { Story } from "../story.js";
 import { watchForBugs } from "../check/bugs.js";
 import { Judge } from "../check/judge.js";
+import { Administrators } from "../workload/administrators.js";
 import { Clients } from "../workload/clients.js";
 import { SimulatedWorld } from "../world/simulated-world.js";
 import { Atlas } from "./atlas.js";
@@ -28,6 +29,8 @@ const CLIENTS_END_MS = 120_000;
 const SETTLE_MS = 60_000;
 const CONVERGE_MS = 120_000;
 const QUIET_MS = 500;
+/** Within this time, a change of settings that has begun is answered and gossiped. */
+const LAST_CHANGE_MS = 3_000;
 /** The healers are asked to make the judged keys equal. Those that an erring member has spoiled take some rounds more. */
 const SPOILED_QUIET_MS = 10_000;
 /** No member waits longer than this for the confirmation of a state that it sent. */
@@ -43,6 +46,7 @@ class Run {
   readonly judge: Judge;
   readonly injector: Injector;
   readonly violations = new Violations();
+  readonly #administrators: Administrators | undefined;
   readonly #isFounded: boolean;
   readonly #erring: ErringMember | undefined;
 
@@ -58,6 +62,9 @@ class Run {
     options.story?.follow(this.world);
     if (this.#isFounded && config.errs === true) this.#erring = new ErringMember(this.world, workload);
     this.clients = new Clients(this.world, this.#erring?.judged ?? workload, this.#erring?.name);
+    // A member that errs can falsify what the others publish.
+    if (this.#isFounded && config.errs !== true && (config.administrators ?? 0) > 0)
+      this.#administrators = new Administrators(this.world, (...violation) => this.violations.report(...violation));
     this.judge = new Judge(this.world, config, this.clients, this.#erring?.holds);
     this.injector = new Injector(this.world, plan, new Atlas(this.world, leastCopies(script), isSloppy(script)));
   }
@@ -88,6 +95,7 @@ class Run {
   #act(): void {
     this.clients.start();
     this.#erring?.start();
+    this.#administrators?.start(this.script.config.administrators ?? 0);
     const isOver = (): boolean => this.clients.finished && this.#erring?.clients.finished !== false;
     if (!this.world.until(isOver, this.script.config.activeMs + CLIENTS_END_MS)) {
       this.violations.report("clients-end", "a client still waits for something that must have answered or timed out");
@@ -98,6 +106,7 @@ class Run {
     const { world } = this;
     this.injector.stop();
     this.#erring?.stop();
+    this.#administrators?.stop();
     world.healAll();
     for (const name of world.standing) world.start(name);
     if (!world.untilSettled(SETTLE_MS)) this.violations.report("settles", unsettled(world));
@@ -115,6 +124,8 @@ class Run {
     world.run(this.#erring === undefined ? QUIET_MS : SPOILED_QUIET_MS);
     // A repair that a fault swallowed counts as in flight until its sender gives it up.
     world.until(() => world.standing.every((name) => (world.node(name)?.statesInFlight ?? 0) === 0), GIVEN_UP_MS);
+    if (this.#administrators !== undefined) world.run(LAST_CHANGE_MS);
+    this.#administrators?.checker.end();
     this.violations.list.push(...judge.verdict());
     for (const what of this.#erring?.unusable() ?? []) this.violations.report("what-was-spoiled-can-be-replaced", what);
   }

@@ -8,6 +8,7 @@ import { reaping } from "./reaping.js";
 import { repair } from "./repair.js";
 import { rings } from "./rings.js";
 import type { Scenario } from "./scenario.js";
+import { settings } from "./settings.js";
 
 export const scenarios: readonly Scenario[] = [
   ...acknowledgements,
@@ -18,4 +19,5 @@ export const scenarios: readonly Scenario[] = [
   ...reaping,
   ...repair,
   ...rings,
+  ...settings,
 ];

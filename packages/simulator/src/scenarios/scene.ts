@@ -61,6 +61,9 @@ export class Scene {
     watchForBugs(this.world, (violation) => this.#thrown.push(violation));
   }
 
+  /** For checkers that only some scenarios use. */
+  readonly report = (invariant: string, what: string): void => void this.#thrown.push({ invariant, what });
+
   // ── Clients ──
 
   put(node: string, key: string, manner: Manner = {}): Operation {

@@ -41,8 +41,12 @@ function tellOf(name: KeyName, what: string, resolved: Resolved): void {
   }
 }
 
-export async function setBucket(name: string, config: Partial<Omit<BucketConfig, "ttl">> & { ttl: number | null }) {
+export async function setBucket(name: string, config: Partial<Omit<BucketConfig, "ttl"> & { ttl: number | null }>) {
   await send("PUT", path("v1", "buckets", name), { headers: JSON_TYPE, body: JSON.stringify(config) });
+}
+
+export async function deleteBucket(name: string): Promise<void> {
+  await send("DELETE", path("v1", "buckets", name));
 }
 
 /** Deletes all keys, a page at a time. `told`: how many are gone so far. */

@@ -19,7 +19,8 @@ const DEFAULT = { r: "quorum", w: "quorum", conflicts: "siblings", ttl: undefine
 
 export function BucketSettings({ bucket, close, changed }: Props) {
   const [error, setError] = useState<Error>();
-  const { r, w, conflicts, ttl } = bucket?.config ?? DEFAULT;
+  // The settings that the dialog has shown. Only those that differ from them are sent, so that changes of others stay.
+  const [{ r, w, conflicts, ttl }] = useState(bucket?.config ?? DEFAULT);
   const submit = async (form: FormData): Promise<void> => {
     const name = bucket?.name ?? typed(form, "name");
     const life = typed(form, "ttl");
@@ -29,7 +30,12 @@ export function BucketSettings({ bucket, close, changed }: Props) {
     const kind = typed(form, "conflicts") === "lww" ? "lww" : "siblings";
     try {
       const quorums = { r: quorumOf(typed(form, "r")), w: quorumOf(typed(form, "w")) };
-      await setBucket(name, { ...quorums, conflicts: kind, ttl: seconds || null });
+      await setBucket(name, {
+        ...(quorums.r !== r && { r: quorums.r }),
+        ...(quorums.w !== w && { w: quorums.w }),
+        ...(kind !== conflicts && { conflicts: kind }),
+        ...((seconds || undefined) !== ttl && { ttl: seconds || null }),
+      });
       tell({ done: bucket === undefined ? `Made the bucket ${name}.` : `Changed the bucket ${name}.` });
       changed();
       close();

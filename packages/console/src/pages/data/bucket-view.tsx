@@ -6,6 +6,7 @@ import { useResource } from "../../data/resource.js";
 import { Empty, Loading, Trouble } from "../../parts/states.js";
 import { duration } from "../../parts/time.js";
 import { BucketSettings } from "./bucket-settings.js";
+import { DeleteBucket } from "./delete-bucket.js";
 import { EmptyBucket } from "./empty-bucket.js";
 import { useKeySearch, type KeySearch } from "./key-search.js";
 import { NewKey } from "./new-key.js";
@@ -13,7 +14,7 @@ import type { BucketConfig } from "./types.js";
 
 export function BucketView({ bucket, changed }: { readonly bucket: string; readonly changed: () => void }) {
   const prefix = route.value.query.get("prefix") ?? "";
-  const [open, setOpen] = useState<"settings" | "empty" | "key">();
+  const [open, setOpen] = useState<"settings" | "empty" | "delete" | "key">();
   const config = useResource((signal) => get<BucketConfig>(path("v1", "buckets", bucket), { signal }), [bucket]);
   const search = useKeySearch(bucket, prefix);
   const close = (): void => setOpen(undefined);
@@ -37,12 +38,16 @@ export function BucketView({ bucket, changed }: { readonly bucket: string; reado
           <button type="button" class="btn danger" onClick={() => setOpen("empty")}>
             Empty it…
           </button>
+          <button type="button" class="btn danger" onClick={() => setOpen("delete")}>
+            Delete it…
+          </button>
         </div>
       </header>
       {open === "settings" && config.value !== undefined && (
         <BucketSettings bucket={{ name: bucket, config: config.value }} close={close} changed={isChanged} />
       )}
       {open === "empty" && <EmptyBucket bucket={bucket} close={close} changed={isChanged} />}
+      {open === "delete" && <DeleteBucket bucket={bucket} close={close} changed={changed} />}
       {open === "key" && <NewKey bucket={bucket} close={close} />}
       <label class="prefix">
         <span class="dim">Keys that begin with</span>

@@ -32,7 +32,11 @@ export interface AccessOptions {
   readonly memberKey: Uint8Array | undefined;
 }
 
+type NewToken = Parameters<TokenAdmin["addToken"]>[0];
+
 const REQUIRED = Uint8Array.of(FACT_VERSION, 1);
+/** Records of tokens stay for ever. The rest of a member's room for facts is kept for revocations and other changes. */
+const FULLNESS_MAX = 0.5;
 const NO_HASH = new Uint8Array(TOKEN_HASH_BYTES);
 
 export class Access implements AccessControl, TokenAdmin {
@@ -44,6 +48,7 @@ export class Access implements AccessControl, TokenAdmin {
   #isRequired: boolean;
   nowMs: () => number = () => 0;
   members: AccessControl["members"] = () => [];
+  onQuorum: AccessControl["onQuorum"] = (make, reply) => make(reply);
   /** Undefined if members need not prove anything. */
   readonly proofs: MemberProofs | undefined;
 
@@ -149,19 +154,31 @@ export class Access implements AccessControl, TokenAdmin {
     return usable.sort((a, b) => (a.name === b.name ? a.createdAtMs - b.createdAtMs : a.name < b.name ? -1 : 1));
   }
 
-  addToken(token: Omit<TokenRecord, "createdAtMs" | "revokedAtMs" | "usedBy">, reply: Reply<TokenRecord>): void {
+  addToken(token: NewToken, reply: Reply<TokenRecord>): void {
+    this.onQuorum((done) => this.addOwnToken(token, done), reply, false);
+  }
+
+  /** Answers when the token is on this member's disk: for the tokens that it creates at its start, when it may be alone. */
+  addOwnToken(token: NewToken, reply: Reply<TokenRecord>): void {
     const record = { ...token, createdAtMs: this.nowMs(), revokedAtMs: 0, usedBy: 0 };
     const usable = this.tokens();
     const isTaken = usable.some(({ name, kind }) => kind === "access" && token.kind === kind && name === token.name);
     if (isTaken) return reply(fail("bad-parameter", `there is a token named ${token.name}; revoke it first`));
     if (usable.length >= limits.tokensMax)
       return reply(fail("bad-parameter", `there are ${usable.length} tokens, and no more can be; revoke some`));
+    if (this.#options.facts.gossip.fullness > FULLNESS_MAX)
+      return reply(fail("bad-parameter", "this member has created as many tokens as it can keep; ask another member"));
     const problem = tokenProblem(record);
     if (problem !== undefined) return reply(fail("bad-parameter", problem));
     this.#publish(record, (isKept) => reply(isKept ? ok(record) : NOT_KEPT));
   }
 
+  /** Without a majority the caller gets an error, but the members that can be reached refuse the token all the same. */
   revokeTokens(name: string, reply: Reply<number>): void {
+    this.onQuorum((done) => this.#revoke(name, done), reply, true);
+  }
+
+  #revoke(name: string, reply: Reply<number>): void {
     const found = this.tokens().filter((record) => record.name === name || record.id === name);
     if (found.length === 0) return reply(fail("not-found", "no token has this name or id"));
     let open = found.length;

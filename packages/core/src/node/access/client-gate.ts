@@ -21,6 +21,7 @@ const needs: { readonly [K in FromClient["kind"]]: Needs } = {
   "client-conflicts": "list",
   "client-bucket": "read",
   "client-set-bucket": "configure",
+  "client-delete-bucket": ["configure", "write"],
   "client-puts": "write",
   "client-states": ["list", "read"],
 };
@@ -62,7 +63,7 @@ export class ClientGate {
     const bucket = this.#bucketOf(message);
     const refusal = refusalOf(caller, needs[message.kind], bucket);
     if (refusal !== undefined) return this.#refuse(refusal, message, from);
-    if (message.kind === "client-set-bucket")
+    if (message.kind === "client-set-bucket" || message.kind === "client-delete-bucket")
       this.#log("info", "audit", { door: "peer", by: caller?.name, name: from.name, message: message.kind, bucket });
     return message;
   }

@@ -16,6 +16,7 @@ import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { TransferService } from "../rebalancing/transfer-service.js";
 import type { Peers } from "../rpc/peers.js";
+import type { AdminQuorum } from "./admin-quorum.js";
 
 /** How long members may take to report how much data they have. */
 const WEIGH_MS = 10_000;
@@ -30,6 +31,7 @@ export interface MembershipAdminOptions {
   readonly membership: Membership;
   readonly placements: Placements;
   readonly transferService: TransferService;
+  readonly quorum: AdminQuorum;
 }
 
 export class MembershipAdmin {
@@ -47,10 +49,14 @@ export class MembershipAdmin {
   }
 
   /**
-   * Records that the member shall leave, and answers when this is on disk. The member then moves its data to the others
-   * and ends.
+   * Records that the member shall leave, and answers when a majority has this on disk. The member then moves its data to
+   * the others and ends.
    */
   leave(name: string, reply: Reply<ChangeView>): void {
+    this.#options.quorum.change((done) => this.#leave(name, done), reply);
+  }
+
+  #leave(name: string, reply: Reply<ChangeView>): void {
     const change = { change: "leave", name } as const;
     const problem = this.#problemOf(change);
     if (problem !== undefined) return reply(problem);
@@ -63,8 +69,17 @@ export class MembershipAdmin {
     });
   }
 
-  /** Removes a member, and answers when this is on disk. With `force`, the member may still be alive. */
+  /**
+   * Removes a member. That is how a cluster whose majority is dead gets a new one, so members that are seen to be down
+   * do not count. With `force`, the member may still be alive, and no other has to answer.
+   */
   remove(name: string, force: boolean, reply: Reply<RemovalView>): void {
+    const { membership, quorum } = this.#options;
+    const counts = (other: string): boolean => !force && other !== name && membership.seemsOf(other) !== "down";
+    quorum.change((done) => this.#remove(name, force, done), reply, { counts });
+  }
+
+  #remove(name: string, force: boolean, reply: Reply<RemovalView>): void {
     const { membership } = this.#options;
     const change = { change: "remove", name } as const;
     const problem = this.#problemOf(change);

@@ -329,6 +329,8 @@ export interface ValueHistory {
 
 export interface NodeApi {
   readonly doorReports: Reports;
+  /** Lets a door remove what it keeps about a bucket. The deletion is answered when it calls `done`. */
+  afterDeletion?: (bucket: string, done: () => void) => void;
   readonly valueHistory: ValueHistory;
   /** The address of a key. The caller must have checked both names (base/names.ts). */
   keyOf(bucket: string, key: string): KeyId;
@@ -375,6 +377,8 @@ export interface NodeApi {
   bucketConfig(bucket: string): BucketConfig;
   /** Answers when the change is on this node's disk. Gossip then tells the other members. */
   setBucketConfig(bucket: string, config: BucketChange, reply: Reply<BucketConfig>): void;
+  /** Deletes the bucket's keys and settings. Answers with the default settings, when a majority of members has the change. */
+  deleteBucket(bucket: string, reply: Reply<BucketConfig>): void;
 
   /** Returns the state of the key on every replica. Changes nothing. */
   explain(id: Uint8Array, timeoutMs: number, reply: Reply<Explanation>): void;

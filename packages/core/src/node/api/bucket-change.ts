@@ -1,10 +1,22 @@
-/** Checks the settings of a bucket for requests that do not use HTTP. The HTTP server checks its own. */
+/** The settings of a bucket, and their check for gossiped facts and for requests that do not use HTTP, which has its own. */
 import { quorumArgProblem } from "../../base/quorum-arg.js";
 import { ttlProblem } from "../../base/ttl.js";
 import type { BucketChange } from "./api.js";
 
+/** Every setting of a bucket, with its default. Members store and merge each one by its name here. */
+export const defaultBucketSettings: Required<BucketChange> = {
+  r: "quorum",
+  w: "quorum",
+  conflicts: "siblings",
+  ttl: null,
+};
+
+export function isSettingName(name: string): boolean {
+  return Object.hasOwn(defaultBucketSettings, name);
+}
+
 /** `n` may be there, because the configuration that a program has read contains it. It changes nothing. */
-const NAMES: readonly string[] = ["n", "r", "w", "conflicts", "ttl"];
+const NAMES: readonly string[] = ["n", ...Object.keys(defaultBucketSettings)];
 
 /**
  * Says what is wrong with the change; undefined if it is valid. `n` is the cluster's number of replicas, if the caller

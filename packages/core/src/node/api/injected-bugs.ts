@@ -35,6 +35,8 @@ export const injectedBugs = {
     "members that have just started and whose clocks disagree compute expiries by the earlier clock (I81)",
   "reaped-early":
     "a tombstone is removed though a member is away, and without asking whether older states are in flight (I50)",
+  "settings-published-whole": "a member that changes one setting of a bucket publishes all from its own copy (I230)",
+  "admin-change-on-one-disk": "a member acknowledges an administrative change when it is on its own disk (I231)",
   "gossip-resurrects": "a removed member is a member again as soon as gossip brings a heartbeat of it (CASSANDRA-5216)",
   "old-copy-believed":
     "a member that was started from an old copy of its folder does not ask the others about it, and ignores what their gossip says of it (I55)",

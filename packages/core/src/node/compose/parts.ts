@@ -1,5 +1,6 @@
 /** Creates all parts of a node and connects them. It also contains what one part must do when something happens in another one. */
 import type { KeyId } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
 import { Forest } from "../../merkle/forest.js";
 import type { Network } from "../../ports/network.js";
 import type { QueuedHint } from "../../replication/hint-queue.js";
@@ -16,6 +17,7 @@ import { Hints } from "../handoff/hints.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { Backlog } from "../membership/backlog-report.js";
 import { Buckets } from "../membership/buckets.js";
+import { CatchUp } from "../membership/catch-up.js";
 import { ClusterClock } from "../membership/cluster-clock.js";
 import type { FactStore } from "../membership/fact-store.js";
 import { Membership } from "../membership/membership.js";
@@ -26,6 +28,7 @@ import { Departure } from "../rebalancing/departure.js";
 import { Rebalancing } from "../rebalancing/rebalancing.js";
 import { Actors, type BootRecord } from "../replica/actors.js";
 import type { BucketTags } from "../replica/bucket-tags.js";
+import { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { KeyCount } from "../replica/key-count.js";
 import { OverwrittenValues } from "../replica/overwritten-values.js";
 import { PartitionStats } from "../replica/partition-stats.js";
@@ -37,6 +40,7 @@ import { Budget } from "../rpc/budget.js";
 import { Calls } from "../rpc/calls.js";
 import { Deadlines } from "../rpc/deadlines.js";
 import { Peers } from "../rpc/peers.js";
+import { BucketSweeper } from "../tombstones/bucket-sweeper.js";
 import { ReapService } from "../tombstones/reap-service.js";
 import { ReapTime } from "../tombstones/reap-time.js";
 import { Reaper } from "../tombstones/reaper.js";
@@ -80,6 +84,9 @@ export class NodeParts {
   readonly membership: Membership;
   readonly placements: Placements;
   readonly buckets: Buckets;
+  readonly catchUp: CatchUp;
+  readonly deleted: DeletedBuckets;
+  readonly bucketSweeper: BucketSweeper;
   readonly actors: Actors;
   readonly states: States;
   readonly stats: PartitionStats;
@@ -130,7 +137,14 @@ export class NodeParts {
 
     // membership
     const starts = startsToReport(options.boot, options.start);
-    this.buckets = new Buckets(primitives, facts, identity.replicas);
+    this.buckets = new Buckets({
+      environment,
+      facts,
+      stamp: (floor) => membership.stamp(floor),
+      needsMirrors: () => memberTable.members().some(({ instance }) => facts.isEarlier(instance)),
+      onDeleted: (bucket) => this.bucketSweeper.add(bucket),
+    });
+    this.catchUp = new CatchUp(clock, facts, () => membership.spread());
     this.membership = new Membership({
       environment,
       clock,
@@ -140,7 +154,6 @@ export class NodeParts {
       backlog: () => this.#backlog(),
       diskStalledMs: () => storage.stalledMs,
       onRing: (ring) => this.ringChanged(ring),
-      onBucket: (key, value, by) => this.buckets.heard(key, value, by),
       onAssignments: (name, digest) => this.rebalancing.assignmentSync.gossiped(name, digest),
       onRival: () => this.boot.disown(refusals.copied(self)),
       onFalseClaim: (boot) => this.boot.contradict(boot),
@@ -157,7 +170,8 @@ export class NodeParts {
     // replica
     this.actors = new Actors(identity.instance, options.boot.boot, options.boot.floor, injectedBugs);
     this.states = new States(primitives, identity.secret);
-    this.stats = new PartitionStats(primitives);
+    this.deleted = new DeletedBuckets(this.states, buckets);
+    this.stats = new PartitionStats(primitives, this.deleted.unswept);
     this.trees = new TreeKeeper({
       clock,
       storage,
@@ -165,9 +179,9 @@ export class NodeParts {
       forest: new Forest(Math.log2(identity.partitions)),
       isOwned: (partition) => placements.isOwner(partition),
     });
-    const { actors, states, stats, trees } = this;
+    const { actors, states, stats, trees, deleted } = this;
     const modeOf = buckets.modeOf.bind(buckets);
-    this.overwritten = new OverwrittenValues({ environment, storage, states, modeOf, placements });
+    this.overwritten = new OverwrittenValues({ environment, storage, states, modeOf, placements, deleted });
     this.replica = new Replica({
       primitives,
       storage,
@@ -177,6 +191,7 @@ export class NodeParts {
       tags,
       trees,
       overwritten: this.overwritten,
+      deleted,
       injectedBugs,
       epochs,
       placements,
@@ -233,6 +248,10 @@ export class NodeParts {
       time: reapTime,
       service: this.reapService,
     });
+
+    const { overwritten } = this;
+    this.bucketSweeper = new BucketSweeper({ environment, storage, replica, stats, tags, deleted, overwritten });
+    buckets.load();
 
     // anti-entropy
     this.antiEntropy = new AntiEntropy({
@@ -307,6 +326,11 @@ export class NodeParts {
     this.departure.ringChanged();
   }
 
+  /** Lets requests wait until this node has heard what it has missed. */
+  catchUpWithOthers(): void {
+    if (this.membership.memberTable.members().length > 1) this.catchUp.begin();
+  }
+
   /** Ends all background work, and tells the operator why the node cannot continue. */
   end(kind: "storage" | "identity" | "copy", reason: string): void {
     this.ended = true;
@@ -329,6 +353,7 @@ export class NodeParts {
     this.antiEntropy.stop();
     this.recordRepair.stop();
     this.reaper.stop();
+    this.bucketSweeper.stop();
   }
 
   /**
@@ -348,6 +373,8 @@ export class NodeParts {
     // This process was paused. Messages that arrived in the meantime are handled only now, and may be older than any
     // message should be.
     if (lateMs > settings.messageLifeMs / 2) this.epochs.stalled(clock.monotonicMs());
+    if (lateMs > limits.clockWaitMs) this.catchUpWithOthers();
+    this.buckets.checkMirrors();
     this.boot.ask();
   }
 

@@ -36,6 +36,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
     assignments,
     replica,
     states,
+    deleted: parts.deleted,
     stats,
     hints,
     overwritten,
@@ -43,7 +44,17 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
   const shortService = new ShortService({ placements, assignments, replica, states });
   const coordinator = coordinatorOf(parts, shortService);
   const requestLog = new RequestLog({ self, clock, log, primitives, deadlines });
-  const intake = new Intake({ clock, settings, placements, budget, storage, requestLog, faults, refusal });
+  const intake = new Intake({
+    clock,
+    catchUp: parts.catchUp,
+    settings,
+    placements,
+    budget,
+    storage,
+    requestLog,
+    faults,
+    refusal,
+  });
   const listing = { self, identity, clock, primitives, peers, membership, placements };
   const lister = new KeyLister(listing, replicaService, (id, deadlineAtMs, done) => {
     const request = intake.request(id, { door: "node", timeoutMs: deadlineAtMs - clock.monotonicMs() });
@@ -123,6 +134,7 @@ function generalWayOf(parts: NodeParts): { readonly reading: ReadParts; readonly
       buckets,
       replica,
       states,
+      deleted: parts.deleted,
       readRepair,
       repairWaits,
     },

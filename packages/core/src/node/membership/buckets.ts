@@ -1,130 +1,246 @@
-/** The settings of buckets. Members gossip them as facts, and the newest fact by its stamp applies on every member. */
-import { fail, ok } from "../../base/failure.js";
+/** The settings and deletions of buckets that are in force on this node, and the changes that it makes to them. */
+import { fail, ok, type Outcome } from "../../base/failure.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { BucketNames } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import type { Primitives } from "../../base/primitives.js";
-import { STAYS } from "../../base/ttl.js";
+import { SYSTEM_BUCKET } from "../../base/names.js";
+import type { StorageError } from "../../ports/storage.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import type { BucketChange, BucketConfig, Reply } from "../api/api.js";
+import { defaultBucketSettings } from "../api/bucket-change.js";
+import type { Environment } from "../environment.js";
+import { entryOf, isNewer, mergeEntries, NO_ENTRY, valuesOf, type BucketEntry } from "./bucket-entry.js";
+import { BucketFacts } from "./bucket-facts.js";
 import type { FactStore } from "./fact-store.js";
-import { bucketPrefix, decodeBucketFact, encodeBucketFact, factProblem, type BucketFact } from "./facts.js";
+import type { BucketFact } from "./facts.js";
 
-/** With the instance that published it. */
-interface AuthoredFact extends BucketFact {
-  readonly by: number;
+export interface BucketsOptions {
+  readonly environment: Environment;
+  readonly facts: FactStore;
+  /** A new stamp above `floor`. */
+  readonly stamp: (floor: Stamp) => Stamp;
+  /** Whether a member runs a release that knows only facts with all settings of a bucket. */
+  readonly needsMirrors: () => boolean;
+  /** Called when this node learns of a deletion, and for each one that it knows at its start. */
+  readonly onDeleted: (bucket: string) => void;
 }
 
-const DEFAULT_QUORUMS = { r: "quorum", w: "quorum" } as const;
-
-/** Two equal stamps are ordered by instance, so that all members choose the same fact. */
-function isNewer(a: AuthoredFact, b: AuthoredFact): boolean {
-  return a.stamp > b.stamp || (a.stamp === b.stamp && a.by > b.by);
-}
+/** Returns this member's new entry, given the one that changes nothing. */
+type Edit = (entry: BucketEntry) => Outcome<BucketEntry>;
 
 export class Buckets {
-  readonly #facts = new Map<string, AuthoredFact>();
-  /** For each bucket, the last stamp that this node has given. */
-  readonly #set = new Map<string, Stamp>();
+  readonly #options: BucketsOptions;
+  readonly #facts: BucketFacts;
   readonly #names: BucketNames;
+  readonly #default: BucketConfig;
+  readonly #configs = new Map<string, BucketConfig>();
+  readonly #deletedAt = new Map<string, Stamp>();
+  /** The buckets whose entry is being written, with the edits that wait for that. */
+  readonly #turns = new Map<string, (() => void)[]>();
+  /** The number of buckets whose first settings are being written. */
+  #arriving = 0;
+  #isMirroring = false;
 
-  constructor(
-    readonly primitives: Primitives,
-    readonly store: FactStore,
-    readonly replicas: number,
-  ) {
+  constructor(options: BucketsOptions) {
+    const { primitives, identity } = options.environment;
+    this.#options = options;
     this.#names = new BucketNames(primitives);
-    for (const { key, value, instance } of store.entries(bucketPrefix)) this.#learn(key, value, instance);
-  }
-
-  /**
-   * A member publishes how a bucket is configured; undefined when it no longer does. The newest stamp wins on every member. When the author of the
-   * fact in force takes it back, its folder is an old copy: this node then publishes the fact in its place (I80).
-   */
-  heard(key: string, value: Uint8Array | undefined, by: number): void {
-    const heard = value && this.#learn(key, value, by);
-    const known = this.#facts.get(key.slice(bucketPrefix.length));
-    if (known === undefined || known.by !== by || known.stamp === heard?.stamp) return;
-    const fact = encodeBucketFact(this.primitives, known);
-    this.store.publish(key, fact, (error) => {
-      if (error === undefined) this.#learn(key, fact, this.store.options.instance);
+    this.#default = this.#configOf(NO_ENTRY, identity.replicas);
+    this.#facts = new BucketFacts(primitives, options.facts, (bucket, lost) => {
+      if (lost !== undefined) return this.#adopt(bucket, lost);
+      this.#apply(bucket);
+      this.#tidy(bucket);
     });
   }
 
-  #learn(key: string, value: Uint8Array, by: number): BucketFact | undefined {
-    const fact = decodeBucketFact(this.primitives, value);
-    if (fact === undefined) return undefined;
-    const bucket = key.slice(bucketPrefix.length);
-    const known = this.#facts.get(bucket);
-    if (known === undefined || isNewer({ ...fact, by }, known)) this.#facts.set(bucket, { ...fact, by });
-    return fact;
+  /** Applies the facts that are on disk. */
+  load(): void {
+    for (const bucket of this.#facts.buckets()) this.#apply(bucket);
+  }
+
+  start(): void {
+    for (const bucket of this.#facts.buckets()) this.#tidy(bucket);
+  }
+
+  /** Call this from time to time: a member of the earlier release may have joined. */
+  checkMirrors(): void {
+    const wasMirroring = this.#isMirroring;
+    this.#isMirroring = this.#options.needsMirrors();
+    if (this.#isMirroring && !wasMirroring) this.start();
   }
 
   configured(): readonly string[] {
-    return [...this.#facts.keys()];
+    return [...this.#configs.keys()];
   }
 
   config(bucket: string): BucketConfig {
-    const fact = this.#facts.get(bucket);
-    const n = this.replicas;
-    if (fact === undefined) return { n, r: "quorum", w: "quorum", conflicts: "siblings" };
-    const { r, w, conflicts, ttlSeconds } = fact;
-    return { n, r, w, conflicts, ...(ttlSeconds !== undefined && { ttl: ttlSeconds }) };
+    return { ...(this.#configs.get(bucket) ?? this.#default) };
   }
 
   /** The R and W of the bucket that a key's id (`bucket/key`) names. */
   quorumsOf(id: Uint8Array): Pick<BucketConfig, "r" | "w"> {
-    return this.#factOf(id) ?? DEFAULT_QUORUMS;
+    return this.#configAt(id);
   }
 
   /** The mode of the bucket that a key's id (`bucket/key`) names. */
   modeOf(id: Uint8Array): ConflictMode {
-    return this.#factOf(id)?.conflicts ?? "siblings";
+    return this.#configAt(id).conflicts;
   }
 
   /** Seconds after which values of the bucket expire, unless a write says otherwise; undefined: never. */
   ttlOf(id: Uint8Array): number | undefined {
-    return this.#factOf(id)?.ttlSeconds;
+    return this.#configAt(id).ttl;
+  }
+
+  /** Versions of the bucket with a stamp up to this one are deleted. */
+  deletedAt(bucket: string): Stamp {
+    return this.#deletedAt.get(bucket) ?? NO_STAMP;
+  }
+
+  /** The stamp that a write of this key must exceed, so that no deletion of a bucket covers it. */
+  floorOf(id: Uint8Array): Stamp {
+    if (this.#deletedAt.size === 0) return NO_STAMP;
+    const bucket = this.#names.of(id);
+    if (bucket !== SYSTEM_BUCKET) return this.deletedAt(bucket);
+    // Its keys may belong to any bucket.
+    return [...this.#deletedAt.values()].reduce((a, b) => (a > b ? a : b));
+  }
+
+  /** The deletions that this member publishes. */
+  ownDeletions(): Map<string, Stamp> {
+    const own = [...this.#deletedAt.keys()].map((bucket) => [bucket, this.#facts.own(bucket).deletedAt] as const);
+    return new Map(own.filter(([, stamp]) => stamp !== NO_STAMP));
+  }
+
+  /** Whether a member still publishes settings from before the bucket's deletion. */
+  hasOutdated(bucket: string): boolean {
+    return this.#facts.hasOutdated(bucket);
+  }
+
+  /** Changes the named settings, and answers when that is on this member's disk. */
+  set(bucket: string, change: BucketChange, reply: Reply<true>): void {
+    const { environment, stamp } = this.#options;
+    const { identity, injectedBugs } = environment;
+    const edit: Edit = (entry) => {
+      const isFull = this.#configs.size + this.#arriving >= limits.bucketsConfiguredMax;
+      if (isFull && !this.#configs.has(bucket)) return TOO_MANY;
+      // A change that names no setting still makes the bucket appear in the list.
+      const named = entryOf(change, NO_STAMP, 0).settings.size > 0 || entry.settings.size > 0;
+      const values = injectedBugs.has("settings-published-whole") ? { ...this.config(bucket), ...change } : change;
+      const at = stamp(this.#facts.newestStamp(bucket));
+      const first = entryOf(defaultBucketSettings, (this.#facts.merged(bucket).resetAt + 1) as Stamp, 0);
+      return ok(mergeEntries(entry, named ? entryOf(values, at, identity.instance) : first));
+    };
+    this.#edit(bucket, edit, reply);
+  }
+
+  /** Deletes the settings and all versions up to a new stamp above `floor`. Answers when that is on this member's disk. */
+  delete(bucket: string, floor: Stamp, reply: Reply<true>): void {
+    const edit: Edit = () => {
+      const deletedAt = this.#options.stamp(Math.max(floor, this.deletedAt(bucket)) as Stamp);
+      return ok({ ...NO_ENTRY, deletedAt, resetAt: Math.max(deletedAt, this.#facts.newestStamp(bucket)) as Stamp });
+    };
+    this.#edit(bucket, edit, reply);
+  }
+
+  /** Stops publishing a deletion, unless the bucket was deleted again since. */
+  forgetDeletion(bucket: string, deletedAt: Stamp): void {
+    const edit: Edit = (entry) => ok(entry.deletedAt === deletedAt ? { ...NO_ENTRY, settings: entry.settings } : entry);
+    this.#edit(bucket, edit, () => {});
+  }
+
+  /** The author of an entry was started from an old copy of its folder. This member publishes the entry instead (I80). */
+  #adopt(bucket: string, lost: BucketEntry): void {
+    const edit: Edit = (entry) => ok(mergeEntries(entry, lost));
+    this.#edit(bucket, edit, () => {});
+  }
+
+  /** Withdraws this member's settings from before a deletion, and brings the mirror up to date. */
+  #tidy(bucket: string): void {
+    const isDue = this.#facts.hasOutdated(bucket, this.#self) || this.#dueMirror(bucket) !== undefined;
+    if (isDue && !this.#turns.has(bucket)) this.#edit(bucket, ok, () => {});
+  }
+
+  get #self(): number {
+    return this.#options.environment.identity.instance;
+  }
+
+  #edit(bucket: string, edit: Edit, reply: Reply<true>): void {
+    const waiting = this.#turns.get(bucket) ?? [];
+    const turn = (): void =>
+      this.#write(bucket, edit, (outcome) => {
+        this.#apply(bucket);
+        const next = waiting.shift();
+        if (next === undefined) this.#turns.delete(bucket);
+        reply(outcome);
+        if (next !== undefined) next();
+        else if (outcome.ok) this.#tidy(bucket);
+      });
+    if (this.#turns.has(bucket)) return void waiting.push(turn);
+    this.#turns.set(bucket, waiting);
+    turn();
+  }
+
+  /** The entry contains all settings in force with their own stamps, so it can replace this member's fact of the earlier form. */
+  #write(bucket: string, edit: Edit, done: Reply<true>): void {
+    const facts = this.#facts;
+    const edited = edit({ ...facts.own(bucket), settings: facts.merged(bucket).settings });
+    if (!edited.ok) return done(edited);
+    const problem = facts.problemOf(bucket, edited.value);
+    if (problem !== undefined) return done(fail("bad-parameter", `the settings can't be stored: ${problem}`));
+    const arriving = this.#configs.has(bucket) || edited.value.settings.size === 0 ? 0 : 1;
+    this.#arriving += arriving;
+    facts.publish(bucket, edited.value, (error) => {
+      this.#arriving -= arriving;
+      if (error !== undefined) return done(notKept(error, "none"));
+      this.#apply(bucket);
+      const mirror = this.#dueMirror(bucket);
+      if (mirror === undefined && !facts.hasOutdated(bucket, this.#self)) return done(ok(true));
+      facts.mirror(bucket, mirror, (failed) => done(failed === undefined ? ok(true) : notKept(failed, "unknown")));
+    });
   }
 
   /**
-   * The stamp that the next change must exceed: that of the current settings, and that of a change that is being
-   * written to disk.
+   * The mirror that this member must publish: if members of the earlier release apply other settings than this one,
+   * and it has made the last change or the last mirror. If all members did, they would answer each other's mirrors.
    */
-  stampOf(bucket: string): Stamp {
-    return Math.max(this.#facts.get(bucket)?.stamp ?? NO_STAMP, this.#set.get(bucket) ?? NO_STAMP) as Stamp;
+  #dueMirror(bucket: string): BucketFact | undefined {
+    if (!this.#options.needsMirrors()) return undefined;
+    const whole = this.#facts.newestWhole(bucket);
+    const { r, w, conflicts, ttl } = this.config(bucket);
+    const isSame = whole?.r === r && whole.w === w && whole.conflicts === conflicts && whole.ttlSeconds === ttl;
+    const [last] = [...this.#facts.merged(bucket).settings.values()].sort((a, b) => (isNewer(a, b) ? -1 : 1));
+    if (isSame || (last?.by !== this.#self && whole?.by !== this.#self)) return undefined;
+    const stamp = (this.#facts.newestStamp(bucket) + 1) as Stamp;
+    return { stamp, r, w, conflicts, ...(ttl !== undefined && { ttlSeconds: ttl }), isMirror: true };
   }
 
-  set(bucket: string, change: BucketChange, stamp: Stamp, reply: Reply<BucketConfig>): void {
-    if (!this.#facts.has(bucket) && this.#facts.size >= limits.bucketsConfiguredMax) {
-      const detail = `${this.#facts.size} buckets are configured, at most ${limits.bucketsConfiguredMax} can be; use one of them`;
-      return reply(fail("bad-parameter", detail));
-    }
-    this.#set.set(bucket, stamp);
-    const { r, w, conflicts, ttl } = { ...this.config(bucket), ...change };
-    const key = bucketPrefix + bucket;
-    const ttlSeconds = ttl === null || ttl === STAYS ? undefined : ttl;
-    const fact = encodeBucketFact(this.primitives, {
-      stamp,
-      r,
-      w,
-      conflicts,
-      ...(ttlSeconds !== undefined && { ttlSeconds }),
-    });
-    const problem = factProblem(this.primitives, key, fact);
-    if (problem !== undefined) return reply(fail("bad-parameter", problem));
-    this.store.publish(key, fact, (error) => {
-      if (error !== undefined) {
-        const detail = "this node could not write the bucket's configuration to its disk; try another node";
-        return reply(fail(error === "full" ? "storage-full" : "storage-failed", detail));
-      }
-      this.#learn(key, fact, this.store.options.instance);
-      reply(ok(this.config(bucket)));
-    });
+  #apply(bucket: string): void {
+    const merged = this.#facts.merged(bucket);
+    if (merged.settings.size === 0) this.#configs.delete(bucket);
+    else this.#configs.set(bucket, this.#configOf(merged, this.#default.n));
+    const before = this.deletedAt(bucket);
+    if (merged.deletedAt === NO_STAMP) this.#deletedAt.delete(bucket);
+    else this.#deletedAt.set(bucket, merged.deletedAt);
+    if (merged.deletedAt > before) this.#options.onDeleted(bucket);
   }
 
-  #factOf(id: Uint8Array): BucketFact | undefined {
-    if (this.#facts.size === 0) return undefined;
-    return this.#facts.get(this.#names.of(id));
+  #configOf(entry: BucketEntry, n: number): BucketConfig {
+    const { ttl, ...others } = { ...defaultBucketSettings, ...(valuesOf(entry) as object) };
+    return { n, ...others, ...(ttl ? { ttl } : {}) };
   }
+
+  #configAt(id: Uint8Array): BucketConfig {
+    return (this.#configs.size > 0 && this.#configs.get(this.#names.of(id))) || this.#default;
+  }
+}
+
+const TOO_MANY = fail(
+  "bad-parameter",
+  `at most ${limits.bucketsConfiguredMax} buckets can have settings; use one of them, or delete one`,
+);
+
+function notKept(error: StorageError, effect: "none" | "unknown"): Outcome<never> {
+  const detail = "this node could not write the change of the bucket to its disk; try another node";
+  return fail(error === "full" ? "storage-full" : "storage-failed", detail, effect);
 }

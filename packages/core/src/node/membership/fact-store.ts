@@ -9,11 +9,11 @@ import type { Primitives } from "../../base/primitives.js";
 import type { Rng } from "../../base/rng.js";
 import { seal, unseal } from "../../base/sealed.js";
 import { decodeOrigin, encodeOrigin } from "../../gossip/codec.js";
-import type { GossipMessage, OriginSnapshot } from "../../gossip/messages.js";
+import type { Ack, GossipMessage, OriginSnapshot } from "../../gossip/messages.js";
 import type { Change } from "../../gossip/origin.js";
 import { GossipState, START_KEY, type PublishedEntry, type Received } from "../../gossip/state.js";
 import type { MetaWrite, Storage, StorageError } from "../../ports/storage.js";
-import { addressKey, factPrefix, factProblem } from "./facts.js";
+import { addressKey, adminKey, FACT_VERSION, factPrefix, factProblem } from "./facts.js";
 import type { StartProof } from "./start-proof.js";
 
 const ownPrefix = "own/";
@@ -41,6 +41,7 @@ interface News {
 
 export class FactStore {
   readonly #watches: { readonly prefix: string; readonly changed: (change: Change) => void }[] = [];
+  readonly #ackWatches: ((from: number, ack: Ack) => void)[] = [];
   /**
    * The names of facts that are not on disk yet. They are not used: otherwise a restart could return to an older ring.
    */
@@ -62,7 +63,7 @@ export class FactStore {
   /** Reads all facts from disk and continues to gossip from there. */
   static load(options: FactStoreOptions, done: (store: FactStore) => void): void {
     const { primitives, storage, instance, boot, rng } = options;
-    const republish = new Map([[START_KEY, options.proof.entry(boot)]]);
+    const republish = new Map([[START_KEY, options.proof.entry(boot)]]).set(adminKey, Uint8Array.of(FACT_VERSION, 1));
     const skipped: string[] = [];
     const snapshots: OriginSnapshot[] = [];
     const ownDamaged: string[] = [];
@@ -137,6 +138,24 @@ export class FactStore {
     this.#watches.push({ prefix, changed });
   }
 
+  /** Reports each answer to a round of gossip that this node has begun, once it is taken. */
+  watchAcks(heard: (from: number, ack: Ack) => void): void {
+    this.#ackWatches.push(heard);
+  }
+
+  /** Calls `done` when all facts that have arrived so far are on disk and in use, or `failed` if the disk has refused some. */
+  whenKept(done: () => void, failed?: () => void): void {
+    this.options.storage.apply({}, (error) =>
+      error === undefined && this.#waiting.length === 0 ? done() : failed?.(),
+    );
+  }
+
+  /** Whether the instance is known to run a release up to 0.1. Later ones publish {@link adminKey} before their address. */
+  isEarlier(instance: number | undefined): boolean {
+    const has = (key: string): boolean => instance !== undefined && this.gossip.get(instance, key) !== undefined;
+    return has(addressKey) && !has(adminKey);
+  }
+
   /** Takes a gossip message. `done` is called when its durable facts are on disk; the reply may be sent at once. */
   receive(message: GossipMessage, from: number, done: (received: Received) => void): Received {
     const received = this.gossip.receive(message, from);
@@ -146,6 +165,7 @@ export class FactStore {
     for (const name of news.names) this.#unkept.add(name);
     if (facts.length === 0) done(received);
     if (facts.length > 0 || this.#waiting.length > 0) this.#keep(facts.length > 0 ? [news] : []);
+    if (message.kind === "ack") for (const heard of this.#ackWatches) heard(from, message);
     return received;
   }
 

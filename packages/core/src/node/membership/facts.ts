@@ -19,6 +19,7 @@ import {
 } from "../../ring/membership-log.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import type { StartMark } from "../../wire/reap-messages.js";
+import { newestStampOf, readSlot, slotProblem, writeSlot, type BucketSlot } from "./bucket-entry.js";
 
 /**
  * Keys with this prefix are durable facts: their author writes them to disk before it gossips them, and every other
@@ -26,7 +27,12 @@ import type { StartMark } from "../../wire/reap-messages.js";
  */
 export const factPrefix = "fact/";
 export const memberPrefix = "fact/member/";
+/** All settings of a bucket, by its name, as releases up to 0.1 publish them. */
 export const bucketPrefix = "fact/bucket/";
+/** The member's {@link BucketSlot}s, by number. */
+export const slotPrefix = "fact/buckets/";
+/** The member's release knows these, and tells when facts are on its disk (decision 61). */
+export const adminKey = "fact/admin";
 export const addressKey = "fact/address";
 /** The member's release answers challenges in greetings (decision 50). */
 export const proofKey = "fact/proof";
@@ -35,7 +41,7 @@ export const accessPrefix = "fact/access/";
 export const requiredKey = "fact/access/required";
 export const tokenPrefix = "fact/access/token/";
 /** Facts by which a member carries out what an operator has asked of it. */
-export const adminPrefixes = [memberPrefix, bucketPrefix, accessPrefix];
+export const adminPrefixes = [memberPrefix, bucketPrefix, slotPrefix, accessPrefix];
 /** Not durable: the member's version of the ring, and how many partitions it still has to move or to receive. */
 export const ringStateKey = "state/ring";
 /** Not durable: the member's {@link BacklogFact}. */
@@ -73,6 +79,8 @@ export interface BucketFact {
   readonly w: QuorumArg;
   /** Absent if values do not expire by default. */
   readonly ttlSeconds?: number;
+  /** It only repeats the merged slots for members of the earlier release, which ignore this mark. */
+  readonly isMirror?: boolean;
 }
 
 export interface RingState {
@@ -137,6 +145,10 @@ function problemIn(primitives: Primitives, key: string, value: Uint8Array, stamp
     const fact = readBucketFact(reader);
     if (fact.stamp > stampMax) return TOO_LATE;
     return bucketProblem(key.slice(bucketPrefix.length)) ?? ttlProblem(fact.ttlSeconds ?? 0);
+  }
+  if (key.startsWith(slotPrefix)) {
+    const slot = readSlot(reader);
+    return newestStampOf(slot) > stampMax ? TOO_LATE : slotProblem(slot);
   }
   if (key.startsWith(tokenPrefix)) return tokenProblem(readToken(reader, key.slice(tokenPrefix.length)));
   if (key === addressKey) {
@@ -223,6 +235,7 @@ export function encodeBucketFact(primitives: Primitives, fact: BucketFact): Uint
     writer.string(String(fact.r));
     writer.string(String(fact.w));
     writer.uvarint(fact.ttlSeconds ?? 0);
+    if (fact.isMirror === true) writer.u8(1);
   });
 }
 
@@ -238,7 +251,16 @@ function readBucketFact(reader: Reader): BucketFact {
   if (r === undefined || w === undefined) throw new MalformedError("a bucket's r or w is no quorum");
   // Facts of older versions, which had no expiry, end here.
   const ttlSeconds = reader.remaining === 0 ? 0 : reader.uvarint();
-  return { stamp, conflicts, r, w, ...(ttlSeconds > 0 && { ttlSeconds }) };
+  const isMirror = reader.remaining > 0 && reader.u8() === 1;
+  return { stamp, conflicts, r, w, ...(ttlSeconds > 0 && { ttlSeconds }), ...(isMirror && { isMirror }) };
+}
+
+export function encodeSlot(primitives: Primitives, slot: BucketSlot): Uint8Array {
+  return writing(primitives, (writer) => writeSlot(writer, slot));
+}
+
+export function decodeSlot(primitives: Primitives, bytes: Uint8Array): BucketSlot | undefined {
+  return reading(primitives, bytes, readSlot);
 }
 
 export function encodeRingState(primitives: Primitives, state: RingState): Uint8Array {

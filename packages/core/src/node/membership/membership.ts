@@ -40,8 +40,6 @@ export interface MembershipOptions {
   /** For how many milliseconds this node's disk has made no progress; 0 if it works, or has nothing to write. */
   readonly diskStalledMs: () => number;
   readonly onRing: (ring: Ring) => void;
-  /** Called when a member publishes settings of a bucket. `value` is undefined if it has withdrawn them. */
-  readonly onBucket: (key: string, value: Uint8Array | undefined, by: number) => void;
   /** Called when a member reports the digest of its assignments. */
   readonly onAssignments: (name: string, digest: bigint) => void;
   /** Another process gossips with this node's instance id: this node must stop. */
@@ -297,7 +295,6 @@ export class Membership {
     let isAboutMembers = false;
     for (const { instance, key, value } of received.changes) {
       if (key.startsWith(facts.memberPrefix) || key === facts.addressKey) isAboutMembers = true;
-      else if (key.startsWith(facts.bucketPrefix)) this.#options.onBucket(key, value, instance);
       else if (value === undefined) continue;
       else if (key === facts.diskKey) this.#diskReport.heard(instance, value);
       else if (key === facts.ringStateKey) this.#heardRing(instance);

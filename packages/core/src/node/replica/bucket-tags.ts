@@ -25,6 +25,8 @@ export class BucketTags {
    * it.
    */
   #last = NO_TAG;
+  /** The numbers of deleted buckets. Their records on disk have an empty name. */
+  readonly #free: number[] = [];
 
   readonly #buckets: BucketNames;
 
@@ -40,7 +42,8 @@ export class BucketTags {
         const tag = Number(name.slice(PREFIX.length));
         tags.#last = Math.max(tags.#last, tag);
         const bytes = unseal(primitives, name, value);
-        if (bytes !== undefined) tags.#know(primitives.text.decode(bytes, 0, bytes.length), tag);
+        if (bytes?.length === 0) tags.#free.push(tag);
+        else if (bytes !== undefined) tags.#know(primitives.text.decode(bytes, 0, bytes.length), tag);
       },
       () => done(tags),
     );
@@ -59,10 +62,31 @@ export class BucketTags {
     const bucket = this.#buckets.of(id);
     const known = this.#tags.get(bucket);
     if (known !== undefined) return known;
-    if (this.#last >= TAG_MAX) return NO_TAG;
-    this.#know(bucket, ++this.#last);
-    this.#unproven.add(this.#last);
-    return this.#last;
+    const tag = this.#free.pop() ?? (this.#last < TAG_MAX ? ++this.#last : NO_TAG);
+    if (tag === NO_TAG) return tag;
+    this.#know(bucket, tag);
+    this.#unproven.add(tag);
+    return tag;
+  }
+
+  /** Lets another bucket have this one's number, if no record has it now, nor when that is on disk. */
+  release(bucket: string, storage: Storage, isUnused: () => boolean): void {
+    const tag = this.#tags.get(bucket);
+    // With a record of the number that is not on disk yet, a key may be on its way there too.
+    if (tag === undefined || this.#unproven.has(tag) || !isUnused()) return;
+    this.#unproven.add(tag);
+    const name = PREFIX + tag;
+    storage.apply({ meta: [{ name, value: seal(this.primitives, name, new Uint8Array()) }] }, (error) => {
+      if (error !== undefined || !isUnused()) return;
+      this.#tags.delete(bucket);
+      this.#names.delete(tag);
+      this.#free.push(tag);
+    });
+  }
+
+  /** Which records a scan of these buckets needs. The caller must check their names, as with {@link filterFor}. */
+  filterOf(buckets: ReadonlySet<string>): ScanFilter {
+    return { tag: (tag) => !this.#names.has(tag) || buckets.has(this.#names.get(tag) as string), prefix: ANY_KEY };
   }
 
   /**

@@ -7,7 +7,7 @@
 import { high32, joined, low32, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { HASH_MAX, type RecordWrite, type Storage } from "../../ports/storage.js";
+import { HASH_MAX, type RecordWrite, type Storage, type StoredRecord } from "../../ports/storage.js";
 import { OverwrittenList, type OverwrittenEntry } from "../../replication/overwritten-list.js";
 import { bodyIn, decodeRecord, RecordEncoder, type LocalRecord } from "../../replication/record.js";
 import { holdsDot, live, type ConflictMode } from "../../versions/key-state.js";
@@ -15,6 +15,7 @@ import type { Sibling } from "../../versions/sibling.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
+import type { DeletedBuckets } from "./deleted-buckets.js";
 import { checkOf, type PastOf } from "./past-question.js";
 import type { States } from "./states.js";
 
@@ -23,6 +24,7 @@ export interface OverwrittenOptions {
   readonly storage: Storage;
   readonly states: States;
   readonly modeOf: (id: Uint8Array) => ConflictMode;
+  readonly deleted: DeletedBuckets;
   readonly placements: Pick<Placements, "actsFor">;
 }
 
@@ -169,9 +171,45 @@ export class OverwrittenValues {
     const { primitives, settings } = environment;
     const reader = new Reader(primitives.text, value);
     if (reader.u8() !== VERSION || reader.u48() < nowMs - settings.lwwHistoryMs) return [];
-    if (checkOf(states, reader.blob()) !== check) return [];
+    const id = reader.blob();
+    if (checkOf(states, id) !== check) return [];
     const record = decodeRecord(primitives, hash, reader.raw(reader.remaining));
-    return record === undefined ? [] : live(states.decode(record.body), nowMs);
+    const body = record && this.#options.deleted.remainsOf(id, record.body);
+    return body === undefined ? [] : live(states.decode(body), nowMs);
+  }
+
+  /** Removes the values of deleted buckets. `done` gets false if that must be tried again. */
+  removeDeleted(done: (isKept: boolean) => void): void {
+    const { storage, environment } = this.#options;
+    if (this.#partition > PARTITIONS_MAX || environment.settings.lwwHistoryMs === 0) return done(true);
+    if (!this.#isOpen) return done(false);
+    const found: { readonly hash: bigint; readonly slot: number }[] = [];
+    const { lastAt } = this.#list;
+    const take = (stored: StoredRecord): boolean => {
+      if (this.#isDeleted(stored)) found.push({ hash: stored.hash, slot: stored.key[0] ?? 0 });
+      return true;
+    };
+    storage.scan(this.#partition, 0n, HASH_MAX, take, () => {
+      const gone = found.filter(({ hash, slot }) => this.#list.drop(hash, slot, lastAt));
+      const records = gone.map(({ hash, slot }) => this.#removal(hash, slot));
+      storage.apply({ records }, (error) => done(error === undefined));
+    });
+  }
+
+  #isDeleted({ hash, value }: StoredRecord): boolean {
+    const { environment, deleted } = this.#options;
+    try {
+      const reader = new Reader(environment.primitives.text, value);
+      if (reader.u8() !== VERSION) return false;
+      reader.u48();
+      const id = reader.blob();
+      if (!deleted.isUnswept(id)) return false;
+      const record = decodeRecord(environment.primitives, storedHash(hash), reader.raw(reader.remaining));
+      return record === undefined || deleted.remainsOf(id, record.body) === undefined;
+    } catch (error) {
+      if (error instanceof MalformedError) return false;
+      throw error;
+    }
   }
 
   #removal(hash: bigint, slot: number): RecordWrite {

@@ -100,12 +100,24 @@ export class PartitionStats {
 
   readonly #buckets: BucketNames;
 
-  constructor(readonly primitives: Primitives) {
+  /** `hidden`: deleted buckets whose records are still being removed. Lists leave them out. */
+  constructor(
+    readonly primitives: Primitives,
+    readonly hidden: ReadonlySet<string> = new Set(),
+  ) {
     this.#buckets = new BucketNames(primitives);
   }
 
   isCounted(partition: number): boolean {
     return this.#tallies.has(partition);
+  }
+
+  /** False if the partition is known to contain no record of these buckets. */
+  mayHave(partition: number, buckets: ReadonlySet<string>): boolean {
+    const lives = this.#counting.has(partition) ? undefined : this.#tallies.get(partition)?.lives;
+    if (lives === undefined) return true;
+    for (const bucket of buckets) if (lives.has(bucket)) return true;
+    return false;
   }
 
   /**
@@ -161,6 +173,7 @@ export class PartitionStats {
     for (const [, { lives }] of this.#owned(owned)) {
       for (const [name, bucket] of lives) totals.set(name, (totals.get(name) ?? 0) + bucket.liveAt(nowMs));
     }
+    for (const bucket of this.hidden) totals.delete(bucket);
     return totals;
   }
 
@@ -186,6 +199,7 @@ export class PartitionStats {
   *conflicts(owned: (partition: number) => boolean, nowMs: number, deletes = false): Iterable<Conflict> {
     for (const [partition, { conflicts }] of this.#owned(owned)) {
       for (const key of conflicts.values()) {
+        if (this.hidden.size > 0 && this.hidden.has(this.#buckets.of(key.id))) continue;
         const conflict = conflictAt(partition, key, nowMs);
         if (conflict.live > 1 || (deletes && conflict.live === 1 && conflict.deleted)) yield conflict;
       }

@@ -28,6 +28,7 @@ import { lifetimeAfterMerge } from "../../versions/write.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { Actors } from "./actors.js";
 import type { BucketTags } from "./bucket-tags.js";
+import type { DeletedBuckets } from "./deleted-buckets.js";
 import type { ConflictMode, KeyState } from "../../versions/key-state.js";
 import type { OverwrittenValues } from "./overwritten-values.js";
 import type { PartitionStats, StateSummary } from "./partition-stats.js";
@@ -47,6 +48,7 @@ export interface ReplicaOptions {
   readonly tags: BucketTags;
   readonly trees: TreesToKeep;
   readonly overwritten: Pick<OverwrittenValues, "keep" | "keepMissing">;
+  readonly deleted: DeletedBuckets;
   readonly injectedBugs: ReadonlySet<InjectedBug>;
   readonly epochs: InFlightEpochs;
   /** `isSyncing`: this node owns the partition and has not merged it from every other owner yet. */
@@ -97,6 +99,7 @@ export class Replica {
   glance(key: KeyId): Uint8Array | "absent" | undefined {
     const { storage, placements } = this.#options;
     if ((this.#busy.size > 0 && this.#busy.has(key.hash)) || placements.isSyncing(key.partition)) return undefined;
+    if (this.#options.deleted.isUnswept(key.id)) return undefined;
     const record = storage.peek?.(addressOf(key));
     return record === undefined || record === "absent" || isPlainRecord(record) ? record : undefined;
   }
@@ -124,6 +127,11 @@ export class Replica {
 
   /** Like {@link read}, but also returns a tombstone that is about to be removed. */
   readRaw(key: KeyId, done: (held: Held) => void): void {
+    this.#readStored(key, (held) => done(this.#options.deleted.heldLeft(key, held)));
+  }
+
+  /** Also returns the versions of a deleted bucket. */
+  #readStored(key: KeyId, done: (held: Held) => void): void {
     this.#options.storage.get(addressOf(key), (outcome) => done(this.#understand(key, outcome)));
   }
 
@@ -158,9 +166,9 @@ export class Replica {
    */
   modify(key: KeyId, decide: (held: Held) => Decided, done: (status: StoredStatus) => void): void {
     const turn = (): void =>
-      this.readRaw(key, (held) => {
+      this.#readStored(key, (held) => {
         try {
-          const decided = decide(held);
+          const decided = this.#withoutDeleted(key, decide(this.#options.deleted.heldLeft(key, held)));
           if (decided !== undefined && "remove" in decided) this.#remove(key, held, decided, done);
           else if (decided !== undefined) this.#keep(key, held, decided, done);
         } finally {
@@ -174,6 +182,23 @@ export class Replica {
     }
     this.#busy.set(key.hash, []);
     turn();
+  }
+
+  /** Removes the versions of a deleted bucket from the key's record. */
+  removeDeleted(key: KeyId, done: (isKept: boolean) => void): void {
+    const decide = (held: Held): Decided => {
+      // A damaged record may lack later writes, so it waits for its repair.
+      if (held.kind === "unknown" && held.damaged && held.record === undefined) return void done(false);
+      return recordOf(held) ?? { remove: true };
+    };
+    this.modify(key, decide, (status) => done(status === "durable"));
+  }
+
+  #withoutDeleted(key: KeyId, decided: Decided): Decided {
+    if (decided === undefined || "remove" in decided) return decided;
+    const body = this.#options.deleted.remainsOf(key.id, decided.body);
+    if (body === decided.body) return decided;
+    return body === undefined ? { remove: true, meta: decided.meta ?? [] } : { ...decided, body };
   }
 
   /**
@@ -216,7 +241,7 @@ export class Replica {
   /** The short way of a merge (short-merge.ts): false where the general one must be taken. */
   #mergeAtOnce(key: KeyId, { body }: Parsed, done: (status: StoredStatus) => void): boolean {
     const record = this.#short.isOpen ? this.glance(key) : undefined;
-    if (record === undefined) return false;
+    if (record === undefined || this.#options.deleted.remainsOf(key.id, body) !== body) return false;
     const held = record === "absent" ? undefined : { body: bodyIn(record), lifetime: lifetimeIn(record) };
     const merged = this.#short.merge(key, held, body);
     if (merged !== undefined) this.replace(key, record, body, merged.lifetime, done);

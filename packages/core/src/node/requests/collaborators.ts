@@ -1,6 +1,7 @@
 /** What each class of this folder works with, down to the methods that it may call. node/compose/requests.ts passes them in. */
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
+import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import type { Hints } from "../handoff/hints.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { Buckets } from "../membership/buckets.js";
@@ -45,6 +46,7 @@ export interface ReadParts extends Pick<Environment, "self" | "identity" | "sett
   readonly buckets: Pick<Buckets, "modeOf">;
   readonly replica: Pick<Replica, "read">;
   readonly states: States;
+  readonly deleted: Pick<DeletedBuckets, "copyLeft">;
   readonly readRepair: ReadRepair;
   readonly repairWaits: RepairWaits;
 }
@@ -74,7 +76,7 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly peers: Pick<Peers, "gather">;
   readonly membership: Pick<Membership, "stamp" | "clockOffMs" | "clockDoubt" | "memberTable">;
   readonly placements: Pick<Placements, "isOwner">;
-  readonly buckets: Pick<Buckets, "modeOf" | "ttlOf">;
+  readonly buckets: Pick<Buckets, "modeOf" | "ttlOf" | "floorOf">;
   readonly replica: Pick<Replica, "operations" | "lifetimeAfter">;
   readonly states: States;
   readonly actors: Actors;
@@ -122,6 +124,7 @@ export interface ServiceParts extends Pick<Environment, "settings" | "clock" | "
   readonly assignments: Pick<AssignmentTable, "record">;
   readonly replica: Replica;
   readonly states: States;
+  readonly deleted: Pick<DeletedBuckets, "remainsOf">;
   readonly stats: PartitionStats;
   readonly hints: Hints;
   readonly overwritten: Pick<OverwrittenValues, "read">;

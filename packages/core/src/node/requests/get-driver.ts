@@ -287,7 +287,7 @@ export class GetDriver {
   }
 
   #answerWhenDecided(): void {
-    const { progress, needed, received, fallbacks, isUnproven, merged } = this.#accumulator;
+    const { progress, needed, received, fallbacks, isUnproven } = this.#accumulator;
     if (progress === "waiting") return;
     if (progress === "impossible" && this.#calls.size > 0) return this.#waitUntil(limits.failureGraceMs);
     this.#answered = true;
@@ -297,6 +297,8 @@ export class GetDriver {
     const isPart = request.operation !== "get";
     if (isPart || request.isTold(request.answeredAtMs)) request.count(this.#accumulator.counted);
     this.#patience?.cancel();
+    // An owner may not have heard yet that the bucket was deleted.
+    const merged = this.node.deleted.copyLeft(request.key, this.#accumulator.merged);
     this.#waitForTheRest(merged?.body.length ?? 0);
     if (progress === "answer") {
       this.done(ok({ merged, needed, received, fallbacks }));

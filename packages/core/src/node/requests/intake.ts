@@ -10,6 +10,7 @@ import type { Got, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import { Request, type RequestObserver, type RequestOptions } from "../api/request.js";
 import type { NodeSettings } from "../api/settings.js";
+import type { CatchUp } from "../membership/catch-up.js";
 import type { ClusterClock } from "../membership/cluster-clock.js";
 import type { Placements } from "../membership/placements.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "../replica/watched-storage.js";
@@ -19,6 +20,7 @@ import type { RequestLog } from "./request-log.js";
 
 export interface IntakeOptions {
   readonly clock: ClusterClock;
+  readonly catchUp: CatchUp;
   readonly settings: NodeSettings;
   readonly placements: Placements;
   readonly budget: Budget;
@@ -201,13 +203,15 @@ export class Intake {
   }
 
   /**
-   * A node that has just started does not know whether its clock is right. So the request waits until another member
-   * has told the time, but at most for half of its own time.
+   * A node that has just started does not know whether its clock is right, nor what was changed without it. So the
+   * request waits until another member has told both, but at most for half of its own time.
    */
   #whenTimeIsKnown(deadlineAtMs: number, begin: () => void): void {
-    const { clock } = this.#options;
-    if (clock.isKnown) begin();
-    else clock.whenKnown((deadlineAtMs - clock.monotonicMs()) / 2, begin);
+    const { clock, catchUp } = this.#options;
+    if (clock.isKnown && catchUp.isDone) return begin();
+    const untilMs = (deadlineAtMs + clock.monotonicMs()) / 2;
+    const leftMs = (): number => Math.max(0, untilMs - clock.monotonicMs());
+    catchUp.whenDone(leftMs(), () => clock.whenKnown(leftMs(), begin));
   }
 }
 

@@ -147,10 +147,11 @@ export class ReplicaService {
         return false;
       }
       const local = this.node.replica.decode(record);
-      if (local?.reaped === true) return true;
+      const body = local && this.node.deleted.remainsOf(record.key, local.body);
+      if (local !== undefined && (local.reaped === true || body === undefined)) return true;
       // A damaged record is listed with digest 0, which no healthy record has. The lister then reads that key from all
       // owners.
-      const isWhole = local !== undefined && !local.incomplete;
+      const isWhole = local !== undefined && !local.incomplete && body === local.body;
       const live = isWhole ? this.node.states.liveCount(local.body, nowMs) : 0;
       keys.push({
         id: record.key,

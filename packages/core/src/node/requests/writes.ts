@@ -3,6 +3,7 @@
  * version with a new dot (SPEC, I6).
  */
 import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
+import type { Stamp } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
@@ -218,7 +219,9 @@ export class Writes {
     const expiry = this.#expiryOf(order, mode === "lww");
     if (!expiry.ok) return expiry;
     const expiresAtMs = expiry.value;
-    const stamp = this.node.membership.stamp(stampFloor(state, context));
+    const stamp = this.node.membership.stamp(
+      Math.max(stampFloor(state, context), this.node.buckets.floorOf(order.request.key.id)) as Stamp,
+    );
     const written = write(state, {
       mode,
       instance: identity.instance,

@@ -39,6 +39,7 @@ const STATELESS: ReadonlySet<MessageKind> = new Set<MessageKind>([
   "digest",
   "digests",
   "quiescence",
+  "facts-kept",
   "fetch",
   "get",
   "gossip",

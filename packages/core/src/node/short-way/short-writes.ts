@@ -126,7 +126,7 @@ export class ShortWrites {
     if (replica.operations.isFresh && record !== "absent" && before.hasPast) return undefined;
     const known = record === "absent" ? undefined : actors.inForce(lifetimeIn(record));
     const lifetime = known ?? actors.next;
-    const stamp = membership.stamp(Math.max(before.stamp, context.stamp) as Stamp);
+    const stamp = membership.stamp(Math.max(before.stamp, context.stamp, buckets.floorOf(key.id)) as Stamp);
     const writer = this.#writer;
     writer.reset();
     const vectorEnd = before.write(writer, {

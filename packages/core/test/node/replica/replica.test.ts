@@ -9,6 +9,7 @@ import { Actors } from "../../../src/node/replica/actors.js";
 import { InFlightEpochs } from "../../../src/replication/in-flight-epochs.js";
 import { NO_INJECTED_BUGS } from "../../../src/node/api/injected-bugs.js";
 import { BucketTags } from "../../../src/node/replica/bucket-tags.js";
+import { DeletedBuckets } from "../../../src/node/replica/deleted-buckets.js";
 import { PartitionStats } from "../../../src/node/replica/partition-stats.js";
 import type { Change, Held } from "../../../src/node/replica/held.js";
 import type { StoredStatus } from "../../../src/wire/shared/statuses.js";
@@ -17,7 +18,7 @@ import { States } from "../../../src/node/replica/states.js";
 import { EMPTY_STATE } from "../../../src/versions/key-state.js";
 import { EMPTY_CONTEXT } from "../../../src/versions/context.js";
 import { write } from "../../../src/versions/write.js";
-import { stampAt } from "../../../src/base/hlc.js";
+import { NO_STAMP, stampAt } from "../../../src/base/hlc.js";
 import { testPrimitives } from "../../primitives.js";
 import { Timeline } from "../timeline.js";
 import { TestStorage } from "../test-storage.js";
@@ -43,6 +44,7 @@ function replicaOn(readDelayMs: number) {
     tags: new BucketTags(testPrimitives),
     trees: { changed: () => {}, doubt: () => {} },
     overwritten: { keep: () => [], keepMissing: () => [] },
+    deleted: new DeletedBuckets(states, { deletedAt: () => NO_STAMP, floorOf: () => NO_STAMP }),
     injectedBugs: NO_INJECTED_BUGS,
     epochs: new InFlightEpochs(1_000, 0),
     placements: { isSyncing: () => false },

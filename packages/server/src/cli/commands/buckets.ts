@@ -13,6 +13,7 @@ interface BucketOptions extends ClientOptions {
   readonly ttl?: string;
   readonly r?: string;
   readonly w?: string;
+  readonly delete?: boolean;
 }
 
 interface EntriesOptions extends ClientOptions {
@@ -42,7 +43,7 @@ export function addBucketCommands(program: Command, cli: Cli): void {
     }),
   );
 
-  addClientCommand(program, "bucket", "show how a bucket is configured, or change it")
+  addClientCommand(program, "bucket", "show how a bucket is configured, change it, or delete it")
     .argument("<bucket>")
     .addOption(
       new Option("--conflicts <mode>", "siblings: keep concurrent writes; lww: keep the newest").choices([
@@ -53,18 +54,23 @@ export function addBucketCommands(program: Command, cli: Cli): void {
     .option("--ttl <duration>", "after how long values expire unless a write says otherwise, such as 1h; none: never")
     .option("--r <replies>", "how many replicas a read asks by default: 1…n, one, quorum or all")
     .option("--w <replies>", "how many disks a write must be on by default")
+    .addOption(
+      new Option("--delete", "delete its keys and its settings, for good").conflicts(["conflicts", "ttl", "r", "w"]),
+    )
     .action((bucket: string, options: BucketOptions) =>
-      cli.client(options, (api) => showBucket(cli, api, bucket, options)),
+      cli.client(options, (api) => (options.delete === true ? deleteBucket : showBucket)(cli, api, bucket, options)),
     );
 }
 
+async function deleteBucket(cli: Cli, api: KvorumApi, bucket: string, options: BucketOptions): Promise<void> {
+  await api.deleteBucket(bucket);
+  if (options.json === true) await cli.printJson({ bucket, deleted: true });
+  else cli.say(`deleted the bucket ${bucket} with its keys and settings`);
+}
+
 async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: BucketOptions): Promise<void> {
-  const before = await api.bucket(bucket);
   const change = changeOf(options);
-  const isChanged = Object.keys(change).length > 0;
-  const config = isChanged
-    ? await api.submit<BucketConfig>("PUT", `/v1/buckets/${encodeURIComponent(bucket)}`, change)
-    : before;
+  const config = Object.keys(change).length > 0 ? await api.setBucket(bucket, change) : await api.bucket(bucket);
   if (options.json === true) return await cli.printJson(config);
   const { conflicts, ttl, r, w, n } = config;
   const rows = Object.entries({ conflicts, ttl: ttl === undefined ? "none" : formatDuration(ttl * 1_000), r, w, n });

@@ -50,5 +50,8 @@ export function guardedApi(
     setBucketConfig: (bucket, change, reply) => {
       guard("configure", bucket, reply, () => api.setBucketConfig(bucket, change, reply));
     },
+    deleteBucket: (bucket, reply) => {
+      guard("configure", bucket, reply, () => guard("write", bucket, reply, () => api.deleteBucket(bucket, reply)));
+    },
   };
 }

@@ -1,4 +1,4 @@
-/** Buckets over HTTP: lists their names, and reads and changes their settings. */
+/** Buckets over HTTP: lists their names, reads and changes their settings, and deletes them. */
 import type { BucketChange, BucketConfig } from "@kvorum/core";
 import { parseLifetime } from "../../config/duration.js";
 import { emptyPage } from "../conflicts/empty-bucket.js";
@@ -20,6 +20,7 @@ export const bucketRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/buckets", needs: "list", operation: "buckets", handle: list },
   { method: "GET", path: PATH, needs: "read", operation: "get-bucket", handle: get },
   { method: "PUT", path: PATH, needs: "configure", operation: "set-bucket", handle: put },
+  { method: "DELETE", path: PATH, needs: ["configure", "write"], operation: "set-bucket", handle: remove },
   { method: "POST", path: `${PATH}/empty`, needs: ["list", "write"], operation: "set-bucket", handle: empty },
 ];
 
@@ -50,6 +51,15 @@ function put(exchange: Exchange, target: Target): void {
       (config) => exchange.json(200, config),
     );
   });
+}
+
+function remove(exchange: Exchange, target: Target): void {
+  const bucket = bucketOf(target);
+  parseQuery(target.query, []);
+  exchange.ask<BucketConfig>(
+    (reply) => exchange.door.node.deleteBucket(bucket, reply),
+    () => exchange.send(204, {}, undefined),
+  );
 }
 
 /** Deletes a page of keys. The client sends the cursor back until there is none. */

@@ -6,6 +6,8 @@ import { once } from "node:events";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Faults, limits as defaultLimits, openAccess } from "@kvorum/core";
+import { forgetBucket } from "../conflicts/deleted-bucket.js";
+import { NodeKeys } from "../conflicts/node-keys.js";
 import type { AccessControl, Clock, Log, NodeApi, Primitives, TokenAdmin } from "@kvorum/core";
 import { fastify } from "fastify";
 import type { FastifyInstance } from "fastify";
@@ -93,6 +95,9 @@ export const routes: readonly Route[] = [
 /** All methods that Node's parser accepts, except CONNECT, which has no path. */
 const METHODS = ["GET", "HEAD", "PUT", "DELETE", "POST", "PATCH", "OPTIONS", "TRACE"] as const;
 
+/** How long the deletion of a bucket waits until its notes and decisions are removed. */
+const FORGET_MS = 1_000;
+
 export function createHttpDoor(options: HttpDoorOptions): HttpDoor {
   const limits = { ...defaultLimits, ...options.limits };
   const { node, primitives, clock, metrics, log = () => {}, snapshots, access = openAccess } = options;
@@ -107,6 +112,13 @@ export function createHttpDoor(options: HttpDoorOptions): HttpDoor {
   const traffic = new Traffic(metrics, options.slowRequests, clock);
   node.doorReports.source = (topic) => traffic.report(topic);
   traffic.start();
+  node.afterDeletion = (bucket, done) => {
+    const keys = new NodeKeys({ node, primitives, clock, timeoutMs: FORGET_MS });
+    const about = (error: unknown) => ({ bucket, why: String(error) });
+    void forgetBucket(keys, bucket)
+      .catch((error: unknown) => log("warn", "the history of decisions still names a deleted bucket", about(error)))
+      .finally(done);
+  };
   const { logsRequests = false } = options;
   const groups = new RequestGroups();
   const served = { access, connections, groups, origins, events, log, faults, logsRequests, snapshots };

@@ -50,7 +50,8 @@ function authorize(exchange: Exchange, { needs, path }: Entry): void {
   const isOfBucket = caller !== everyone && caller !== undefined && path.includes("/:bucket");
   const bucket = isOfBucket ? bucketOf(parseTarget(request.url as string)) : undefined;
   const refusal = refusalOf(caller, needs, bucket);
-  if (caller === everyone && !AUDITED.includes(needs)) return;
+  const isAudited = typeof needs === "string" ? AUDITED.includes(needs) : needs.some((each) => AUDITED.includes(each));
+  if (caller === everyone && !isAudited) return;
   const about = { door: "http", by: caller?.name, from: request.socket.remoteAddress, method: request.method };
   if (caller === undefined || refusal !== undefined) {
     const code = refusal ?? "unauthorized";
@@ -58,5 +59,5 @@ function authorize(exchange: Exchange, { needs, path }: Entry): void {
     throw new ProblemError(code, refusalTexts[code]);
   }
   exchange.caller = caller;
-  if (AUDITED.includes(needs)) door.log("info", "audit", { ...about, target: request.url?.slice(0, TARGET_SHOWN) });
+  if (isAudited) door.log("info", "audit", { ...about, target: request.url?.slice(0, TARGET_SHOWN) });
 }

@@ -150,12 +150,35 @@ export const operations: readonly OperationDescription[] = [
     path: "/v1/buckets/{bucket}",
     operationId: "setBucket",
     tags: ["buckets"],
-    summary: "Change how a bucket is read and written",
+    summary: "Change how a bucket is read and written; settings that are left out stay as they are",
     parameters: [parameters.bucketInPath],
     requestBody: { required: true, content: jsonContent("BucketChange") },
     responses: {
-      "200": json("BucketConfig", "Its configuration now, durable on this node"),
-      ...problems("bad-parameter", "n-fixed", "too-large", "overloaded", "stopping", "storage-failed"),
+      "200": json(
+        "BucketConfig",
+        "Its configuration now, on the disks of a majority and in force on all members that are up",
+      ),
+      ...problems(
+        "bad-parameter",
+        "n-fixed",
+        "too-large",
+        "quorum-not-met",
+        "overloaded",
+        "stopping",
+        "storage-failed",
+      ),
+    },
+  },
+  {
+    method: "delete",
+    path: "/v1/buckets/{bucket}",
+    operationId: "deleteBucket",
+    tags: ["buckets"],
+    summary: "Delete a bucket with its keys and its settings, for good",
+    parameters: [parameters.bucketInPath],
+    responses: {
+      "204": { description: "It is gone, or there was none; the name has the default settings" },
+      ...problems("bad-parameter", "quorum-not-met", "overloaded", "stopping", "storage-failed"),
     },
   },
   {
@@ -209,7 +232,7 @@ export const operations: readonly OperationDescription[] = [
     parameters: [parameters.memberInPath],
     responses: {
       "202": json("Change", "It is leaving"),
-      ...problems("bad-parameter", "not-found", "overloaded", "stopping", "storage-failed"),
+      ...problems("bad-parameter", "not-found", "quorum-not-met", "overloaded", "stopping", "storage-failed"),
     },
   },
   {
@@ -221,7 +244,15 @@ export const operations: readonly OperationDescription[] = [
     parameters: [parameters.memberInPath, parameters.force],
     responses: {
       "202": json("Removal", "It is no member any more"),
-      ...problems("bad-parameter", "not-found", "member-alive", "overloaded", "stopping", "storage-failed"),
+      ...problems(
+        "bad-parameter",
+        "not-found",
+        "member-alive",
+        "quorum-not-met",
+        "overloaded",
+        "stopping",
+        "storage-failed",
+      ),
     },
   },
   {

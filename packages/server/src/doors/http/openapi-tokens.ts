@@ -3,7 +3,7 @@ import { json, jsonContent, problems, type OperationDescription } from "./openap
 import { memberInPath } from "./openapi-parameters.js";
 
 const tags = ["access"];
-const created = problems("bad-parameter", "too-large", "storage-failed");
+const created = problems("bad-parameter", "too-large", "quorum-not-met", "storage-failed");
 
 export const tokenOperations: readonly OperationDescription[] = [
   {
@@ -30,7 +30,10 @@ export const tokenOperations: readonly OperationDescription[] = [
     tags,
     summary: "Revoke a token, also on connections that are open",
     parameters: [{ ...memberInPath, description: "The token's name or id" }],
-    responses: { "200": json("RevokedTokens", "It is revoked"), ...problems("not-found", "storage-failed") },
+    responses: {
+      "200": json("RevokedTokens", "It is revoked"),
+      ...problems("not-found", "quorum-not-met", "storage-failed"),
+    },
   },
   {
     method: "post",

@@ -88,6 +88,8 @@ function detailOf({ code, detail: said, effect }: Problem, isChange: boolean): s
   // A write reads what it replaces with the quorum of its bucket.
   const detail = isChange ? said.replace(", or ask for fewer with r", "") : said;
   const isUnsure = code === "quorum-not-met" && isChange && effect === "unknown";
+  // These have no idempotency key, and say themselves what to do.
+  if (said.startsWith("an administrative change")) return said;
   const words = isUnsure ? SAME_WRITE : advice[code];
   return words === undefined ? detail : `${detail}; ${words}`;
 }

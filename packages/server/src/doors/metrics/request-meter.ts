@@ -76,6 +76,7 @@ export class RequestMeter {
       listKeys: (query, timeoutMs, reply) => api.listKeys(query, timeoutMs, counted("list", reply)),
       listConflicts: (query, timeoutMs, reply) => api.listConflicts(query, timeoutMs, counted("conflicts", reply)),
       setBucketConfig: (bucket, change, reply) => api.setBucketConfig(bucket, change, counted("set-bucket", reply)),
+      deleteBucket: (bucket, reply) => api.deleteBucket(bucket, counted("set-bucket", reply)),
     };
   }
 

@@ -1,0 +1,147 @@
+/**
+ * The operator's functions for buckets: changes their settings, and deletes them. It also ends this member's deletions
+ * when no member needs them any more, so that they take no space for ever (I234).
+ */
+import { fail, ok } from "../../base/failure.js";
+import { stampMs, type Stamp } from "../../base/hlc.js";
+import { limits } from "../../base/limits.js";
+import { SYSTEM_BUCKET } from "../../base/names.js";
+import type { AskFactsKept } from "../../wire/admin-messages.js";
+import type { Message } from "../../wire/messages.js";
+import type { BucketChange, BucketConfig, Reply } from "../api/api.js";
+import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { FactStore } from "../membership/fact-store.js";
+import type { Membership } from "../membership/membership.js";
+import type { Peers } from "../rpc/peers.js";
+import type { BucketSweeper } from "../tombstones/bucket-sweeper.js";
+import type { AdminQuorum } from "./admin-quorum.js";
+
+export interface BucketAdminOptions {
+  readonly environment: Environment;
+  readonly facts: FactStore;
+  readonly peers: Peers;
+  readonly membership: Membership;
+  readonly buckets: Buckets;
+  readonly sweeper: BucketSweeper;
+  readonly quorum: AdminQuorum;
+}
+
+/** How many deletions one message asks about. */
+const ASKED_MAX = 4_096;
+/** The rest of a member's room for facts is kept for other changes, above all the removal of a dead member. */
+const FULLNESS_MAX = 0.75;
+const TOO_MANY = fail(
+  "overloaded",
+  "this member keeps too many deletions of buckets that not all members have carried out; start or remove those that are down, or ask another",
+);
+
+export class BucketAdmin {
+  readonly #options: BucketAdminOptions;
+  /** The deletions that all members have carried out, and that end soon. */
+  readonly #finished = new Map<string, Stamp>();
+  #cancel: (() => void) | undefined;
+  #isStopped = false;
+
+  constructor(options: BucketAdminOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#checkSoon();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancel?.();
+  }
+
+  set(bucket: string, change: BucketChange, reply: Reply<BucketConfig>): void {
+    const { quorum, buckets } = this.#options;
+    quorum.change<true>(
+      (done) => buckets.set(bucket, change, done),
+      (outcome) => reply(outcome.ok ? ok(buckets.config(bucket)) : outcome),
+    );
+  }
+
+  /** When this answers, members that are up show nothing of the bucket. They remove its records in the background. */
+  delete(bucket: string, reply: Reply<BucketConfig>): void {
+    const { quorum, buckets, membership, facts } = this.#options;
+    if (bucket === SYSTEM_BUCKET)
+      return reply(fail("bad-parameter", `${SYSTEM_BUCKET} belongs to the cluster itself, and can't be deleted`));
+    const make = (done: Reply<true>): void => {
+      if (facts.gossip.fullness > FULLNESS_MAX) return done(TOO_MANY);
+      const earlier = membership.memberTable.members().filter(({ instance }) => facts.isEarlier(instance));
+      if (earlier.length === 0) return buckets.delete(bucket, quorum.newestStamp, done);
+      const names = earlier.map(({ name }) => name).join(", ");
+      done(fail("bad-parameter", `a bucket can't be deleted while members run an earlier release: upgrade ${names}`));
+    };
+    const made: Reply<true> = (outcome) => {
+      this.#checkSoon();
+      reply(outcome.ok ? ok(buckets.config(bucket)) : outcome);
+    };
+    // The deletion's stamp must exceed those of all members' writes, also where a clock is a little ahead.
+    quorum.change(make, made, { hearsAll: true });
+  }
+
+  /** Answers another member's question. */
+  handle({ deleted }: AskFactsKept, answer: (message: Message) => void): void {
+    const { facts, membership, buckets, sweeper } = this.#options;
+    facts.whenKept(
+      () => {
+        const unfinished = deleted.filter((bucket) => sweeper.isDue(bucket) || buckets.hasOutdated(bucket));
+        answer({ kind: "facts-kept-said", stamp: membership.stamp(), unfinished });
+      },
+      () => answer({ kind: "failed", failure: fail("storage-full", "this member's disk is full").failure }),
+    );
+  }
+
+  #checkSoon(): void {
+    if (this.#isStopped) return;
+    this.#cancel ??= this.#options.environment.clock.after(limits.reapIntervalMs, () =>
+      this.#check(() => {
+        this.#cancel = undefined;
+        this.#checkSoon();
+      }),
+    );
+  }
+
+  /** Asks all members which deletions they have carried out. One that is down may still have keys, so it delays this. */
+  #check(done: () => void): void {
+    const { environment, peers, membership, buckets, quorum, facts } = this.#options;
+    const open = [...buckets.ownDeletions()].filter(([bucket, stamp]) => this.#finished.get(bucket) !== stamp);
+    const members = membership.memberTable.members();
+    const canAsk = members.every(({ name, instance }) => membership.seemsAlive(name) && !facts.isEarlier(instance));
+    if (open.length === 0 || !canAsk) return done();
+    const asked = new Map(environment.rng.shuffle(open).slice(0, ASKED_MAX));
+    const message: AskFactsKept = { kind: "facts-kept", deleted: [...asked.keys()] };
+    quorum.reachAll((isReached) => {
+      if (!isReached) return done();
+      const names = members.map(({ name }) => name);
+      const untilMs = environment.clock.monotonicMs() + limits.reapStepMs;
+      const answerSelf = (answer: (message: Message) => void): void => this.handle(message, answer);
+      peers.gather(names, message, untilMs, answerSelf, (replies) => {
+        for (const said of replies.values())
+          for (const bucket of said.kind === "facts-kept-said" ? said.unfinished : message.deleted)
+            asked.delete(bucket);
+        // A member that has joined meanwhile may have got old keys.
+        if (membership.memberTable.members() === members) this.#endLater(asked);
+        done();
+      });
+    });
+  }
+
+  /** Old states may still be in messages. And without the deletion, each member's clock must give higher stamps by itself. */
+  #endLater(deletions: ReadonlyMap<string, Stamp>): void {
+    const { environment, buckets } = this.#options;
+    const { clock, settings } = environment;
+    for (const [bucket, stamp] of deletions) this.#finished.set(bucket, stamp);
+    clock.after(Math.max(limits.clockSkewMaxMs, 2 * settings.messageLifeMs), () => {
+      for (const [bucket, stamp] of deletions) {
+        if (this.#finished.get(bucket) === stamp) this.#finished.delete(bucket);
+        const isPast = stampMs(stamp) + limits.clockSkewMaxMs <= clock.wallMs();
+        if (isPast && !this.#isStopped) buckets.forgetDeletion(bucket, stamp);
+      }
+    });
+  }
+}

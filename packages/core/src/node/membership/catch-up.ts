@@ -1,0 +1,67 @@
+/**
+ * A member that starts, or was paused, has missed changes: a bucket may be deleted, or have other settings. So requests
+ * wait for a moment, until another member has sent all that this one lacks.
+ */
+import { limits } from "../../base/limits.js";
+import type { Ack } from "../../gossip/messages.js";
+import type { Clock } from "../../ports/clock.js";
+import type { FactStore } from "./fact-store.js";
+
+/** Deltas get at least half of a message. If they leave room for the longest entry there, none was left out. */
+const WHOLE_BYTES = limits.gossipMessageBytesMax / 2 - limits.gossipValueBytesMax - 2 * limits.gossipKeyBytesMax;
+/** More than the numbers of a delta or of an entry take. */
+const HEAD_BYTES = 32;
+
+/** Whether the answer to a round of gossip contains all that its sender knew and this node did not. */
+export function isWhole({ deltas }: Ack): boolean {
+  const entries = deltas.flatMap((delta) => delta.entries);
+  const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  return bytes + HEAD_BYTES * (deltas.length + entries.length) <= WHOLE_BYTES;
+}
+
+export class CatchUp {
+  #waiting: (() => void)[] | undefined;
+
+  /** `gossipSoon` starts a further round of gossip. */
+  constructor(
+    readonly clock: Clock,
+    facts: FactStore,
+    gossipSoon: () => void,
+  ) {
+    facts.watchAcks((_, ack) => {
+      const waiting = this.#waiting;
+      if (waiting === undefined) return;
+      if (isWhole(ack)) facts.whenKept(() => this.#end(waiting));
+      else gossipSoon();
+    });
+  }
+
+  get isDone(): boolean {
+    return this.#waiting === undefined;
+  }
+
+  begin(): void {
+    if (this.#waiting !== undefined) return;
+    const waiting = (this.#waiting = []);
+    this.clock.after(limits.clockWaitMs, () => this.#end(waiting));
+  }
+
+  /** Calls `run` when this node has caught up, or after `withinMs`. */
+  whenDone(withinMs: number, run: () => void): void {
+    if (this.#waiting === undefined) return run();
+    let hasRun = false;
+    const once = (): void => {
+      if (hasRun) return;
+      hasRun = true;
+      run();
+    };
+    this.#waiting.push(once);
+    this.clock.after(withinMs, once);
+  }
+
+  #end(waiting: readonly (() => void)[]): void {
+    if (this.#waiting !== waiting) return;
+    this.#waiting = undefined;
+    for (const run of waiting) run();
+  }
+}
