@@ -113,7 +113,7 @@ export function createHttpDoor(options: HttpDoorOptions): HttpDoor {
   node.doorReports.source = (topic) => traffic.report(topic);
   traffic.start();
   node.afterDeletion = (bucket, done) => {
-    const keys = new NodeKeys({ node, primitives, clock, timeoutMs: FORGET_MS });
+    const keys = new NodeKeys({ node, primitives, clock, log, timeoutMs: FORGET_MS });
     const about = (error: unknown) => ({ bucket, why: String(error) });
     void forgetBucket(keys, bucket)
       .catch((error: unknown) => log("warn", "the history of decisions still names a deleted bucket", about(error)))
