@@ -1,5 +1,6 @@
 /** The files in `deploy/` start nodes: their settings exist, and have allowed values. */
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { spawnSync } from "node:child_process";
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -118,4 +119,43 @@ it("the example in kvorum.service has settings that exist", async () => {
   const names = [...example.matchAll(/^(\S+) = /gm)].map(([, name]) => name as string);
   const known = await kvorum(["start", "--help"]);
   for (const name of names) expect(known.stdout.toString()).toContain(`--${name} `);
+});
+
+it("systemd starts a node again whose address is not there yet, but not one with a wrong setting", async () => {
+  const unit = await read("kvorum.service");
+  expect(unit).toMatch(/^StartLimitIntervalSec=0$[^]*^\[Service\]$[^]*^Restart=on-failure$/m);
+  const final = /^RestartPreventExitStatus=(.*)$/m.exec(unit)?.[1]?.split(" ").map(Number);
+  const folder = await mkdtemp(join(tmpdir(), "kvorum-unit-"));
+  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  // A network of its own, which has no address but that of loopback.
+  const start = (...flags: string[]) =>
+    kvorum(["start", "--name", "n1", "--data", folder, "--insecure", ...flags], {
+      wrapper: ["unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"],
+    });
+  const addresses = ["--listen", "10.0.0.1:7401", "--http", "10.0.0.1:7400"];
+  for (const flags of [addresses, [...addresses, "--processes", "1"]]) {
+    const late = await start(...flags);
+    expect([late.code, late.stderr]).toEqual([1, expect.stringContaining("can't be bound")]);
+  }
+  expect(final).not.toContain(1);
+  expect(final).toContain((await start("--listen", "no address")).code);
+});
+
+it("git and Docker ignore the key of `certs init`, in this checkout and in any other", async () => {
+  expect(await read("../.dockerignore")).toMatch(/^\*\*\/ca\.key$/m);
+  const folder = await mkdtemp(join(tmpdir(), "kvorum-project-"));
+  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  const [project, cwd] = [join(folder, "shop"), join(folder, "shop", "ops")];
+  await mkdir(cwd, { recursive: true });
+  await writeFile(join(folder, "Dockerfile"), "");
+  await writeFile(join(project, ".dockerignore"), "node_modules");
+  const git = (...args: string[]): string => spawnSync("git", args, { cwd: project, encoding: "utf8" }).stdout;
+  git("init");
+  for (const args of [["init"], ["node", "n1"], ["init", "--dir", "."]])
+    expect((await kvorum(["certs", ...args], { cwd })).code).toBe(0);
+  const seen = git("ls-files", "--others", "--exclude-standard");
+  expect(seen).toContain("ops/certs/n1/tls.crt");
+  expect(seen).not.toContain(".key");
+  expect(await readFile(join(project, ".dockerignore"), "utf8")).toBe("node_modules\n**/ca.key\n");
+  expect(await readdir(folder), "nothing outside of the checkout").toEqual(["Dockerfile", "shop"]);
 });

@@ -83,13 +83,18 @@ function endOf(error: unknown, program: Command, args: readonly string[]): End {
 }
 
 function foreignEnd(error: unknown): { readonly exit: ExitCode; readonly type: string; readonly title: string } {
-  if (error instanceof ConfigError) {
+  if (error instanceof ConfigError && !isLateAddress(error.cause)) {
     return { exit: exitCodes.usage, type: "urn:kvorum:configuration", title: "Wrong configuration" };
   }
   if (error instanceof DataFolderError || error instanceof StorageError) {
     return { exit: exitCodes.storage, type: "urn:kvorum:storage-fault", title: "Storage fault" };
   }
   return { exit: exitCodes.failed, type: "urn:kvorum:failed", title: "Failed" };
+}
+
+/** At boot, an address or its name may come after the node. systemd starts a node again that failed, but not one with wrong settings. */
+function isLateAddress(cause: unknown): boolean {
+  return cause instanceof Error && "code" in cause && /^(EADDRNOTAVAIL|ENOTFOUND|EAI_AGAIN)$/.test(String(cause.code));
 }
 
 /** Whether the error is a bug of ours, which no input should cause. Then the stack is printed too, for a bug report. */

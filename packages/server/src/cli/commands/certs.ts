@@ -9,6 +9,7 @@ import { PRIVATE_FOLDER } from "../../data-folder/private.js";
 import type { Issue } from "../../tls/issue.js";
 import { addCommand, wholeNumber, type Cli } from "../cli.js";
 import { failedError, messageOf, usageError } from "../exit.js";
+import { addLines, ignoreFilesFor } from "../ignore-keys.js";
 import { printable } from "../output.js";
 
 interface CertsOptions {
@@ -73,6 +74,13 @@ async function init(cli: Cli, { dir, days = AUTHORITY_DAYS }: CertsOptions): Pro
   await save(dir, { "ca.key": authority.key, "ca.crt": authority.cert });
   cli.say(`${printable(join(dir, "ca.crt"))} is valid until ${endOf(authority)}`);
   cli.say(`${printable(join(dir, "ca.key"))} can make members: keep it away from nodes and programs`);
+  for (const [path, lines] of ignoreFilesFor(dir, process.cwd())) {
+    try {
+      if (await addLines(path, lines)) cli.say(`${printable(path)} now lists ${lines.join(" and ")}`);
+    } catch (error) {
+      cli.say(`add ${lines.join(" and ")} to ${printable(path)} yourself: ${messageOf(error)}`);
+    }
+  }
 }
 
 async function authorityIn(dir: string): Promise<Issue> {

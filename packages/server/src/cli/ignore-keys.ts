@@ -1,0 +1,36 @@
+/** Keeps the private keys that `certs init` and `certs node` make out of commits and container images. */
+import { existsSync } from "node:fs";
+import { appendFile, readFile } from "node:fs/promises";
+import { dirname, join, resolve, sep } from "node:path";
+
+/** A folder with one of these is taken for the root of a build, where alone Docker reads `.dockerignore`. */
+const BUILD_SIGNS = [".dockerignore", "Dockerfile", "Containerfile", ".git"];
+
+/** The files that must name the keys in `dir`, with their lines. An image may need its `tls.key`, but never `ca.key`. */
+export function ignoreFilesFor(dir: string, cwd: string): ReadonlyMap<string, readonly string[]> {
+  const files = new Map([[join(dir, ".gitignore"), ["ca.key", "tls.key"]]]);
+  for (const folder of foldersOfProject(resolve(cwd, dir), cwd)) {
+    if (BUILD_SIGNS.some((name) => existsSync(join(folder, name))))
+      files.set(join(folder, ".dockerignore"), ["**/ca.key"]);
+  }
+  return files;
+}
+
+/** `dir` and the folders above it, up to the root of its checkout. Outside of a checkout, up to `cwd` at most. */
+function foldersOfProject(dir: string, cwd: string): readonly string[] {
+  const folders = [];
+  for (let folder = dir; folder !== dirname(folder); folder = dirname(folder)) {
+    folders.push(folder);
+    if (existsSync(join(folder, ".git"))) return folders;
+  }
+  return folders.filter((folder) => folder === dir || `${folder}${sep}`.startsWith(`${cwd}${sep}`));
+}
+
+/** Appends the lines that the file lacks. Returns whether there were any. */
+export async function addLines(path: string, lines: readonly string[]): Promise<boolean> {
+  const text = existsSync(path) ? await readFile(path, "utf8") : "";
+  const missing = lines.filter((line) => !text.split(/\r?\n/).includes(line));
+  if (missing.length === 0) return false;
+  await appendFile(path, `${text === "" || text.endsWith("\n") ? "" : "\n"}${missing.join("\n")}\n`);
+  return true;
+}
