@@ -1,25 +1,49 @@
 # Alert rules for Prometheus: load them with `rule_files`. `page` needs a person now, `ticket` within some days.
 # What to do about each is in docs/guide/operating.md.
+# Each cluster needs a job of its own. With "kvorum" in the job's name, members are missed even if Prometheus has never reached them.
 groups:
   - name: kvorum
     rules:
-      - alert: KvorumMemberDown
-        expr: max(kvorum_members{status="down"}) > 0
+      # All other rules need a member that answers. The second half also finds targets that service discovery has dropped.
+      - alert: KvorumClusterDown
+        expr: >-
+          max by (job) (up{job=~"(?i).*kvorum.*"}) == 0
+          or (count by (job) (last_over_time(kvorum_build_info[1d])) unless count by (job) (kvorum_build_info))
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "{{ $value }} member(s) of Kvorum are down"
+          summary: "No member of {{ $labels.job }} answers"
+      - alert: KvorumNotMonitored
+        expr: absent(up{job=~"(?i).*kvorum.*"}) and absent(kvorum_build_info)
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "Prometheus knows no member of Kvorum"
+      - alert: KvorumMemberNotMonitored
+        expr: >-
+          (up{job=~"(?i).*kvorum.*"} == 0 or (up == 0 and on (job, instance) last_over_time(kvorum_build_info[1d])))
+          and on (job) max by (job) (kvorum_members{status="down"}) == 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Prometheus can't read {{ $labels.instance }}, though no member is down"
+      - alert: KvorumMemberDown
+        expr: max by (job) (kvorum_members{status="down"}) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} member(s) of {{ $labels.job }} are down"
           description: "The log of each other member tells which one, and since when. `kvorum risk` tells what could be lost."
       - alert: KvorumRequestsFail
         expr: >-
-          sum by (instance) (rate(kvorum_requests_total{result=~"quorum-not-met|overloaded|storage-full|storage-failed|clock-skew|internal"}[5m]))
-          / sum by (instance) (rate(kvorum_requests_total[5m])) > 0.01
+          sum by (job, instance) (rate(kvorum_requests_total{result=~"quorum-not-met|overloaded|storage-full|storage-failed|clock-skew|internal"}[5m]))
+          / sum by (job, instance) (rate(kvorum_requests_total[5m])) > 0.01
         for: 5m
         labels: { severity: page }
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests at {{ $labels.instance }} fail"
       - alert: KvorumRequestsSlow
-        expr: histogram_quantile(0.99, sum by (instance, le) (rate(kvorum_request_seconds_bucket{op=~"get|put|delete"}[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(kvorum_request_seconds_bucket{op=~"get|put|delete"}[5m]))) > 0.5
         for: 10m
         labels: { severity: ticket }
         annotations:
@@ -37,20 +61,27 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "The disk of {{ $labels.instance }} has written nothing for {{ $value | humanizeDuration }}"
+      # A node finds damage when it starts, before Prometheus has seen its counters at 0. increase() misses that.
       - alert: KvorumRecordsLost
-        expr: increase(kvorum_lost_records_total[1h]) > 0 or increase(kvorum_hints_lost_total[1h]) > 0
+        expr: >-
+          increase(kvorum_lost_records_total[1h]) > 0 or increase(kvorum_hints_lost_total[1h]) > 0
+          or (kvorum_lost_records_total > 0 unless kvorum_lost_records_total offset 1h)
+          or (kvorum_hints_lost_total > 0 unless kvorum_hints_lost_total offset 1h)
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} has lost damaged records that no other member had"
           description: "Restore them from a backup."
       - alert: KvorumRecordsDamaged
-        expr: increase(kvorum_damaged_records_total[1h]) > 0 or increase(kvorum_store_damaged_records_total[1h]) > 0
+        expr: >-
+          increase(kvorum_damaged_records_total[1h]) > 0 or increase(kvorum_store_damaged_records_total[1h]) > 0
+          or (kvorum_damaged_records_total > 0 unless kvorum_damaged_records_total offset 1h)
+          or (kvorum_store_damaged_records_total > 0 unless kvorum_store_damaged_records_total offset 1h)
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} has found damaged records"
           description: "They are repaired from the other members. Replace the disk if it happens again."
       - alert: KvorumFaults
-        expr: increase(kvorum_faults_total[10m]) > 0
+        expr: increase(kvorum_faults_total[10m]) > 0 or (kvorum_faults_total > 0 unless kvorum_faults_total offset 10m)
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} reports faults of the kind {{ $labels.kind }}"
@@ -62,11 +93,11 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is wrong by {{ $value | humanizeDuration }}"
       - alert: KvorumNotSettled
-        expr: min(kvorum_settled) == 0
+        expr: min by (job) (kvorum_settled) == 0
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: "Partitions of Kvorum have been moving for an hour"
+          summary: "Partitions of {{ $labels.job }} have been moving for an hour"
           description: "`kvorum status` shows the transfers."
       - alert: KvorumHintsWait
         expr: kvorum_hints_oldest_seconds > 3600 or increase(kvorum_hints_refused_total[10m]) > 0
@@ -81,8 +112,8 @@ groups:
           summary: "{{ $labels.instance }} has not been able to remove a deleted key for a week"
           description: "All owners must be up for it. `kvorum risk` tells which one is missing."
       - alert: KvorumVersionsDiffer
-        expr: count(count by (version) (kvorum_build_info)) > 1
+        expr: count by (job) (count by (job, version) (kvorum_build_info)) > 1
         for: 1d
         labels: { severity: ticket }
         annotations:
-          summary: "Members of Kvorum have run different versions for a day"
+          summary: "Members of {{ $labels.job }} have run different versions for a day"
