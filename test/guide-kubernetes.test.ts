@@ -1,6 +1,6 @@
 /**
  * The commands of docs/guide/kubernetes.md against a real API server of Kubernetes. There is no kubelet, so no pod runs,
- * and the three commands that wait for one are left out.
+ * and the commands that wait for one are left out. There are no controllers either, which alone could orphan pods.
  */
 import { spawn } from "node:child_process";
 import { delimiter, dirname, join } from "node:path";
@@ -77,7 +77,9 @@ it("Kubernetes accepts each step of the guide, and tells a member the zone of it
   vi.stubEnv("KVORUM_TOKEN", http.token);
   const page = (await readFile(join(root, "docs/guide/kubernetes.md"), "utf8"))
     .replaceAll(" deploy/helm ", ` ${join(root, "deploy/helm")} `)
-    .replaceAll(/^kubectl (?:rollout|exec|wait) .*$/gm, "");
+    .replaceAll("kubectl exec kvorum-0 -- kvorum ", "kvorum ")
+    .replace(" --cascade=orphan", "")
+    .replaceAll(/^kubectl (?:rollout|wait) .*$/gm, "");
   const { failed, output } = await follow(page, () => `${http.host}:${http.port}`);
   expect(failed, output).toEqual([]);
 
@@ -99,6 +101,6 @@ it("Kubernetes accepts each step of the guide, and tells a member the zone of it
   expect(ofPod('..env[?(@.name=="KVORUM_ZONE")]..fieldPath')).toBe(`metadata.labels['${ZONE}']`);
   expect(JSON.parse(ofPod(".metadata.labels"))).toMatchObject({ [ZONE]: "west" });
   expect(kubectl(`get secret ${ofPod("..secretName")} ${ofPod("..secretKeyRef.name")} -o json`)).toMatch(
-    /tls\.key[^]*join-token/,
+    /tls\.key[^]*join-token[^]*"token"/,
   );
 });

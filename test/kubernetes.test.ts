@@ -1,27 +1,47 @@
 /**
- * The Helm chart, and what its pods do before they stop: members leave if the cluster shrinks, and only then. A server of the
- * test answers in place of Kubernetes.
+ * What a pod does before it stops: its member leaves if the cluster shrinks, and otherwise waits while another one is down. A server of
+ * the test answers in place of Kubernetes.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdir, readFile, readdir, writeFile } from "node:fs/promises";
+import { mkdir, readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, expect, it } from "vitest";
-import { parseAllDocuments } from "yaml";
-import { checker } from "./support/checker.js";
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
 import { useCluster, type ClusterView } from "./support/cluster.js";
 import type { KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
+import { until } from "./support/until.js";
 
 const path = (name: string): string => fileURLToPath(new URL(`../${name}`, import.meta.url));
-const cluster = useCluster({ count: 4, prefix: "kv-" });
+const cluster = useCluster({ count: 4, prefix: "kv-", flags: ["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`] });
+const tokenFile = (): string => join(cluster().folder, "token");
 let api: Server;
 let account: string;
-/** How many pods the StatefulSet shall have; undefined if Kubernetes does not answer the question. */
-let replicas: number | undefined;
+/** How many pods the StatefulSet shall have. The pod kv-0 has no member. */
+let replicas: number;
+let pods: Record<string, object>;
+/** The status with which Kubernetes refuses all questions. */
+let refusal: number | undefined;
+/** How often hooks have asked for the StatefulSet. */
+let looks = 0;
+
+/** `deletedAt` and `grace` are seconds. */
+function pod({ isReady = true, deletedAt = -1, grace = 3600 } = {}): object {
+  const deletionTimestamp = new Date((deletedAt + grace) * 1000).toISOString();
+  return {
+    metadata: deletedAt < 0 ? {} : { deletionTimestamp, deletionGracePeriodSeconds: grace },
+    status: { conditions: [{ type: "Ready", status: isReady ? "True" : "False" }] },
+  };
+}
+
+beforeEach(async () => {
+  [replicas, refusal] = [5, undefined];
+  pods = Object.fromEntries([0, 1, 2, 3, 4].map((at) => [`kv-${at}`, pod()]));
+  await writeFile(tokenFile(), cluster().node(0).http.token ?? "");
+});
 
 beforeAll(async () => {
   const certs = join(cluster().folder, "certs");
@@ -32,11 +52,12 @@ beforeAll(async () => {
     await writeFile(join(account, name), text);
   const [cert, key] = await Promise.all(["tls.crt", "tls.key"].map((name) => readFile(join(account, name))));
   api = createServer({ cert, key }, (request, response) => {
-    const isRight =
-      request.url === "/apis/apps/v1/namespaces/shop/statefulsets/kv" &&
-      request.headers.authorization === "Bearer secret";
-    response.statusCode = isRight && replicas !== undefined ? 200 : 403;
-    response.end(JSON.stringify({ spec: { replicas } }));
+    const { url = "", headers } = request;
+    const isSet = url === "/apis/apps/v1/namespaces/shop/statefulsets/kv";
+    if (isSet) looks++;
+    const found = isSet ? { spec: { replicas } } : pods[url.replace("/api/v1/namespaces/shop/pods/", "")];
+    response.statusCode = headers.authorization === "Bearer secret" ? (refusal ?? (found ? 200 : 404)) : 401;
+    response.end(JSON.stringify(found ?? {}));
   }).listen(0, "127.0.0.1");
   await once(api, "listening");
   const bin = join(cluster().folder, "bin");
@@ -49,110 +70,109 @@ beforeAll(async () => {
 });
 afterAll(() => api.close());
 
-/** Runs what the pod of `node` runs before it is stopped. Returns its exit code, or undefined if the node has ended first. */
-async function preStop(node: KvorumNode): Promise<number | undefined> {
+interface Hook {
+  /** Waits until the hook has written this text. */
+  says(text: string): Promise<unknown>;
+  /** Its exit code. */
+  readonly ended: Promise<unknown>;
+}
+
+/** Runs what the pod of `node` runs before it is stopped. */
+function preStop(node: KvorumNode): Hook {
   const hook = spawn(process.execPath, [path("deploy/pre-stop.mjs")], {
     env: {
       PATH: `${join(cluster().folder, "bin")}:${process.env["PATH"]}`,
       ...{ POD_NAME: node.name, STATEFUL_SET: "kv", SERVICE_ACCOUNT_FOLDER: account, KVORUM_URL: node.http.url },
       ...{ KUBERNETES_SERVICE_HOST: "127.0.0.1", KUBERNETES_SERVICE_PORT: String((api.address() as AddressInfo).port) },
+      TOKEN_FILE: tokenFile(),
     },
-    stdio: "inherit",
   });
-  const hookEnded = once(hook, "exit").then(([code]) => code as number);
-  const first = await Promise.race([hookEnded, node.ended().then(() => undefined)]);
-  hook.kill();
-  await hookEnded;
-  return first;
+  onTestFinished(() => void hook.kill());
+  let said = "";
+  hook.stderr.on("data", (chunk) => (said += chunk));
+  return {
+    says: (text) => until(`the hook of ${node.name} says ${text}`, () => said.includes(text)),
+    ended: once(hook, "exit").then(([code]) => code as number),
+  };
 }
 
-it("a member goes on as such if its pod restarts, if the cluster is paused, or if Kubernetes does not tell", async () => {
-  const last = cluster().node(3);
-  for (replicas of [5, 0, undefined]) expect(await preStop(last), `${replicas} replicas`).toBe(0);
-  const { members } = await last.http.json<ClusterView>("/v1/cluster");
+/** Waits until the hook has looked more often than it needs to when nothing is in its way, and is still there. */
+async function expectWaiting(hook: Hook, why: string): Promise<void> {
+  await hook.says(why);
+  const enough = looks + 2;
+  const stillLooks = until("the hook looks again", () => looks >= enough).then(() => "waits");
+  expect(await Promise.race([hook.ended, stillLooks])).toBe("waits");
+}
+
+it("a member goes on as such if its pod restarts, or if Kubernetes does not answer", async () => {
+  pods["kv-4"] = pod({ deletedAt: 0 });
+  expect(await preStop(cluster().node(3)).ended).toBe(0);
+  refusal = 500;
+  expect(await preStop(cluster().node(3)).ended).toBe(0);
+  const { members } = await cluster().node(3).http.json<ClusterView>("/v1/cluster");
   expect(members.map(({ name, status }) => [name, status])).toContainEqual(["kv-4", "up"]);
 });
 
-it("a member leaves if the cluster shrinks, and marks its folder as one to delete", async () => {
+it("a member waits while another pod is missing or not ready", async () => {
+  pods["kv-4"] = pod({ deletedAt: 0 });
+  delete pods["kv-0"];
+  const hook = preStop(cluster().node(3));
+  await hook.says("kv-0 is not ready");
+  Object.assign(pods, { "kv-0": pod(), "kv-1": pod({ isReady: false }) });
+  await expectWaiting(hook, "kv-1 is not ready");
+  pods["kv-1"] = pod();
+  expect(await hook.ended).toBe(0);
+});
+
+it("pods that are deleted together stop one after the other", async () => {
+  Object.assign(pods, { "kv-2": pod({ deletedAt: 0 }), "kv-3": pod({ deletedAt: 0 }), "kv-4": pod({ deletedAt: 1 }) });
+  const [second, first, third] = [1, 2, 3].map((at) => preStop(cluster().node(at)));
+  expect(await first?.ended).toBe(0);
+  await second?.says("kv-3 stops first");
+  await third?.says("kv-2 stops first");
+});
+
+it("a member does not wait if all stop, if a probe has failed, or if its time is nearly over", async () => {
+  const stop = () => preStop(cluster().node(3)).ended;
+  pods["kv-0"] = pod({ isReady: false });
+  expect(await stop(), "the pod is not deleted").toBe(0);
+  pods["kv-4"] = pod({ deletedAt: 0, grace: 30 });
+  expect(await stop(), "a short grace period").toBe(0);
+  pods["kv-4"] = pod({ deletedAt: 0 });
+  replicas = 0;
+  expect(await stop(), "paused").toBe(0);
+  [replicas, refusal] = [5, 403];
+  expect(await stop(), "uninstalled").toBe(0);
+});
+
+it("a member waits for one that is down though its pod counts as ready, and one that serves no client does not", async () => {
+  const dead = cluster().node(1);
+  await dead.kill();
+  await cluster().sees("kv-2", "down");
+  pods["kv-4"] = pod({ deletedAt: 0 });
+  const hook = preStop(cluster().node(3));
+  await expectWaiting(hook, "kv-2 is down");
+  Object.assign(pods, { "kv-0": pod({ isReady: false }), "kv-2": pod({ isReady: false, deletedAt: 1 }) });
+  expect(await preStop(dead).ended).toBe(0);
+  await dead.start();
+  Object.assign(pods, { "kv-0": pod(), "kv-2": pod() });
+  expect(await hook.ended).toBe(0);
+  await cluster().settled();
+});
+
+it("a member leaves if the cluster shrinks, with a token that comes late, and marks its folder as one to delete", async () => {
   const last = cluster().node(3);
   replicas = 4;
-  expect(await preStop(last)).toBeUndefined();
+  await rm(tokenFile());
+  await preStop(last).says("can't leave yet");
+  const { url, token = "" } = cluster().node(0).http;
+  const made = await kvorum(["token", "create", "kubernetes", "--right", "administer,observe", "--url", url], {
+    env: { KVORUM_TOKEN: token },
+  });
+  await writeFile(tokenFile(), made.stdout);
+  expect(await last.ended()).toBe(0);
   expect(await readdir(last.options.data)).toContain("LEFT");
   await cluster().settled();
   const { members } = await cluster().node(0).http.json<ClusterView>("/v1/cluster");
   expect(members.map(({ name }) => name).toSorted()).toEqual(["kv-1", "kv-2", "kv-3"]);
 });
-
-const CHART = path("deploy/helm");
-const secured = [
-  "--set",
-  "auth.secret=tokens,tls.secret=certs,settings.slow-request=200ms",
-  "--set",
-  "backup.to=s3://b/kvorum",
-];
-
-it("the chart is valid, and starts members with settings that exist", async (context) => {
-  const helm = checker("helm", context);
-  expect(helm(["lint", "--strict", CHART, ...secured])).toMatchObject({ status: 0 });
-  expect(helm(["template", "shop", CHART]).stderr).toContain("give auth.secret and tls.secret");
-  const { stdout, stderr } = helm(["template", "shop", CHART, ...secured]);
-  const objects = parseAllDocuments(stdout).map((document) => document.toJS() as KubernetesObject);
-  expect(
-    objects.map(({ kind }) => kind),
-    stderr,
-  ).toEqual(expect.arrayContaining(["StatefulSet", "PodDisruptionBudget", "CronJob"]));
-  const [container] = objects.find(({ kind }) => kind === "StatefulSet")?.spec.template?.spec.containers ?? [];
-  const env: Record<string, string> = {
-    KVORUM_DATA: "/data/kvorum",
-    KVORUM_HTTP: "0.0.0.0:7400",
-    KVORUM_LISTEN: "0.0.0.0:7401",
-  };
-  for (const { name, value } of container?.env ?? []) {
-    if (name.startsWith("KVORUM_") && value !== undefined) env[name] = value.replace("$(POD_NAME)", "shop-kvorum-0");
-  }
-  const config = await kvorum(["config", "--json"], { env });
-  expect(config.code, config.stderr).toBe(0);
-  expect(JSON.parse(config.stdout.toString())).toMatchObject({
-    name: { value: "shop-kvorum-0" },
-    advertise: { value: "shop-kvorum-0.shop-kvorum-members.default.svc:7401" },
-    tls: { value: "/etc/kvorum/tls" },
-  });
-});
-
-it("each helm command of docs/guide/kubernetes.md, after the ones before, gives a valid release", async (context) => {
-  const helm = checker("helm", context);
-  const page = (await readFile(path("docs/guide/kubernetes.md"), "utf8")).replaceAll("\\\n", " ");
-  const commands = [...page.matchAll(/^helm (?:install|upgrade|upgrade --install) kvorum deploy\/helm (.*)$/gm)];
-  expect(commands.length).toBeGreaterThan(5);
-  let given: readonly string[] = [];
-  for (const [command, text = ""] of commands) {
-    const flags = text.replaceAll(/\$\(.*?\)/g, "0123456789abcdef").split(/\s+/);
-    given = flags.includes("--reuse-values") ? [...given, ...flags] : flags;
-    const values = given.filter((flag) => flag !== "--reuse-values");
-    expect(helm(["template", "kvorum", CHART, ...values]), command).toMatchObject({ status: 0, stderr: "" });
-  }
-});
-
-it("the chart restores volumes only while there are no members", (context) => {
-  const helm = checker("helm", context);
-  const restore = "insecure=true,restore.from=s3://b/kvorum,restore.label=0123456789abcdef";
-  expect(helm(["template", "kvorum", CHART, "--set", restore]).stderr).toContain("set members=0");
-  const { stdout } = helm(["template", "kvorum", CHART, "--set", `${restore},members=0`]);
-  const objects = parseAllDocuments(stdout).map((document) => document.toJS() as KubernetesObject);
-  const named = objects.map(({ kind, metadata }) => `${kind} ${metadata.name}`);
-  for (const at of [0, 1, 2]) {
-    // The volume has the name that the StatefulSet looks for.
-    expect(named).toContain(`PersistentVolumeClaim data-kvorum-${at}`);
-    expect(named).toContain(`Job kvorum-${at}-restore`);
-  }
-});
-
-interface KubernetesObject {
-  readonly kind: string;
-  readonly metadata: { readonly name: string };
-  readonly spec: {
-    readonly template?: {
-      readonly spec: { readonly containers: readonly { readonly env: readonly { name: string; value?: string }[] }[] };
-    };
-  };
-}

@@ -8,10 +8,11 @@ pullSecrets: []
 # How many members. Fewer: the last ones give their data to the others and leave. 0 pauses the cluster.
 members: 3
 
-# Further settings, as `kvorum start` names them. They also fit into the environment: slow-request is KVORUM_SLOW_REQUEST.
+# Further settings, as `kvorum start` names them. They replace what the chart sets; http-hosts adds to the names of the service.
 settings: {}
 #  slow-request: 200ms
-#  replicas: 3
+#  value-bytes-max: 4MiB
+#  http-hosts: [kvorum.example.com]
 
 zones:
   # Replicas are spread over the zones of the machines (label topology.kubernetes.io/zone). Needs Kubernetes 1.35; on older ones all members
@@ -19,13 +20,14 @@ zones:
   fromNodes: true
 
 storage:
+  # To enlarge volumes that exist, follow docs/guide/kubernetes.md.
   size: 10Gi
   # The cluster's default class if empty.
   class: ""
 
 # Who may use the cluster (docs/guide/kubernetes.md). Both Secrets, or `insecure: true`: then every pod that reaches the members may do everything.
 auth:
-  # A Secret with the keys `join-token`, for new members, and `token`, with which a member leaves when the cluster shrinks.
+  # A Secret with the keys `join-token`, for new members, and `token`, with the rights administer and observe, for leaving and for Prometheus.
   secret: ""
 tls:
   # A Secret with ca.crt, tls.crt and tls.key, whose certificate names every member.
@@ -37,11 +39,17 @@ backup:
   to: ""
   schedule: "0 * * * *"
   keep: 24
+  # A job that has not ended after this time is stopped, so that the next one can run.
+  deadlineSeconds: 10800
+  # Of the jobs that back up and restore. Those of a member if empty.
+  resources: {}
   # Public keys (kvorum backup-key) for which backups are encrypted.
   encryptTo: []
   # A Secret whose keys are environment variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL, and KVORUM_TOKEN if
   # the cluster asks for tokens.
   secret: ""
+  # An existing service account for the jobs that back up and restore, if its role gives access to S3.
+  serviceAccount: ""
 
 # Brings a lost cluster back from its backups (docs/guide/kubernetes.md). Only with members: 0.
 restore:
@@ -56,7 +64,7 @@ restore:
   # A Secret with backup.key, if the backups are encrypted.
   key: ""
 
-# How long a member may take to move its data when the cluster shrinks. A restart takes seconds.
+# How long a member may take to move its data when the cluster shrinks, and how long a restart waits for another member that is down.
 leaveSeconds: 3600
 # How long a member still answers after Kubernetes has begun to take it out of the services.
 drainSeconds: 5
@@ -66,6 +74,7 @@ resources:
   limits: { memory: 2Gi }
 
 podAnnotations: {}
+# Where members and restore jobs run. Backup jobs follow nodeSelector and tolerations.
 nodeSelector: {}
 tolerations: []
 affinity: {}

@@ -1,11 +1,19 @@
 {{/* The name of everything: the release's, with the chart's if it is not in it. A member is named like its pod: NAME-0. */}}
 {{- define "kvorum.name" -}}
-{{- if contains "kvorum" .Release.Name }}{{ .Release.Name | trunc 50 | trimSuffix "-" }}{{ else }}{{ printf "%s-kvorum" (.Release.Name | trunc 43 | trimSuffix "-") }}{{ end }}
+{{- $release := replace "." "-" .Release.Name }}
+{{- if contains "kvorum" $release }}{{ $release | trunc 50 | trimSuffix "-" }}{{ else }}{{ printf "%s-kvorum" ($release | trunc 43 | trimSuffix "-") }}{{ end }}
+{{- end }}
+
+{{/* The name of a CronJob has at most 52 characters. The hash keeps apart releases whose names differ in what is cut. */}}
+{{- define "kvorum.backupName" -}}
+{{- $name := include "kvorum.name" . }}
+{{- if gt (len $name) 45 }}{{ $name = printf "%s-%s" ($name | trunc 38 | trimSuffix "-") (sha256sum $name | trunc 6) }}{{ end }}
+{{- $name }}-backup
 {{- end }}
 
 {{- define "kvorum.selector" -}}
 app.kubernetes.io/name: kvorum
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "kvorum.labels" -}}
@@ -42,10 +50,31 @@ fsGroupChangePolicy: OnRootMismatch
 seccompProfile: { type: RuntimeDefault }
 {{- end }}
 
+{{/* Where members run. A volume stays where its first pod ran, so the jobs that restore volumes run there, too. */}}
+{{- define "kvorum.placement" -}}
+topologySpreadConstraints:
+  {{- range $key := list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
+  - topologyKey: {{ $key }}
+    maxSkew: 1
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector:
+      matchLabels: {{- include "kvorum.selector" $ | nindent 8 }}
+  {{- end }}
+{{- range $field := list "nodeSelector" "tolerations" "affinity" }}
+{{- with get $.Values $field }}
+{{ $field }}: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "kvorum.jobResources" -}}
+{{ .Values.backup.resources | default .Values.resources | toYaml }}
+{{- end }}
+
 {{- define "kvorum.claim" -}}
 accessModes: [ReadWriteOnce]
 {{- with .Values.storage.class }}
-storageClassName: {{ . }}
+storageClassName: {{ quote . }}
 {{- end }}
 resources: { requests: { storage: {{ .Values.storage.size }} } }
 {{- end }}

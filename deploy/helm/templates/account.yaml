@@ -5,7 +5,7 @@ metadata:
   name: {{ $name }}
   labels: {{- include "kvorum.labels" . | nindent 4 }}
 ---
-# A member that is stopped looks whether the cluster shrinks: then it leaves, instead of being missed.
+# A member that is stopped looks whether the cluster shrinks: then it leaves, instead of being missed. Otherwise it waits for the other pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -16,6 +16,15 @@ rules:
     resources: [statefulsets]
     resourceNames: [{{ $name }}]
     verbs: [get]
+  {{- if .Values.members }}
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames:
+      {{- range until (int .Values.members) }}
+      - {{ $name }}-{{ . }}
+      {{- end }}
+    verbs: [get]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -24,4 +33,4 @@ metadata:
   labels: {{- include "kvorum.labels" . | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace }} }
+  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }} }

@@ -8,7 +8,7 @@ metadata:
 spec:
   replicas: {{ .Values.members }}
   serviceName: {{ $name }}-members
-  # New members look for each other, so they must start together. Restarts are one after the other all the same.
+  # New members look for each other, so they must start together. Kubernetes then restarts a pod even while another is down: pre-stop.mjs waits.
   podManagementPolicy: Parallel
   minReadySeconds: 5
   selector:
@@ -23,19 +23,12 @@ spec:
     spec:
       serviceAccountName: {{ $name }}
       enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ .Values.leaveSeconds }}
+      terminationGracePeriodSeconds: {{ int .Values.leaveSeconds }}
       securityContext: {{- include "kvorum.podSecurity" . | nindent 8 }}
       {{- with .Values.pullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
-      topologySpreadConstraints:
-        {{- range $key := list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
-        - topologyKey: {{ $key }}
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- include "kvorum.selector" $ | nindent 14 }}
-        {{- end }}
+      {{- include "kvorum.placement" . | nindent 6 }}
       initContainers:
         # The folder of a member that has left is of no use. When the cluster grows again, the new member needs an empty one.
         - name: clear-left
@@ -43,6 +36,7 @@ spec:
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [sh, -c, "if [ -e /data/kvorum/LEFT ]; then rm -rf /data/kvorum; fi"]
           securityContext: {{- include "kvorum.containerSecurity" . | nindent 12 }}
+          resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
       containers:
@@ -56,43 +50,19 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            - { name: KVORUM_NAME, value: $(POD_NAME) }
-            - { name: KVORUM_ADVERTISE, value: "$(POD_NAME).{{ $name }}-members.{{ .Release.Namespace }}.svc:7401" }
-            - { name: KVORUM_SEEDS, value: {{ include "kvorum.seeds" . | quote }} }
-            - name: KVORUM_HTTP_HOSTS
-              value: {{ printf "%s.%s,%s.%s.svc,%s.%s.svc.cluster.local" $name .Release.Namespace $name .Release.Namespace $name .Release.Namespace | quote }}
-            - { name: KVORUM_LOG_FORMAT, value: json }
-            - { name: KVORUM_DRAIN, value: {{ .Values.drainSeconds }}s }
-            {{- if .Values.zones.fromNodes }}
-            - name: KVORUM_ZONE
-              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
-            {{- end }}
-            {{- if .Values.insecure }}
-            - { name: KVORUM_INSECURE, value: "true" }
-            {{- else if not (and .Values.auth.secret .Values.tls.secret) }}
-            {{- fail "give auth.secret and tls.secret (docs/guide/kubernetes.md), or insecure=true for a cluster that everybody may use" }}
-            {{- end }}
-            {{- with .Values.auth.secret }}
-            - { name: KVORUM_AUTH, value: "true" }
-            - name: KVORUM_JOIN_TOKEN
-              valueFrom: { secretKeyRef: { name: {{ . }}, key: join-token } }
-            - name: KVORUM_TOKEN
-              valueFrom: { secretKeyRef: { name: {{ . }}, key: token, optional: true } }
-            {{- end }}
-            {{- if .Values.tls.secret }}
-            - { name: KVORUM_TLS, value: /etc/kvorum/tls }
-            {{- end }}
-            {{- range $setting, $value := .Values.settings }}
-            - { name: KVORUM_{{ $setting | replace "-" "_" | upper }}, value: {{ $value | toString | quote }} }
-            {{- end }}
+            {{- include "kvorum.settings" . | trim | nindent 12 }}
             - { name: STATEFUL_SET, value: {{ $name }} }
+            {{- if .Values.auth.secret }}
+            - { name: TOKEN_FILE, value: /etc/kvorum/auth/token }
+            {{- end }}
           lifecycle:
             preStop:
-              exec: { command: [node, /usr/lib/kvorum/pre-stop.mjs] }
+              exec: { command: [node, /usr/lib/kvorum/pre-stop.mjs, /proc/1/fd/2] }
           startupProbe:
             httpGet: { path: /health/live, port: http, scheme: {{ $scheme }} }
             periodSeconds: 1
             failureThreshold: 600
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /health/ready, port: http, scheme: {{ $scheme }} }
             periodSeconds: 2
@@ -102,6 +72,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            # A member that hangs ignores SIGTERM. Without this line it would have all of leaveSeconds.
+            terminationGracePeriodSeconds: 30
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
@@ -109,16 +81,18 @@ spec:
             {{- if .Values.tls.secret }}
             - { name: tls, mountPath: /etc/kvorum/tls, readOnly: true }
             {{- end }}
+            {{- if .Values.auth.secret }}
+            - { name: auth, mountPath: /etc/kvorum/auth, readOnly: true }
+            {{- end }}
       volumes:
         - { name: tmp, emptyDir: {} }
         {{- if .Values.tls.secret }}
-        - { name: tls, secret: { secretName: {{ .Values.tls.secret }}, defaultMode: 0440 } }
+        - { name: tls, secret: { secretName: {{ quote .Values.tls.secret }}, defaultMode: 0440 } }
         {{- end }}
-      {{- range $field := list "nodeSelector" "tolerations" "affinity" }}
-      {{- with get $.Values $field }}
-      {{ $field }}: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- end }}
+        {{- with .Values.auth.secret }}
+        # The token is made when the cluster runs. Kubernetes then brings it to the pods that are there already.
+        - { name: auth, secret: { secretName: {{ quote . }}, items: [{ key: token, path: token }], optional: true, defaultMode: 0440 } }
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

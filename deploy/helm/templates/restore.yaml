@@ -24,25 +24,30 @@ spec:
   backoffLimit: 3
   template:
     metadata:
-      labels: { app.kubernetes.io/name: kvorum-restore, app.kubernetes.io/instance: {{ $.Release.Name }} }
+      # The members' labels, so that rules which keep members apart keep these pods apart, too.
+      labels: {{- include "kvorum.selector" $ | nindent 8 }}
     spec:
       restartPolicy: Never
+      {{- with $.Values.backup.serviceAccount }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: {{- include "kvorum.podSecurity" $ | nindent 8 }}
       {{- with $.Values.pullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
+      {{- include "kvorum.placement" $ | nindent 6 }}
       containers:
         - name: restore
           image: {{ include "kvorum.image" $ }}
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
           args:
             - restore
-            - --from={{ $.Values.restore.from }}
+            - {{ printf "--from=%s" $.Values.restore.from | quote }}
             - --member={{ $member }}
             - --data=/data/kvorum
-            - --new-cluster={{ $.Values.restore.label }}
+            - {{ printf "--new-cluster=%s" $.Values.restore.label | quote }}
             {{- with $.Values.restore.at }}
             - --at={{ . }}
             {{- end }}
@@ -51,9 +56,10 @@ spec:
             {{- end }}
           {{- with $.Values.backup.secret }}
           envFrom:
-            - secretRef: { name: {{ . }} }
+            - secretRef: { name: {{ quote . }} }
           {{- end }}
           securityContext: {{- include "kvorum.containerSecurity" $ | nindent 12 }}
+          resources: {{- include "kvorum.jobResources" $ | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
@@ -64,7 +70,7 @@ spec:
         - { name: data, persistentVolumeClaim: { claimName: data-{{ $member }} } }
         - { name: tmp, emptyDir: {} }
         {{- with $.Values.restore.key }}
-        - { name: key, secret: { secretName: {{ . }}, defaultMode: 0440 } }
+        - { name: key, secret: { secretName: {{ quote . }}, defaultMode: 0440 } }
         {{- end }}
 {{- end }}
 {{- end }}

@@ -24,6 +24,7 @@ spec:
   ports:
     - { name: http, port: 7400, targetPort: http }
     - { name: peers, port: 7401, targetPort: peers }
+{{- if not .Values.restore.from }}
 ---
 # Kubernetes may evict one member at a time: a quorum of each key's owners remains.
 apiVersion: policy/v1
@@ -35,6 +36,7 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {{- include "kvorum.selector" . | nindent 6 }}
+{{- end }}
 {{- if .Values.monitoring.podMonitor }}
 ---
 apiVersion: monitoring.coreos.com/v1
@@ -52,9 +54,9 @@ spec:
       scheme: https
       tlsConfig:
         serverName: localhost
-        ca: { secret: { name: {{ .Values.tls.secret }}, key: ca.crt } }
+        ca: { secret: { name: {{ quote .Values.tls.secret }}, key: ca.crt } }
       {{- end }}
       {{- with .Values.auth.secret }}
-      authorization: { credentials: { name: {{ . }}, key: token } }
+      authorization: { credentials: { name: {{ quote . }}, key: token } }
       {{- end }}
 {{- end }}
