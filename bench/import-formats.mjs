@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * Runs `kvorum import` with the same records as JSON lines and as CSV, each into a fresh node, and CSV again with a quarter and with twice as many. Prints
+ * Runs `kvorum import` with the same records as JSON lines and as CSV, each into a fresh node, and CSV again with a quarter of them. Prints
  * rows a second and the command's peak memory. Usage, after `npm run build`: node bench/import-formats.mjs [ROWS]
  */
 import { execFile } from "node:child_process";
@@ -53,4 +53,4 @@ async function measure(name, rows) {
 const rows = Number(process.argv[2] ?? 1_000_000);
 console.log("format | rows | rows a second | command, µs a row | peak MiB");
 await measure("JSON lines", rows);
-for (const count of [rows, Math.ceil(rows / 4), rows * 2]) await measure("CSV", count);
+for (const count of [rows, Math.ceil(rows / 4)]) await measure("CSV", count);

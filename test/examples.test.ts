@@ -61,10 +61,13 @@ function addressOf(port: string): string {
   return String(port.endsWith("0") ? node?.http : node?.address);
 }
 
-it.each(["http.md", "inbox.md", "from-riak.md", ...migrations])("docs/guide/%s, at the command line", async (name) => {
-  const told = await follow(await readFile(join(root, "docs/guide", name), "utf8"), addressOf);
-  expectAsPromised(told);
-});
+it.each(["http.md", "inbox.md", "import-export.md", "from-riak.md", ...migrations])(
+  "docs/guide/%s, at the command line",
+  async (name) => {
+    const told = await follow(await readFile(join(root, "docs/guide", name), "utf8"), addressOf);
+    expectAsPromised(told);
+  },
+);
 
 it("docs/guide/backups.md, without S3 and intervals, which test/cluster-backup.test.ts tries", async () => {
   const page = await readFile(join(root, "docs/guide/backups.md"), "utf8");

@@ -71,7 +71,7 @@ describe("a hostile", () => {
     }
   });
 
-  it("input of an import is refused by its line or as a whole", async () => {
+  it("line of an import is refused by its number", async () => {
     await fuzz({
       name: "import",
       valid: [

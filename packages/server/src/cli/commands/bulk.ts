@@ -58,7 +58,7 @@ export function addBulkCommands(program: Command, cli: Cli): void {
     .option(
       "--key <field>",
       "store each record as JSON under this field; several, as in pk,sk, are joined with /",
-      (field: string, before: readonly string[] = []) => [...before, field],
+      (field: string, before: readonly string[] | undefined) => [...(before ?? []), field],
     )
     .option("--encoding <name>", "of a file that is not UTF-8 or UTF-16, such as windows-1250", encodingName)
     .option("--no-settings", "keep the bucket's settings, although the export has its own")
