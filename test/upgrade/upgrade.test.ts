@@ -46,7 +46,7 @@ function keepWriting(client: Client, kvorum: today.Kvorum, name: string): () => 
   const failures: unknown[] = [];
   const stop = new AbortController();
   const writing = (async () => {
-    for (let at = 0; !stop.signal.aborted; at++, await sleep(10)) {
+    for (let at = 0; !stop.signal.aborted; at++, await sleep(25)) {
       await bucket.put(`k${at}`, `k${at}`).then(
         () => keys.push(`k${at}`),
         (error: unknown) => failures.push(error),
@@ -58,7 +58,8 @@ function keepWriting(client: Client, kvorum: today.Kvorum, name: string): () => 
     await writing;
     expect(failures).toEqual([]);
     expect(keys.length).toBeGreaterThan(0);
-    for (const key of keys) expect((await bucket.get(key, { r: "all" }))?.siblings).toMatchObject([{ value: key }]);
+    const read = await bucket.getMany(keys, { r: "all" });
+    expect(read).toMatchObject(keys.map((key) => ({ key, ok: true, found: { siblings: [{ value: key }] } })));
   };
 }
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Cluster } from "../../support/cluster.js";
 import { kvorum } from "../../support/program.js";
 
-/** Uses only what the first release had. `$` is a scratch folder. */
+/** `$` is a scratch folder. `+` marks what the first release did not have. */
 const whileRunning = [
   "put b k v --ttl 3600 --w all --strict --timeout 10s",
   "put b k v --if-absent",
@@ -30,6 +30,10 @@ const whileRunning = [
   "remove n1",
   "repair --wait",
   "risk",
+  "+buckets",
+  "+bucket b --ttl 1h",
+  "+entries b",
+  "+health",
   "backup --to $/backup",
 ];
 const whileStopped = [
@@ -39,17 +43,20 @@ const whileStopped = [
   "check --data $/absent",
   "backup --data $/n1 --to $/copy",
   "restore $/backup --data $/restored",
+  "+backups $/backup",
+  "+restore --from $/backup --data $/cluster --new-cluster third",
   "restore $/copy --data $/founder --new-cluster second",
 ];
 
 /** `program`: the command of another build than the one under test. */
-export async function answersOf(program?: string): Promise<string[]> {
+export async function answersOf(program?: string, isFirstRelease = false): Promise<string[]> {
   const cluster = await Cluster.start({ count: 1, ...(program !== undefined && { program }) });
   try {
     const node = cluster.node(0);
     const lines: string[] = [];
     const run = async (command: string, ...more: string[]): Promise<void> => {
-      const args = command.split(" ").map((word) => word.replace("$", cluster.folder));
+      if (isFirstRelease && command.startsWith("+")) return;
+      const args = command.replace("+", "").split(" ").map((word) => word.replace("$", cluster.folder));
       const { code, stdout } = await kvorum([...args, ...more], { program });
       lines.push(`script ${command} exits with ${code}`);
       for (const line of stdout.toString().split("\n").filter(Boolean))
