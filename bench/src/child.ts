@@ -29,7 +29,12 @@ export class Child {
   }
 
   /** Runs one of our scripts and waits for a line that starts with `ready`. Rejects with the process' stderr if it ends before or takes too long. */
-  static async start(name: string, script: string, args: readonly string[]): Promise<Child> {
+  static async start(
+    name: string,
+    script: string,
+    args: readonly string[],
+    readyMs = READY_TIMEOUT_MS,
+  ): Promise<Child> {
     const process_ = spawn(process.execPath, [script, ...args], { stdio: ["pipe", "pipe", "pipe"] });
     const child = new Child(name, process_);
     const ready = new Promise<void>((resolve) => {
@@ -39,7 +44,7 @@ export class Child {
     });
     const failed = child.#exit.then(() => Promise.reject(new Error(`${name} ended: ${child.#words}`)));
     try {
-      await withDeadline(Promise.race([ready, failed]), READY_TIMEOUT_MS, `${name} is not ready`);
+      await withDeadline(Promise.race([ready, failed]), readyMs, `${name} is not ready`);
     } catch (error) {
       process_.kill("SIGKILL");
       throw error;

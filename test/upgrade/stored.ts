@@ -1,0 +1,85 @@
+/** The archives in `stored/`, which keep-data.mjs made with each release, and how their contents are compared. */
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished } from "vitest";
+import type { ClusterView } from "../support/cluster.js";
+import { ENVELOPE, jsonOf, type Envelope, type Sibling } from "../support/http.js";
+import { freePort, KvorumNode, type NodeOptions } from "../support/node.js";
+
+/** What the release answered: for each `bucket/key` its siblings and context, and for each bucket its settings. */
+export interface Content {
+  readonly keys: Readonly<Record<string, { readonly siblings: readonly Sibling[]; readonly context: string | null }>>;
+  readonly buckets: Readonly<Record<string, object>>;
+}
+
+export interface Stored {
+  /** Where the archive was unpacked. All other paths are below it. */
+  readonly root: string;
+  readonly writtenAt: number;
+  readonly singles: readonly { readonly folder: string; readonly engine: string; readonly content: Content }[];
+  readonly embedded: { readonly folder: string; readonly content: Content };
+  readonly cluster: {
+    readonly folders: readonly string[];
+    readonly id: string;
+    readonly members: ClusterView["members"];
+    /** The keys that were written while the last member was down. */
+    readonly hinted: readonly string[];
+    readonly content: Content;
+  };
+  readonly backups: {
+    readonly folders: readonly string[];
+    readonly places: readonly { readonly place: string; readonly key?: string }[];
+    readonly content: Content;
+  };
+}
+
+const ARCHIVES = join(import.meta.dirname, "stored");
+export const releases = readdirSync(ARCHIVES).map((name) => name.replace(".tar.gz", ""));
+
+/** Unpacks a release's archive for the running test. */
+export function unpack(release: string): Stored {
+  const root = mkdtempSync(join(tmpdir(), "kvorum-stored-"));
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  execFileSync("tar", ["--no-same-owner", "-xzf", join(ARCHIVES, `${release}.tar.gz`), "-C", root]);
+  return { root, ...(JSON.parse(readFileSync(join(root, "contents.json"), "utf8")) as Omit<Stored, "root">) };
+}
+
+/** A node that is not started yet, and is killed after the running test. */
+export async function nodeOn(data: string, options: Partial<NodeOptions> = {}): Promise<KvorumNode> {
+  const node = new KvorumNode({ name: "n1", data, httpPort: await freePort(), peerPort: await freePort(), ...options });
+  onTestFinished(async ({ task }) => {
+    if (task.result?.state === "fail") console.error(node.log.slice(-30).join("\n"));
+    await node.kill();
+  });
+  return node;
+}
+
+/** Releases list siblings in different orders. */
+export function byDot(siblings: readonly Sibling[]): readonly Sibling[] {
+  return siblings.toSorted((a, b) => (a.dot < b.dot ? -1 : 1));
+}
+
+export async function siblingsAt({ http }: KvorumNode, target: string): Promise<readonly Sibling[]> {
+  const reply = await http.get(`/v1/kv/${target}`, { accept: ENVELOPE });
+  if (reply.status >= 400 && reply.status !== 404) throw new Error(`${target}: ${reply.body.toString()}`);
+  return reply.status === 404 ? [] : byDot(jsonOf<Envelope>(reply).siblings);
+}
+
+/** Compares every sibling with its bytes, type, dot, clock, times and origin, and the settings and lists of the buckets. */
+export async function expectContent(node: KvorumNode, { keys, buckets }: Content): Promise<void> {
+  const listed = new Map<string, string[]>();
+  for (const [path, { siblings }] of Object.entries(keys)) {
+    expect(await siblingsAt(node, `${path}?r=all`), path).toMatchObject(byDot(siblings));
+    const [bucket, key] = path.split("/") as [string, string];
+    if (siblings.length > 0) listed.set(bucket, [...(listed.get(bucket) ?? []), decodeURIComponent(key)]);
+  }
+  for (const [bucket, names] of listed) {
+    const page = await node.http.json<{ keys: readonly string[] }>(`/v1/kv/${bucket}?limit=1000`);
+    expect(page.keys.toSorted()).toEqual(names.toSorted());
+  }
+  for (const [bucket, settings] of Object.entries(buckets)) {
+    expect(await node.http.json(`/v1/buckets/${bucket}`)).toMatchObject(settings);
+  }
+}
