@@ -5,10 +5,11 @@
 import { execFileSync } from "node:child_process";
 
 import { rm } from "node:fs/promises";
-import { expect, test } from "vitest";
-import { useCluster } from "./support/cluster.js";
+import { expect, onTestFinished, test } from "vitest";
+import { Cluster, useCluster } from "./support/cluster.js";
 import { Http, kv } from "./support/http.js";
 import type { KvorumNode } from "./support/node.js";
+import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
 
 /** More than a start makes, and fewer than a node makes before it starts its thread for commits. */
@@ -111,15 +112,20 @@ test.each([
   await recovered(node);
 });
 
-test("a member whose disk is full is not ready, and gets what it missed when there is space", async () => {
-  const node = cluster().node(2);
+/** Restarts the node on a small file system of its own, and fills that. Returns the file that takes the space. */
+async function filled(node: KvorumNode): Promise<string> {
   const { data } = node.options;
   await node.stop();
-  // The node gets a small file system of its own, with its folder and a file that takes the space.
   const mount = `cp -a ${data} ${data}.copy && mount -t tmpfs -o size=24m kvorum ${data} && cp -a ${data}.copy/. ${data} && exec "$@"`;
   await node.start({ wrapper: ["unshare", "--map-root-user", "--mount", "sh", "-c", mount, "sh"] });
   const ballast = `/proc/${node.pid}/root${data}/ballast`;
   execFileSync("sh", ["-c", `head -c 24000000 /dev/zero > ${ballast} || true`], { stdio: "ignore" });
+  return ballast;
+}
+
+test("a member whose disk is full is not ready, and gets what it missed when there is space", async () => {
+  const node = cluster().node(2);
+  const ballast = await filled(node);
   await write(40, 20_000);
   await until("it is not ready", async () => !(await isReady(node)));
   expect(node.log.some((line) => line.includes("the disk is full"))).toBe(true);
@@ -127,4 +133,21 @@ test("a member whose disk is full is not ready, and gets what it missed when the
   expect(await risk()).toContain("the disk of n3 is full");
   await rm(ballast);
   await recovered(node);
+});
+
+test("when all disks are full, members are ready, and reads and backups go on", async () => {
+  const alone = await Cluster.start({ count: 1 });
+  onTestFinished(() => alone.destroy());
+  const node = alone.node(0);
+  const put = async (key: string): Promise<number> =>
+    (await node.http.send("PUT", kv("b", key), {}, "v".repeat(200_000))).status;
+  expect(await put("kept")).toBe(204);
+  await filled(node);
+  let count = 0;
+  await until("a write is refused", async () => (await put(`k${count++}`)) === 507);
+  await until("it is ready", () => isReady(node));
+  expect((await node.http.get(kv("b", "kept"))).body).toHaveLength(200_000);
+  const backup = await kvorum(["backup", "--url", node.http.url, "--to", `${alone.folder}/backups`]);
+  expect(backup.code, backup.stderr).toBe(0);
+  expect(await node.stop()).not.toBeNull();
 });

@@ -129,7 +129,7 @@ it("systemd starts a node again whose address is not there yet, but not one with
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   // A network of its own, which has no address but that of loopback.
   const start = (...flags: string[]) =>
-    kvorum(["start", "--name", "n1", "--data", folder, "--insecure", ...flags], {
+    kvorum(["start", "--name", "n1", "--data", join(folder, `${flags.length}`), "--insecure", ...flags], {
       wrapper: ["unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"],
     });
   const addresses = ["--listen", "10.0.0.1:7401", "--http", "10.0.0.1:7400"];

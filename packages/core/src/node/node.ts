@@ -22,6 +22,7 @@ import { nodeStats } from "./admin/node-stats.js";
 import { Overview } from "./admin/overview.js";
 import { RepairAdmin } from "./admin/repair-admin.js";
 import { RiskReport } from "./admin/risk-report.js";
+import { RoomWatch } from "./admin/room-watch.js";
 import { MembersHistory } from "./admin/value-history.js";
 import { clusterView, digestsView, placeView, ringView } from "./admin/views.js";
 import type * as api from "./api/api.js";
@@ -59,6 +60,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly #lister: KeyLister;
   readonly #overview: Overview;
   readonly #riskReport: RiskReport;
+  readonly #roomWatch: RoomWatch;
   readonly #repairAdmin: RepairAdmin;
   /** Handles the messages that other members and clients send. */
   readonly dispatcher: Dispatcher;
@@ -126,6 +128,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       recordRepair,
       countConflicts: (timeoutMs, done) => this.#overview.listConflicts({ limit: 1 }, timeoutMs, done),
     });
+    const hasEnded = (): boolean => this.#stopping || parts.ended;
+    this.#roomWatch = new RoomWatch({ environment, peers, membership, storage, hasEnded });
     this.dispatcher = new Dispatcher({
       environment,
       api: this,
@@ -367,7 +371,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const { boot, clock, membership, storage } = this.#parts;
     const { memberTable } = membership;
     const isKnown = memberTable.isMember(this.self) && !memberTable.isIncomplete && !boot.isInQuestion && clock.isKnown;
-    const isWriting = storage.stalledMs < limits.diskStallMs && !storage.isFull;
+    const isWriting = storage.stalledMs < limits.diskStallMs && !this.#roomWatch.shouldStepAside;
     return this.#refusal() === undefined && isKnown && isWriting && this.#parts.catchUp.isDone;
   }
 

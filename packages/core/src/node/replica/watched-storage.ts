@@ -43,6 +43,8 @@ export class WatchedStorage implements Storage {
   #closed = false;
   /** Called once when a flush has failed, before the callback of its batch. */
   onFailed: () => void = () => {};
+  /** Called each time the disk becomes full. */
+  onFull: () => void = () => {};
 
   constructor(inner: Storage, clock: Clock, faults: Faults) {
     this.#inner = inner;
@@ -138,6 +140,7 @@ export class WatchedStorage implements Storage {
     if (this.#isFull) return void this.#faults.count("disk-full");
     this.#faults.report("disk-full", "the disk is full: this member stores nothing new until there is space");
     this.#setFull(true);
+    this.onFull();
   }
 
   #setFull(isFull: boolean): void {

@@ -32,6 +32,21 @@ describe("a full disk", () => {
     expect(linesOf(cluster, "n3").join("\n")).toMatch(/the disk of n2 was full until/);
   });
 
+  it("leaves its member ready for reads while too few others have room for a write", () => {
+    const cluster = TestCluster.of(4);
+    const names = ["n1", "n2", "n3", "n4"];
+    const whoIsReady = (full: readonly string[]): string[] => {
+      for (const name of names) cluster.member(name).storage.full = full.includes(name);
+      for (let i = 0; i < 20; i++) cluster.put(names[i % 4] as string, `${full.length}-${i}`, "v");
+      cluster.timeline.run(5_000);
+      return names.filter((name) => cluster.node(name).ready());
+    };
+    expect(whoIsReady(["n1", "n2"])).toEqual(["n3", "n4"]);
+    expect(whoIsReady(["n1", "n2", "n3"])).toEqual(names);
+    expect(whoIsReady(names)).toEqual(names);
+    expect(whoIsReady(["n1"])).toEqual(["n2", "n3", "n4"]);
+  });
+
   it("on two of three replicas fails a write, and the error contains the id of the log entry", () => {
     const cluster = TestCluster.of(3);
     for (const name of ["n2", "n3"]) cluster.member(name).storage.full = true;
