@@ -320,3 +320,13 @@ describe("paths and methods", () => {
     expect(reply.headers["allow"]).toContain("PUT");
   });
 });
+
+it("a conflict that is larger than a low limit on values can be resolved and undone", async () => {
+  const target = kv("limits", "decided");
+  for (const letter of "abcd") await http().put(target, letter.repeat(VALUE_BYTES_MAX));
+  const post = async (step: string, body: object): Promise<unknown> =>
+    jsonOf(await http(1).send("POST", `/v1/conflicts/limits/decided/${step}`, {}, JSON.stringify(body)));
+  const { context } = await http().envelope(target);
+  const { resolution } = (await post("resolve", { context, value: "e" })) as { resolution: { id: string } };
+  expect(await post("undo", { resolution: resolution.id })).toEqual({ siblings: SIBLINGS_MAX });
+});

@@ -67,7 +67,7 @@ export { CURRENT_CONTEXT, peekContext } from "./versions/context-token.js";
 export { EMPTY_STATE, live, versionsOf, valued, type KeyState } from "./versions/key-state.js";
 export { operationsOf } from "./versions/retries.js";
 export { SessionMemory, type Knowledge, type ReadVerdict } from "./versions/reading/session-memory.js";
-export { RESTORING_CHECK } from "./versions/operation.js";
+export { asRestoring } from "./versions/operation.js";
 export { compareAge } from "./versions/sibling.js";
 export type { Origin, Sibling } from "./versions/sibling.js";
 export { decodeState, peekLive } from "./versions/state-codec.js";

@@ -10,11 +10,17 @@ export interface Operation {
   readonly check: bigint;
 }
 
-/**
- * The `check` of a write by which an undo restores a version. Its id alone names the version. Members of every release
- * pass it on as any other check, and the coordinator lets such a write go beyond the usual bounds on siblings.
- */
-export const RESTORING_CHECK = 0x756e646f_756e646fn;
+/** The upper half of the `check` of a write by which an undo restores a version. Every release passes a check on as it is. */
+const RESTORING = 0x756e646fn;
+
+/** The operation as that of an undo, whose write may go beyond the usual bounds on siblings. */
+export function asRestoring<O extends Operation>(operation: O): O {
+  return { ...operation, check: (RESTORING << 32n) | BigInt.asUintN(32, operation.check) };
+}
+
+export function isRestoring(operation: Operation | undefined): boolean {
+  return operation !== undefined && operation.check >> 32n === RESTORING;
+}
 
 export const OPERATION_ID_BYTES = 16;
 /** A client that names its writes itself draws the first bytes of their ids once, and counts in the others (big-endian). */

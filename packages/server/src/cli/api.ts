@@ -241,10 +241,16 @@ export class KvorumApi {
   }
 
   /** Sends a document, with the writer's name as a header. Returns the document of the answer. */
-  async submit<T>(method: "POST" | "PUT", path: string, document: object, status = 200): Promise<T> {
+  async submit<T>(
+    method: "POST" | "PUT",
+    path: string,
+    document: object,
+    status = 200,
+    patienceMs?: number,
+  ): Promise<T> {
     const headers = { "content-type": "application/json", ...writeHeaders({}, this.writer) };
     const body = Buffer.from(JSON.stringify(document));
-    return jsonOf(expect(await this.http.send({ method, path, headers, body }), status)) as T;
+    return jsonOf(expect(await this.http.send({ method, path, headers, body, patienceMs }), status)) as T;
   }
 }
 

@@ -26,6 +26,8 @@ export interface HttpRequest {
    * Send the headers first, and the body only if the server does not refuse them. A {@link LazyBody} is always sent so.
    */
   readonly offer?: boolean;
+  /** The server may need so long for its answer, even if that is more than the usual silence. */
+  readonly patienceMs?: number | undefined;
 }
 
 export interface HttpReply {
@@ -187,8 +189,9 @@ export class HttpClient {
   #once(request: HttpRequest): Promise<HttpReply> {
     return new Promise((resolve, reject) => {
       const outgoing = this.#open(request);
-      outgoing.setTimeout(this.#silenceMs, () => {
-        outgoing.destroy(new Error(`silent for ${this.#silenceMs / 1000} seconds`));
+      const silenceMs = Math.max(this.#silenceMs, request.patienceMs ?? 0);
+      outgoing.setTimeout(silenceMs, () => {
+        outgoing.destroy(new Error(`silent for ${silenceMs / 1000} seconds`));
       });
       outgoing.on("error", (error) => reject(this.#failure(outgoing, error)));
       outgoing.on("response", (incoming: IncomingMessage) => {

@@ -2,7 +2,6 @@
  * Shows siblings side by side, each with its value, clock, dot and origin, so that a person can compare them and see
  * why they conflict.
  */
-import Table from "cli-table3";
 import type { SiblingView } from "./api.js";
 import { formatBytes, formatTime, printable, type Colours } from "./output.js";
 
@@ -27,14 +26,9 @@ export function siblingTables(siblings: readonly SiblingView[], width: number, c
 }
 
 function oneTable(siblings: readonly SiblingView[], from: number, columnWidth: number, colours: Colours): string {
-  const table = new Table({
-    head: ["", ...siblings.map((_, index) => colours.bold(`#${from + index}`))],
-    colWidths: [LABEL_WIDTH, ...siblings.map(() => columnWidth)],
-    style: { head: [], border: [] },
-  });
+  const rows: (readonly string[])[] = [["", ...siblings.map((_, index) => `#${from + index}`)]];
   const row = (label: string, show: (sibling: SiblingView) => string): void => {
-    // Without colours: the table library counts their escape sequences as letters and would break lines inside a word.
-    table.push([label, ...siblings.map((sibling) => broken(show(sibling), columnWidth - 2))]);
+    rows.push([label, ...siblings.map((sibling) => broken(show(sibling), columnWidth - 2))]);
   };
   row("value", (sibling) => valuePreview(sibling));
   row("type", (sibling) => printable(sibling.contentType));
@@ -48,10 +42,41 @@ function oneTable(siblings: readonly SiblingView[], from: number, columnWidth: n
   row("origin", originOf);
   row("dot", (sibling) => printable(sibling.dot));
   row("clock", clockOf);
-  return table.toString();
+  return drawn(rows, [LABEL_WIDTH, ...siblings.map(() => columnWidth)], colours);
 }
 
-/** Breaks lines that are longer than `width`. The table library would do it too, but removes indentation. */
+/** Drawn here, because the table library takes many seconds to measure cells of many lines. The first row is bold. */
+function drawn(rows: readonly (readonly string[])[], widths: readonly number[], { bold }: Colours): string {
+  const border = (left: string, between: string, right: string): string =>
+    left + widths.map((width) => "─".repeat(width)).join(between) + right;
+  const drawnRow = (row: readonly string[], place: number): string => {
+    const cells = row.map((cell) => cell.split("\n"));
+    const line = (_: unknown, at: number): string => {
+      const parts = widths.map((width, column) => {
+        const text = cells[column]?.[at] ?? "";
+        return ` ${place === 0 ? bold(text) : text}${" ".repeat(Math.max(1, width - 1 - columnsOf(text)))}`;
+      });
+      return `│${parts.join("│")}│`;
+    };
+    return Array.from({ length: Math.max(...cells.map(({ length }) => length)) }, line).join("\n");
+  };
+  const body = rows.map(drawnRow).join(`\n${border("├", "┼", "┤")}\n`);
+  return `${border("┌", "┬", "┐")}\n${body}\n${border("└", "┴", "┘")}`;
+}
+
+/** The letters of Chinese, Japanese and Korean, their punctuation, and emoji. */
+const WIDE =
+  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/gu;
+
+/** The number of columns that a line takes in a terminal. */
+function columnsOf(line: string): number {
+  return line
+    .replace(/[\p{Mn}\p{Cf}]/gu, "")
+    .replace(WIDE, "  ")
+    .replace(/[\u{10000}-\u{10ffff}]/gu, " ").length;
+}
+
+/** Breaks lines that are longer than `width`. */
 function broken(text: string, width: number): string {
   // Letters such as Chinese ones take two columns.
   const letters = /^[ -\u02ff\n]*$/.test(text) ? width : Math.floor(width / 2);

@@ -51,3 +51,14 @@ test("siblings are shown side by side if the terminal is wide enough, with the n
   expect(text.split("\n").every((line) => line.length <= 90)).toBe(true);
   for (const part of ["n1 (fallback), blind", "a:1", "b:2"]) expect(text).toContain(part);
 });
+
+test("the borders stay in line beside long values, wide letters and accents", () => {
+  const values = ["a".repeat(530_000), "日本語😀e\u0301"];
+  const text = siblingTables(
+    values.map((value) => sibling(value)),
+    80,
+    coloursFor({} as never, {}),
+  );
+  const lines = text.replace("日本語😀e\u0301", "123456789").trimEnd().split("\n");
+  expect([...new Set(lines.map(({ length }) => length))]).toEqual([79]);
+});

@@ -3,7 +3,7 @@
  * and transfer never drop data because of a limit.
  */
 import { limits } from "../../base/limits.js";
-import { RESTORING_CHECK } from "../../versions/operation.js";
+import { isRestoring } from "../../versions/operation.js";
 import type { Sibling } from "../../versions/sibling.js";
 import type { NodeSettings } from "../api/settings.js";
 
@@ -31,8 +31,8 @@ type Bounds = Pick<NodeSettings, "siblingsMax" | "siblingsBytesMax" | "valueByte
  * add a sibling is allowed as long as the state fits into a message.
  */
 export function siblingProblem(bounds: Bounds, { before, after, ...state }: SiblingsAfter): string | undefined {
-  const isRestoring = after.some((each) => each.operation?.check === RESTORING_CHECK && !before.includes(each));
-  const factor = isRestoring ? RESTORING_FACTOR : 1;
+  const isUndo = after.some((each) => isRestoring(each.operation) && !before.includes(each));
+  const factor = isUndo ? RESTORING_FACTOR : 1;
   const siblingsMax = factor * bounds.siblingsMax;
   if (after.length > before.length && after.length > siblingsMax) {
     return `the key has ${before.length} siblings, at most ${siblingsMax} are kept`;

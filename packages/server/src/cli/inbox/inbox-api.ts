@@ -63,6 +63,9 @@ export interface Decided {
   readonly siblings: number;
 }
 
+/** An undo takes a write for each version, and the node limits the time of each. */
+const UNDO_MS = 300_000;
+
 export class InboxApi {
   constructor(readonly api: KvorumApi) {}
 
@@ -89,7 +92,8 @@ export class InboxApi {
   /** Returns the number of values that are back. */
   async undo(name: Name, id: string): Promise<number> {
     const path = `${pathOf(name)}/undo`;
-    return (await this.api.submit<{ readonly siblings: number }>("POST", path, { resolution: id })).siblings;
+    const undone = await this.api.submit<{ readonly siblings: number }>("POST", path, { resolution: id }, 200, UNDO_MS);
+    return undone.siblings;
   }
 
   async postpone({ bucket, key, assigned }: Conflict, untilMs: number): Promise<void> {

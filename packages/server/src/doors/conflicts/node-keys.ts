@@ -3,8 +3,8 @@
  */
 import {
   EMPTY_STATE,
-  RESTORING_CHECK,
   Reader,
+  asRestoring,
   decodeState,
   type Clock,
   type Failure,
@@ -134,7 +134,7 @@ export class NodeKeys {
       hops: 0,
     };
     const named = operation === undefined ? undefined : node.operationOf(operation, put, isFirst ? 1 : undefined);
-    const tag = named !== undefined && write.restores === true ? { ...named, check: RESTORING_CHECK } : named;
+    const tag = named !== undefined && write.restores === true ? asRestoring(named) : named;
     const done = await this.ask<PutDone>((reply) => {
       const request = node.request(id, { door: "http", timeoutMs: this.leftMs() });
       node.put(request, { kind: "put", ...put, operation: tag }, reply);
