@@ -3,7 +3,6 @@
  * mistyped flag or a rescheduled pod must not begin a move.
  */
 import { defaultSettings } from "../api/settings.js";
-import type { Boot } from "../boot/boot.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "./membership.js";
 
@@ -12,7 +11,7 @@ const AGAIN_MS = 500;
 interface OwnZoneOptions {
   readonly environment: Environment;
   readonly membership: Membership;
-  readonly boot: Boot;
+  readonly boot: { readonly isInQuestion: boolean };
   readonly ended: boolean;
 }
 
