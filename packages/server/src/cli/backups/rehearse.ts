@@ -140,7 +140,9 @@ async function awaitedBy(apis: readonly KvorumApi[], names: readonly string[]): 
   const keys = transfers.reduce((sum, { done }) => sum + done, 0);
   if (transfers.length > 0)
     return `${plural(transfers.length, "transfer")} between the members, at ${plural(keys, "key")}`;
-  return views.every(({ settled }) => settled) ? undefined : "the members do not agree on the ring yet";
+  const { partitions } = await (apis[0] as KvorumApi).ring();
+  const isOwned = partitions.every(({ owners }) => owners.length > 0 && owners.every((name) => names.includes(name)));
+  return isOwned && views.every(({ settled }) => settled) ? undefined : "the members do not agree on the ring yet";
 }
 
 /** Lists all keys, because the counts of `/v1/buckets` are only those of the fullest member. */

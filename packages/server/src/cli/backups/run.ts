@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseRecipient } from "../../tools/backups/age/age-keys.js";
 import { bytesOf, filesOf } from "../../tools/backups/catalogue.js";
 import { lackOf } from "../../tools/backups/choose.js";
+import { ExpiredKeysError } from "../../tools/backups/place-errors.js";
 import { Place } from "../../tools/backups/place.js";
 import { pruneBackups } from "../../tools/backups/prune.js";
 import { openStore, type BackupStore } from "../../tools/backups/store.js";
@@ -43,6 +44,7 @@ export async function backUpCluster(cli: Cli, options: ClusterBackupOptions): Pr
     while (await isDue(dueMs, stop)) {
       const startedMs = Date.now();
       const running = backUpOnce(cli, store, options).catch((error: unknown) => {
+        if (error instanceof ExpiredKeysError) throw error;
         cli.say(`${new Date().toISOString()} no backup: ${messageOf(error)}; trying again`);
         return exitCodes.failed;
       });

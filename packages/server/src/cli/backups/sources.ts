@@ -63,7 +63,8 @@ async function viewOf(
     if (view.cluster === first.cluster && view.node === member.name) return view;
     return `${view.node} of cluster ${view.cluster} answers at its address ${member.http}`;
   } catch (error) {
-    return messageOf(error);
+    // Without the advice after the semicolon, which is about the node at --url.
+    return messageOf(error).replace(/; is a node running.*/, "");
   } finally {
     api.http.close();
   }

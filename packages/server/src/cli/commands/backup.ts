@@ -108,8 +108,8 @@ member is missing in the backup, and 1 if there is no backup.
 --keep never removes a whole backup for a partial one, nor backups of another
 cluster.
 
-s3:// takes AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION from the
-environment, and AWS_ENDPOINT_URL for other servers than Amazon's.`;
+s3:// takes the variables, profiles and roles of the AWS command line, and
+AWS_ENDPOINT_URL for other servers than Amazon's.`;
 
 const restoreHelp = `
 --from takes the newest backup that has enough owners of each partition. One with
