@@ -23,7 +23,7 @@ import { inScratch } from "./scratch.js";
 /** A rehearsal fails if its members get no further for so long. */
 const STUCK_MS = 2 * 60_000;
 const TELL_MS = 5_000;
-const LOOK_MS = 100;
+const LOOK_MS = 250;
 
 interface Member {
   readonly name: string;
@@ -98,22 +98,25 @@ async function bucketsOf(cli: Cli, restored: readonly Restored[]): Promise<reado
     }
     const token = (await readFile(join(restored[0]?.data as string, ADMIN_TOKEN_FILE), "utf8")).trim();
     apis.push(...nodes.map(({ httpAddress }) => cli.apiOf({ url: `http://${httpAddress}`, token }, 1)));
-    await settle(cli, apis, restored);
-    return await counted(cli, apis[0] as KvorumApi);
+    const names = restored.map(({ name }) => name);
+    // Counting is repeated too: for a moment after it has settled, a member may still refuse to list a partition.
+    return await patiently(
+      cli,
+      async () => (await awaitedBy(apis, names)) ?? (await counted(cli, apis[0] as KvorumApi)),
+    );
   } finally {
     for (const { http } of apis) http.close();
     await Promise.all(nodes.map((node) => node.stop()));
   }
 }
 
-/** Waits until the members have merged their copies. */
-async function settle(cli: Cli, apis: readonly KvorumApi[], restored: readonly Restored[]): Promise<void> {
-  const names = restored.map(({ name }) => name);
+/** Repeats `attempt` while it fails or says what it waits for, and tells the user that. */
+async function patiently<T extends object>(cli: Cli, attempt: () => Promise<T | string>): Promise<T> {
   let last = "";
   let changedMs = performance.now();
   for (let toldMs = changedMs; ; await sleep(LOOK_MS)) {
-    const awaited = await awaitedBy(apis, names).catch(messageOf);
-    if (awaited === undefined) return;
+    const awaited = await attempt().catch(messageOf);
+    if (typeof awaited !== "string") return awaited;
     const nowMs = performance.now();
     if (awaited !== last) [last, changedMs] = [awaited, nowMs];
     if (nowMs - changedMs > STUCK_MS) {
@@ -140,9 +143,7 @@ async function awaitedBy(apis: readonly KvorumApi[], names: readonly string[]): 
   const keys = transfers.reduce((sum, { done }) => sum + done, 0);
   if (transfers.length > 0)
     return `${plural(transfers.length, "transfer")} between the members, at ${plural(keys, "key")}`;
-  const { partitions } = await (apis[0] as KvorumApi).ring();
-  const isOwned = partitions.every(({ owners }) => owners.length > 0 && owners.every((name) => names.includes(name)));
-  return isOwned && views.every(({ settled }) => settled) ? undefined : "the members do not agree on the ring yet";
+  return views.every(({ settled }) => settled) ? undefined : "the members do not agree on the ring yet";
 }
 
 /** Lists all keys, because the counts of `/v1/buckets` are only those of the fullest member. */
