@@ -64,7 +64,8 @@ it("a member is restored by the backup's name into an empty mount point, also af
   for (const name of ["lost+found", ".restoring/received", "log"]) await mkdir(join(data, name), { recursive: true });
   await chmod(path("volumes"), 0o555);
   const flags = ["--at", whole.name, "--member", "n2", "--new-cluster", "label", "--data", data];
-  const restored = await restore(...flags).finally(() => chmod(path("volumes"), 0o755));
+  onTestFinished(() => chmod(path("volumes"), 0o755));
+  const restored = await restore(...flags);
   expect(restored).toMatchObject({ code: 0, name: "n2", data, backup: whole.name });
   expect(await readdir(data)).toEqual(["FORMAT", "log", "lost+found"]);
   expect((await run("check", "--data", data)).code).toBe(0);

@@ -160,7 +160,7 @@ export class History {
       this.#taken.push({ name, cluster, logs, needs, step: this.#step });
     };
     const run = { cluster, members, keep, isEncrypted: this.#isEncrypted };
-    const name = await this.commands.backUp(store, run).catch((error: unknown) => {
+    const name = await this.commands.backUp(store, run).catch((error: unknown): undefined => {
       // Another run may have pruned this backup already.
       const isExcused = requestsLeft < 0 || away.length === NAMES.length || this.#isOvertaken(logs);
       if (!isExcused) throw new Error(`a backup failed: ${String(error)}`);
