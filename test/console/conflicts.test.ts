@@ -77,6 +77,29 @@ test("a bucket and a key are made, changed, undone and deleted, with the user's 
   await opened.check();
 });
 
+test("the settings dialog changes only what was edited, and a bucket is deleted", async () => {
+  const { page } = opened;
+  await cluster().node(1).http.put("/v1/buckets/prices", '{"conflicts":"lww"}');
+  await page.getByRole("link", { name: "Data", exact: true }).click();
+  await page
+    .getByRole("link", { name: /^prices/ })
+    .first()
+    .click();
+  const settings = (): Promise<object> => cluster().node(1).http.json("/v1/buckets/prices");
+  await page.getByRole("button", { name: "Settings…" }).click();
+  await cluster().node(1).http.put("/v1/buckets/prices", '{"w":"all"}');
+  await page.getByRole("textbox", { name: /^Seconds until/ }).fill("600");
+  await page.getByRole("button", { name: "Change it" }).click();
+  await page.getByText("Changed the bucket prices.").waitFor();
+  expect(await settings()).toMatchObject({ conflicts: "lww", w: "all", ttl: 600 });
+  await page.getByRole("button", { name: "Delete it…" }).click();
+  await page.getByRole("textbox", { name: "Type the bucket's name" }).fill("prices");
+  await page.getByRole("button", { name: "Delete the bucket" }).click();
+  await page.getByText("Deleted the bucket prices.").waitFor();
+  expect(await settings()).toEqual({ n: 3, r: "quorum", w: "quorum", conflicts: "siblings" });
+  await opened.check();
+});
+
 /** The versions of a key, the oldest first. */
 async function stored(path: string): Promise<{ value: string; contentType: string; expires?: number | undefined }[]> {
   const { siblings } = await cluster().node(1).http.envelope(path);

@@ -63,6 +63,21 @@ function keepWriting(client: Client, kvorum: today.Kvorum, name: string): () => 
   };
 }
 
+/** Changes one setting through each member in turn, whichever release it runs. The others must stay as they were. */
+async function changeSettings(nodes: readonly KvorumNode[], settings: Record<string, unknown>): Promise<void> {
+  const path = "/v1/buckets/settings";
+  for (const [at, { http }] of nodes.entries()) {
+    const name = ["ttl", "r", "w"][at % 3] as string;
+    settings[name] = (Number(settings[name] ?? 0) % 3) + 1;
+    expect((await http.put(path, JSON.stringify({ [name]: settings[name] }))).status).toBe(200);
+    for (const other of nodes)
+      await until(`${other.name} applies ${JSON.stringify(settings)}`, async () => {
+        const applied = await other.http.json<Record<string, unknown>>(path);
+        return Object.entries(settings).every(([each, value]) => applied[each] === value);
+      });
+  }
+}
+
 describe("a cluster of the last release", () => {
   const release = useRelease(String(releases.at(-1)));
   // With tokens, because then members also prove to each other who they are.
@@ -83,12 +98,15 @@ describe("a cluster of the last release", () => {
         return { name, client, kvorum, check: keepWriting(client, kvorum, name) };
       }),
     );
+    const settings = {};
+    await changeSettings(nodes, settings);
     const ready = new Set(nodes);
     const clients = new ServiceClients(ready, 500, 20);
     const upgrade = async (node: KvorumNode): Promise<void> => {
       await node.start({ program: undefined });
       // Both kinds of members have to see each other as up, and agree on the ring.
       await cluster().settled();
+      await changeSettings(nodes, settings);
       for (const { name, client, kvorum } of programs) await useEverything(client, kvorum, `${name}-${node.name}`);
     };
     await restartAll(nodes, ready, { delayMs: 100, readyMs: 500, start: upgrade });

@@ -187,9 +187,11 @@ export class Replica {
   /** Removes the versions of a deleted bucket from the key's record. */
   removeDeleted(key: KeyId, done: (isKept: boolean) => void): void {
     const decide = (held: Held): Decided => {
-      // A damaged record may lack later writes, so it waits for its repair.
-      if (held.kind === "unknown" && held.damaged && held.record === undefined) return void done(false);
-      return recordOf(held) ?? { remove: true };
+      const isUnreadable = held.kind === "unknown" && held.damaged && held.record === undefined;
+      if (!isUnreadable) return recordOf(held) ?? { remove: true };
+      // It may have contained later writes, so it waits for its repair.
+      done(false);
+      return undefined;
     };
     this.modify(key, decide, (status) => done(status === "durable"));
   }

@@ -94,3 +94,11 @@ function fitting(entries: readonly Resolution[]): readonly Resolution[] {
   let bytes = 1;
   return entries.filter((entry) => (bytes += Buffer.byteLength(JSON.stringify(entry)) + 1) <= limits.valueBytesMax);
 }
+
+/** Removes the entries about a bucket that was deleted. */
+export async function forgetDecisions(keys: NodeKeys, bucket: string): Promise<void> {
+  await changeDocument(keys, NAME, resolutionList, {
+    ttlSeconds: 0,
+    to: (all) => (all.some((entry) => entry.bucket === bucket) ? all.filter((entry) => entry.bucket !== bucket) : all),
+  });
+}
