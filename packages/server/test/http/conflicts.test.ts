@@ -151,6 +151,9 @@ describe("resolving a conflict", () => {
     await put("decide/ends", "1", { expires });
     await put("decide/ends", "2", { expires: expires + 5 });
     const { context } = await show("decide/ends");
+    const inSeconds = await post("/v1/conflicts/decide/ends/resolve", { context, value: "3", expires: 1_893_456_000 });
+    expect(inSeconds.status).toBe(400);
+    expect(String(inSeconds.body)).toContain("looks like seconds");
     await post("/v1/conflicts/decide/ends/resolve", { context, value: "3", contentType: "application/json" });
     expect((await show("decide/ends")).siblings).toEqual([
       expect.objectContaining({ value: "3", expires: expires + 5 }),

@@ -5,7 +5,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { live, type Sibling } from "@kvorum/core";
-import { writeBack, type EncodedValue, type ShownVersion } from "@kvorum/core/checks";
+import { expiresProblem, writeBack, type EncodedValue, type ShownVersion } from "@kvorum/core/checks";
 import { valueDocument } from "../http/envelope.js";
 import { decisionWrite, expiring, isWrittenBy, shownIn, unharmed } from "./decision-writes.js";
 import { remember, type Resolution, type Rule } from "./history.js";
@@ -111,6 +111,8 @@ function writeOf(keys: NodeKeys, { result, context }: Decision, shown: readonly 
   const { value, encoding } = result;
   const kept = writeBack(shown.map(shownVersion), { kind: "value", value, encoding });
   const { contentType = kept.contentType, expires = kept.expires } = result;
+  const problem = typeof expires === "number" ? expiresProblem(expires) : undefined;
+  if (problem !== undefined) throw refusal(problem);
   if (typeof expires === "number" && expires <= keys.nowMs()) {
     const when = new Date(expires).toISOString();
     throw refusal(`this value expired at ${when}, so writing it would delete the key; nothing was changed`);
