@@ -21,6 +21,7 @@ export interface Problem {
 }
 
 export interface Sibling {
+  readonly expires?: number;
   readonly value: string;
   readonly encoding: "utf8" | "base64";
   readonly contentType: string;
