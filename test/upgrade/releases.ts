@@ -1,5 +1,5 @@
 /** The releases that `npm run keep-release` has stored in `releases/`, so that a clone without history and network can test against them. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { brotliDecompressSync } from "node:zlib";
@@ -40,7 +40,6 @@ export function useRelease(release: string): Unpacked {
     mkdirSync(dirname(join(folder, name)), { recursive: true });
     writeFileSync(join(folder, name), text);
   }
-  symlinkSync(pathOf("../../node_modules"), join(folder, "programs/node_modules"));
   return {
     program: join(folder, "kvorum.mjs"),
     client: join(folder, "client.mjs"),
