@@ -120,7 +120,9 @@ const CASES: [string, object[], string[], number?, number?][] = [
 
 it("each alert has a case in which it fires", async () => {
   const { rules } = parse(await readFile(RULES, "utf8")).groups[0];
-  expect(new Set(CASES.flatMap(([, , firing]) => firing))).toEqual(new Set(rules.map(({ alert }) => alert)));
+  expect(new Set(CASES.flatMap(([, , firing]) => firing))).toEqual(
+    new Set(rules.map(({ alert }: { alert: string }) => alert)),
+  );
 });
 
 it.for([1, 60])("exactly the expected alerts fire, in the cases with a sample every %i min", async (step, context) => {

@@ -3,7 +3,7 @@ import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, type TestContext } from "vitest";
 import { parse, parseAllDocuments, stringify } from "yaml";
 import { checker } from "./support/checker.js";
 import { kvorum } from "./support/program.js";
@@ -13,29 +13,33 @@ const CHART = path("deploy/helm");
 const SECURED = { auth: { secret: "tokens" }, tls: { secret: "certs" }, backup: { to: "s3://b/kvorum" } };
 const RESTORING = { ...SECURED, members: 0, restore: { from: "s3://b/kvorum", label: "0123456789abcdef" } };
 
+type Yaml = ReturnType<typeof parse>;
+
 /** The objects of a release. The values come as a file, in which Helm reads all numbers as floats. */
-function render(context, values, release = "shop", chart = CHART) {
+function render(context: TestContext, values: object, release = "shop", chart = CHART) {
   const { stdout, stderr } = checker("helm", context)(["template", release, chart, "-f", "-"], stringify(values));
   expect(stderr).toBe("");
   const all = parseAllDocuments(stdout).map((document) => document.toJS());
-  const one = (kind) => all.find((object) => object.kind === kind);
+  const one = (kind: string) => all.find((object) => object.kind === kind);
   const jobs = all.filter(({ kind }) => kind === "Job");
   const backup = one("CronJob")?.spec.jobTemplate.spec;
   return { all, one, jobs, backup, member: one("StatefulSet").spec.template.spec };
 }
 
 /** The settings with which the first member starts. */
-async function settingsOf(member) {
-  const variables = member.containers[0].env;
+async function settingsOf(member: Yaml) {
+  const variables: Yaml[] = member.containers[0].env;
   const names = variables.map(({ name }) => name);
   expect(names, "each variable once").toEqual([...new Set(names)]);
-  const env = { KVORUM_DATA: "/data/kvorum", KVORUM_HTTP: "0.0.0.0:7400", KVORUM_LISTEN: "0.0.0.0:7401" };
+  const env: Yaml = { KVORUM_DATA: "/data/kvorum", KVORUM_HTTP: "0.0.0.0:7400", KVORUM_LISTEN: "0.0.0.0:7401" };
   for (const { name, value } of variables) {
     if (value !== undefined) env[name] = value.replace("$(POD_NAME)", "shop-kvorum-0");
   }
   const { code, stdout, stderr } = await kvorum(["config", "--json"], { env });
   expect(code, stderr).toBe(0);
-  return Object.fromEntries(Object.entries(JSON.parse(stdout.toString())).map(([name, { value }]) => [name, value]));
+  return Object.fromEntries(
+    Object.entries<Yaml>(JSON.parse(stdout.toString())).map(([name, { value }]) => [name, value]),
+  );
 }
 
 it("the chart is valid, and starts members with settings that exist", async (context) => {
@@ -75,8 +79,8 @@ it("a member that hangs is killed within two minutes", (context) => {
 it("the hook finds its token in a mounted file, and may read the members' pods and no others", (context) => {
   const { member, one } = render(context, SECURED);
   const [{ env, volumeMounts }] = member.containers;
-  const { name, secret } = member.volumes.find((volume) => volume.secret?.secretName === "tokens");
-  const { mountPath, subPath } = volumeMounts.find((mount) => mount.name === name);
+  const { name, secret } = member.volumes.find((volume: Yaml) => volume.secret?.secretName === "tokens");
+  const { mountPath, subPath } = volumeMounts.find((mount: Yaml) => mount.name === name);
   // Kubernetes updates no file that is mounted by subPath.
   expect([secret.optional, subPath]).toEqual([true, undefined]);
   expect(env).toContainEqual({ name: "TOKEN_FILE", value: `${mountPath}/${secret.items[0].path}` });
@@ -118,7 +122,7 @@ it("jobs run under the account whose role reaches S3", (context) => {
 });
 
 it("all names fit, whatever the release is called", (context) => {
-  const longest = { CronJob: 52, StatefulSet: 52 };
+  const longest: Yaml = { CronJob: 52, StatefulSet: 52 };
   const cronJobs = ["a".repeat(39), `${"a".repeat(38)}b`, "a".repeat(53), `kvorum${"a".repeat(47)}`, "a.b", "true"].map(
     (release) => {
       const { all, one } = render(context, RESTORING, release);
