@@ -76,6 +76,8 @@ async function snapshotOf(api: KvorumApi, have: readonly string[]): Promise<Asyn
     try {
       return await api.backup(have);
     } catch (error) {
+      // The oldest release has only GET, and always sends all files.
+      if (error instanceof CliError && error.problem.status === 405) return await api.backup();
       const isBusy = error instanceof CliError && error.problem.type === "urn:kvorum:overloaded";
       if (isBusy && performance.now() < endMs) continue;
       api.http.close();
