@@ -259,6 +259,7 @@ async function startOn(
 function settingsOf(config: RunConfig): ConstructorParameters<typeof Starter>[0]["settings"] {
   return {
     zone: config.zone,
+    changesZone: config.changesZone === true,
     weight: 1,
     seeds: config.seeds.map(formatAddress),
     gossipIntervalMs: config.gossipIntervalMs,
