@@ -26,6 +26,7 @@ export function DataPage() {
   return (
     <div class={`inbox ${bucket === "" ? "shows-list" : "shows-one"}`}>
       <aside aria-label="Buckets">
+        {bucket === "" && <h1 class="sr">Buckets</h1>}
         <div class="filters">
           <button type="button" class="btn" onClick={() => setNew(true)}>
             New bucket…
