@@ -71,7 +71,7 @@ describe.concurrent("an embedded node", () => {
     ],
     [
       "has callbacks for both ends, which a close does not call",
-      `node.failed.then((error) => console.log(error.message)).catch(console.log); node.departed.then(console.log); await node.close(); await moment();`,
+      `node.failed.then((error) => console.log(error.message)).catch(console.log); node.departed.then(console.log); await node.close(); await new Promise(setImmediate);`,
     ],
     ["asks for its node's end after it has closed it", `await node.close(); await node.failed; await node.departed;`],
   ])("%s", async ([, program]) => {

@@ -52,7 +52,9 @@ const files = {
 
 const scratch = mkdtempSync(join(tmpdir(), "kvorum-release-"));
 writeFileSync(join(scratch, "kvorum.mjs"), files["kvorum.mjs"]);
-const answers = await answersOf(join(scratch, "kvorum.mjs"), name === "b8fd16d").finally(() => rmSync(scratch, { recursive: true }));
+const answers = await answersOf(join(scratch, "kvorum.mjs"), name === "b8fd16d").finally(() =>
+  rmSync(scratch, { recursive: true }),
+);
 const list = "test/upgrade/public-face.txt";
 const before = readFileSync(list, "utf8").split("\n").filter(Boolean);
 const face = [...new Set([...before, ...typesOf(root), ...(await commandsOf(root)), ...answers])].toSorted();

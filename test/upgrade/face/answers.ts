@@ -56,7 +56,10 @@ export async function answersOf(program?: string, isFirstRelease = false): Promi
     const lines: string[] = [];
     const run = async (command: string, ...more: string[]): Promise<void> => {
       if (isFirstRelease && command.startsWith("+")) return;
-      const args = command.replace("+", "").split(" ").map((word) => word.replace("$", cluster.folder));
+      const args = command
+        .replace("+", "")
+        .split(" ")
+        .map((word) => word.replace("$", cluster.folder));
       const { code, stdout } = await kvorum([...args, ...more], { program });
       lines.push(`script ${command} exits with ${code}`);
       for (const line of stdout.toString().split("\n").filter(Boolean))
