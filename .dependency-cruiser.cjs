@@ -16,7 +16,7 @@ const nodeOrder = [
   "tombstones/",
   "anti-entropy/",
   "rebalancing/",
-  "short-way/",
+  "fast-path/",
   "requests/",
   "admin/",
   "(client-service|dispatch)\\.ts$",

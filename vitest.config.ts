@@ -39,6 +39,17 @@ export default defineConfig({
       },
       {
         test: {
+          name: "general-path",
+          include: ["packages/core/test/node/{requests,handoff,tombstones}/*.test.ts"],
+          env: { KVORUM_TEST_GENERAL_PATH: "1" },
+          testTimeout: timeoutMs,
+          isolate: false,
+          maxWorkers: "100%",
+          sequence: { groupOrder: 1 },
+        },
+      },
+      {
+        test: {
           name: "outside",
           include: ["test/**/*.test.ts"],
           // Waits have shorter deadlines of their own, which name what did not happen.
@@ -47,7 +58,7 @@ export default defineConfig({
           // Each file has nodes, ports and folders of its own, and waits half of its time: three at once keep two cores busy.
           maxWorkers: 3,
           // After the units, when both are asked for: those have another number of workers.
-          sequence: { groupOrder: 1 },
+          sequence: { groupOrder: 2 },
         },
       },
     ],

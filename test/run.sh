@@ -91,7 +91,7 @@ else
   beside structure node test/structure.mjs
   beside format oxfmt --check .
   all_ended "$begun"
-  step unit vitest run --project unit
+  step unit vitest run --project unit --project general-path
   # A void run fails too: a fault that never bit, too few writes, in the long run a rare path never taken.
   step sim npm run --silent sim -- "${sim[@]}"
   step chromium browser_is_there

@@ -25,7 +25,7 @@ import { commandProblem } from "./requests/command-check.js";
 import type { ReplicaService } from "./requests/replica-service.js";
 import type { Calls } from "./rpc/calls.js";
 import { MessageCheck } from "./rpc/message-check.js";
-import type { ShortService } from "./short-way/short-service.js";
+import type { SharedService } from "./fast-path/shared-service.js";
 import type { ReapService } from "./tombstones/reap-service.js";
 
 type Answer = (message: Message) => void;
@@ -39,7 +39,7 @@ export interface DispatcherOptions {
   readonly placements: Placements;
   readonly assignments: AssignmentTable;
   readonly replicaService: ReplicaService;
-  readonly shortService: ShortService;
+  readonly sharedService: SharedService;
   readonly reapService: ReapService;
   readonly antiEntropy: AntiEntropy;
   readonly rebalancing: Rebalancing;
@@ -96,7 +96,7 @@ export class Dispatcher {
         return;
       case "digests":
       case "stores":
-        if (isMember) this.#options.shortService.handle(message, link.hello.name, answer);
+        if (isMember) this.#options.sharedService.handle(message, link.hello.name, answer);
         return;
       case "compare":
       case "branch":

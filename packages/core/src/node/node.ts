@@ -77,7 +77,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts = parts;
 
     // requests
-    const { intake, coordinator, replicaService, shortService, lister } = composeRequests(parts, () => this.#refusal());
+    const { intake, coordinator, replicaService, sharedService, lister } = composeRequests(parts, () =>
+      this.#refusal(),
+    );
     this.#intake = intake;
     this.#coordinator = coordinator;
     this.#lister = lister;
@@ -139,7 +141,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       placements,
       assignments,
       replicaService,
-      shortService,
+      sharedService,
       reapService,
       antiEntropy,
       rebalancing,
@@ -281,7 +283,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   putMany(batch: ClientPuts, timeoutMs: number, reply: api.Reply<ClientPutsSaid>): void {
-    this.#intake.takeBatch(batch, timeoutMs, reply, (answer) => this.#coordinator.putMany(batch, answer));
+    this.#intake.takeBatch(batch, timeoutMs, reply, (leftMs, answer) =>
+      this.#coordinator.putMany(batch, leftMs, answer),
+    );
   }
 
   listKeys(query: KeyQuery, timeoutMs: number, reply: api.Reply<api.KeyPage>): void {

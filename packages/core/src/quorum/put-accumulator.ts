@@ -24,23 +24,29 @@ export interface WriteSet {
   readonly members: readonly string[];
 }
 
+/** What is known of a member that was asked. */
+interface Asked {
+  readonly member: string;
+  reply: PutReply | undefined;
+  /** For a fallback: the owner that it stores the state for. */
+  standsFor: string | undefined;
+  isPresumedSilent: boolean;
+}
+
+const NO_SET: WriteSet = { needed: 1, members: [] };
+
+/** Every write has one, and few members take part. So it searches short lists, which is cheaper than to build maps. */
 export class PutAccumulator {
-  readonly #replies = new Map<string, PutReply>();
+  readonly #asked: Asked[] = [];
   #sets: readonly WriteSet[];
-  #asked: ReadonlySet<string>;
-  /** By fallback: the owner that it stores the state for. */
-  readonly #fallbackFor = new Map<string, string>();
-  readonly #presumedSilent = new Set<string>();
 
   constructor(sets: readonly WriteSet[]) {
-    this.#sets = sets;
-    this.#asked = membersOf(sets);
+    this.#sets = checked(sets);
   }
 
   /** Takes a member's reply. Ignores repeated replies, and replies of members that were not asked. */
   reply(from: string, reply: PutReply): PutProgress {
-    const isAsked = this.#asked.has(from) || this.#fallbackFor.has(from);
-    if (isAsked && !this.#replies.has(from)) this.#replies.set(from, reply);
+    if (this.ownerOf(from) !== undefined) this.#note(from).reply ??= reply;
     return this.progress;
   }
 
@@ -50,19 +56,20 @@ export class PutAccumulator {
    * owner may delete its copy at any time.
    */
   addFallback(fallback: string, owner: string): void {
-    if (this.#asked.has(fallback) || this.#fallbackFor.has(fallback)) return;
-    this.#replies.delete(fallback);
-    this.#fallbackFor.set(fallback, owner);
+    if (this.ownerOf(fallback) !== undefined) return;
+    const asked = this.#note(fallback);
+    asked.reply = undefined;
+    asked.standsFor = owner;
   }
 
   /** Marks a member as silent or presumably down, so that a fallback is asked instead. If it answers later, it still counts. */
   presumeSilent(member: string): void {
-    this.#presumedSilent.add(member);
+    this.#note(member).isPresumedSilent = true;
   }
 
   /** The owner in whose place `member` counts: itself, or the one that it is a fallback for. */
   ownerOf(member: string): string | undefined {
-    return this.#asked.has(member) ? member : this.#fallbackFor.get(member);
+    return this.#isOwner(member) ? member : this.#find(member)?.standsFor;
   }
 
   /**
@@ -70,20 +77,17 @@ export class PutAccumulator {
    * to confirm it.
    */
   needsFallback(owner: string): boolean {
-    const mayConfirm = (member: string): boolean => {
-      const reply = this.#replies.get(member);
-      return reply === undefined ? !this.#presumedSilent.has(member) : reply === "durable";
-    };
-    if (mayConfirm(owner)) return false;
-    for (const [member, kept] of this.#fallbackFor) if (kept === owner && mayConfirm(member)) return false;
-    return true;
+    const mayConfirm = ({ reply, isPresumedSilent }: Asked): boolean =>
+      reply === undefined ? !isPresumedSilent : reply === "durable";
+    const own = this.#find(owner);
+    if (own === undefined || mayConfirm(own)) return false;
+    return !this.#asked.some((asked) => asked.standsFor === owner && mayConfirm(asked));
   }
 
   /** The partition's owners changed during the request. Replies received so far remain valid. */
   ownersChanged(sets: readonly WriteSet[]): void {
-    this.#sets = sets;
-    this.#asked = membersOf(sets);
-    for (const owner of this.#asked) this.#fallbackFor.delete(owner);
+    this.#sets = checked(sets);
+    for (const asked of this.#asked) if (this.#isOwner(asked.member)) asked.standsFor = undefined;
   }
 
   get progress(): PutProgress {
@@ -108,11 +112,11 @@ export class PutAccumulator {
     return this.#storedIn(this.#slowest);
   }
 
+  /** The number of owners and fallbacks that have not replied. */
   get outstanding(): number {
-    let count = 0;
-    for (const member of this.#asked) if (!this.#replies.has(member)) count++;
-    for (const member of this.#fallbackFor.keys()) if (!this.#replies.has(member)) count++;
-    return count;
+    const fallbacks = this.#asked.filter(({ standsFor }) => standsFor !== undefined).map(({ member }) => member);
+    const members = new Set([...this.#sets.flatMap((set) => set.members), ...fallbacks]);
+    return [...members].filter((member) => this.#find(member)?.reply === undefined).length;
   }
 
   /** How many of the {@link received} count only through a fallback. */
@@ -120,40 +124,52 @@ export class PutAccumulator {
     return this.#fallbacksIn(this.#slowest);
   }
 
-  #fallbacksIn({ members }: WriteSet): number {
-    const isByFallback = (owner: string): boolean => this.#replies.get(owner) !== "durable" && this.isStoredFor(owner);
-    return members.filter(isByFallback).length;
-  }
-
   /** Whether the owner, or a fallback that will hand it over, has the state on disk. */
   isStoredFor(owner: string): boolean {
-    if (this.#replies.get(owner) === "durable") return true;
-    for (const [member, kept] of this.#fallbackFor) {
-      if (kept === owner && this.#replies.get(member) === "durable") return true;
+    for (const { member, standsFor, reply } of this.#asked) {
+      if (reply === "durable" && (member === owner || standsFor === owner)) return true;
     }
     return false;
   }
 
   /** Members that have the state on disk: owners and fallbacks. */
   get counted(): string[] {
-    const durable: string[] = [];
-    for (const [member, reply] of this.#replies) if (reply === "durable") durable.push(member);
-    return durable;
+    return this.#asked.filter(({ reply }) => reply === "durable").map(({ member }) => member);
   }
 
   /** Fallbacks that have the state on disk, for owners that have not confirmed it. */
   get hinted(): { readonly for: string; readonly on: string }[] {
-    const kept: { readonly for: string; readonly on: string }[] = [];
-    for (const [fallback, owner] of this.#fallbackFor) {
-      const isKept = this.#replies.get(fallback) === "durable" && this.#replies.get(owner) !== "durable";
-      if (isKept) kept.push({ for: owner, on: fallback });
-    }
-    return kept;
+    return this.#asked.flatMap(({ member, standsFor, reply }) => {
+      const isKept = standsFor !== undefined && reply === "durable" && this.#find(standsFor)?.reply !== "durable";
+      return isKept ? [{ for: standsFor, on: member }] : [];
+    });
   }
 
   count(reply: PutReply): number {
+    return this.#asked.filter((asked) => asked.reply === reply).length;
+  }
+
+  #find(member: string): Asked | undefined {
+    for (const asked of this.#asked) if (asked.member === member) return asked;
+    return undefined;
+  }
+
+  #note(member: string): Asked {
+    const known = this.#find(member);
+    if (known !== undefined) return known;
+    const asked: Asked = { member, reply: undefined, standsFor: undefined, isPresumedSilent: false };
+    this.#asked.push(asked);
+    return asked;
+  }
+
+  #isOwner(member: string): boolean {
+    for (const set of this.#sets) if (set.members.includes(member)) return true;
+    return false;
+  }
+
+  #fallbacksIn({ members }: WriteSet): number {
     let count = 0;
-    for (const each of this.#replies.values()) if (each === reply) count++;
+    for (const owner of members) if (this.#find(owner)?.reply !== "durable" && this.isStoredFor(owner)) count++;
     return count;
   }
 
@@ -162,12 +178,11 @@ export class PutAccumulator {
    * the client reports its numbers: a write is strict only if W owners of each set have it themselves.
    */
   get #slowest(): WriteSet {
+    if (this.#sets.length < 2) return this.#sets[0] ?? NO_SET;
     const missing = (set: WriteSet): number => Math.max(0, set.needed - this.#storedIn(set));
     const isSlower = (a: WriteSet, b: WriteSet): boolean =>
       (missing(a) - missing(b) || this.#fallbacksIn(a) - this.#fallbacksIn(b)) > 0;
-    const none: WriteSet = { needed: 1, members: [] };
-    const [first = none, ...others] = this.#sets;
-    return others.reduce((slowest, set) => (isSlower(set, slowest) ? set : slowest), first);
+    return this.#sets.reduce((slowest, set) => (isSlower(set, slowest) ? set : slowest));
   }
 
   /**
@@ -188,19 +203,16 @@ export class PutAccumulator {
   }
 
   #isOutstanding(owner: string): boolean {
-    if (!this.#replies.has(owner)) return true;
-    for (const [member, kept] of this.#fallbackFor) if (kept === owner && !this.#replies.has(member)) return true;
-    return false;
+    if (this.#find(owner)?.reply === undefined) return true;
+    return this.#asked.some(({ standsFor, reply }) => standsFor === owner && reply === undefined);
   }
 }
 
-function membersOf(sets: readonly WriteSet[]): ReadonlySet<string> {
+function checked(sets: readonly WriteSet[]): readonly WriteSet[] {
   for (const { needed, members } of sets) {
     assert(needed >= 1, "a write needs a copy on disk in each set of owners");
-    assert(
-      members.every((member, at) => members.indexOf(member) === at),
-      "an owner counts once in a set",
-    );
+    for (let at = 0; at < members.length; at++)
+      assert(members.indexOf(members[at] as string) === at, "an owner counts once in a set");
   }
-  return new Set(sets.flatMap((set) => set.members));
+  return sets;
 }

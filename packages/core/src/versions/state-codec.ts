@@ -221,5 +221,5 @@ function decodeOperation(reader: Reader): Operation {
 /** For plain-state.ts, which reads the same bytes without objects. */
 export const stateLayout = {
   FORMAT,
-  flag: { BY_FALLBACK, OWN_CLOCK, WITH_CONTEXT, WITH_OPERATION, WITH_REPLACED, WITH_WRITER },
+  flag: { BY_FALLBACK, DELETED, OWN_CLOCK, WITH_CONTEXT, WITH_EXPIRY, WITH_OPERATION, WITH_REPLACED, WITH_WRITER },
 } as const;

@@ -112,7 +112,7 @@ export interface PutEntry {
 
 /**
  * Writes many values of one bucket at once, most often new keys. Each has the same effect as a put without a context, a
- * W and a TTL of its own. The coordinator writes those that can take the short way, and the client sends the others
+ * W and a TTL of its own. The coordinator writes those that can take the fast path, and the client sends the others
  * again, one by one.
  */
 export interface ClientPuts {

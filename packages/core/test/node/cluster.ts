@@ -24,6 +24,9 @@ import { Timeline } from "./timeline.js";
 
 export { HybridClock };
 
+/** The tests of requests run a second time with the fast path off (vitest.config.ts). */
+export const hasFastPath = process.env["KVORUM_TEST_GENERAL_PATH"] === undefined;
+
 export interface Member {
   readonly name: string;
   readonly address: string;
@@ -157,6 +160,7 @@ export class TestCluster {
       name: member.name,
       settings: {
         ...defaultSettings,
+        fastPath: hasFastPath,
         gossipIntervalMs: 100,
         ...this.settings,
         zone,

@@ -37,7 +37,7 @@ it("can replace the winner of two concurrent writes, but makes no context of it"
   expect(toReplace(one.state)?.hasVector(one.state.vector)).toBe(true);
 });
 
-describe.each(modes)("the short way for plain states (%s)", (mode) => {
+describe.each(modes)("the fast path for plain states (%s)", (mode) => {
   const cluster = (): Replica[] => {
     const ticks = { now: 1000 };
     return [1, 2, 3].map((instance) => new Replica(instance, mode, ticks));
@@ -50,7 +50,8 @@ describe.each(modes)("the short way for plain states (%s)", (mode) => {
     for (const [i, at] of tail.entries()) {
       const replica = replicas[at] as Replica;
       const operation = { id: new Uint8Array(16).fill(100 + i), check: BigInt(i) };
-      replica.put({ context: replica.read(), ...(i % 4 > 0 && { operation }) });
+      const kind = i % 5 === 3 ? { deleted: true } : i % 5 === 4 ? { expiresAtMs: 5_000 + i } : {};
+      replica.put({ context: replica.read(), ...kind, ...(i % 4 > 0 && { operation }) });
       states.push(replica.state);
       if (i % 3 > 0) (replicas[(at + 1) % 3] as Replica).receive(replica.state);
     }
@@ -85,51 +86,67 @@ describe.each(modes)("the short way for plain states (%s)", (mode) => {
     expect(taken).toBeGreaterThan(runs.numRuns);
   });
 
-  it("writes the same state as the general way", () => {
+  it("writes the same state as the general path", () => {
     let written = 0;
     const into = new Writer(testPrimitives.text);
     fc.assert(
-      fc.property(histories, fc.boolean(), fc.boolean(), (history, isNamed, isLate) => {
-        const { replicas, states } = played(history);
-        // With last-write-wins, an older context gives the same.
-        const writes = replicas.flatMap((replica) => {
-          const older = mode === "lww" ? states.map(contextOf) : [];
-          return [replica.read(), ...older].map((context) => ({ replica, context }));
-        });
-        for (const { replica, context } of writes) {
-          const held = mode === "lww" ? toReplace(replica.state) : plain(replica.state);
-          if (held === undefined && replica.state !== EMPTY_STATE) continue;
-          if (held !== undefined && context === replica.read()) expect(held.hasVector(context.vector)).toBe(true);
-          const isSeen = (held ?? new PlainState()).hasSeen(context.vector);
-          expect(isSeen).toBe(replica.state.vector.dominates(context.vector));
-          if (!isSeen) continue;
-          const fresh = { boot: 7, birth: 7 };
-          const stamp = (stampFloor(replica.state, context) + (isLate ? 1024 * 601_000 : 1)) as Stamp;
-          const request = { instance: replica.instance, stamp, contentType: "text/plain", value: bytes("new") };
-          const operation = isNamed ? { id: new Uint8Array(16).fill(9), check: 9n } : undefined;
-          const writer = isLate === isNamed ? "shop" : undefined;
-          const { state, lifetime } = write(replica.state, {
-            ...{ ...request, mode, context, fresh, lifetime: replica.lifetime, deleted: false },
-            origin: { node: "n1", fallback: false, context: true, ...(writer !== undefined && { writer }) },
-            ...(operation && { operation }),
+      fc.property(
+        histories,
+        fc.boolean(),
+        fc.boolean(),
+        fc.constantFrom("stays", "expires", "deleted"),
+        (history, isNamed, isLate, kind) => {
+          const { replicas, states } = played(history);
+          // With last-write-wins, an older context gives the same.
+          const writes = replicas.flatMap((replica) => {
+            const older = mode === "lww" ? states.map(contextOf) : [];
+            return [replica.read(), ...older].map((context) => ({ replica, context }));
           });
-          into.reset();
-          const mine = held ?? new PlainState();
-          const vectorEnd = mine.write(into, {
-            ...request,
-            lifetime,
-            node: "n1",
-            writer,
-            withContext: true,
-            operation,
-          });
-          if (vectorEnd === 0) continue;
-          written++;
-          expect(Buffer.from(into.view()).toString("hex")).toBe(canon(state));
-          expect(into.view().slice(2, vectorEnd)).toEqual(vectorOf(state));
-          expect(plain(state)?.vector).toEqual(vectorOf(state));
-        }
-      }),
+          for (const { replica, context } of writes) {
+            const held = mode === "lww" ? toReplace(replica.state) : plain(replica.state);
+            if (held === undefined && replica.state !== EMPTY_STATE) continue;
+            if (held !== undefined && context === replica.read()) expect(held.hasVector(context.vector)).toBe(true);
+            const isSeen = (held ?? new PlainState()).hasSeen(context.vector);
+            expect(isSeen).toBe(replica.state.vector.dominates(context.vector));
+            if (!isSeen) continue;
+            const fresh = { boot: 7, birth: 7 };
+            const stamp = (stampFloor(replica.state, context) + (isLate ? 1024 * 601_000 : 1)) as Stamp;
+            const deleted = kind === "deleted";
+            const expiresAtMs = kind === "expires" ? 1_700_000_000_000 : undefined;
+            const request = {
+              instance: replica.instance,
+              stamp,
+              contentType: "text/plain",
+              value: bytes(deleted ? "" : "new"),
+            };
+            const operation = isNamed ? { id: new Uint8Array(16).fill(9), check: 9n } : undefined;
+            const writer = isLate === isNamed ? "shop" : undefined;
+            const { state, lifetime } = write(replica.state, {
+              ...{ ...request, mode, context, fresh, lifetime: replica.lifetime, deleted },
+              ...(expiresAtMs !== undefined && { expiresAtMs }),
+              origin: { node: "n1", fallback: false, context: true, ...(writer !== undefined && { writer }) },
+              ...(operation && { operation }),
+            });
+            into.reset();
+            const mine = held ?? new PlainState();
+            const vector = mine.write(into, {
+              ...request,
+              value: deleted ? undefined : request.value,
+              expiresAtMs,
+              lifetime,
+              node: "n1",
+              writer,
+              withContext: true,
+              operation,
+            });
+            if (vector === undefined) continue;
+            written++;
+            expect(Buffer.from(into.view()).toString("hex")).toBe(canon(state));
+            expect(into.view().slice(vector.at, vector.end)).toEqual(vectorOf(state));
+            expect(plain(state)?.vector).toEqual(vectorOf(state));
+          }
+        },
+      ),
       runs,
     );
     expect(written).toBeGreaterThan(runs.numRuns / 4);
@@ -156,39 +173,42 @@ it("recognises an earlier write of the same client", () => {
   );
 });
 
-it("refuses changed bytes that the decoder of states refuses", () => {
-  const replica = new Replica(1);
-  replica.put({ operation: { id: new Uint8Array(16).fill(1), check: 1n } });
-  new Replica(2).receive(replica.state);
-  replica.put({ context: replica.read(), operation: { id: new Uint8Array(16).fill(2), check: 2n } });
-  const whole = encoded(replica.state);
-  expect(new PlainState().read(whole)).toBe(true);
-  const changes = fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { minLength: 1, maxLength: 3 });
-  let accepted = 0;
-  fc.assert(
-    fc.property(changes, fc.nat(whole.length), fc.boolean(), (places, cut, isCut) => {
-      const changed = whole.slice(0, isCut ? cut : whole.length);
-      for (const [at, byte] of places) if (at < changed.length) changed[at] = byte;
-      if (!new PlainState().read(changed)) return;
-      accepted++;
-      try {
-        expect(canon(decoded(changed))).toBe(Buffer.from(changed).toString("hex"));
-      } catch (error) {
-        if (error instanceof MalformedError) throw new Error(`taken, and ${error.message}`, { cause: error });
-        throw error;
-      }
-    }),
-    { numRuns: count(2_000, 200_000) },
-  );
-  expect(accepted).toBeGreaterThan(0);
-});
+it.each([{}, { expiresAtMs: 5_000 }, { deleted: true }])(
+  "refuses changed bytes that the decoder of states refuses: %o",
+  (kind) => {
+    const replica = new Replica(1);
+    replica.put({ operation: { id: new Uint8Array(16).fill(1), check: 1n } });
+    new Replica(2).receive(replica.state);
+    replica.put({ ...kind, context: replica.read(), operation: { id: new Uint8Array(16).fill(2), check: 2n } });
+    const whole = encoded(replica.state);
+    expect(new PlainState().read(whole)).toBe(true);
+    const changes = fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { minLength: 1, maxLength: 3 });
+    let accepted = 0;
+    fc.assert(
+      fc.property(changes, fc.nat(whole.length), fc.boolean(), (places, cut, isCut) => {
+        const changed = whole.slice(0, isCut ? cut : whole.length);
+        for (const [at, byte] of places) if (at < changed.length) changed[at] = byte;
+        if (!new PlainState().read(changed)) return;
+        accepted++;
+        try {
+          expect(canon(decoded(changed))).toBe(Buffer.from(changed).toString("hex"));
+        } catch (error) {
+          if (error instanceof MalformedError) throw new Error(`taken, and ${error.message}`, { cause: error });
+          throw error;
+        }
+      }),
+      { numRuns: count(2_000, 200_000) },
+    );
+    expect(accepted).toBeGreaterThan(0);
+  },
+);
 
 it("represents a missing key after `clear`, and can then write the first version", () => {
   const writer = new Writer(testPrimitives.text);
   const write = { instance: 5, lifetime: { boot: 1, birth: 1 }, stamp: 5 as Stamp, node: "n1", withContext: false };
   const nameless = { writer: undefined };
-  const rest = { contentType: "", value: bytes("x"), operation: undefined };
-  expect(new PlainState().write(writer, { ...write, ...nameless, ...rest })).toBeGreaterThan(0);
+  const rest = { contentType: "", value: bytes("x"), operation: undefined, expiresAtMs: undefined };
+  expect(new PlainState().write(writer, { ...write, ...nameless, ...rest })).toBeDefined();
   const { siblings } = decoded(writer.take());
   expect(siblings).toHaveLength(1);
   expect(EMPTY_CONTEXT.vector.isEmpty).toBe(true);

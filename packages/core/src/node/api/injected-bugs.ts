@@ -2,6 +2,7 @@
  * Bugs that the simulator injects, to see whether its checkers find them. Each is a condition at the place where the
  * real bug would be, and breaks the invariant of SPEC.md that its text names. In production none is set.
  */
+import type { NodeSettings } from "./settings.js";
 
 export const injectedBugs = {
   "ack-before-flush": "a replica reports a state as durable as soon as the store has taken it (I15)",
@@ -50,3 +51,24 @@ export type InjectedBug = keyof typeof injectedBugs;
 
 /** No bugs, as in production. */
 export const NO_INJECTED_BUGS: ReadonlySet<InjectedBug> = new Set();
+
+/** The bugs that are in code of the general path only. With one of them, all requests take that path. */
+const OF_GENERAL_PATH: readonly InjectedBug[] = [
+  "reused-dot",
+  "context-covers-unseen",
+  "blind-replaces",
+  "repair-copies",
+  "notfound-is-absence",
+  "retry-mints-second-dot",
+  "stale-ring-accepted",
+  "tree-outside-batch",
+  "exchange-copies",
+  "expired-is-shown",
+];
+
+export function hasFastPath(node: {
+  readonly settings: Pick<NodeSettings, "fastPath">;
+  readonly injectedBugs: ReadonlySet<InjectedBug>;
+}): boolean {
+  return node.settings.fastPath && !OF_GENERAL_PATH.some((bug) => node.injectedBugs.has(bug));
+}

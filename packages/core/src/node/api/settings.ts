@@ -46,6 +46,8 @@ export interface NodeSettings {
   readonly messageLifeMs: number;
   /** How long overwritten values of last-write-wins buckets are kept; 0: not at all. */
   readonly lwwHistoryMs: number;
+  /** Off only in tests, which show that both paths give the same results (decision 36). */
+  readonly fastPath: boolean;
 }
 
 export const defaultSettings: NodeSettings = {
@@ -67,4 +69,5 @@ export const defaultSettings: NodeSettings = {
   reapIntervalMs: limits.reapIntervalMs,
   messageLifeMs: limits.messageLifeMs,
   lwwHistoryMs: limits.lwwHistoryMs,
+  fastPath: true,
 };

@@ -1,4 +1,5 @@
 /** Creates all parts of a node and connects them. It also contains what one part must do when something happens in another one. */
+import { hasFastPath } from "../api/injected-bugs.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { Forest } from "../../merkle/forest.js";
@@ -183,6 +184,7 @@ export class NodeParts {
     const modeOf = buckets.modeOf.bind(buckets);
     this.overwritten = new OverwrittenValues({ environment, storage, states, modeOf, placements, deleted });
     this.replica = new Replica({
+      hasFastPath: hasFastPath(environment),
       primitives,
       storage,
       states,

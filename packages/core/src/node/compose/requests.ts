@@ -8,17 +8,18 @@ import { KeyLister } from "../requests/key-lister.js";
 import { ReplicaService } from "../requests/replica-service.js";
 import { RequestLog } from "../requests/request-log.js";
 import { RepairWaits } from "../rpc/repair-waits.js";
-import { OwnersAtRest } from "../short-way/owners-at-rest.js";
-import { ShortBatches } from "../short-way/short-batches.js";
-import { ShortService } from "../short-way/short-service.js";
-import { ShortWrites, type ShortWritesOptions } from "../short-way/short-writes.js";
+import { OwnersAtRest } from "../fast-path/owners-at-rest.js";
+import { FastWrites } from "../fast-path/fast-writes.js";
+import { sharedStores } from "../fast-path/shared-stores.js";
+import { hasFastPath } from "../api/injected-bugs.js";
+import { SharedService } from "../fast-path/shared-service.js";
 import type { NodeParts } from "./parts.js";
 
 export interface RequestParts {
   readonly intake: Intake;
   readonly coordinator: Coordinator;
   readonly replicaService: ReplicaService;
-  readonly shortService: ShortService;
+  readonly sharedService: SharedService;
   readonly lister: KeyLister;
 }
 
@@ -41,8 +42,8 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
     hints,
     overwritten,
   });
-  const shortService = new ShortService({ placements, assignments, replica, states });
-  const coordinator = coordinatorOf(parts, shortService);
+  const sharedService = new SharedService({ placements, assignments, replica, states });
+  const coordinator = coordinatorOf(parts, sharedService);
   const requestLog = new RequestLog({ self, clock, log, primitives, deadlines });
   const intake = new Intake({
     clock,
@@ -63,18 +64,19 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
       request.leave();
     });
   });
-  return { intake, coordinator, replicaService, shortService, lister };
+  return { intake, coordinator, replicaService, sharedService, lister };
 }
 
 // The objects below are written field by field: every request reads them, and V8 reads an object slowly if a spread created it.
 
-function coordinatorOf(parts: NodeParts, shortService: ShortService): Coordinator {
+function coordinatorOf(parts: NodeParts, sharedService: SharedService): Coordinator {
   const { environment, deadlines, peers, membership, placements, buckets, replica, states, actors } = parts;
   const { self, identity, settings, clock, rng, injectedBugs } = environment;
-  const { reading, putting } = generalWayOf(parts);
-  const shortWay = shortWayOf(parts, shortService);
-  const shortWrites = new ShortWrites(shortWay);
-  const shortBatches = new ShortBatches({ ...shortWay, environment, placements, shortWrites });
+  const ownersAtRest = new OwnersAtRest({ environment, membership, placements });
+  const { reading, putting } = driversOf(parts, ownersAtRest);
+  const fastPath = { self, clock, calls: parts.calls, deadlines, replica, ownersAtRest, sharedService };
+  const isFast = hasFastPath(environment);
+  const fastWrites = isFast ? new FastWrites({ self, actors, membership, buckets, replica, states }) : undefined;
   const forwarding = { self, clock, rng, deadlines, peers, membership };
   const writing = {
     self,
@@ -82,9 +84,8 @@ function coordinatorOf(parts: NodeParts, shortService: ShortService): Coordinato
     settings,
     clock,
     injectedBugs,
-    reading,
     putting,
-    shortWrites,
+    fastWrites,
     peers,
     membership,
     placements,
@@ -102,8 +103,9 @@ function coordinatorOf(parts: NodeParts, shortService: ShortService): Coordinato
     reading,
     writing,
     forwarding,
-    shortWay,
-    shortBatches,
+    fastPath,
+    primitives: environment.primitives,
+    placements,
     membership,
     deadlines,
     buckets,
@@ -112,7 +114,10 @@ function coordinatorOf(parts: NodeParts, shortService: ShortService): Coordinato
   });
 }
 
-function generalWayOf(parts: NodeParts): { readonly reading: ReadParts; readonly putting: PutParts } {
+function driversOf(
+  parts: NodeParts,
+  ownersAtRest: OwnersAtRest,
+): { readonly reading: ReadParts; readonly putting: PutParts } {
   const { self, identity, settings, clock, primitives, injectedBugs } = parts.environment;
   const { deadlines, epochs, peers, membership, placements, assignments, buckets } = parts;
   const { replica, states, hints, readRepair } = parts;
@@ -151,28 +156,8 @@ function generalWayOf(parts: NodeParts): { readonly reading: ReadParts; readonly
       placements,
       replica,
       hints,
+      ownersAtRest,
+      stores: sharedStores(clock, parts.calls),
     },
-  };
-}
-
-function shortWayOf(parts: NodeParts, shortService: ShortService): ShortWritesOptions {
-  const { environment, calls, deadlines, epochs, membership, placements, buckets } = parts;
-  const { replica, states, hints, actors } = parts;
-  const { self, clock } = environment;
-  const ownersAtRest = new OwnersAtRest({ environment, membership, placements });
-  return {
-    self,
-    clock,
-    calls,
-    deadlines,
-    replica,
-    ownersAtRest,
-    shortService,
-    states,
-    hints,
-    epochs,
-    actors,
-    membership,
-    buckets,
   };
 }

@@ -77,19 +77,9 @@ export class Buckets {
     return { ...(this.#configs.get(bucket) ?? this.#default) };
   }
 
-  /** The R and W of the bucket that a key's id (`bucket/key`) names. */
-  quorumsOf(id: Uint8Array): Pick<BucketConfig, "r" | "w"> {
-    return this.#configAt(id);
-  }
-
   /** The mode of the bucket that a key's id (`bucket/key`) names. */
   modeOf(id: Uint8Array): ConflictMode {
-    return this.#configAt(id).conflicts;
-  }
-
-  /** Seconds after which values of the bucket expire, unless a write says otherwise; undefined: never. */
-  ttlOf(id: Uint8Array): number | undefined {
-    return this.#configAt(id).ttl;
+    return this.configOf(id).conflicts;
   }
 
   /** Versions of the bucket with a stamp up to this one are deleted. */
@@ -230,7 +220,8 @@ export class Buckets {
     return { n, ...others, ...(ttl ? { ttl } : {}) };
   }
 
-  #configAt(id: Uint8Array): BucketConfig {
+  /** The settings of the bucket that a key's id (`bucket/key`) names. */
+  configOf(id: Uint8Array): BucketConfig {
     return (this.#configs.size > 0 && this.#configs.get(this.#names.of(id))) || this.#default;
   }
 }

@@ -100,6 +100,8 @@ export class OverwrittenValues {
   keep(key: KeyId, record: Uint8Array): readonly RecordWrite[] {
     const { modeOf, placements } = this.#options;
     if (!this.#isOpen || modeOf(key.id) !== "lww" || !this.#plain.readToReplace(bodyIn(record))) return NOTHING;
+    const { isLasting, isDeleted, expiresAtMs } = this.#plain;
+    if (!isLasting && (isDeleted || expiresAtMs <= this.#options.environment.clock.wallMs())) return NOTHING;
     return placements.actsFor(key.partition, this.#plain.instance) ? this.#write(key, record) : NOTHING;
   }
 

@@ -33,10 +33,9 @@ import type { ConflictMode, KeyState } from "../../versions/key-state.js";
 import type { OverwrittenValues } from "./overwritten-values.js";
 import type { PartitionStats, StateSummary } from "./partition-stats.js";
 import { isSameBeside, recordOf, type Change, type Decided, type Held, type Kept, type Removal } from "./held.js";
-import { NewKeys } from "./new-keys.js";
-import { ShortMerge } from "./short-merge.js";
+import { FastMerge } from "./fast-merge.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
-import { ONE_VALUE, type Parsed, type States } from "./states.js";
+import type { Parsed, States } from "./states.js";
 import type { TreesToKeep } from "./trees-to-keep.js";
 
 export interface ReplicaOptions {
@@ -50,6 +49,8 @@ export interface ReplicaOptions {
   readonly overwritten: Pick<OverwrittenValues, "keep" | "keepMissing">;
   readonly deleted: DeletedBuckets;
   readonly injectedBugs: ReadonlySet<InjectedBug>;
+  /** Whether states may be merged without decoding them (fast-merge.ts). */
+  readonly hasFastPath: boolean;
   readonly epochs: InFlightEpochs;
   /** `isSyncing`: this node owns the partition and has not merged it from every other owner yet. */
   readonly placements: { isSyncing(partition: number): boolean };
@@ -64,7 +65,9 @@ export interface ReplicaOptions {
 
 type Turn = () => void;
 
-const NO_FACTS = (): readonly MetaWrite[] => [];
+const NO_META: readonly MetaWrite[] = [];
+const NO_RECORDS: readonly RecordWrite[] = [];
+const NO_FACTS = (): readonly MetaWrite[] => NO_META;
 const ABSENT: Held = { kind: "absent" };
 
 /** The number of damaged keys that are remembered as reported. If there are more, some are reported twice. */
@@ -76,20 +79,19 @@ export class Replica {
   readonly #damaged = new Set<bigint>();
   readonly #options: ReplicaOptions;
   readonly #encoder: RecordEncoder;
-  readonly #short: ShortMerge;
+  readonly #fast: FastMerge;
+  readonly #acknowledgesEarly: boolean;
   /** What this replica remembers of writes whose versions were replaced. */
   readonly operations = new OperationMemory();
-  /** Writes many keys that do not exist, as {@link glance} has just shown, at once. */
-  readonly newKeys: NewKeys;
   damagedRecords = 0;
   /** How often the store went back to earlier states, because the disk was full. Otherwise a state only grows. */
   setbacks = 0;
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
+    this.#acknowledgesEarly = options.injectedBugs.has("ack-before-flush");
     this.#encoder = new RecordEncoder(options.primitives);
-    this.newKeys = new NewKeys(options, (partition, error) => this.#applied(partition, error));
-    this.#short = new ShortMerge(options.actors, this.operations, options.injectedBugs);
+    this.#fast = new FastMerge(options.actors, this.operations, options.injectedBugs);
   }
 
   /**
@@ -104,20 +106,24 @@ export class Replica {
     return record === undefined || record === "absent" || isPlainRecord(record) ? record : undefined;
   }
 
-  /** Writes a state with one value in place of what {@link glance} has just shown: nothing, or a state with one value. */
+  /** Writes a state with one version in place of what {@link glance} has just shown: nothing, or such a state. */
   replace(
     key: KeyId,
     before: Uint8Array | "absent",
     body: Uint8Array,
     lifetime: LifetimeMark | undefined,
+    meta: readonly MetaWrite[],
     done: (status: StoredStatus) => void,
   ): void {
-    const { primitives, trees, stats, overwritten } = this.#options;
+    const { primitives, trees, states, stats, overwritten } = this.#options;
     const digest = digestOf(primitives, key.hash, body);
-    const kept = before === "absent" ? [] : overwritten.keep(key, before);
+    const summary = states.summary(body);
+    // The record is only valid until the store is used.
+    const summaryBefore = before === "absent" ? undefined : states.summary(bodyIn(before));
+    const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
     trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
-    this.#apply(key, { body, digest, incomplete: false, lifetime }, 1, kept, [], done);
-    if (before === "absent") stats.changed(key, undefined, ONE_VALUE);
+    this.#apply(key, { body, digest, incomplete: false, lifetime }, markOf(summary), kept, meta, done);
+    if (summary !== summaryBefore) stats.changed(key, summaryBefore, summary);
   }
 
   /** Reads what this node has of a key. A tombstone that is about to be removed counts as absent. */
@@ -240,13 +246,13 @@ export class Replica {
     );
   }
 
-  /** The short way of a merge (short-merge.ts): false where the general one must be taken. */
+  /** The fast path of a merge (fast-merge.ts): false where the general one must be taken. */
   #mergeAtOnce(key: KeyId, { body }: Parsed, done: (status: StoredStatus) => void): boolean {
-    const record = this.#short.isOpen ? this.glance(key) : undefined;
+    const record = this.#options.hasFastPath ? this.glance(key) : undefined;
     if (record === undefined || this.#options.deleted.remainsOf(key.id, body) !== body) return false;
     const held = record === "absent" ? undefined : { body: bodyIn(record), lifetime: lifetimeIn(record) };
-    const merged = this.#short.merge(key, held, body);
-    if (merged !== undefined) this.replace(key, record, body, merged.lifetime, done);
+    const merged = this.#fast.merge(key, held, body);
+    if (merged !== undefined) this.replace(key, record, body, merged.lifetime, NO_META, done);
     return merged !== undefined;
   }
 
@@ -309,7 +315,7 @@ export class Replica {
   }
 
   #keep(key: KeyId, held: Held, change: Change, done: (status: StoredStatus) => void): void {
-    const { primitives, storage, states, stats, injectedBugs, overwritten } = this.#options;
+    const { primitives, storage, states, stats, overwritten } = this.#options;
     const before = recordOf(held);
     const { meta = [] } = change;
     assert(change.body.length > 0, "a record contains a state");
@@ -326,11 +332,9 @@ export class Replica {
     const record: LocalRecord = { body, digest, incomplete, lifetime, reaped };
     this.#damaged.delete(key.hash);
     this.#tellTree(key, held, treeDigest(record));
-    const isEarly = injectedBugs.has("ack-before-flush");
     const summary = states.summary(change.body);
     const kept = sameBody || before === undefined ? [] : overwritten.keepMissing(key, before, body);
-    this.#apply(key, record, markOf(summary), kept, meta, isEarly ? () => {} : done);
-    if (isEarly) done("durable");
+    this.#apply(key, record, markOf(summary), kept, meta, done);
     if (!sameBody) {
       const summaryBefore = before && states.summary(before.body);
       stats.changed(key, summaryBefore, summary);
@@ -347,6 +351,7 @@ export class Replica {
   ): void {
     const { storage, tags } = this.#options;
     const { partition, hash, id } = key;
+    const isEarly = this.#acknowledgesEarly;
     const tag = tags.tagFor(id);
     const fact = tags.factFor(tag);
     const value = this.#encoder.encode(hash, record);
@@ -355,8 +360,9 @@ export class Replica {
     storage.apply({ records, meta: fact === undefined ? meta : [...meta, fact] }, (error) => {
       if (error === undefined && fact !== undefined) tags.proven(tag);
       this.#applied(key.partition, error);
-      done(error ?? "durable");
+      if (!isEarly) done(error ?? "durable");
     });
+    if (isEarly) done("durable");
   }
 
   #remove(key: KeyId, held: Held, { meta = [] }: Removal, done: (status: StoredStatus) => void): void {

@@ -6,6 +6,7 @@ import { MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
+import type { Clock } from "../../ports/clock.js";
 import { digestOf } from "../../replication/record.js";
 import { racedDeletes } from "../../versions/reading/conflict.js";
 import { contextOf, EMPTY_CONTEXT, type CausalContext } from "../../versions/context.js";
@@ -23,7 +24,7 @@ import type { Operation } from "../../versions/operation.js";
 import type { PastOperation } from "../../versions/past-operation.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import { operationsGone } from "../../versions/retries.js";
-import { decodeState, encodeState, liveAt, peekLive, peekSiblings } from "../../versions/state-codec.js";
+import { decodeState, encodeState, liveAt, peekLive, peekSiblings, stateLayout } from "../../versions/state-codec.js";
 import { NO_VERSIONS, type StateSummary } from "./partition-stats.js";
 import { SealedContexts } from "./sealed-contexts.js";
 
@@ -39,7 +40,7 @@ export interface Copy {
   readonly digest: bigint;
 }
 
-/** A state that was seen to be one, and is decoded when that is asked for: the short ways do not ask. */
+/** A state that was seen to be one, and is decoded when that is asked for: the fast paths do not ask. */
 class EncodedState implements Parsed {
   #state: KeyState | undefined;
 
@@ -140,13 +141,14 @@ export class States {
     return liveAt(peekLive(new Reader(this.primitives.text, body)), nowMs);
   }
 
+  /** The same object for all states with one value that stays. */
   summary(body: Uint8Array): StateSummary {
     const reader = new Reader(this.primitives.text, body);
     const header = peekLive(reader);
     const { valued: values, expiries } = header;
     // Most keys have one version, and their state is not decoded.
     if (values === 0 || (values === 1 && peekSiblings(reader) === 1)) {
-      return { valued: values, expiries, versions: NO_VERSIONS };
+      return values === 1 && expiries.length === 0 ? ONE_VALUE : { valued: values, expiries, versions: NO_VERSIONS };
     }
     const state = this.decode(body);
     const versions = [...valued(state), ...racedDeletes(state)].map(({ stamp, deleted, expiresAtMs = Infinity }) => ({
@@ -176,8 +178,10 @@ export class States {
     return sealContext(this.primitives, this.secret, key.id, context);
   }
 
-  /** The context of a read that saw a plain state, which is shown as it is; undefined for any other state. */
-  sealPlain(key: KeyId, { body, digest }: Copy): Uint8Array | undefined {
+  /** The context of a read that saw a plain state, which is shown as it is; undefined for any other state, and if its value has expired. */
+  sealPlain(key: KeyId, { body, digest }: Copy, clock: Pick<Clock, "wallMs">): Uint8Array | undefined {
+    const isExpiring = body[0] === stateLayout.FORMAT.EXPIRING;
+    if (isExpiring && this.liveCount(body, clock.wallMs()) === 0) return undefined;
     const known = this.#sealed.get(key.hash, digest);
     if (known !== undefined) return known;
     const plain = this.#plain;

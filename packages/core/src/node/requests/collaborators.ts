@@ -16,9 +16,10 @@ import type { States } from "../replica/states.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
 import type { RepairWaits } from "../rpc/repair-waits.js";
-import type { ShortReadsOptions } from "../short-way/short-reads.js";
-import type { ShortBatches } from "../short-way/short-batches.js";
-import type { ShortWrites } from "../short-way/short-writes.js";
+import type { FastReadsOptions } from "../fast-path/fast-reads.js";
+import type { FastWrites } from "../fast-path/fast-writes.js";
+import type { OwnersAtRest } from "../fast-path/owners-at-rest.js";
+import type { SharedStores } from "../fast-path/shared-stores.js";
 import type { ReadRepair } from "./read-repair.js";
 
 /** One call to an owner, which may have a newer assignment of the partition. */
@@ -58,7 +59,9 @@ export interface PutParts extends Pick<Environment, "self" | "identity" | "setti
   readonly epochs: InFlightEpochs;
   readonly membership: Pick<Membership, "seemsAlive" | "status">;
   readonly placements: Pick<Placements, "of" | "fallbacks">;
-  readonly replica: Pick<Replica, "modify">;
+  readonly replica: Pick<Replica, "modify" | "replace">;
+  readonly ownersAtRest: OwnersAtRest;
+  readonly stores: SharedStores;
   readonly hints: Hints;
 }
 
@@ -70,13 +73,13 @@ export interface RetryParts extends Pick<Environment, "clock"> {
 
 /** Deciding what a write replaces, and creating its version. */
 export interface WriteParts extends Pick<Environment, "self" | "identity" | "settings" | "clock" | "injectedBugs"> {
-  readonly reading: ReadParts;
   readonly putting: PutParts;
-  readonly shortWrites: ShortWrites;
+  /** Undefined if the fast path is off. */
+  readonly fastWrites: FastWrites | undefined;
   readonly peers: Pick<Peers, "gather">;
   readonly membership: Pick<Membership, "stamp" | "clockOffMs" | "clockDoubt" | "memberTable">;
   readonly placements: Pick<Placements, "isOwner">;
-  readonly buckets: Pick<Buckets, "modeOf" | "ttlOf" | "floorOf">;
+  readonly buckets: Pick<Buckets, "modeOf" | "floorOf">;
   readonly replica: Pick<Replica, "operations" | "lifetimeAfter">;
   readonly states: States;
   readonly actors: Actors;
@@ -89,20 +92,23 @@ export interface ForwardingParts extends Pick<Environment, "self" | "clock" | "r
   readonly membership: Pick<Membership, "seemsAlive">;
 }
 
+/** Many puts in one message. */
+export interface BatchParts extends Pick<Environment, "clock" | "primitives"> {
+  readonly placements: Pick<Placements, "keyOf" | "of" | "isOwner">;
+  readonly replica: Pick<Replica, "glance">;
+}
+
 /** Choosing the way of a request. */
-export interface CoordinatorParts extends Pick<
-  Environment,
-  "self" | "identity" | "settings" | "clock" | "injectedBugs"
-> {
+export interface CoordinatorParts
+  extends BatchParts, Pick<Environment, "self" | "identity" | "settings" | "clock" | "injectedBugs"> {
   readonly reading: ReadParts;
   readonly writing: WriteParts;
   readonly membership: Pick<Membership, "clockDoubt">;
   readonly forwarding: ForwardingParts;
-  readonly shortWay: ShortReadsOptions;
-  readonly shortBatches: ShortBatches;
+  readonly fastPath: FastReadsOptions;
   readonly deadlines: Deadlines;
-  readonly buckets: Pick<Buckets, "modeOf" | "quorumsOf">;
-  readonly replica: Pick<Replica, "read">;
+  readonly buckets: Pick<Buckets, "modeOf" | "configOf">;
+  readonly replica: Pick<Replica, "read" | "glance">;
   readonly states: States;
 }
 

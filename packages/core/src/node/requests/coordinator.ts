@@ -3,10 +3,9 @@
  * not own the key, it forwards the request once, to an owner. If no owner answers, it coordinates a sloppy request
  * itself, as a fallback (§4.6).
  */
-import { CLIENT_GONE, fail, ok, type Failure, type Outcome } from "../../base/failure.js";
+import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { SYSTEM_BUCKET } from "../../base/names.js";
 import { IdempotencyMemory } from "../../replication/idempotency-memory.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, PutCommand, PutDone } from "../../wire/messages.js";
@@ -14,12 +13,14 @@ import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
 import type { CoordinatorParts } from "./collaborators.js";
 import { Forwarding } from "./forwarding.js";
-import { ShortReads } from "../short-way/short-reads.js";
+import { FastReads } from "../fast-path/fast-reads.js";
 import { readKey, repairOwners, type ReadDone, type ReadOrder } from "./get-driver.js";
 import { timedReadRefusal } from "./clock-check.js";
-import { readPlan, writePlan } from "./quorum-plan.js";
+import { readQuorum, writeQuorum } from "./quorum-plan.js";
 import { recordOf } from "../replica/held.js";
 import type { Copy } from "../replica/states.js";
+import { putBatch } from "./batch.js";
+import { planWrite, type RefusedWrite, type WritePlan } from "./write-plan.js";
 import { Writes } from "./writes.js";
 
 const NOTHING = new Uint8Array();
@@ -28,14 +29,14 @@ type Counted = Pick<Got, "needed" | "received" | "fallbacks">;
 
 export class Coordinator {
   readonly #writes: Writes;
-  readonly #shortReads: ShortReads<ReadOrder>;
+  readonly #fastReads: FastReads<ReadOrder>;
   readonly #forwarding: Forwarding;
   readonly #memory = new IdempotencyMemory(limits.operationMemoryMs, limits.idempotencyMemoryMax);
 
   constructor(readonly node: CoordinatorParts) {
     this.#forwarding = new Forwarding(node.forwarding);
-    this.#writes = new Writes(node.writing);
-    this.#shortReads = new ShortReads<ReadOrder>(node.shortWay, {
+    this.#writes = new Writes(node.writing, (order, done) => this.#read(order, done));
+    this.#fastReads = new FastReads<ReadOrder>(node.fastPath, {
       read: (order, done) => readKey(node.reading, order, done),
       repair: (key) => repairOwners(node.reading, key),
     });
@@ -63,14 +64,18 @@ export class Coordinator {
 
   #get(request: Request, command: GetCommand, done: Reply<Got>): void {
     const { key } = request;
-    const order = { request, r: command.r ?? this.node.buckets.quorumsOf(key.id).r, sloppy: command.sloppy };
+    const order = { request, r: command.r ?? this.node.buckets.configOf(key.id).r, sloppy: command.sloppy };
     const answer: ReadDone = (outcome) => {
       if (!outcome.ok) return done(outcome);
       done(this.#unclear(outcome.value.merged) ?? ok(this.#got(key, outcome.value.merged, outcome.value)));
     };
-    const plan = readPlan(request.placement, order.r, this.node.identity.replicas);
-    const isShort = plan.ok && this.#shortReads.start(order, plan.value.needed, answer);
-    if (!isShort) readKey(this.node.reading, order, answer);
+    this.#read(order, answer);
+  }
+
+  #read(order: ReadOrder, done: ReadDone): void {
+    const quorum = readQuorum(order.request.placement, order.r, this.node.identity.replicas);
+    const isFast = quorum.ok && this.#fastReads.start(order, quorum.value.needed, done);
+    if (!isFast) readKey(this.node.reading, order, done);
   }
 
   /** Whether this node may coordinate a request for a key that it does not own if no owner answers. */
@@ -82,8 +87,8 @@ export class Coordinator {
     const { key } = request;
     const done = this.#remembering(command, reply);
     if (done === undefined) return;
-    const problem = this.#putProblem(command);
-    if (problem !== undefined) return done({ ok: false, failure: problem });
+    const plan = this.#plan(command);
+    if (plan.path === "refuse") return done({ ok: false, failure: plan.failure });
     const context = this.node.states.openContext(key, command.context);
     if (context === undefined) {
       const detail =
@@ -91,17 +96,20 @@ export class Coordinator {
       return done(fail("bad-context", detail));
     }
     const write = (named: PutCommand, answer: Reply<PutDone>): void => {
-      const w = command.w ?? this.node.buckets.quorumsOf(key.id).w;
-      const plan = writePlan(request.placement, w, this.node.identity.replicas);
-      if (!plan.ok) return answer(plan);
-      this.#writes.start({ request, command: named, context, w, plan: plan.value }, answer);
+      // A write that was forwarded in vain has got an operation id meanwhile, and may be a retry now.
+      const now = named === command ? plan : this.#plan(named);
+      if (now.path === "refuse") return answer({ ok: false, failure: now.failure });
+      const quorum = writeQuorum(request.placement, now.w, this.node.identity.replicas);
+      if (!quorum.ok) return answer(quorum);
+      const copies = quorum.value.sets[0]?.needed ?? 1;
+      this.#writes.start({ request, command: named, context, plan: now, copies }, answer);
     };
     if (this.#isOwner(request)) return write(command, done);
     this.#forwarding.put(request, command, done, this.#mayCoordinateAsFallback(command) ? write : undefined);
   }
 
-  putMany(batch: ClientPuts, reply: Reply<ClientPutsSaid>): void {
-    this.node.shortBatches.write(batch, reply);
+  putMany(batch: ClientPuts, leftMs: number, reply: Reply<ClientPutsSaid>): void {
+    putBatch(this.node, (request, command, done) => this.put(request, command, done), batch, leftMs, reply);
   }
 
   /** Reads the key from a quorum of its owners, and answers whether it has a value. */
@@ -145,10 +153,11 @@ export class Coordinator {
     const { needed, received, fallbacks } = counted;
     if (held === undefined) return { kind: "got", body: NOTHING, context: NOTHING, needed, received, fallbacks };
     const { body } = held;
-    const plain = states.sealPlain(key, held);
+    const showsExpired = this.node.injectedBugs.has("expired-is-shown");
+    const plain = showsExpired ? undefined : states.sealPlain(key, held, clock);
     if (plain !== undefined) return { kind: "got", body, context: plain, needed, received, fallbacks };
     // Values that have expired by this node's clock are removed here, because the client's clock may be wrong.
-    const nowMs = this.node.injectedBugs.has("expired-is-shown") ? 0 : clock.wallMs();
+    const nowMs = showsExpired ? 0 : clock.wallMs();
     const shown = states.shown(body, this.node.buckets.modeOf(key.id), nowMs);
     const context = states.sealContextOf(key, shown.state);
     return { kind: "got", body: shown.body, context, needed, received, fallbacks };
@@ -176,13 +185,8 @@ export class Coordinator {
     return undefined;
   }
 
-  #putProblem(command: PutCommand): Failure | undefined {
-    const { valueBytesMax } = this.node.settings;
-    const size = command.value?.length ?? 0;
-    if (size <= valueBytesMax) return undefined;
-    // A lower limit is meant for clients' values: the records for undo and the history must still fit.
-    const isOwn = String.fromCharCode(...command.id).startsWith(`${SYSTEM_BUCKET}/`);
-    if (isOwn && size <= limits.valueBytesMax) return undefined;
-    return fail("too-large", `the value is ${size} bytes, and the limit is ${valueBytesMax}`).failure;
+  #plan(command: PutCommand): WritePlan | RefusedWrite {
+    const { buckets, settings } = this.node;
+    return planWrite(command, buckets.configOf(command.id), settings.valueBytesMax);
   }
 }

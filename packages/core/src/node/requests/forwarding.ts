@@ -13,7 +13,7 @@ import type { GetCommand, Got, Message, OperationTag, PutCommand, PutDone } from
 import type { Reply } from "../api/api.js";
 import type { CallRecord, Request } from "../api/request.js";
 import type { NoReply } from "../rpc/calls.js";
-import { tooBusy } from "./busy.js";
+import { tooBusy } from "../rpc/busy.js";
 import { isBlindDelete } from "./command-check.js";
 import type { ForwardingParts } from "./collaborators.js";
 

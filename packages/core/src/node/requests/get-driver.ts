@@ -1,5 +1,5 @@
 /**
- * Runs one GET on the general way (Dynamo §4.5, §4.6). Asks one owner for the whole state and the others for digests,
+ * Runs one GET on the general path (Dynamo §4.5, §4.6). Asks one owner for the whole state and the others for digests,
  * answers the client when R have replied, and then sends the merged state to owners whose copy was older (read repair).
  * A sloppy read also asks fallbacks if fewer than R owners seem alive or answer. quorum/get-accumulator.ts counts the
  * replies.
@@ -17,9 +17,9 @@ import type { NoReply } from "../rpc/calls.js";
 import type { ReadParts } from "./collaborators.js";
 import type { Deadline } from "../rpc/deadlines.js";
 import { OwnerCall } from "./owner-call.js";
-import { readPlan, type ReadPlan } from "./quorum-plan.js";
+import { readQuorum, type ReadQuorum } from "./quorum-plan.js";
 import { recordOf, type Held } from "../replica/held.js";
-import { isBusy, tooBusy } from "./busy.js";
+import { isBusy, tooBusy } from "../rpc/busy.js";
 import { Fallbacks } from "./fallbacks.js";
 import type { Copy } from "../replica/states.js";
 
@@ -50,7 +50,7 @@ export function readKey(node: ReadParts, order: ReadOrder, done: ReadDone): void
   const { request, r } = order;
   if (request.isCancelled) return done(CLIENT_GONE);
   request.placement = node.placements.of(request.key.partition);
-  const plan = readPlan(request.placement, r, node.identity.replicas);
+  const plan = readQuorum(request.placement, r, node.identity.replicas);
   if (!plan.ok) return done(plan);
   new GetDriver(node, order, plan.value, done, () => readKey(node, order, done)).start();
 }
@@ -90,7 +90,7 @@ export class GetDriver {
   constructor(
     readonly node: ReadParts,
     readonly order: ReadOrder,
-    readonly plan: ReadPlan,
+    readonly plan: ReadQuorum,
     readonly done: ReadDone,
     /** Called if the partition has new owners: the read must start again. */
     readonly onMoved: () => void,

@@ -94,10 +94,15 @@ export class Intake {
   }
 
   /** The same for many writes in one message. */
-  takeBatch<T>({ entries }: ClientPuts, timeoutMs: number, reply: Reply<T>, begin: (answer: Reply<T>) => void): void {
+  takeBatch<T>(
+    { entries }: ClientPuts,
+    timeoutMs: number,
+    reply: Reply<T>,
+    begin: (leftMs: number, answer: Reply<T>) => void,
+  ): void {
     const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
     const refusal = this.#writeRefusal(bytes);
-    if (refusal === undefined) this.#takeTimed(timeoutMs, this.#holding(bytes, reply), (_, answer) => begin(answer));
+    if (refusal === undefined) this.#takeTimed(timeoutMs, this.#holding(bytes, reply), begin);
     else reply(refusal);
   }
 

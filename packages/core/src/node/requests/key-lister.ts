@@ -219,7 +219,7 @@ class Listing {
 
   readonly #bodyOf = (body: Uint8Array): Uint8Array | undefined => {
     const isSmall = body.length <= STATE_BYTES_MAX && this.#statesBytes + body.length <= STATES_BYTES_MAX;
-    if (!isSmall || !this.#plain.read(body)) return undefined;
+    if (!isSmall || !this.#plain.read(body) || !this.#plain.isLasting) return undefined;
     this.#statesBytes += body.length;
     return body;
   };

@@ -1,5 +1,5 @@
 /**
- * Runs one PUT or DELETE on the general way (Dynamo §4.5, §4.6). The coordinator applies the write to its own state,
+ * Runs one PUT or DELETE, alone or of a batch (Dynamo §4.5, §4.6). The coordinator applies the write to its own state,
  * which creates the dot. It sends the resulting state to the other owners, and answers the client when W members have
  * it on disk. It does not send the request itself, because then each owner would create a dot. In a sloppy write, a
  * fallback keeps the state for each owner that seems down, fails or does not answer. For an owner that lacks the write
@@ -8,8 +8,8 @@
 import { fail, ok, type Effect, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
-import type { LocalRecord } from "../../replication/record.js";
-import { PutAccumulator, type PutReply, type WriteSet } from "../../quorum/put-accumulator.js";
+import type { LifetimeMark, LocalRecord } from "../../replication/record.js";
+import { PutAccumulator, type PutReply } from "../../quorum/put-accumulator.js";
 import type { InFlightEpoch } from "../../replication/in-flight-epochs.js";
 import type { Message } from "../../wire/messages.js";
 import type { ByAssignment } from "../../wire/ring-messages.js";
@@ -18,11 +18,13 @@ import type { PutParts } from "./collaborators.js";
 import type { CallRecord, Request } from "../api/request.js";
 import type { Deadline } from "../rpc/deadlines.js";
 import type { TakenHints } from "../handoff/hints.js";
+import type { OtherOwner } from "../fast-path/owners-at-rest.js";
+import { SharedStore, type SharedReply, type StoreListener } from "../fast-path/shared-stores.js";
 import { OwnerCall } from "./owner-call.js";
-import { writePlan, type WritePlan } from "./quorum-plan.js";
+import { writeQuorum, type WriteQuorum } from "./quorum-plan.js";
 import { recordOf, type Change, type Held } from "../replica/held.js";
 import { Fallbacks } from "./fallbacks.js";
-import { isBusy, tooBusy } from "./busy.js";
+import { isBusy, tooBusy } from "../rpc/busy.js";
 
 /** The result of a successful write. */
 export interface WriteResult<T> {
@@ -49,17 +51,24 @@ export interface PutOrder {
   readonly notHeld: (body: Uint8Array) => void;
 }
 
-export class PutDriver<T> {
+/** A state that the fast path has computed from the record that `Replica.glance` has just shown. */
+export interface Replacement {
+  readonly record: Uint8Array | "absent";
+  readonly body: Uint8Array;
+  readonly lifetime: LifetimeMark;
+}
+
+export class PutDriver<T> implements StoreListener {
   /** All members that are sent the state. */
   #owners: readonly string[];
   /** The epoch of the assignment that names these owners. */
   #epoch: number;
   readonly #accumulator: PutAccumulator;
   readonly #fallbacks: Fallbacks;
-  /** Calls without a reply, by member. */
-  readonly #calls = new Map<string, OwnerCall>();
+  /** Calls without a reply, at most one for each member. */
+  readonly #calls: (OwnerCall | SharedStore)[] = [];
   /** Owners that were sent the state. */
-  readonly #given = new Set<string>();
+  #given: readonly string[] = NONE;
   #deadline: Deadline;
   #patience: Deadline | undefined;
   #body: Uint8Array = NOTHING;
@@ -71,7 +80,7 @@ export class PutDriver<T> {
   #value: T | undefined;
   #started = false;
   /** Owners for which this node keeps a hint. */
-  readonly #owed = new Set<string>();
+  #owed: readonly string[] = NONE;
   /** The result of storing the state on this node; undefined until then. */
   #own: StoredStatus | undefined;
   /** So few members can still confirm the write that W is out of reach. */
@@ -87,10 +96,9 @@ export class PutDriver<T> {
   ) {
     const { request, sloppy } = order;
     const plan = this.#plan();
-    const { epoch, sets } = plan.ok ? plan.value : { epoch: 0, sets: [] };
-    this.#epoch = epoch;
-    this.#owners = ownersOf(sets);
-    this.#accumulator = new PutAccumulator(sets);
+    this.#epoch = plan.ok ? plan.value.epoch : 0;
+    this.#owners = plan.ok ? request.placement.all : NONE;
+    this.#accumulator = new PutAccumulator(plan.ok ? plan.value.sets : []);
     this.#fallbacks = new Fallbacks(
       node,
       request.key.partition,
@@ -101,19 +109,12 @@ export class PutDriver<T> {
     this.#deadline = node.deadlines.at(request.deadlineAtMs, () => this.#expire());
   }
 
+  /** Reads this node's copy, and lets `decide` compute the new state. */
   start(decide: Decide<T>): void {
-    const { request } = this.order;
-    const call: CallRecord = {
-      member: this.node.self,
-      asked: "store",
-      askedAtMs: this.node.clock.monotonicMs(),
-      endedAtMs: 0,
-      answer: "none",
-    };
-    request.calls.push(call);
+    const call = this.#askSelf();
     let sent: Uint8Array = NOTHING;
     this.node.replica.modify(
-      request.key,
+      this.order.request.key,
       (held) => {
         // The client was told that nothing was written, so nothing may be written now.
         if (this.#answered) return undefined;
@@ -124,19 +125,38 @@ export class PutDriver<T> {
         sent = this.#body = change.body;
         this.#before = recordOf(held);
         if (!this.#keepAsFallback()) return this.#answer(NO_ROOM);
-        this.#started = true;
         const { body, incomplete, lifetime, reaped } = change;
-        return { body, incomplete, lifetime, reaped, meta: this.#spread() };
+        return { body, incomplete, lifetime, reaped, meta: this.#spread(this.node.clock.monotonicMs()) };
       },
-      (status) => {
-        call.endedAtMs = this.node.clock.monotonicMs();
-        call.answer = status;
-        this.#own = status;
-        this.#hints?.settled(status);
-        if (status !== "durable") this.order.notHeld(sent);
-        this.#take(this.node.self, status);
-      },
+      (status) => this.#stored(call, status, sent),
     );
+  }
+
+  /** Like {@link start}, for a state that this owner has computed already. */
+  startWith({ record, body, lifetime }: Replacement, value: T): void {
+    const call = this.#askSelf();
+    this.#value = value;
+    this.#body = body;
+    const meta = this.#spread(call.askedAtMs);
+    const done = (status: StoredStatus): void => this.#stored(call, status, body);
+    this.node.replica.replace(this.order.request.key, record, body, lifetime, meta, done);
+  }
+
+  #askSelf(): CallRecord {
+    const { self, clock } = this.node;
+    const askedAtMs = clock.monotonicMs();
+    const call: CallRecord = { member: self, asked: "store", askedAtMs, endedAtMs: 0, answer: "none" };
+    this.order.request.calls.push(call);
+    return call;
+  }
+
+  #stored(call: CallRecord, status: StoredStatus, body: Uint8Array): void {
+    call.endedAtMs = this.node.clock.monotonicMs();
+    call.answer = status;
+    this.#own = status;
+    this.#hints?.settled(status);
+    if (status !== "durable") this.order.notHeld(body);
+    this.#take(this.node.self, status);
   }
 
   /**
@@ -156,20 +176,27 @@ export class PutDriver<T> {
    * Sends the state to all owners. Returns hints for owners that are down and have no fallback; this node stores them
    * together with its own copy.
    */
-  #spread(): TakenHints["meta"] {
-    const { self } = this.node;
-    const missed: string[] = [];
+  #spread(nowMs: number): TakenHints["meta"] {
+    const { self, membership, ownersAtRest, settings } = this.node;
+    const { request } = this.order;
+    const atRest = request.placement.all === this.#owners ? ownersAtRest.othersOf(request, nowMs) : undefined;
+    let missed = NONE;
+    let at = 0;
+    this.#started = true;
+    this.#given = this.#owners;
     for (const owner of this.#owners) {
       if (owner === self) continue;
-      if (!this.node.membership.seemsAlive(owner)) {
+      const other = atRest?.[at++];
+      if (!(other?.isAlive ?? membership.seemsAlive(owner))) {
         this.#accumulator.presumeSilent(owner);
-        if (this.#accumulator.needsFallback(owner) && !this.#askFallbackFor(owner)) missed.push(owner);
+        if (this.#accumulator.needsFallback(owner) && !this.#askFallbackFor(owner)) missed = [...missed, owner];
       }
-      this.#give(owner);
+      if (other === undefined) this.#give(owner);
+      else this.#giveShared(other, nowMs);
     }
-    if (this.node.settings.hints) this.#takeHints(missed);
-    this.#waitForSilence();
-    return this.#hints?.meta ?? [];
+    if (settings.hints) this.#takeHints(missed);
+    this.#waitForSilence(nowMs);
+    return this.#hints?.meta ?? NO_META;
   }
 
   /** Adds hints for these owners. Returns false if this node has no room for them. */
@@ -186,34 +213,55 @@ export class PutDriver<T> {
         taken.settled(status);
       },
     };
-    for (const name of names) this.#owed.add(name);
+    this.#owed = [...this.#owed, ...names];
     return true;
   }
 
   #give(owner: string): void {
     const { id } = this.order.request.key;
     const body = this.#body;
-    this.#given.add(owner);
+    if (!this.#given.includes(owner)) this.#given = [...this.#given, owner];
     this.#ask(owner, "store", (by) => ({ kind: "store", id, body, complete: false, ...by }));
+  }
+
+  #giveShared(owner: OtherOwner, nowMs: number): void {
+    const call = new SharedStore(this, this.node.clock, this.order.request, owner.name, this.#body, nowMs);
+    this.#calls.push(call);
+    this.node.stores.ask(owner, call);
+  }
+
+  sharedReply(call: SharedStore, reply: SharedReply): void {
+    this.#forget(call);
+    if (reply !== "again") this.#take(call.member, reply);
+    else if (this.#answered) this.#take(call.member, "refused");
+    else this.#give(call.member);
+  }
+
+  #forget(call: OwnerCall | SharedStore): void {
+    const calls = this.#calls;
+    calls[calls.indexOf(call)] = calls.at(-1) as OwnerCall | SharedStore;
+    calls.pop();
   }
 
   #ask(name: string, asked: "store" | "hint", message: (by: ByAssignment) => Message): void {
     // The member may still be answering what it got as an owner, and is a fallback now, or the other way round. That reply
     // must not count for this call.
-    this.#calls.get(name)?.cancel();
-    const call = new OwnerCall(this.node.calling, this.order.request, name, asked, message, (reply) => {
-      this.#calls.delete(name);
+    const earlier = this.#calls.find(({ member }) => member === name);
+    earlier?.cancel();
+    if (earlier !== undefined) this.#forget(earlier);
+    const call: OwnerCall = new OwnerCall(this.node.calling, this.order.request, name, asked, message, (reply) => {
+      this.#forget(call);
       if (reply.kind === "moved") this.#moved(name);
       else if (reply.kind === "stored") this.#take(name, reply.status);
       else this.#take(name, isBusy(reply) ? "busy" : "unreachable");
     });
-    this.#calls.set(name, call);
+    this.#calls.push(call);
     call.start();
   }
 
   /** The replica has a newer assignment. It gets the state again if it is still an owner. */
   #moved(name: string): void {
-    this.#given.delete(name);
+    this.#given = this.#given.filter((owner) => owner !== name);
     if (this.#answered || !this.#follow()) return this.#take(name, "refused");
     this.#proceed();
   }
@@ -227,16 +275,16 @@ export class PutDriver<T> {
     const now = this.#plan();
     if (!now.ok) return false;
     this.#epoch = now.value.epoch;
-    this.#owners = ownersOf(now.value.sets);
+    this.#owners = this.order.request.placement.all;
     this.#accumulator.ownersChanged(now.value.sets);
-    for (const owner of this.#owners) if (owner !== this.node.self && !this.#given.has(owner)) this.#give(owner);
+    for (const owner of this.#owners) if (owner !== this.node.self && !this.#given.includes(owner)) this.#give(owner);
     return true;
   }
 
-  #plan(): Outcome<WritePlan> {
+  #plan(): Outcome<WriteQuorum> {
     const { request, w } = this.order;
     request.placement = this.node.placements.of(request.key.partition);
-    return writePlan(request.placement, w, this.node.identity.replicas);
+    return writeQuorum(request.placement, w, this.node.identity.replicas);
   }
 
   /** Asks the next fallback to keep the state for an owner. Returns false if no fallback is left. */
@@ -258,7 +306,7 @@ export class PutDriver<T> {
     if (!this.#answered && this.#started) this.#follow();
     if (!this.#answered && this.#started && reply !== "durable") this.#replace(from);
     if (!this.#answered) this.#proceed();
-    if (this.#answered && this.#calls.size === 0 && this.#own !== undefined) this.#finish();
+    if (this.#answered && this.#calls.length === 0 && this.#own !== undefined) this.#finish();
   }
 
   /** The member will not store the state, so a fallback is asked to keep it. */
@@ -271,25 +319,26 @@ export class PutDriver<T> {
    * Treats members that do not answer for a while as down, long before the deadline. Gossip may need longer than this
    * write to notice a dead member.
    */
-  #waitForSilence(): void {
+  #waitForSilence(now: number): void {
     if (!this.#fallbacks.isAllowed) return;
     const { clock, deadlines } = this.node;
-    const now = clock.monotonicMs();
     const afterMs = Math.min(limits.fallbackAfterMs, (this.order.request.deadlineAtMs - now) / 4);
     if (afterMs <= 0) return;
     this.#patience = deadlines.at(now + afterMs, () => {
-      const silent = [...this.#calls.keys()];
+      const silent = this.#calls.map(({ member }) => member);
       for (const name of silent) this.#accumulator.presumeSilent(name);
       for (const name of silent) this.#replace(name);
-      if (!this.#answered) this.#waitForSilence();
+      if (!this.#answered) this.#waitForSilence(clock.monotonicMs());
     });
   }
 
   #proceed(): void {
-    const { progress, needed, received } = this.#accumulator;
+    const { progress } = this.#accumulator;
+    if (progress === "waiting") return;
+    if (progress === "impossible") return this.#refuseSoon();
+    const { needed, received } = this.#accumulator;
     const fallbacks = this.order.sloppy ? this.#accumulator.fallbacks : 0;
-    if (progress === "done") this.#answer(ok({ value: this.#value as T, needed, received, fallbacks }));
-    else if (progress === "impossible") this.#refuseSoon();
+    this.#answer(ok({ value: this.#value as T, needed, received, fallbacks }));
   }
 
   /** W is out of reach. Wait briefly for pending replies, so that the error reports the right `received`. */
@@ -322,8 +371,7 @@ export class PutDriver<T> {
 
   /** The deadline for the answer has passed, or, after the answer, that for the remaining replies. */
   #expire(): void {
-    for (const call of this.#calls.values()) call.cancel();
-    this.#calls.clear();
+    for (const call of this.#calls.splice(0)) call.cancel();
     if (!this.#answered) this.#refuse();
     else this.#finish();
   }
@@ -335,9 +383,8 @@ export class PutDriver<T> {
     if (request.isTold(request.answeredAtMs)) request.count(this.#accumulator.counted);
     this.#patience?.cancel();
     this.#deadline.cancel();
-    // From now on the state is not sent to any member.
+    // From now on no further member is given the state.
     this.#body = NOTHING;
-    this.node.epochs.leave(this.#epochInFlight);
     this.done(outcome);
     this.#waitForTheRest();
   }
@@ -348,7 +395,7 @@ export class PutDriver<T> {
    */
   #waitForTheRest(): void {
     const { clock, deadlines, hints, settings } = this.node;
-    const isOver = !this.#started || !settings.hints || (this.#calls.size === 0 && this.#own !== undefined);
+    const isOver = !this.#started || !settings.hints || (this.#calls.length === 0 && this.#own !== undefined);
     this.#leaveWait = isOver ? undefined : hints.waits.enter(0);
     if (this.#leaveWait === undefined) return this.#expire();
     this.#deadline = deadlines.at(clock.monotonicMs() + limits.hintWaitMs, () => this.#expire());
@@ -365,13 +412,14 @@ export class PutDriver<T> {
     // This node's own disk may answer last. Then this function runs again.
     if (this.#isFinished || (this.#started && this.#own === undefined)) return;
     this.#isFinished = true;
+    this.node.epochs.leave(this.#epochInFlight);
     const { request } = this.order;
     if (this.#own === "durable") {
       const missed = this.#owners.filter(
-        (owner) => owner !== this.node.self && !this.#owed.has(owner) && !this.#accumulator.isStoredFor(owner),
+        (owner) => owner !== this.node.self && !this.#owed.includes(owner) && !this.#accumulator.isStoredFor(owner),
       );
       this.node.hints.owe(request.key, missed);
-      for (const owner of missed) this.#owed.add(owner);
+      if (missed.length > 0) this.#owed = [...this.#owed, ...missed];
     }
     if (request.isTold(request.answeredAtMs)) this.#tellHints();
     request.leave();
@@ -384,11 +432,9 @@ export class PutDriver<T> {
   }
 }
 
-function ownersOf(sets: readonly WriteSet[]): readonly string[] {
-  return [...new Set(sets.flatMap((set) => set.members))];
-}
-
 const NOTHING = new Uint8Array();
+const NONE: readonly string[] = [];
+const NO_META: TakenHints["meta"] = [];
 
 const NO_ROOM = fail(
   "overloaded",

@@ -8,19 +8,19 @@ import { neededReplies, readMajority } from "../../quorum/needed.js";
 import type { WriteSet } from "../../quorum/put-accumulator.js";
 import type { Placement } from "../../ring/placement.js";
 
-export interface ReadPlan {
+export interface ReadQuorum {
   readonly epoch: number;
   readonly needed: number;
   readonly owners: readonly string[];
 }
 
-export interface WritePlan {
+export interface WriteQuorum {
   readonly epoch: number;
   readonly sets: readonly WriteSet[];
 }
 
 /** `replicas`: the cluster's N. */
-export function readPlan(placement: Placement, r: QuorumArg, replicas: number): Outcome<ReadPlan> {
+export function readQuorum(placement: Placement, r: QuorumArg, replicas: number): Outcome<ReadQuorum> {
   const { epoch, reads, readsRemoved } = placement;
   if (r === "quorum") return ok({ epoch, needed: readMajority(reads.length, readsRemoved), owners: reads });
   const needed = neededOf(r, reads.length, replicas, "r");
@@ -28,7 +28,7 @@ export function readPlan(placement: Placement, r: QuorumArg, replicas: number): 
 }
 
 /** While a partition changes owners there are two sets of them, and the write needs W members in each. */
-export function writePlan({ epoch, writes }: Placement, w: QuorumArg, replicas: number): Outcome<WritePlan> {
+export function writeQuorum({ epoch, writes }: Placement, w: QuorumArg, replicas: number): Outcome<WriteQuorum> {
   const sets: WriteSet[] = [];
   for (const members of writes) {
     const needed = neededOf(w, members.length, replicas, "w");

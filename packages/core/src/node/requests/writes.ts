@@ -2,15 +2,14 @@
  * Applies a PUT or DELETE at its coordinator. Reads from a quorum first if the request needs that, then creates one
  * version with a new dot (SPEC, I6).
  */
+import { unreachable } from "../../base/assert.js";
 import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import type { QuorumArg } from "../../base/quorum-arg.js";
-import { expiryAt } from "../../base/ttl.js";
+import { expiryAt, STAYS } from "../../base/ttl.js";
 import { contextOf, contextOfAdopted, type CausalContext } from "../../versions/context.js";
 import { EMPTY_STATE, live, type KeyState } from "../../versions/key-state.js";
-import { isCurrentContext } from "../../versions/context-token.js";
 import { isEarlierOfClient } from "../../versions/operation.js";
 import { encodePast, type PastOperation } from "../../versions/past-operation.js";
 import {
@@ -30,26 +29,29 @@ import { timedReadRefusal, timedWriteRefusal, wrongClockRefusal } from "./clock-
 import { isBlindDelete } from "./command-check.js";
 import type { WriteParts } from "./collaborators.js";
 import { recallFromOwners } from "./first-attempt.js";
-import { readKey, type ReadResult } from "./get-driver.js";
+import type { ReadDone, ReadOrder, ReadResult } from "./get-driver.js";
 import { PutDriver, type PutOrder } from "./put-driver.js";
 import { siblingProblem } from "./sibling-bounds.js";
 import { recordOf, type Change, type Held } from "../replica/held.js";
 import type { Copy, Parsed } from "../replica/states.js";
-import type { WritePlan } from "./quorum-plan.js";
+import type { FastWrite } from "../fast-path/fast-writes.js";
+import type { WritePlan } from "./write-plan.js";
 
 export interface WriteOrder {
   readonly request: Request;
   readonly command: PutCommand;
   readonly context: CausalContext;
-  readonly w: QuorumArg;
   readonly plan: WritePlan;
+  /** On how many disks the write must be. */
+  readonly copies: number;
   /** The operations of the versions that a read has found, if the write replaces these. */
   readonly found?: readonly PastOperation[];
 }
 
 /** The result of a write for its client. */
 interface Written {
-  readonly context: CausalContext;
+  /** Sealed. */
+  readonly context: Uint8Array;
   /** The number of values that this node now has for the key. */
   readonly siblings: number;
 }
@@ -61,7 +63,10 @@ export class Writes {
   retiredActors = 0;
   readonly #unheld = new UnheldOperations();
 
-  constructor(readonly node: WriteParts) {
+  constructor(
+    readonly node: WriteParts,
+    readonly read: (order: ReadOrder, done: ReadDone) => void,
+  ) {
     const { operations } = node.replica;
     node.clock.after(limits.operationMemoryFreshMs, () => (operations.isFresh = false));
   }
@@ -69,49 +74,30 @@ export class Writes {
   start(asked: WriteOrder, reply: Reply<PutDone>): void {
     const forgets = this.node.injectedBugs.has("retry-mints-second-dot");
     const order = forgets ? { ...asked, command: { ...asked.command, operation: undefined } } : asked;
-    const { command, request } = order;
-    const replacesCurrent = isBlindDelete(command) || isCurrentContext(command.context);
-    if (!command.ifAbsent && !replacesCurrent && command.operation?.maybeRetry !== true) {
-      if (!this.#takesShortWay(order, reply)) this.#write(order, undefined, reply);
-      return;
+    switch (order.plan.path) {
+      case "fast":
+        return this.#write(order, undefined, reply);
+      case "quorum":
+        return this.#readFirst(order, reply);
+      default:
+        unreachable(order.plan.path);
     }
+  }
+
+  #readFirst(order: WriteOrder, reply: Reply<PutDone>): void {
+    const { command, request, plan } = order;
     // A retry searches for its first attempt, but finding it is not guaranteed. So it may continue if only fallbacks
     // answered and found nothing.
-    const isUnprovenFine = !command.ifAbsent && !replacesCurrent;
-    const read = { request, r: "quorum", sloppy: command.sloppy, isUnprovenFine } as const;
-    readKey(this.node.reading, read, (outcome) => {
+    const read = { request, r: "quorum", sloppy: command.sloppy, isUnprovenFine: !plan.replacesFound } as const;
+    this.read(read, (outcome) => {
       if (!outcome.ok) return reply(this.#notLooked(order, outcome.failure));
-      const goOn = (): void => this.#writeAfterRead(order, replacesCurrent, outcome.value, reply);
+      const goOn = (): void => this.#writeAfterRead(order, outcome.value, reply);
       const { operation } = command;
       const isLost =
         operation?.maybeRetry === true &&
         this.#known(order, this.node.states.stateOf(outcome.value.merged)) === undefined;
       if (isLost) recallFromOwners(this.node, request, operation.id, goOn);
       else goOn();
-    });
-  }
-
-  #takesShortWay(order: WriteOrder, done: Reply<PutDone>): boolean {
-    const [set, second] = order.plan.sets;
-    if (set === undefined || second !== undefined) return false;
-    const spread = (state: Uint8Array, context: Uint8Array): void => this.#spread(order, state, context, done);
-    return this.node.shortWrites.start(order, set.needed, { done, spread });
-  }
-
-  /**
-   * The short way has stored the state here and sent it, but too few owners confirmed it. This brings it to W disks on
-   * the general way. `context`: the context for the client.
-   */
-  #spread({ request, command, w }: WriteOrder, body: Uint8Array, context: Uint8Array, reply: Reply<PutDone>): void {
-    const state = this.node.states.parse(body);
-    const driver = new PutDriver<number>(this.node.putting, this.#putOrder(request, command, w), (outcome) => {
-      if (!outcome.ok) return reply(outcome);
-      const { value: siblings, needed, received, fallbacks } = outcome.value;
-      reply(ok({ kind: "put-done", context, siblings, needed, received, fallbacks }));
-    });
-    driver.start((held) => {
-      const change = this.#join(request.key, state, held);
-      return ok({ change, value: this.#liveCount(this.node.states.decode(change.body)) });
     });
   }
 
@@ -128,7 +114,7 @@ export class Writes {
    * Continues after a quorum read. A retry looks for its first attempt, a write with If-None-Match for an existing
    * value, and a delete for the versions to remove.
    */
-  #writeAfterRead(order: WriteOrder, replacesCurrent: boolean, read: ReadResult, reply: Reply<PutDone>): void {
+  #writeAfterRead(order: WriteOrder, read: ReadResult, reply: Reply<PutDone>): void {
     const seen = read.merged;
     const state = this.node.states.stateOf(seen);
     const known = this.#known(order, state);
@@ -142,11 +128,12 @@ export class Writes {
       return reply(fail("exists", "the key has a value already"));
     }
     if (isBlindDelete(order.command) && !isLive) {
-      return reply(ok(this.#done(order, { context: contextOf(state), siblings: 0 }, read)));
+      return reply(ok(doneOf(this.#written(order, contextOf(state), 0), read)));
     }
-    const covers = order.command.ifAbsent || replacesCurrent;
-    const found = covers && { context: union(order.context, contextOf(state)), found: [...operationsOf(state)] };
-    this.#write({ ...order, ...found }, undefined, reply);
+    if (!order.plan.replacesFound) return this.#write(order, undefined, reply);
+    const { request, command, plan, copies } = order;
+    const context = union(order.context, contextOf(state));
+    this.#write({ request, command, context, plan, copies, found: [...operationsOf(state)] }, undefined, reply);
   }
 
   /**
@@ -154,21 +141,30 @@ export class Writes {
    * owners, so that W disks have it.
    */
   #write(order: WriteOrder, earlier: Copy | undefined, reply: Reply<PutDone>): void {
-    const { request, command, w } = order;
-    const driver = new PutDriver<Written>(this.node.putting, this.#putOrder(request, command, w), (outcome) => {
-      if (!outcome.ok) return reply(outcome);
-      reply(ok(this.#done(order, outcome.value.value, outcome.value)));
+    const fast = earlier === undefined ? this.#fast(order) : undefined;
+    const driver = new PutDriver<Written>(this.node.putting, this.#putOrder(order), (outcome) => {
+      reply(outcome.ok ? ok(doneOf(outcome.value.value, outcome.value)) : outcome);
     });
-    driver.start((held) => this.#decide(order, earlier, held));
+    if (fast === undefined) driver.start((held) => this.#decide(order, earlier, held));
+    else driver.startWith(fast.write, { context: fast.write.context, siblings: fast.isLive ? 1 : 0 });
   }
 
-  #done(
-    order: WriteOrder,
-    { context, siblings }: Written,
-    { needed, received, fallbacks }: Pick<PutDone, "needed" | "received" | "fallbacks">,
-  ): PutDone {
-    const token = this.node.states.sealContext(order.request.key, context);
-    return { kind: "put-done", context: token, siblings, needed, received, fallbacks };
+  /** The new state, if the fast path can compute it. A write that must be refused is left to the general one. */
+  #fast(order: WriteOrder): { readonly write: FastWrite; readonly isLive: boolean } | undefined {
+    const { fastWrites, placements, clock } = this.node;
+    const { request, command, context, plan } = order;
+    if (fastWrites === undefined || !placements.isOwner(request.key.partition)) return undefined;
+    const expiry = this.#expiryOf(order);
+    const write = expiry.ok ? fastWrites.write(request.key, command, context, plan.mode, expiry.value) : undefined;
+    if (!expiry.ok || write === undefined) return undefined;
+    return {
+      write,
+      isLive: command.value !== undefined && (expiry.value === undefined || expiry.value > clock.wallMs()),
+    };
+  }
+
+  #written({ request }: WriteOrder, context: CausalContext, siblings: number): Written {
+    return { context: this.node.states.sealContext(request.key, context), siblings };
   }
 
   #decide(order: WriteOrder, earlier: Copy | undefined, held: Held): Decision {
@@ -183,14 +179,14 @@ export class Writes {
       const merged = states.decode(change.body);
       // This node may have a write that has replaced the first attempt since.
       const adopted = this.#adopted(order, merged) ?? this.#adopted(order, states.decode(earlier.body));
-      if (adopted?.ok) return ok({ change, value: { context: adopted.value, siblings: this.#liveCount(merged) } });
+      if (adopted?.ok) return ok({ change, value: this.#written(order, adopted.value, this.#liveCount(merged)) });
     }
     const state = record === undefined ? EMPTY_STATE : states.decode(record.body);
     const adopted = this.#adopted(order, state);
     if (adopted?.ok === false) return adopted;
     if (adopted !== undefined && record !== undefined) {
       const change = { body: record.body, incomplete, lifetime };
-      return ok({ change, value: { context: adopted.value, siblings: this.#liveCount(state) } });
+      return ok({ change, value: this.#written(order, adopted.value, this.#liveCount(state)) });
     }
     return this.#mint(order, state, { incomplete, lifetime });
   }
@@ -212,11 +208,11 @@ export class Writes {
     const context = injectedBugs.has("blind-replaces")
       ? union(order.context, contextOf(state))
       : contextWithOwn(order, state);
-    const mode = this.node.buckets.modeOf(order.request.key.id);
+    const { mode } = order.plan;
     // Another member may have created a version in this node's name, because of a bug or an attack. Its dot must not be
     // used again.
     const fresh = actors.nextFor((lifetime) => isUnused(lifetime, identity.instance, state, context));
-    const expiry = this.#expiryOf(order, mode === "lww");
+    const expiry = this.#expiryOf(order);
     if (!expiry.ok) return expiry;
     const expiresAtMs = expiry.value;
     const stamp = this.node.membership.stamp(
@@ -253,26 +249,26 @@ export class Writes {
     this.retiredActors += written.retired;
     const change = { body, incomplete: local.incomplete, lifetime: written.lifetime };
     const told = injectedBugs.has("context-covers-unseen") ? contextOf(written.state) : written.context;
-    return ok({ change, value: { context: told, siblings: shown.length } });
+    return ok({ change, value: this.#written(order, told, shown.length) });
   }
 
   /** When the new version expires, or why this node's time is not good enough for the write. */
-  #expiryOf({ command, request, plan }: WriteOrder, isLww: boolean): Outcome<number | undefined> {
-    const { buckets, clock, membership } = this.node;
-    const { clockOffMs, clockDoubt: doubt } = membership;
+  #expiryOf({ command, plan, copies }: WriteOrder): Outcome<number | undefined> {
+    const { clock, membership } = this.node;
+    const isLww = plan.mode === "lww";
+    const isByTtl = plan.ttlSeconds !== undefined && plan.ttlSeconds !== STAYS;
     // In buckets that keep siblings, the stamp decides nothing and is only shown to people. So a wrong clock is no
     // reason to refuse a write there.
-    if (isLww && clockOffMs !== 0) return wrongClockRefusal(clockOffMs);
+    if (isLww && membership.clockOffMs !== 0) return wrongClockRefusal(membership.clockOffMs);
+    const doubt = isLww || isByTtl ? membership.clockDoubt : undefined;
+    const refusal = doubt && timedWriteRefusal(doubt, copies);
+    if (refusal !== undefined) return refusal;
+    if (!isByTtl) return ok(command.value && command.expiresAtMs);
     // Of clocks that differ a little, the latest counts, so that the value does not end early if that one is right.
-    const nowMs = Math.max(clock.wallMs(), doubt?.latestMs ?? 0);
-    const isByTtl = command.value !== undefined && command.expiresAtMs === undefined;
-    const byTtlMs = isByTtl ? expiryAt(nowMs, command.ttlSeconds, buckets.ttlOf(request.key.id)) : undefined;
-    const isTimed = isLww || byTtlMs !== undefined;
-    const refusal = doubt && isTimed ? timedWriteRefusal(doubt, plan.sets[0]?.needed ?? 1) : undefined;
-    return refusal ?? ok(command.value && (command.expiresAtMs ?? byTtlMs));
+    return ok(expiryAt(Math.max(clock.wallMs(), doubt?.latestMs ?? 0), plan.ttlSeconds, undefined));
   }
 
-  #putOrder(request: Request, { operation, sloppy }: PutCommand, w: QuorumArg): PutOrder {
+  #putOrder({ request, command: { operation, sloppy }, plan: { w } }: WriteOrder): PutOrder {
     const notHeld = (body: Uint8Array): void => {
       if (operation === undefined) return;
       const created = findOperation(operationsOf(this.node.states.decode(body)), operation, Infinity);
@@ -319,6 +315,13 @@ export class Writes {
     const contained = remembered.filter(({ dot }) => state.vector.covers(dot));
     return findOperation([...named, ...contained], command.operation, Infinity);
   }
+}
+
+function doneOf(
+  { context, siblings }: Written,
+  { needed, received, fallbacks }: Pick<PutDone, "needed" | "received" | "fallbacks">,
+): PutDone {
+  return { kind: "put-done", context, siblings, needed, received, fallbacks };
 }
 
 function originOf(node: string, { context, writer }: PutCommand, fallback: boolean): Origin {

@@ -9,8 +9,33 @@ export interface Deadline {
   cancel(): void;
 }
 
+/**
+ * A link in the ring of one tick's deadlines. Every request sets and cancels some, and a link does both without
+ * hashing. The ring's head has no callback.
+ */
+class Link implements Deadline {
+  before: Link = this;
+  after: Link = this;
+
+  constructor(readonly run: (() => void) | undefined) {}
+
+  append(link: Link): void {
+    link.before = this.before;
+    link.after = this;
+    this.before.after = link;
+    this.before = link;
+  }
+
+  cancel(): void {
+    this.before.after = this.after;
+    this.after.before = this.before;
+    this.before = this.after = this;
+  }
+}
+
 export class Deadlines {
-  readonly #ticks = new Map<number, Set<() => void>>();
+  /** The head of each tick's ring. Empty rings are removed when the timer fires. */
+  readonly #ticks = new Map<number, Link>();
   /** The tick at which the timer will fire. */
   #next = Infinity;
   #stopTimer: () => void = () => {};
@@ -20,20 +45,12 @@ export class Deadlines {
   /** Calls `run` once, at `atMs` on the monotonic clock or up to 20 ms later. */
   at(atMs: number, run: () => void): Deadline {
     const tick = Math.ceil(atMs / TICK_MS);
-    let runs = this.#ticks.get(tick);
-    if (runs === undefined) {
-      runs = new Set();
-      this.#ticks.set(tick, runs);
-    }
-    runs.add(run);
+    let head = this.#ticks.get(tick);
+    if (head === undefined) this.#ticks.set(tick, (head = new Link(undefined)));
+    const link = new Link(run);
+    head.append(link);
     this.#wakeBy(tick);
-    return {
-      cancel: () => {
-        if (!runs.delete(run) || runs.size > 0) return;
-        // While the callbacks of a tick run, new ones may be added for the same tick. These must not be removed.
-        if (this.#ticks.get(tick) === runs) this.#ticks.delete(tick);
-      },
-    };
+    return link;
   }
 
   #wakeBy(tick: number): void {
@@ -49,12 +66,18 @@ export class Deadlines {
     const now = Math.floor(this.clock.monotonicMs() / TICK_MS);
     const due = [...this.#ticks.keys()].filter((tick) => tick <= now).sort((a, b) => a - b);
     for (const tick of due) {
-      const runs = this.#ticks.get(tick) ?? [];
+      const head = this.#ticks.get(tick) as Link;
       this.#ticks.delete(tick);
-      for (const run of runs) run();
+      for (let link = head.after; link !== head; link = head.after) {
+        link.cancel();
+        link.run?.();
+      }
     }
     let first = Infinity;
-    for (const tick of this.#ticks.keys()) if (tick < first) first = tick;
+    for (const [tick, head] of this.#ticks) {
+      if (head.after === head) this.#ticks.delete(tick);
+      else if (tick < first) first = tick;
+    }
     if (first < Infinity) this.#wakeBy(first);
   }
 }

@@ -1,9 +1,9 @@
 /**
- * The short way for plain states, which are nearly all: one version without an expiry, whose writer had seen everything
+ * The fast path for plain states, which are nearly all: one version, a value or a tombstone, whose writer had seen everything
  * before it. Such a state is read as numbers at known offsets, without creating objects. That is enough to compute the
  * state after a write, and to decide whether an arriving state replaces this one.
  *
- * All other states are handled by write.ts and merge.ts, the general way. Tests compare both ways (decision 36;
+ * All other states are handled by write.ts and merge.ts, the general path. Tests compare both ways (decision 36;
  * docs/formats/key-state.md has the layout).
  */
 import { assert } from "../../base/assert.js";
@@ -21,6 +21,9 @@ const TEXT_BYTES_MAX = 64;
 const OPERATION_BYTES = OPERATION_ID_BYTES + 8;
 const { flag, FORMAT } = stateLayout;
 const PLAIN_FLAGS = flag.BY_FALLBACK | flag.WITH_CONTEXT | flag.WITH_OPERATION | flag.WITH_WRITER | flag.WITH_REPLACED;
+/** The flags that must agree with the header. */
+const HEADER_FLAGS = flag.DELETED | flag.WITH_EXPIRY;
+const NOTHING = new Uint8Array();
 
 /** A write that replaces everything that its coordinator has, or creates the key. */
 export interface ReplacingWrite {
@@ -33,7 +36,9 @@ export interface ReplacingWrite {
   /** Whether the client sent a context. */
   readonly withContext: boolean;
   readonly contentType: string;
-  readonly value: Uint8Array;
+  /** Undefined for a tombstone. */
+  readonly value: Uint8Array | undefined;
+  readonly expiresAtMs: number | undefined;
   readonly operation: Operation | undefined;
 }
 
@@ -43,6 +48,7 @@ export class PlainState {
   readonly #vector = new PlainVector();
   /** Only used to move past a version's own clock. */
   readonly #clock = new PlainVector();
+  #vectorAt = 0;
   #vectorEnd = 0;
   /** The index of the lifetime that wrote the version. Its last event is the version's dot. */
   #writer = 0;
@@ -53,6 +59,9 @@ export class PlainState {
   #replacedStamp = 0 as Stamp;
   /** When the version was written; 0 if the key does not exist. */
   stamp = 0 as Stamp;
+  isDeleted = false;
+  /** When the value expires, in milliseconds since the epoch; Infinity if it never does. */
+  expiresAtMs = Infinity;
 
   /** Reads a state. Returns false if the bytes are not a plain state. */
   read(bytes: Uint8Array): boolean {
@@ -70,14 +79,25 @@ export class PlainState {
   #read(bytes: Uint8Array, allowedFlags: number): boolean {
     this.clear();
     const cursor = this.#cursor;
-    cursor.begin(bytes, 2);
-    const isPlain =
-      bytes[0] === FORMAT.STAYING &&
-      bytes[1] === 1 &&
-      this.#vector.read(cursor) &&
-      this.#readVersion(cursor, allowedFlags);
+    cursor.begin(bytes, 0);
+    const isPlain = this.#readHeader(cursor) && this.#vector.read(cursor) && this.#readVersion(cursor, allowedFlags);
     if (!isPlain) this.clear();
     return isPlain;
+  }
+
+  #readHeader(cursor: Cursor): boolean {
+    const format = cursor.u8();
+    const values = cursor.u8();
+    const isExpiring = format === FORMAT.EXPIRING && values === 1 && cursor.u8() === 1;
+    this.isDeleted = values === 0;
+    this.expiresAtMs = isExpiring ? cursor.uvarint() : Infinity;
+    this.#vectorAt = cursor.at;
+    return isExpiring ? this.expiresAtMs > 0 : format === FORMAT.STAYING && values <= 1;
+  }
+
+  /** Whether the state has a value that never expires. */
+  get isLasting(): boolean {
+    return !this.isDeleted && this.expiresAtMs === Infinity;
   }
 
   /** Represents a key that does not exist. */
@@ -90,7 +110,7 @@ export class PlainState {
 
   /** The encoded version vector, as a context's token contains it. */
   get vector(): Uint8Array {
-    return this.#cursor.bytes.subarray(2, this.#vectorEnd);
+    return this.#cursor.bytes.subarray(this.#vectorAt, this.#vectorEnd);
   }
 
   /** The node that has created the version. */
@@ -147,27 +167,34 @@ export class PlainState {
   }
 
   /**
-   * Encodes the state after a write that replaces this one, and returns the offset at which its version vector ends.
-   * Returns 0 and writes nothing if only the general way can do this.
+   * Encodes the state after a write that replaces this one, and returns where in it the version vector is.
+   * Returns undefined and writes nothing if only the general path can do this.
    */
-  write(into: Writer, write: ReplacingWrite): number {
-    const { instance, lifetime, stamp, operation, writer } = write;
+  write(into: Writer, write: ReplacingWrite): { readonly at: number; readonly end: number } | undefined {
+    const { instance, lifetime, stamp, operation, writer, value, expiresAtMs } = write;
     const place = this.#vector.placeOf(instance, lifetime);
     const isKnown = this.#vector.hasAt(place, instance, lifetime);
     const isPlain = isPlainText(write.contentType) && isPlainText(write.node) && isPlainText(writer ?? "");
     // The new stamp must be larger. This is impossible if the old version has the largest possible stamp.
     const isNewest = stamp > this.stamp;
-    if (!isPlain || !isNewest || (!isKnown && this.#vector.isFull)) return 0;
+    if (!isPlain || !isNewest || (!isKnown && this.#vector.isFull)) return undefined;
     const start = into.length;
-    into.u8(FORMAT.STAYING);
-    into.u8(1);
+    into.u8(expiresAtMs === undefined ? FORMAT.STAYING : FORMAT.EXPIRING);
+    into.u8(value === undefined ? 0 : 1);
+    if (expiresAtMs !== undefined) {
+      into.u8(1);
+      into.uvarint(expiresAtMs);
+    }
+    const at = into.length - start;
     this.#vector.writeNext(into, place, instance, lifetime);
-    const vectorEnd = into.length - start;
+    const end = into.length - start;
     const isNamed = this.#operationAt !== 0;
     const passedOn = isNamed ? undefined : this.#passedOnAt(stamp);
     into.u8(1);
     into.u8(
-      (write.withContext ? flag.WITH_CONTEXT : 0) |
+      (value === undefined ? flag.DELETED : 0) |
+        (expiresAtMs === undefined ? 0 : flag.WITH_EXPIRY) |
+        (write.withContext ? flag.WITH_CONTEXT : 0) |
         (operation === undefined ? 0 : flag.WITH_OPERATION) |
         (writer === undefined ? 0 : flag.WITH_WRITER) |
         (isNamed || passedOn !== undefined ? flag.WITH_REPLACED : 0),
@@ -182,11 +209,12 @@ export class PlainState {
     }
     if (isNamed) this.#writePast(into);
     if (passedOn !== undefined) into.blob(passedOn);
+    if (expiresAtMs !== undefined) into.uvarint(expiresAtMs);
     into.string(write.node);
     if (writer !== undefined) into.string(writer);
     into.string(write.contentType);
-    into.blob(write.value);
-    return vectorEnd;
+    into.blob(value ?? NOTHING);
+    return { at, end };
   }
 
   /**
@@ -226,13 +254,17 @@ export class PlainState {
     if (cursor.uvarint() !== 1) return false;
     const flags = cursor.u8();
     this.#writer = cursor.uvarint();
-    if ((flags & ~allowedFlags) !== 0 || this.#writer >= this.#vector.size || cursor.uvarint() !== 0) return false;
+    const isExpiring = this.expiresAtMs < Infinity;
+    if ((flags & HEADER_FLAGS) !== (this.isDeleted ? flag.DELETED : isExpiring ? flag.WITH_EXPIRY : 0)) return false;
+    if ((flags & ~(allowedFlags | HEADER_FLAGS)) !== 0 || this.#writer >= this.#vector.size || cursor.uvarint() !== 0)
+      return false;
     // In a plain state, the version is the last event of its lifetime.
     if (cursor.uvarint() !== this.#vector.counterAt(this.#writer)) return false;
     const stamp = cursor.uvarint();
     if ((flags & flag.OWN_CLOCK) !== 0 && !this.#clock.read(cursor)) return false;
     if ((flags & flag.WITH_OPERATION) !== 0) this.#operationAt = cursor.skip(OPERATION_BYTES);
     if ((flags & flag.WITH_REPLACED) !== 0 && !this.#readReplaced(cursor)) return false;
+    if (isExpiring && cursor.uvarint() !== this.expiresAtMs) return false;
     cursor.skipAscii(TEXT_BYTES_MAX);
     if ((flags & flag.WITH_WRITER) !== 0 && cursor.skipAscii(TEXT_BYTES_MAX) === 0) return false;
     cursor.skipAscii(TEXT_BYTES_MAX);
@@ -242,7 +274,7 @@ export class PlainState {
   }
 
   /**
-   * Reads exactly one operation. A version that replaced several siblings takes the general way until it is replaced
+   * Reads exactly one operation. A version that replaced several siblings takes the general path until it is replaced
    * itself.
    */
   #readReplaced(cursor: Cursor): boolean {

@@ -7,7 +7,7 @@ import type { Cursor } from "./cursor.js";
 import { COUNTER_MAX, type Lifetime } from "../actor.js";
 import type { VersionVector } from "../version-vector.js";
 
-/** The most lifetimes of a plain state. Those with more take the general way. */
+/** The most lifetimes of a plain state. Those with more take the general path. */
 const LIFETIMES_MAX = 8;
 
 export class PlainVector {

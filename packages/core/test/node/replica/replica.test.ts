@@ -40,6 +40,7 @@ function replicaOn(readDelayMs: number) {
   const actors = new Actors(INSTANCE, 1, { boot: 1, birth: 0 });
   const found: number[] = [];
   const replica = new Replica({
+    hasFastPath: true,
     ...{ primitives: testPrimitives, storage, states, actors, stats: new PartitionStats(testPrimitives) },
     tags: new BucketTags(testPrimitives),
     trees: { changed: () => {}, doubt: () => {} },

@@ -156,7 +156,7 @@ describe("a read whose replica has a newer assignment", () => {
       isFenced = true;
       link.reply(envelope.requestId, { kind: "fenced", records });
     };
-    // An explained read takes the general way.
+    // An explained read takes the general path.
     expect(cluster.get("n1", "k", { r: "all", explain: true }).ok).toBe(true);
     expect([isFenced, cluster.node("n1").placement(partition).epoch]).toEqual([true, epoch]);
     cluster.timeline.run(5_000);

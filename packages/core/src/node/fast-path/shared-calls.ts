@@ -10,12 +10,14 @@ import type { OtherOwner } from "./owners-at-rest.js";
 
 /** A request that takes part in such calls. */
 export interface Asker<Answer> {
-  /** The calls that contain this request. */
-  readonly calls: SharedCall<Answer>[];
+  /** Receives the calls that contain this request, if it needs them for its trace. */
+  readonly calls?: SharedCall<Answer>[];
   /**
    * Called once for each owner that was asked, with its answer. Undefined: the owner did not answer, or does not know.
    */
   take(from: OtherOwner, answer: Answer | undefined, nowMs: number): void;
+  /** Called when the message was encoded. */
+  sent?(): void;
   /** Called if an owner has not answered in the time that most replies need. */
   slow?(nowMs: number): void;
   /** Called if an owner has not answered in the time that a healthy one needs. */
@@ -53,7 +55,7 @@ export interface SharedCallsOptions<Item, Answer> {
   /** The approximate size of one request's part of the message. */
   readonly bytesOf: (asker: Item) => number;
   /** Returns the answers that a reply contains; undefined if it is not the expected one. */
-  readonly answersIn: (reply: Message | NoReply) => readonly Answer[] | undefined;
+  readonly answersIn: (reply: Message | NoReply, askers: number) => readonly Answer[] | undefined;
   /** After this time without a reply, the call is given up. */
   readonly patienceMs: number;
 }
@@ -141,12 +143,13 @@ export class SharedCalls<Item extends Asker<Answer>, Answer> {
   #ask(call: SharedCall<Answer, Item>, nowMs: number): void {
     const { calls, message, answersIn } = this.#options;
     call.askedAtMs = nowMs;
-    for (const asker of call.askers) asker.calls.push(call);
+    for (const asker of call.askers) asker.calls?.push(call);
     this.#lineTo(call.owner).unanswered++;
     call.place = this.#open.length;
     this.#open.push(call);
-    const done = (reply: Message | NoReply): void => this.#end(call, answersIn(reply));
+    const done = (reply: Message | NoReply): void => this.#end(call, answersIn(reply, call.askers.length));
     call.requestId = calls.ask(call.owner, message(call.askers), DEADLINE_MS, done);
+    for (const asker of call.askers) asker.sent?.();
   }
 
   #end(call: SharedCall<Answer, Item>, answers: readonly Answer[] | undefined): void {

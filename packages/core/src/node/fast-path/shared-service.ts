@@ -15,19 +15,19 @@ import type { States } from "../replica/states.js";
 const UNKNOWN: DigestSaid = { status: "unknown", digest: 0n };
 const ABSENT: DigestSaid = { status: "absent", digest: 0n };
 
-export interface ShortServiceOptions {
+export interface SharedServiceOptions {
   readonly placements: Placements;
   readonly assignments: AssignmentTable;
   readonly replica: Replica;
   readonly states: States;
 }
 
-export class ShortService {
-  readonly #options: ShortServiceOptions;
+export class SharedService {
+  readonly #options: SharedServiceOptions;
   /** The member that has last asked for digests. */
   lastReader: string | undefined;
 
-  constructor(options: ShortServiceOptions) {
+  constructor(options: SharedServiceOptions) {
     this.#options = options;
   }
 

@@ -1,8 +1,9 @@
 /**
- * Decides which requests may take the short way, a fast path for the common case: this node owns the partition, all
- * other owners seem alive, and the owners are not changing. All other requests take the general way.
+ * Decides which requests may share messages, and take the fast path: this node owns the partition, and its owners are
+ * not changing.
  */
 import type { Placement } from "../../ring/placement.js";
+import { hasFastPath } from "../api/injected-bugs.js";
 import type { Request } from "../api/request.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
@@ -46,12 +47,10 @@ export class OwnersAtRest {
 
   constructor(options: OwnersAtRestOptions) {
     this.#options = options;
-    const { injectedBugs } = options.environment;
-    // The other injected bugs are in the code of the general way, so with them all requests take that.
-    this.#isOpen = injectedBugs.size === 0 || injectedBugs.has("short-way-takes-newer-in-part");
+    this.#isOpen = hasFastPath(options.environment);
   }
 
-  /** Returns the key's other owners if the request may take the short way now, else undefined. */
+  /** Returns the key's other owners, also those that seem down; undefined if the request must ask each by itself. */
   othersOf({ key, placement }: Pick<Request, "key" | "placement">, nowMs: number): readonly OtherOwner[] | undefined {
     const { partition } = key;
     // The request may have waited since it was created, and the owners may have changed.
@@ -65,7 +64,7 @@ export class OwnersAtRest {
     if (others === undefined) return undefined;
     for (const other of others) {
       if (nowMs - other.checkedAtMs >= VALID_MS) this.#check(other, nowMs);
-      if (!other.isAlive) return undefined;
+      if (other.address === "") return undefined;
     }
     return others;
   }
@@ -88,9 +87,8 @@ export class OwnersAtRest {
     const { membership } = this.#options;
     const callee = membership.memberTable.callee(other.name);
     other.checkedAtMs = nowMs;
-    other.isAlive = callee !== undefined && membership.seemsAlive(other.name);
-    if (callee === undefined) return;
-    other.instance = callee.instance;
-    other.address = callee.address;
+    other.isAlive = membership.seemsAlive(other.name);
+    other.instance = callee?.instance ?? 0;
+    other.address = callee?.address ?? "";
   }
 }

@@ -4,7 +4,7 @@
  */
 import { fail, type Effect } from "../../base/failure.js";
 import type { Message } from "../../wire/messages.js";
-import type { NoReply } from "../rpc/calls.js";
+import type { NoReply } from "./calls.js";
 
 const RETRY_AFTER_MS = 1_000;
 

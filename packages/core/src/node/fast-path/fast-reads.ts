@@ -1,7 +1,7 @@
 /**
- * The short way of a GET (decision 36). This owner has the key's record in memory, and asks as many other owners as the
+ * The fast path of a GET (decision 36). This owner has the key's record in memory, and asks as many other owners as the
  * quorum needs for digests of theirs. If these are equal, that state is the answer. Otherwise (different digests, a
- * missing reply) it asks the remaining owners. If that does not help, the read starts again on the general way
+ * missing reply) it asks the remaining owners. If that does not help, the read starts again on the general path
  * (requests/get-driver.ts), which merges and repairs.
  */
 import { CopyPool } from "../../base/bytes.js";
@@ -18,7 +18,7 @@ import type { Calls } from "../rpc/calls.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import type { OtherOwner, OwnersAtRest } from "./owners-at-rest.js";
 import { SharedCalls, type Asker, type SharedCall } from "./shared-calls.js";
-import type { ShortService } from "./short-service.js";
+import type { SharedService } from "./shared-service.js";
 import { tellCalls } from "./told-calls.js";
 
 /** The state on which the owners agree. `merged` is undefined if none has the key. */
@@ -35,21 +35,21 @@ interface Order {
   readonly request: Request;
 }
 
-/** The functions of the general way that the short way calls. */
+/** The functions of the general path that the fast path calls. */
 export interface GeneralReads<O extends Order> {
   readonly read: (order: O, done: AgreedDone) => void;
   /** Reads the key only to repair owners that are behind. */
   readonly repair: (key: KeyId) => void;
 }
 
-export interface ShortReadsOptions {
+export interface FastReadsOptions {
   readonly self: string;
   readonly clock: Clock;
   readonly calls: Calls;
   readonly deadlines: Deadlines;
   readonly replica: Replica;
   readonly ownersAtRest: OwnersAtRest;
-  readonly shortService: ShortService;
+  readonly sharedService: SharedService;
 }
 
 /** At most this many keys with different owners are repaired in this way. Anti-entropy repairs the others. */
@@ -58,16 +58,17 @@ const DIFFERING_MAX = 4_096;
 const ASK_ALL_AFTER_MS = 10;
 /** A node that had this many reads meanwhile waits longer: the further messages would cost a tenth of its speed. */
 const BUSY = { reads: 16, askAllAfterMs: 100 };
+const isAlive = (owner: OtherOwner): boolean => owner.isAlive;
 const NONE: readonly OtherOwner[] = [];
 /**
- * The time that must be left at the start, so that after waiting for a silent owner the general way can still answer.
+ * The time that must be left at the start, so that after waiting for a silent owner the general path can still answer.
  */
-export const TIME_MIN_MS = 4 * limits.fallbackAfterMs;
+const TIME_MIN_MS = 4 * limits.fallbackAfterMs;
 
-export class ShortReads<O extends Order> {
-  readonly options: ShortReadsOptions;
+export class FastReads<O extends Order> {
+  readonly options: FastReadsOptions;
   readonly general: GeneralReads<O>;
-  readonly calls: SharedCalls<ShortRead<O>, DigestSaid>;
+  readonly calls: SharedCalls<FastRead<O>, DigestSaid>;
   readonly copies = new CopyPool();
   /** The hashes of keys whose owners differed, until they are checked again. */
   readonly #differing = new Set<bigint>();
@@ -75,7 +76,7 @@ export class ShortReads<O extends Order> {
   #askedAllAtMs = -Infinity;
   #readsSince = 0;
 
-  constructor(options: ShortReadsOptions, general: GeneralReads<O>) {
+  constructor(options: FastReadsOptions, general: GeneralReads<O>) {
     this.options = options;
     this.general = general;
     this.calls = new SharedCalls({
@@ -88,18 +89,19 @@ export class ShortReads<O extends Order> {
     });
   }
 
-  /** Returns false if the request must take the general way. `needed`: how many owners must have the same state. */
+  /** Returns false if the request must take the general path. `needed`: how many owners must have the same state. */
   start(order: O, needed: number, done: AgreedDone): boolean {
     const { request } = order;
     const { clock, ownersAtRest, replica } = this.options;
     const nowMs = clock.monotonicMs();
     if (request.isExplained || request.deadlineAtMs - nowMs < TIME_MIN_MS) return false;
-    const others = ownersAtRest.othersOf(request, nowMs);
+    const all = ownersAtRest.othersOf(request, nowMs);
+    const others = all?.every(isAlive) === false ? all.filter(isAlive) : all;
     if (others === undefined || needed > others.length + 1) return false;
     const record = replica.glance(request.key);
     if (record === undefined) return false;
     const digest = record === "absent" ? undefined : digestIn(record);
-    new ShortRead(this, order, needed, done, digest, others).start(this.#firstOf(others, needed - 1, nowMs), nowMs);
+    new FastRead(this, order, needed, done, digest, others).start(this.#firstOf(others, needed - 1, nowMs), nowMs);
     return true;
   }
 
@@ -120,7 +122,7 @@ export class ShortReads<O extends Order> {
     if (count > 1) return others.toSorted((a, b) => calls.loadOf(a) - calls.loadOf(b)).slice(0, count);
     let [best] = others as readonly [OtherOwner];
     // An owner that coordinates reads itself is awake, and sends to this node anyway. But while owners differ, none is preferred, so that all are repaired.
-    const partner = isBusy && this.#differing.size === 0 ? this.options.shortService.lastReader : undefined;
+    const partner = isBusy && this.#differing.size === 0 ? this.options.sharedService.lastReader : undefined;
     for (const other of others) if (other.name === partner) best = other;
     for (const other of others) if (calls.loadOf(other) < calls.loadOf(best)) best = other;
     return best.alone;
@@ -143,7 +145,7 @@ export class ShortReads<O extends Order> {
   }
 }
 
-class ShortRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
+class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   readonly id: Uint8Array;
   readonly epoch: number;
   readonly phase: KeyAsked["phase"];
@@ -157,7 +159,7 @@ class ShortRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   readonly #setbacks: number;
   #startedAtMs = 0;
   #isAnswered = false;
-  /** Whether the read has ended or continues on the general way. */
+  /** Whether the read has ended or continues on the general path. */
   #isOver = false;
   #isSplit = false;
   #asked = NONE;
@@ -165,7 +167,7 @@ class ShortRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   #waiting = 0;
 
   constructor(
-    readonly reads: ShortReads<O>,
+    readonly reads: FastReads<O>,
     readonly order: O,
     readonly needed: number,
     readonly done: AgreedDone,
@@ -250,18 +252,19 @@ class ShortRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
 
   /**
    * Answers to other machines are encoded immediately, so they may refer to the store's memory. A program in this
-   * process may keep the answer, so it gets a copy.
+   * process may keep the answer, and so may a write that has read first: they get a copy.
    */
   #copyOf(record: Uint8Array): Copy {
-    const { door } = this.order.request;
-    const isLent = door === "client" || door === "member";
+    const { door, operation } = this.order.request;
+    const isLent = operation === "get" && (door === "client" || door === "member");
     return { body: bodyIn(isLent ? record : this.reads.copies.copy(record)), digest: digestIn(record) };
   }
 
   #end(): void {
     const { request } = this.order;
     this.#isOver = true;
-    if (request.isTold(request.answeredAtMs)) this.#tell();
+    // Whether a write is slow is not known yet when it has only read.
+    if (request.operation !== "get" || request.isTold(request.answeredAtMs)) this.#tell();
     if (this.#isSplit) this.reads.differs(request.key);
     request.leave();
   }

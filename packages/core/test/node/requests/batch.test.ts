@@ -65,15 +65,21 @@ describe("a batch of values", () => {
     expect(putMany(cluster, batchOf(cluster, { x: "1" }, { contentType: "t".repeat(10_000) }))).toEqual(["alone"]);
   });
 
-  it("leaves all keys to its client while an owner is down, or if values expire by default", () => {
+  it("gets the bucket's TTL like any write", () => {
     const cluster = TestCluster.of(3);
-    cluster.wait<Outcome<unknown>>((done) => cluster.node("n1").setBucketConfig("b", { ttl: 60 }, done));
-    expect(putMany(cluster, batchOf(cluster, { a: "1" }))).toEqual(["alone"]);
-    cluster.wait<Outcome<unknown>>((done) => cluster.node("n1").setBucketConfig("b", { ttl: null }, done));
+    cluster.wait<Outcome<unknown>>((done) => cluster.node("n1").setBucketConfig("b", { ttl: 5 }, done));
+    expect(putMany(cluster, batchOf(cluster, { a: "1" }))).toEqual(["stored"]);
+    expect(cluster.values("n2", "a")).toEqual(["1"]);
+    cluster.timeline.run(5_100);
+    expect(cluster.values("n2", "a")).toEqual([]);
+  });
+
+  it("is stored with hints while an owner is down", () => {
+    const cluster = TestCluster.of(3);
     cluster.kill("n3");
     cluster.timeline.run(limits.downAfterMs * 2);
-    expect(putMany(cluster, batchOf(cluster, { a: "1" }))).toEqual(["alone"]);
-    expect(cluster.values("n1", "a")).toEqual([]);
+    expect(putMany(cluster, batchOf(cluster, { a: "1", b: "2" }))).toEqual(["stored", "stored"]);
+    expect(cluster.node("n1").hints.queue.count).toBe(2);
   });
 
   it("is completed by puts with the same operation ids, which create no second version", () => {

@@ -1,4 +1,4 @@
-/** The short way of reads and writes (SPEC I130 to I134): what owners are asked on it, and when a request leaves it. */
+/** The fast path of reads and writes (SPEC I130 to I134): what owners are asked on it, and when a request leaves it. */
 import { describe, expect, it } from "vitest";
 import { limits } from "../../../src/base/limits.js";
 import type { MessageKind, OperationTag } from "../../../src/wire/messages.js";
@@ -13,7 +13,7 @@ const operation = (count: number): OperationTag => ({
 /** Among n1, n2 and n3 all keys are on all. Counts what n1 sends to others, by kind. */
 function three(): { cluster: TestCluster; sent: (kind: MessageKind) => number } {
   const cluster = TestCluster.of(3);
-  // A node that has just started lets more writes take the general way.
+  // A node that has just started lets more writes take the general path.
   cluster.timeline.run(limits.operationMemoryFreshMs);
   const counts = new Map<MessageKind, number>();
   const { endpoint } = cluster.member("n1");
@@ -52,16 +52,16 @@ describe("requests of one turn", () => {
     expect([sent("stores"), sent("store")]).toEqual([6, 0]);
   });
 
-  it("leave the short way alone: what is not plain is merged on the general one", () => {
+  it("share their messages also if one of them makes siblings", () => {
     const { cluster, sent } = three();
     cluster.put("n2", "b", "other", { w: "all" });
     putAll(cluster, ["a", "b"], "mine");
-    expect([sent("stores"), sent("store")]).toEqual([2, 2]);
+    expect([sent("stores"), sent("store")]).toEqual([2, 0]);
     expect(cluster.values("n1", "b")).toEqual(["mine", "other"]);
   });
 });
 
-describe("a write on the short way", () => {
+describe("a write on the fast path", () => {
   it("replaces what its context or its client covers, and becomes one version when it arrives twice", () => {
     const { cluster, sent } = three();
     const own = { w: "all", replacesOwn: true } as const;
@@ -73,7 +73,7 @@ describe("a write on the short way", () => {
     expect(cluster.values("n2", "k")).toEqual(["3"]);
   });
 
-  it("is brought to a fallback on the general way when too few owners take it", () => {
+  it("is brought to a fallback on the general path when too few owners take it", () => {
     const cluster = TestCluster.of(4);
     const [first, ...others] = cluster.owners("k") as [string, string, string];
     for (const name of others) cluster.member(name).storage.flushMs = 60_000;
@@ -101,7 +101,7 @@ function getAll(cluster: TestCluster, keys: readonly string[]): void {
   cluster.timeline.until(() => answered === keys.length, 1_000, "all reads are answered");
 }
 
-describe("a read on the short way", () => {
+describe("a read on the fast path", () => {
   it("asks all owners now and then, and else only as many as the quorum needs, in one message for a turn", () => {
     const { cluster, sent } = three();
     const keys = ["a", "b", "c", "d"];

@@ -1,7 +1,7 @@
 /**
- * The short way of a merge (decision 36). Most states that arrive have seen everything that this replica has, and
+ * The fast path of a merge (decision 36). Most states that arrive have seen everything that this replica has, and
  * simply replace its state. This can be decided from the encoded bytes (versions/plain/plain-state.ts), without
- * decoding, merging or encoding. All other states take the general way in replica.ts.
+ * decoding, merging or encoding. All other states take the general path in replica.ts.
  */
 import { equalBytes, Writer } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
@@ -13,16 +13,11 @@ import { PlainState } from "../../versions/plain/plain-state.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
 import type { Actors } from "./actors.js";
 
-export class ShortMerge {
+export class FastMerge {
   readonly #held = new PlainState();
   readonly #arrived = new PlainState();
   readonly #past = new Writer(noText, 1 + PAST_BYTES_MAX);
   readonly #ignoresUnseen: boolean;
-  /**
-   * Whether the short way may be used. The other injected bugs are in the code of the general way, so with them all
-   * merges take that.
-   */
-  readonly isOpen: boolean;
 
   constructor(
     readonly actors: Actors,
@@ -30,12 +25,11 @@ export class ShortMerge {
     injectedBugs: ReadonlySet<InjectedBug>,
   ) {
     this.#ignoresUnseen = injectedBugs.has("short-way-takes-newer-in-part");
-    this.isOpen = injectedBugs.size === 0 || this.#ignoresUnseen;
   }
 
   /**
    * If the arrived state may replace this node's own, returns the key's lifetime after that. Returns undefined if the
-   * general way must decide.
+   * general path must decide.
    */
   merge(
     key: KeyId,
@@ -50,7 +44,7 @@ export class ShortMerge {
       return { lifetime: undefined };
     }
     if (!before.readToReplace(held.body) || !after.replaces(before, this.#ignoresUnseen)) return undefined;
-    // Remembers the same operations as the general way: those that the arrived state names as replaced, and the one
+    // Remembers the same operations as the general path: those that the arrived state names as replaced, and the one
     // whose version is replaced now.
     const gone = before.past(this.#past);
     if (replaced !== undefined) this.operations.remember(key.hash, replaced);

@@ -1,0 +1,113 @@
+/**
+ * Computes the state after a write without decoding the one before it (decision 36). That is possible if this owner has
+ * the key's record in memory, with a single version that the write replaces, or knows that the key does not exist.
+ * requests/writes.ts computes all other states, and requests/put-driver.ts brings both kinds to W disks.
+ */
+import { CopyPool, Writer } from "../../base/bytes.js";
+import type { Stamp } from "../../base/hlc.js";
+import type { KeyId } from "../../base/key-id.js";
+import { bodyIn, lifetimeIn, type LifetimeMark } from "../../replication/record.js";
+import type { CausalContext } from "../../versions/context.js";
+import type { ConflictMode } from "../../versions/key-state.js";
+import { PlainState } from "../../versions/plain/plain-state.js";
+import type { PutCommand } from "../../wire/messages.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { Membership } from "../membership/membership.js";
+import type { Actors } from "../replica/actors.js";
+import type { Replica } from "../replica/replica.js";
+import type { States } from "../replica/states.js";
+
+export interface FastWritesOptions {
+  readonly self: string;
+  readonly actors: Actors;
+  readonly membership: Pick<Membership, "stamp">;
+  readonly buckets: Pick<Buckets, "floorOf">;
+  readonly replica: Replica;
+  readonly states: States;
+}
+
+export interface FastWrite {
+  /** This node's record before the write; valid until the store is used again. */
+  readonly record: Uint8Array | "absent";
+  readonly body: Uint8Array;
+  readonly lifetime: LifetimeMark;
+  /** For the client. It covers the whole version vector, because the write has replaced everything (I7). */
+  readonly context: Uint8Array;
+}
+
+export class FastWrites {
+  readonly #options: FastWritesOptions;
+  readonly #held = new PlainState();
+  readonly #writer: Writer;
+  readonly #copies = new CopyPool();
+
+  constructor(options: FastWritesOptions) {
+    this.#options = options;
+    this.#writer = new Writer(options.states.primitives.text, 4_096);
+  }
+
+  /** Returns the state after the write, which must then be stored at once. Undefined if only the general path can compute it. */
+  write(
+    key: KeyId,
+    command: PutCommand,
+    context: CausalContext,
+    mode: ConflictMode,
+    expiresAtMs: number | undefined,
+  ): FastWrite | undefined {
+    const { self, actors, buckets, membership, replica, states } = this.#options;
+    const record = replica.glance(key);
+    if (record === undefined || !this.#readReplaced(record, command, context, mode)) return undefined;
+    const before = this.#held;
+    const { operation } = command;
+    // Even a first attempt may arrive twice.
+    if (operation !== undefined && (before.names(operation.id) || replica.operations.names(key.hash, operation.id)))
+      return undefined;
+    if (replica.operations.isFresh && before.hasPast) return undefined;
+    const known = record === "absent" ? undefined : actors.inForce(lifetimeIn(record));
+    const lifetime = known ?? actors.next;
+    const stamp = membership.stamp(Math.max(before.stamp, context.stamp, buckets.floorOf(key.id)) as Stamp);
+    const writer = this.#writer;
+    writer.reset();
+    const vector = before.write(writer, {
+      instance: actors.instance,
+      lifetime,
+      stamp,
+      node: self,
+      writer: command.writer,
+      withContext: command.context.length > 0,
+      contentType: command.contentType,
+      value: command.value,
+      expiresAtMs,
+      operation,
+    });
+    if (vector === undefined) return undefined;
+    if (known === undefined) actors.take();
+    const body = this.#copies.copy(writer.view());
+    const replaced = before.past(writer) ?? before.replaced;
+    if (replaced !== undefined) replica.operations.remember(key.hash, replaced);
+    return { record, body, lifetime, context: states.sealEncoded(key, stamp, body.subarray(vector.at, vector.end)) };
+  }
+
+  /** Reads the record's state, and returns whether it is plain and the write replaces all of it. */
+  #readReplaced(
+    record: Uint8Array | "absent",
+    { replacesOwn, operation }: PutCommand,
+    { vector }: CausalContext,
+    mode: ConflictMode,
+  ): boolean {
+    const before = this.#held;
+    if (record === "absent") {
+      before.clear();
+      return vector.isEmpty;
+    }
+    switch (mode) {
+      case "lww":
+        // The write replaces everything that its coordinator has, also what its context does not cover.
+        return before.readToReplace(bodyIn(record)) && before.hasSeen(vector);
+      case "siblings":
+        if (!before.read(bodyIn(record))) return false;
+        if (before.hasVector(vector)) return true;
+        return replacesOwn === true && operation !== undefined && before.isOwnOf(operation) && before.hasSeen(vector);
+    }
+  }
+}

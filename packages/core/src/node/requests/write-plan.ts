@@ -1,0 +1,67 @@
+/** Decides how a write is done. Every write passes here, alone or in a batch, through whichever door it came. */
+import { unreachable } from "../../base/assert.js";
+import { fail, type Failure } from "../../base/failure.js";
+import type { Handled } from "../../base/handled.js";
+import { limits } from "../../base/limits.js";
+import { SYSTEM_BUCKET } from "../../base/names.js";
+import type { QuorumArg } from "../../base/quorum-arg.js";
+import { isCurrentContext } from "../../versions/context-token.js";
+import type { ConflictMode } from "../../versions/key-state.js";
+import type { PutCommand } from "../../wire/messages.js";
+import type { BucketConfig } from "../api/api.js";
+import { isBlindDelete } from "./command-check.js";
+
+/** The fields that {@link planWrite} looks at. */
+type Deciding = "id" | "value" | "context" | "ifAbsent" | "operation" | "w" | "ttlSeconds" | "expiresAtMs";
+/** The fields that mean the same on every path. Both ways to compute a state, in writes.ts and fast-writes.ts, must honour each. */
+type Carried = "kind" | "contentType" | "writer" | "replacesOwn" | "sloppy" | "hops" | "explain";
+
+export interface WritePlan {
+  /**
+   * - `fast`: this node's own copy is enough to make the new version.
+   * - `quorum`: the write depends on what a quorum has, so it reads first.
+   */
+  readonly path: "fast" | "quorum";
+  /** Whether the write replaces all that its read finds. */
+  readonly replacesFound: boolean;
+  readonly w: QuorumArg;
+  readonly mode: ConflictMode;
+  /** The TTL from which the value's expiry follows, the bucket's if the write has none; undefined if it has no use for one. */
+  readonly ttlSeconds: number | undefined;
+}
+
+export interface RefusedWrite {
+  readonly path: "refuse";
+  readonly failure: Failure;
+}
+
+/** It does not compile if a command or a bucket has a field, or a bucket a mode, that is not named here. */
+export function planWrite(
+  command: Handled<PutCommand, Deciding | Carried>,
+  bucket: Handled<BucketConfig, "n" | "r" | "w" | "conflicts" | "ttl">,
+  valueBytesMax: number,
+): WritePlan | RefusedWrite {
+  const { value, context, ifAbsent, operation, w = bucket.w, expiresAtMs } = command;
+  if (value !== undefined && value.length > valueBytesMax && !isOwnRecord(command.id, value)) {
+    const { failure } = fail("too-large", `the value is ${value.length} bytes, and the limit is ${valueBytesMax}`);
+    return { path: "refuse", failure };
+  }
+  const ttlSeconds = value === undefined || expiresAtMs !== undefined ? undefined : (command.ttlSeconds ?? bucket.ttl);
+  const mode = bucket.conflicts;
+  switch (mode) {
+    case "siblings":
+    case "lww": {
+      const replacesFound = ifAbsent || isBlindDelete(command) || isCurrentContext(context);
+      // A retry looks for its first attempt.
+      const path = replacesFound || operation?.maybeRetry === true ? "quorum" : "fast";
+      return { path, replacesFound, w, mode, ttlSeconds };
+    }
+    default:
+      return unreachable(mode);
+  }
+}
+
+/** A lower limit is meant for clients' values: the records for undo and the history must still fit. */
+function isOwnRecord(id: Uint8Array, value: Uint8Array): boolean {
+  return value.length <= limits.valueBytesMax && String.fromCharCode(...id).startsWith(`${SYSTEM_BUCKET}/`);
+}
