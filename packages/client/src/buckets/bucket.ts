@@ -35,7 +35,8 @@ import type {
   UpdateOptions,
   WriteOptions,
 } from "./options.js";
-import { Turns } from "./turns.js";
+import type { Draft, Send } from "./shared-write.js";
+import { Turns, type Sharing, type Turn } from "./turns.js";
 import { decoded, decodedSiblings, encoded, isThenable, resolved } from "./values.js";
 
 /** The result for one key of `getMany`. */
@@ -61,6 +62,12 @@ interface Current<T> {
   readonly found: Resolved<T>;
   /** The versions that the value stems from. */
   readonly sources: readonly RawSibling[];
+}
+
+/** What an update goes on from: a read, or the value of the update before it. */
+interface Base<T> extends Omit<Draft, "bytes"> {
+  readonly value: T | undefined;
+  readonly siblings: number;
 }
 
 /**
@@ -207,7 +214,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
 
   /**
    * Reads the key, resolves its siblings, calls `change` with the value (undefined if there is none), and writes the result with the
-   * context of the read. Updates of the same key by this process run one after the other. The value keeps what is left of its expiry,
+   * context of the read. Updates of the same key by this process run one after the other, and those that wait share one read and one write. The value keeps what is left of its expiry,
    * unless `ttl` is given. The result has `expires` if it was kept; the time that follows from a `ttl` is known to the next `get`. If `change` throws, the call rejects with that error and writes nothing. It rejects with a ConflictError if the
    * key has several versions and no resolver merges them.
    */
@@ -219,8 +226,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     const deadline = this.#deadline(options);
     try {
       checkOptions(options);
-      const turn = `${this.#transport.cluster}/${this.name}/${key}`;
-      return await turns.take(turn, deadline, () => this.#updateNow(key, change, options, deadline));
+      const name = `${this.#transport.cluster}/${this.name}/${key}`;
+      const update = (turn: Turn): Promise<Resolved<T>> => this.#updateNow(key, change, options, deadline, turn);
+      return await turns.take(name, deadline, this.#sharing(options), update);
     } catch (error) {
       throw errorAt(`${this.name}/${key}`, error, deadline.timeoutMs);
     }
@@ -239,7 +247,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     try {
       checkOptions({ ...options, ttl });
       const turn = `${this.#transport.cluster}/${this.name}/${key}`;
-      return await turns.take(turn, deadline, () => this.#touchNow(key, ttl, options, deadline));
+      return await turns.take(turn, deadline, undefined, () => this.#touchNow(key, ttl, options, deadline));
     } catch (error) {
       throw errorAt(`${this.name}/${key}`, error, deadline.timeoutMs);
     }
@@ -263,27 +271,60 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     change: (current: T | undefined) => T | Promise<T>,
     options: UpdateOptions<T>,
     deadline: Deadline,
+    turn: Turn,
   ): Promise<Resolved<T>> {
-    const { read, current } = await this.#readNow(key, options, deadline);
-    const changed = change(current?.found.value);
+    const base = await (turn.draft ? this.#baseOf(turn.draft, deadline) : this.#readBase(key, options, deadline));
+    const changed = change(base.value);
     const value = isThenable(changed) ? await deadline.within("change", changed) : changed;
     if (value === undefined) {
       throw new ValidationError("bad-value", "the update gave undefined: return the new value, or use delete");
     }
-    const { w, sloppy, ttl, signal, explain } = options;
-    const expiry = ttl !== undefined ? { ttl } : current === undefined ? {} : keeping(current.found.expires);
-    const context = read.contextText || null;
-    const writing = { timeout: deadline.left("change"), signal, w, sloppy, context, explain, ...expiry };
-    const written = await this.#write(
-      key,
-      value,
-      writing,
-      deadline,
-      contentTypeOf(this.#codec, current?.sources ?? []),
-    );
+    // Throws if the change has used up the time.
+    deadline.left("change");
+    const { w, sloppy, ttl, explain } = options;
+    const { context, contentType } = base;
+    const given = encoded(this.#codec, value, context);
+    const bytes = given instanceof Promise ? await deadline.within("codec", given) : given;
+    const expiry = ttl === undefined ? base.expiry : { ttl };
+    const send: Send = async (draft, replaced, { timeoutMs: timeout, signal }) => {
+      const each = { timeout, signal, w, sloppy, explain, ttl: draft.expiry.ttl, expires: draft.expiry.expires };
+      const text = replaced instanceof Uint8Array ? contextText(replaced) : replaced;
+      const writing = writingOf({ context: text, ...each }, this.#options, draft.contentType);
+      return this.#transport.put(this.name, key, draft.bytes, writing);
+    };
+    const { written, isLast } = await turn.write({ bytes, contentType, context, expiry }, deadline, send);
     tell(options, written.trace);
-    const result = { value, context: contextText(written.context), siblings: Math.max(1, read.siblings.length) };
-    return foundValue(result, ttl === undefined ? current?.found.expires : undefined, written.trace);
+    // The write's context would let a later put of this caller replace updates that it has not seen.
+    const seen = isLast || context === null ? contextText(written.context) : context;
+    const expires = ttl === undefined ? base.expiry.expires : undefined;
+    return foundValue({ value, context: seen, siblings: base.siblings }, expires, written.trace);
+  }
+
+  async #readBase(key: string, options: UpdateOptions<T>, deadline: Deadline): Promise<Base<T>> {
+    const { read, current } = await this.#readNow(key, options, deadline);
+    return {
+      value: current?.found.value,
+      siblings: Math.max(1, read.siblings.length),
+      contentType: contentTypeOf(this.#codec, current?.sources ?? []),
+      context: read.contextText || null,
+      expiry: current === undefined ? {} : keeping(current.found.expires),
+    };
+  }
+
+  /** Decodes the draft, so that a `change` that modifies its argument and then throws spoils no other update. */
+  async #baseOf({ bytes, contentType, context, expiry }: Draft, deadline: Deadline): Promise<Base<T>> {
+    const copy = new Uint8Array(bytes);
+    const version = { value: copy, received: copy, contentType, dot: "of the update before" };
+    const given = decoded(this.#codec, version, context ?? "");
+    const value = given instanceof Promise ? await deadline.within("codec", given) : given;
+    return { value, siblings: 1, contentType: contentTypeOf(this.#codec, [version]), context, expiry };
+  }
+
+  /** A traced update shows its own requests, so it shares none. */
+  #sharing({ r, w, sloppy, explain = false }: UpdateOptions<T>): Sharing | undefined {
+    const own = this.#options;
+    const quorums = `${r ?? own.r} ${w ?? own.w} ${sloppy ?? own.sloppy}`;
+    return explain === false ? { transport: this.#transport, quorums } : undefined;
   }
 
   async #touchNow(

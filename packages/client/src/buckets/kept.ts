@@ -34,7 +34,7 @@ export function keeping(expires: number | undefined): Pick<RawPutOptions, "ttl" 
 }
 
 /** The content type for a value that replaces `siblings`: theirs, if all share one that the codec can write. */
-export function contentTypeOf<T>(codec: Codec<T>, siblings: readonly RawSibling[]): string {
+export function contentTypeOf<T>(codec: Codec<T>, siblings: readonly Pick<RawSibling, "contentType">[]): string {
   const [first] = siblings;
   if (first === undefined || codec.writes === undefined) return codec.contentType;
   const { contentType } = first;

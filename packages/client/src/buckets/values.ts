@@ -27,7 +27,11 @@ export function encoded<T>(
 }
 
 /** @throws ValidationError `bad-value` that names the version. To see the stored bytes, read the bucket with the codec `bytes()`. */
-export function decoded<T>(codec: Codec<T>, raw: RawSibling, context: string): T | Promise<T> {
+export function decoded<T>(
+  codec: Codec<T>,
+  raw: Pick<RawSibling, "value" | "received" | "contentType" | "dot">,
+  context: string,
+): T | Promise<T> {
   const { contentType } = raw;
   const refuse = (cause: unknown): never => {
     const what = `version ${raw.dot}, stored as ${contentType}, can't be read`;

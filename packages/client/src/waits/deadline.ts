@@ -46,6 +46,6 @@ export class Deadline {
 
   /** The error of a call whose time ended during this wait. */
   over(wait: Wait, details?: KvorumErrorDetails): TimeoutError {
-    return new TimeoutError(wait, this.timeoutMs, details);
+    return new TimeoutError(wait, this.timeoutMs, details ?? (wait === "write" ? { effect: "unknown" } : {}));
   }
 }

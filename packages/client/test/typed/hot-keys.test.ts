@@ -1,0 +1,123 @@
+/** Updates of one key that wait share one read and one write (I260). */
+import { expect, onTestFinished, test } from "vitest";
+import { json, resolvers } from "@kvorum/client";
+import { Kvorum } from "@kvorum/client/internal";
+import type { GetOptions, PutOptions } from "../../src/request-options.js";
+import { startMemoryNode } from "../../src/testing/memory-node.js";
+import { TransportAround } from "../../src/transports/around.js";
+import { Deadline } from "../../src/waits/deadline.js";
+import { rejection } from "./support.js";
+
+class Counting extends TransportAround {
+  gets = 0;
+  puts: PutOptions[] = [];
+  beforePut: (count: number) => unknown = () => {};
+
+  override get(bucket: string, key: string, options: GetOptions) {
+    this.gets++;
+    return this.inner.get(bucket, key, options);
+  }
+
+  override async put(bucket: string, key: string, value: Uint8Array, options: PutOptions) {
+    await this.beforePut(this.puts.push(options));
+    return this.inner.put(bucket, key, value, options);
+  }
+}
+
+/** The key "k" holds an empty list, and one update of it is running, so that all further ones wait. */
+async function hotKey() {
+  const counting = new Counting(await startMemoryNode());
+  const kv = Kvorum.over(counting, {});
+  onTestFinished(() => kv.close());
+  const open = () => kv.bucket("b", { codec: json<number[]>(), resolve: resolvers.manual<number[]>() });
+  const bucket = open();
+  await bucket.put("k", []);
+  counting.puts = [];
+  const first = bucket.update("k", () => [0]);
+  const push = (n: number, options = {}) => open().update("k", (list = []) => (list.push(n), list), options);
+  return { counting, bucket, first, push, stored: async () => (await bucket.get("k"))?.value };
+}
+
+test("waiting updates share one read and one write, in order, and each gets its own value", async () => {
+  const { counting, push, stored } = await hotKey();
+  const results = await Promise.all([1, 2, 3].map((n) => push(n, { signal: new AbortController().signal })));
+  expect(results.map(({ value }) => value.join(""))).toEqual(["01", "012", "0123"]);
+  expect([counting.gets, counting.puts.length]).toEqual([2, 2]);
+  expect(await stored()).toEqual([0, 1, 2, 3]);
+});
+
+test("an update that throws, also after it has modified its argument, fails alone", async () => {
+  const { bucket, push, stored } = await hotKey();
+  const spoil = () =>
+    bucket.update("k", (list) => {
+      list?.push(99);
+      throw new Error("mine");
+    });
+  const ends = await Promise.allSettled([spoil(), push(1), spoil(), push(2), spoil()]);
+  expect(ends.map(({ status }) => status)).toEqual(["rejected", "fulfilled", "rejected", "fulfilled", "rejected"]);
+  expect(await stored()).toEqual([0, 1, 2]);
+});
+
+test("the context of an update replaces no later one that shared its write", async () => {
+  const { bucket, push } = await hotKey();
+  const [earlier, last] = await Promise.all([push(1), push(2)]);
+  expect((await bucket.put("k", [7], { context: earlier.context })).siblings).toBe(2);
+  expect((await bucket.put("k", [8], { context: last.context })).siblings).toBe(2);
+  expect((await bucket.getSiblings("k"))?.siblings.map(({ value }) => value[0]).toSorted()).toEqual([7, 8]);
+});
+
+test("an update may wait for the result of an earlier one", async () => {
+  const { bucket, push, stored } = await hotKey();
+  const one = push(1);
+  await Promise.all([bucket.update("k", async (list = []) => [...list, (await one).value.length]), push(3)]);
+  expect(await stored()).toEqual([0, 1, 2, 3]);
+});
+
+test("if the shared write fails, all its updates do, and the next ones read again", async () => {
+  const { counting, bucket, push, stored } = await hotKey();
+  counting.beforePut = (count) => (count === 2 ? Promise.reject(new Error("refused")) : undefined);
+  const one = push(1);
+  const slow = (list: number[] = []) => Promise.allSettled([one]).then(() => [...list, 3]);
+  const ends = await Promise.allSettled([one, push(2), bucket.update("k", slow), push(4)]);
+  expect(ends.map(({ status }) => status)).toEqual(["rejected", "rejected", "rejected", "fulfilled"]);
+  expect(await stored()).toEqual([0, 4]);
+});
+
+test("an update that is aborted while it waits is left out, and one whose write was sent does not stop it", async () => {
+  const { counting, push, stored } = await hotKey();
+  const [early, late] = [new AbortController(), new AbortController()];
+  counting.beforePut = (count) => count === 2 && late.abort("late");
+  const all = [push(1, { signal: late.signal }), push(2, { signal: early.signal }), push(3)];
+  early.abort("early");
+  expect(await Promise.all(all.slice(0, 2).map((update) => update.catch((reason) => reason)))).toEqual([
+    "late",
+    "early",
+  ]);
+  await all[2];
+  expect(await stored()).toEqual([0, 1, 3]);
+});
+
+test("a wait for a shared write that runs out of time says that its effect is unknown", async () => {
+  const deadline = new Deadline(1, { closed: new AbortController().signal });
+  expect(await rejection(deadline.within("write", new Promise(() => {})))).toMatchObject({ effect: "unknown" });
+});
+
+test("a later update keeps the TTL that an earlier one has set, and other quorums get requests of their own", async () => {
+  const { counting, bucket, push } = await hotKey();
+  await Promise.all([push(1, { ttl: 60 }), push(2), push(3, { w: "all" })]);
+  expect(counting.puts.map(({ w, ttl }) => [w, ttl])).toEqual([
+    [undefined, 0],
+    [undefined, 60],
+    ["all", undefined],
+  ]);
+  expect(await bucket.get("k")).toMatchObject({ value: [0, 1, 2, 3], expires: expect.any(Number) });
+});
+
+test("an update that is called after the read was sent makes a read of its own", async () => {
+  const { counting, bucket, first, push, stored } = await hotKey();
+  let late: Promise<unknown> | undefined;
+  const calling = bucket.update("k", (list = []) => ((late = push(2)), [...list, 1]));
+  await Promise.all([first, calling]);
+  await late;
+  expect([counting.gets, await stored()]).toEqual([3, [0, 1, 2]]);
+});
