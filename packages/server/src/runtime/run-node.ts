@@ -261,6 +261,7 @@ function settingsOf(config: RunConfig): ConstructorParameters<typeof Starter>[0]
     zone: config.zone,
     changesZone: config.changesZone === true,
     weight: 1,
+    fastPath: true,
     seeds: config.seeds.map(formatAddress),
     gossipIntervalMs: config.gossipIntervalMs,
     siblingsMax: config.siblingsMax,

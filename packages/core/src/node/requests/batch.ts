@@ -78,7 +78,8 @@ function commandOf(
     context: NO_CONTEXT,
     replacesOwn: false,
     w: undefined,
-    sloppy: true,
+    // The answer cannot say that a fallback counted. The client's own put may use one.
+    sloppy: false,
     ifAbsent: false,
     operation: operationTagOf(primitives, operationId, content, 1),
     writer: writer === "" ? undefined : writer,

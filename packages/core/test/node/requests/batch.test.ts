@@ -82,6 +82,13 @@ describe("a batch of values", () => {
     expect(cluster.node("n1").hints.queue.count).toBe(2);
   });
 
+  it("counts no fallback, because its answer could not say so", () => {
+    const cluster = TestCluster.of(4);
+    const key = ["a", "b", "c", "d", "e", "f"].find((each) => cluster.owners(each).includes("n1")) as string;
+    for (const name of cluster.owners(key)) if (name !== "n1") cluster.cut("n1", name);
+    expect(putMany(cluster, batchOf(cluster, { [key]: "1" }))).toEqual(["unknown"]);
+  });
+
   it("is completed by puts with the same operation ids, which create no second version", () => {
     const cluster = TestCluster.of(3);
     cluster.cut("n1", "n2");
