@@ -11,9 +11,11 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { useCluster } from "../support/cluster.js";
 import { kv } from "../support/http.js";
 import type { KvorumNode } from "../support/node.js";
+import { kvorum } from "../support/program.js";
 import { restartAll, ServiceClients } from "../support/service.js";
 import { until } from "../support/until.js";
 import { FIRST_RELEASE, releases, useRelease } from "./releases.js";
+import { nodeOn } from "./stored.js";
 
 type Client = typeof today;
 const load = (file: string): Promise<Client> => import(/* @vite-ignore */ pathToFileURL(file).href);
@@ -139,6 +141,19 @@ describe("the first release", () => {
       .connect([old().node(0).peer], { timeout: 60_000 })
       .catch((each: unknown) => each);
     expect(error).toMatchObject({ code: "protocol", message: expect.stringMatching(both) });
+  });
+
+  it("today's command backs it up, and restores that backup", async () => {
+    const run = async (...args: string[]): Promise<void> => {
+      const { code, stderr } = await kvorum(args, { cwd: old().folder });
+      expect(code, stderr).toBe(0);
+    };
+    await old().node(0).http.put(kv("b", "k"), "kept");
+    await run("backup", "--url", old().node(0).http.url, "--to", "place");
+    await run("restore", "place", "--data", "restored", "--new-cluster", "x");
+    const node = await nodeOn(`${old().folder}/restored`, { name: "old1" });
+    await node.start();
+    expect((await node.http.get(kv("b", "k"))).body.toString()).toBe("kept");
   });
 
   it("its client is told the same by today's member, which writes one line for many attempts", async () => {
