@@ -51,7 +51,7 @@ async function start(n, data, ...flags) {
 async function call(method, path, { n = 1, body, headers } = {}) {
   const reply = await fetch(`http://${httpOf(n)}/v1/${path}`, {
     method,
-    body,
+    ...(body !== undefined && { body }),
     headers: { connection: "close", ...headers },
   });
   const text = await reply.text();
