@@ -10,7 +10,7 @@ if [[ ! -x $tools/$name ]]; then
   work=$(mktemp -d "$tools/XXXXXX")
   trap 'rm -rf "$work"' EXIT
   cd "$work"
-  from_conda() { timeout 60 micromamba create -y -q -p "$work/usr" -c conda-forge "$1" >&2; }
+  from_conda() { timeout 600 micromamba create -y -q -p "$work/usr" -c conda-forge "$1" >&2; }
   case "$name" in
     helm) from_conda kubernetes-helm ;;
     kubectl) from_conda kubernetes-client ;;
@@ -18,7 +18,7 @@ if [[ ! -x $tools/$name ]]; then
     etcd) from_conda etcd ;;
     weed) from_conda seaweedfs ;;
     promtool)
-      timeout 60 apt-get download -qq prometheus >&2 || { timeout 60 apt-get update -qq && timeout 60 apt-get download -qq prometheus; } >&2
+      timeout 600 apt-get download -qq prometheus >&2 || { timeout 600 apt-get update -qq && timeout 600 apt-get download -qq prometheus; } >&2
       dpkg -x prometheus_*.deb .
       ;;
   esac

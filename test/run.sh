@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Every check, cheapest first, until one fails: `bash test/run.sh short` (npm test) or `long` (npm run test:long: the full counts). `more` (npm run
-# test:more) has the short forms of the outside tests for which four minutes have no room; CI runs them after the others.
+# test:more) has the short forms of the outside tests for which `npm test` has no time; CI runs them after the others.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH="$PWD/node_modules/.bin:$PATH"
@@ -73,20 +73,20 @@ all_ended() {
   done
 }
 
-# Needed by the console's tests alone, so it is installed beside the first steps.
-bash test/chromium.sh >"$scratch/chromium" 2>&1 &
-chromium=$!
-browser_is_there() {
-  wait "$chromium" || { cat "$scratch/chromium"; return 1; }
+# Only the tests on real processes need them, so they are installed beside the first steps.
+bash test/programs.sh >"$scratch/programs" 2>&1 &
+installing=$!
+programs_are_there() {
+  wait "$installing" || { cat "$scratch/programs"; return 1; }
 }
 # What is tested from outside, and what tests of one package see of another, is what was built.
 step build npm run --silent build
 if [[ $mode == more ]]; then
-  step chromium browser_is_there
+  step programs programs_are_there
   step outside vitest run --project outside "${more[@]/#/test/}"
 else
   begun=$SECONDS
-  beside types tsc -p tsconfig.test.json
+  beside types tsc -p tsconfig.types.json
   beside lint oxlint --type-aware --deny-warnings
   beside structure node test/structure.mjs
   beside format oxfmt --check .
@@ -94,7 +94,7 @@ else
   step unit vitest run --project unit --project general-path
   # A void run fails too: a fault that never bit, too few writes, in the long run a rare path never taken.
   step sim npm run --silent sim -- "${sim[@]}"
-  step chromium browser_is_there
+  step programs programs_are_there
   without=()
   [[ $mode == long ]] || for file in "${more[@]}"; do without+=("--exclude=test/$file.test.ts"); done
   # It installs Kubernetes.

@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# Installs the programs that the tests on real processes need, where they are missing.
+set -euo pipefail
+
+# Each program with its Debian packages. The console's tests need a browser. Others delay and fail a node's system calls with strace, give
+# it a disk of its own with unshare and a network with ip and nsenter, and tie it to the test's life with setpriv.
+declare -A packages=(
+  [chromium]="chromium fonts-liberation" [strace]=strace [unshare]=util-linux [nsenter]=util-linux [setpriv]=util-linux
+  [ip]=iproute2 [curl]=curl [jq]=jq [dash]=dash
+)
+missing=()
+for program in "${!packages[@]}"; do
+  command -v "$program" >/dev/null || read -ra missing <<<"${missing[*]} ${packages[$program]}"
+done
+((${#missing[@]} > 0)) || exit 0
+
+if ! command -v apt-get >/dev/null; then
+  echo "The tests need Linux with these packages, and there is no apt-get to install them: ${missing[*]}" >&2
+  exit 1
+fi
+as_root=()
+((EUID == 0)) || as_root=(sudo)
+"${as_root[@]}" apt-get update -qq
+"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
