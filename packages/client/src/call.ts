@@ -12,7 +12,6 @@ import {
   UnreachableError,
   ValidationError,
 } from "./errors.js";
-import type { Settle } from "./settle.js";
 import { isPassing } from "./passing.js";
 import type { Member } from "./member.js";
 import type { Waiter } from "./member-connection.js";
@@ -223,4 +222,10 @@ export class Call<T> implements Waiter {
 function repeated(message: Message): Message {
   if (message.kind !== "put" || message.operation === undefined) return message;
   return { ...message, operation: { ...message.operation, maybeRetry: true } };
+}
+
+/** The two ends of a call's promise. */
+export interface Settle<T> {
+  readonly resolve: (value: T) => void;
+  readonly reject: (reason: unknown) => void;
 }

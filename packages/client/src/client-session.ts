@@ -11,9 +11,9 @@ import {
   type Message,
   type Primitives,
 } from "@kvorum/core";
-import { Call, type Asked, type Dispatcher, type Question } from "./call.js";
+import { Call, type Asked, type Dispatcher, type Question, type Settle } from "./call.js";
 import { ClosedError, ValidationError } from "./errors.js";
-import { abortable, startHedged, type Settle } from "./settle.js";
+import { abortable, startHedged } from "./settle.js";
 import type { Member } from "./member.js";
 import { RingCache } from "./ring-cache.js";
 import { ANY_PARTITION, Router } from "./router.js";

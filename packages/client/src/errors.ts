@@ -3,7 +3,7 @@
  * effect.
  */
 import type { Effect, Failure, FailureCode, Trace } from "@kvorum/core";
-import type { Sibling } from "./read-result.js";
+import type { Sibling } from "./sibling.js";
 
 /**
  * The cluster's codes, and those of the client: `timeout`, `unreachable`, `closed`, `protocol` (an answer that the client does not

@@ -5,13 +5,12 @@
 import type { Trace } from "@kvorum/core";
 import type * as buckets from "./buckets/options.js";
 import type { QuorumReport } from "./read-result.js";
-import type { RequestTrace } from "./transports/trace.js";
 
 export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   /** Milliseconds. The deadline is sent with the request, and members stop working on it when it has passed. */
   readonly timeoutMs?: number | undefined;
   /** Where the call records what it did, if a program subscribed to traces. */
-  readonly trace?: Pick<RequestTrace, "target" | "retries" | "hedged"> | undefined;
+  readonly trace?: { target: string | undefined; retries: number; hedged: boolean } | undefined;
   /** Whether the answer must contain the path of the request. */
   readonly explain?: boolean | undefined;
 }

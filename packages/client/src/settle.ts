@@ -2,14 +2,9 @@
  * Settles a call's promise: when the call ends, when the caller aborts it, or when the first of two members answers (hedging; Dean and
  * Barroso 2013).
  */
-import type { Asked, Call } from "./call.js";
+import type { Asked, Call, Settle } from "./call.js";
 import type { Member } from "./member.js";
 import { onAbort } from "./waits/aborts.js";
-
-export interface Settle<T> {
-  readonly resolve: (value: T) => void;
-  readonly reject: (reason: unknown) => void;
-}
 
 /** The functions of the client that a hedged call uses. */
 export interface Starter {

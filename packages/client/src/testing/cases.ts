@@ -3,7 +3,13 @@
  * values of a fast-check arbitrary, which can shrink a failing case.
  */
 import { Rng } from "@kvorum/core";
-import type { CheckOptions, ResolverLawError } from "./check-resolver.js";
+
+export interface CheckOptions {
+  /** Number of cases to try (default 200). */
+  readonly cases?: number | undefined;
+  /** Seed of the random choices. The same seed repeats a run. */
+  readonly seed?: number | undefined;
+}
 
 /** The part of fast-check's type that is needed to recognise an arbitrary. */
 export interface Arbitrary<T> {
@@ -12,10 +18,10 @@ export interface Arbitrary<T> {
 
 interface Tried {
   readonly tried: number;
-  readonly broken: ResolverLawError | undefined;
+  readonly broken: Error | undefined;
 }
 
-type Judge<T> = (triple: readonly T[]) => ResolverLawError | undefined;
+type Judge<T> = (triple: readonly T[]) => Error | undefined;
 
 const CASES_DEFAULT = 200;
 

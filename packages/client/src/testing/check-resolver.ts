@@ -6,17 +6,12 @@ import { inspect } from "node:util";
 import type { Sibling } from "../read-result.js";
 import { same } from "../resolvers/canonical.js";
 import { newest, Undecided, type Resolver } from "../resolvers/resolver.js";
-import { casesOf, type Arbitrary } from "./cases.js";
+import { casesOf, type Arbitrary, type CheckOptions } from "./cases.js";
+
+export type { CheckOptions };
 import { siblingOf } from "./siblings.js";
 
 export type Law = "deterministic" | "commutative" | "associative" | "idempotent" | "total";
-
-export interface CheckOptions {
-  /** Number of cases to try (default 200). */
-  readonly cases?: number | undefined;
-  /** Seed of the random choices. The same seed repeats a run. */
-  readonly seed?: number | undefined;
-}
 
 /** The number of cases in which all laws held. */
 export interface CheckReport {

@@ -1,5 +1,6 @@
 /** The network port of one process, member or client, over simulated connections. Greetings, refusals and replies work as in the real transport. */
 import { PipedEndpoint, Session, type EndpointIdentity, type Rng } from "@kvorum/core";
+import type { Host } from "./hosts.js";
 import type { SimNetwork } from "./network.js";
 import { SimPipe } from "./pipe.js";
 import type { Process } from "./process.js";
@@ -54,7 +55,7 @@ export class Endpoint extends PipedEndpoint<SimPipe> {
   }
 
   /** Accepts a connection that `from` has opened. */
-  accept(from: Endpoint, opener: SimPipe): SimPipe {
+  accept(from: Host, opener: SimPipe): SimPipe {
     const session = this.#open("acceptor", from.options.address, from.name);
     this.sessions.add(session);
     session.pipe.connected(opener);

@@ -1,33 +1,21 @@
 /** The simulated network: addresses, the paths between hosts, and how connections are opened. */
-import { Writer, type Primitives, type Rng } from "@kvorum/core";
+import { Writer, type Rng } from "@kvorum/core";
 import type { RunDigest } from "../digest.js";
-import type { Endpoint } from "./endpoint.js";
-import { FAIR, Path, type Closure, type Weather } from "./path.js";
+import type { Host, NetworkOptions, Wires } from "./hosts.js";
+import { FAIR, Path, type Weather } from "./path.js";
 import type { SimPipe } from "./pipe.js";
 import type { Timeline } from "./timeline.js";
 
-export interface NetworkOptions {
-  readonly primitives: Primitives;
-  /** The delay in one direction without faults, in milliseconds. */
-  readonly delayMinMs: number;
-  readonly delayMaxMs: number;
-  /** The most bytes in flight on one connection in one direction. */
-  readonly queueBytesMax: number;
-  readonly frameBytesMax: number;
-  /** How long a connection attempt may take, and how long a connection may stand still before it is closed. */
-  readonly dialTimeoutMs: number;
-  readonly stallMs: number;
-  /** Called when a frame is lost, duplicated, reordered or held back. */
-  readonly onWeather: (kind: "loss" | "duplicate" | "reorder" | Closure, path: Path) => void;
-  readonly onFull: (path: Path) => void;
-  /** Called when received bytes are not a valid frame. That is always a bug, because the network damages none. */
-  readonly onMalformed: (path: Path, reason: string) => void;
+/** A host that connections can be opened to. */
+interface Listener extends Host {
+  readonly isClosed: boolean;
+  accept(from: Host, opener: SimPipe): SimPipe;
 }
 
-export class SimNetwork {
+export class SimNetwork implements Wires {
   /** By address: the name of its host, which never changes, and the endpoint of its current process. */
   readonly #hosts = new Map<string, string>();
-  readonly #endpoints = new Map<string, Endpoint>();
+  readonly #endpoints = new Map<string, Listener>();
   readonly #paths = new Map<string, Path>();
   /** All frames are encoded here, one at a time, and then copied. */
   readonly writer: Writer;
@@ -45,7 +33,7 @@ export class SimNetwork {
   }
 
   /** A process starts listening. The address belongs to its host from now on. */
-  open(endpoint: Endpoint): void {
+  open(endpoint: Listener): void {
     const { address, name } = endpoint.options;
     this.#hosts.set(address, name);
     this.#endpoints.set(address, endpoint);

@@ -15,7 +15,7 @@ import {
   type MessageKind,
 } from "@kvorum/core";
 import type { Pipe, PipeHandler, SendResult } from "@kvorum/core";
-import type { Endpoint } from "./endpoint.js";
+import type { Host } from "./hosts.js";
 import type { Path } from "./path.js";
 
 interface Parcel {
@@ -51,7 +51,7 @@ export class SimPipe implements Pipe {
   #stall: (() => void) | undefined;
 
   constructor(
-    readonly from: Endpoint,
+    readonly from: Host,
     readonly path: Path,
     readonly handler: PipeHandler,
   ) {
@@ -208,7 +208,7 @@ export class SimPipe implements Pipe {
   }
 
   /** The frame has reached a host that no longer knows the connection. A host without power stays silent; any other resets the connection. */
-  #unheard(host: Endpoint): void {
+  #unheard(host: Host): void {
     if (this.#state === "closed") return;
     const { network } = this.from;
     if (host.isSilent && !network.isReached(host.options.address)) return this.#giveUpLater();

@@ -2,7 +2,7 @@
 import { bytesOf } from "../../tools/backups/catalogue.js";
 import { lackOf } from "../../tools/backups/choose.js";
 import { Place, type Judged } from "../../tools/backups/place.js";
-import { openStore } from "../../tools/backups/store.js";
+import { openStore } from "../../tools/backups/open-store.js";
 import type { Cli } from "../cli.js";
 import { exitCodes } from "../exit.js";
 import { formatBytes, printable } from "../output.js";

@@ -1,9 +1,6 @@
 /** Where `import` stores keys and `export` reads them: the members themselves (member-store.ts), or one node over HTTP (http-store.ts). */
-import type { KvorumApi, SiblingView } from "../api.js";
+import type { SiblingView } from "../api.js";
 import type { ImportEntry } from "./entry.js";
-import { HttpStore } from "./http-store.js";
-import { MemberStore } from "./member-store.js";
-import { refuseOtherCluster } from "./same-cluster.js";
 
 export interface Gathering {
   /** Takes a value, or returns false if it must be written alone. */
@@ -40,21 +37,4 @@ export interface BulkStore {
   /** All siblings of a key. */
   read(key: string): Promise<readonly SiblingView[]>;
   close(): Promise<void>;
-}
-
-/**
- * Runs `work` with the store of a bucket, and closes it. The members' peer ports cost a fraction of HTTP. They are used
- * if they can be reached from here, which a proxy or a container may prevent.
- */
-export async function withStore<T>(api: KvorumApi, bucket: string, work: (store: BulkStore) => Promise<T>): Promise<T> {
-  // Undefined if the token may not see the members.
-  const view = await api.cluster().catch(() => undefined);
-  const store = (view && (await MemberStore.open(api, bucket, view))) ?? new HttpStore(api, bucket, view?.cluster);
-  try {
-    return await work(store);
-  } finally {
-    await store.close();
-    // This replaces the result and other errors: what the earlier cluster has acknowledged may be gone.
-    await refuseOtherCluster(api, view?.cluster);
-  }
 }

@@ -165,7 +165,7 @@ async function runImport(
   const bar = progressBar(cli.io.stderr, source.total);
   const started = performance.now();
   const { importAll } = await import("../bulk/importer.js");
-  const { withStore } = await import("../bulk/store.js");
+  const { withStore } = await import("../bulk/with-store.js");
   const importOptions = {
     concurrency: options.concurrency,
     blind: options.blind ?? false,
@@ -214,7 +214,7 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
   const style = { bucketHasTtl: config.ttl !== undefined, asText: options.text };
   const settings = options.settings === true ? settingsLine(config) : undefined;
   if (settings !== undefined && json) entries.push(settings);
-  const { withStore } = await import("../bulk/store.js");
+  const { withStore } = await import("../bulk/with-store.js");
   // Lines are written together: a write for each would cost more than reading its key.
   let lines = settings === undefined || json ? "" : `${JSON.stringify(settings)}\n`;
   const print = (): Promise<void> => {

@@ -5,7 +5,6 @@ import { pipeline, type Readable } from "node:stream";
 import { everyone, type AccessControl, type Caller, type TokenAdmin } from "@kvorum/core";
 import type { Clock, Faults, Log, NodeApi, Primitives, Reply, limits } from "@kvorum/core";
 import type { Connection, Connections } from "./connections.js";
-import type { Events } from "./events.js";
 import { answerAndLinger } from "./linger.js";
 import type { NodeMetrics, Operation } from "../metrics/node-metrics.js";
 import type { Origins } from "./origins.js";
@@ -28,7 +27,7 @@ export interface DoorContext {
   readonly groups: RequestGroups;
   readonly origins: Origins;
   readonly access: AccessControl & TokenAdmin;
-  readonly events: Events;
+  readonly events: { open(exchange: Exchange): void };
   readonly log: Log;
   readonly faults: Faults;
   /** Whether each request gets a line in the log, at the level `debug`. */

@@ -2,9 +2,6 @@
  * Where backups are kept: a folder, or a bucket of S3 or of a server that speaks its protocol. A name is a path of
  * letters, digits and `.`, `_`, `-`, with slashes.
  */
-import { resolve } from "node:path";
-import { ConfigError } from "../../config/config-error.js";
-import { FolderStore } from "./folder-store.js";
 
 export interface ListedFile {
   readonly name: string;
@@ -27,51 +24,4 @@ export interface BackupStore {
   list(folder: string): Promise<readonly ListedFile[]>;
   /** Does nothing if there is no such file. */
   remove(name: string): Promise<void>;
-}
-
-const S3_ADDRESS = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,62})(?:\/([A-Za-z0-9._/-]*))?$/;
-
-/**
- * Opens `place`: a folder, or `s3://BUCKET/FOLDER` with the environment variables and profiles of the AWS command line.
- *
- * @throws ConfigError with what is wrong or missing
- */
-export async function openStore(
-  place: string,
-  env: Readonly<Record<string, string | undefined>>,
-): Promise<BackupStore> {
-  if (!place.startsWith("s3:")) {
-    if (/^[a-z][\w+.-]+:\/\//i.test(place))
-      throw new ConfigError(`${JSON.stringify(place)} is neither a folder nor an address such as s3://BUCKET/FOLDER`);
-    return new FolderStore(resolve(place));
-  }
-  const [, bucket, folder = ""] = S3_ADDRESS.exec(place) ?? [];
-  if (bucket === undefined) {
-    throw new ConfigError(
-      `${JSON.stringify(place)} is no address such as s3://BUCKET/FOLDER, with a folder of A-Z a-z 0-9 . _ - /`,
-    );
-  }
-  const address = { bucket, folder: plainFolder(folder, place) };
-  // Loaded here, because backups into a folder need no client for S3.
-  const { S3Store } = await import("./s3-store.js").catch(notInstalled);
-  return new S3Store(place, address, env);
-}
-
-/** Resolves `.` and `..`. Servers and proxies do so in the path of a file, but not in the prefix of a listing. */
-function plainFolder(folder: string, place: string): string {
-  const parts: string[] = [];
-  for (const part of folder.split("/")) {
-    if (part !== "." && part !== "..") parts.push(part);
-    else if (part === ".." && parts.pop() === undefined)
-      throw new ConfigError(`${JSON.stringify(place)} leads out of its bucket`);
-  }
-  return parts.join("/").replace(/\/+$/, "");
-}
-
-function notInstalled(error: NodeJS.ErrnoException): never {
-  if (error.code !== "ERR_MODULE_NOT_FOUND") throw error;
-  throw new ConfigError(
-    "s3:// needs the optional package @aws-sdk/client-s3, which is not installed: run `npm install @aws-sdk/client-s3` where kvorum is installed",
-    { cause: error },
-  );
 }

@@ -12,7 +12,7 @@ import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { issueAuthority, issueFor, type Issue } from "../../../src/tls/issue.js";
 import { ExpiredKeysError } from "../../../src/tools/backups/place-errors.js";
 import { S3Store } from "../../../src/tools/backups/s3-store.js";
-import { openStore } from "../../../src/tools/backups/store.js";
+import { openStore } from "../../../src/tools/backups/open-store.js";
 import { wholeOf } from "../../../src/tools/read-backup.js";
 
 type Handler = (response: ServerResponse, request: IncomingMessage) => unknown;
