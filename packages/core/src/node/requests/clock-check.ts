@@ -1,4 +1,4 @@
-/** Refuses the requests whose result would depend on a clock that may be wrong (I81; decisions 8 and 29). */
+/** Refuses the requests whose result would depend on a clock that may be wrong (I81; decision 29). */
 import { clockErrorText, durationText } from "../../base/duration-text.js";
 import { fail, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
