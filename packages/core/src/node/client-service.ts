@@ -1,4 +1,5 @@
 /** What clients ask of any node over the peer protocol besides reading and writing single keys. The requests are checked as HTTP's parameters are. */
+import { unreachable } from "../base/assert.js";
 import { fail, ok, type Outcome } from "../base/failure.js";
 import { limits } from "../base/limits.js";
 import { bucketProblem } from "../base/names.js";
@@ -57,6 +58,8 @@ export function serveClient(
       if (wrong !== undefined) return reply(fail("bad-parameter", wrong));
       return api.setBucketConfig(bucket, change, answered(reply, bucketSaid));
     }
+    default:
+      unreachable(request);
   }
 }
 

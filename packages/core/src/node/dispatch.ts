@@ -1,10 +1,18 @@
-/** Gives each message from the network to the part that handles it. Requests of clients are checked first; those of members have been. */
-import { unreachable } from "../base/assert.js";
+/** Gives each message from the network to the part that handles it. Client requests are authorized, and member messages validated, first. */
 import { MalformedError } from "../base/bytes.js";
 import { fail, type Outcome } from "../base/failure.js";
 import type { Link } from "../ports/network.js";
-import type { Envelope, GetCommand, Hello, Join, Message, PutCommand } from "../wire/messages.js";
-import { ClientGate, isFromClient } from "./access/client-gate.js";
+import {
+  descriptors,
+  type Envelope,
+  type GetCommand,
+  type Hello,
+  type Join,
+  type Message,
+  type MessageFor,
+  type PutCommand,
+} from "../wire/messages.js";
+import { ClientGate } from "./access/client-gate.js";
 import type { Admission } from "./admin/admission.js";
 import type { BucketAdmin } from "./admin/bucket-admin.js";
 import type { DoorReports } from "./admin/door-reports.js";
@@ -70,18 +78,25 @@ export class Dispatcher {
   }
 
   receive(envelope: Envelope, link: Link): void {
-    const { requestId, deadlineMs, message: sent } = envelope;
+    const { requestId, message: sent } = envelope;
     const answer: Answer = (reply) => {
       if (requestId !== 0) link.reply(requestId, reply);
     };
-    const { environment, calls, membership, placements, rebalancing } = this.#options;
-    const passed = link.hello.role === "client" && isFromClient(sent) ? this.#clientGate.pass(sent, link) : sent;
+    const passed = link.hello.role === "client" ? this.#clientGate.pass(sent, link) : sent;
     if ("ok" in passed) return answer(messageOf(passed));
     const message: Message = passed;
     if (link.hello.role === "member") this.#check(message);
     const isMember = link.hello.role === "member" && !this.#isRemoved(link.hello, message);
-    if (isMember && this.#options.storage.isBacklogged && bringsWrite(message))
-      return answer(messageOf(DISK_BACKLOGGED));
+    const { taker, needs, carries } = descriptors[message.kind];
+    // Only members are asked, so only they may reply: a client must not be able to report a write as durable.
+    if (!isMember && needs === undefined && message.kind !== "join") return;
+    if (carries === "writes" && this.#options.storage.isBacklogged) return answer(messageOf(DISK_BACKLOGGED));
+    if (taker === "caller") this.#options.calls.answer(requestId, message, link.hello);
+    else if (taker === "handler") this.#handle(message as MessageFor<"handler">, envelope, link, answer);
+  }
+
+  #handle(message: MessageFor<"handler">, { requestId, deadlineMs }: Envelope, link: Link, answer: Answer): void {
+    const { environment, api, calls, membership, placements, rebalancing } = this.#options;
     switch (message.kind) {
       case "fetch":
       case "digest":
@@ -92,123 +107,53 @@ export class Dispatcher {
       case "store-hint":
       case "peek":
       case "recall":
-        if (isMember) this.#options.replicaService.handle(message, answer);
-        return;
+        return this.#options.replicaService.handle(message, answer);
       case "digests":
       case "stores":
-        if (isMember) this.#options.sharedService.handle(message, link.hello.name, answer);
-        return;
+        return this.#options.sharedService.handle(message, link.hello.name, answer);
       case "compare":
       case "branch":
       case "recheck":
       case "merge":
-        if (isMember) this.#options.antiEntropy.handle(message, link.hello.name, answer);
-        return;
+        return this.#options.antiEntropy.handle(message, link.hello.name, answer);
       case "repair":
-        if (isMember) this.#options.repairAdmin.handle(message.start, answer);
-        return;
+        return this.#options.repairAdmin.handle(message.start, answer);
       case "owners":
-        if (isMember) rebalancing.assignmentSync.told(message, answer);
-        return;
+        return rebalancing.assignmentSync.told(message, answer);
       case "owners-sync":
-        if (isMember) rebalancing.assignmentSync.synced(message, answer);
-        return;
+        return rebalancing.assignmentSync.synced(message, answer);
       case "index":
       case "pull":
       case "weigh":
-        if (isMember) this.#options.transferService.handle(message, answer);
-        return;
+        return this.#options.transferService.handle(message, answer);
       case "owners-seen":
-        if (!isMember) return;
         // Without a request id it is no reply: a new owner reports on its own that it has merged a partition.
         if (requestId === 0) rebalancing.heard(link.hello.instance, message);
         else calls.answer(requestId, message, link.hello);
         return;
       case "start":
-        if (isMember) answer({ kind: "start-said", answer: membership.judgeStart(message, link) });
-        return;
+        return answer({ kind: "start-said", answer: membership.judgeStart(message, link) });
       case "risk":
-        if (isMember) answer(this.#options.riskReport.own());
-        return;
+        return answer(this.#options.riskReport.own());
       case "report":
-        if (isMember) answer(this.#options.doorReports.own(message.topic));
-        return;
+        return answer(this.#options.doorReports.own(message.topic));
       case "facts-kept":
-        if (isMember) this.#options.bucketAdmin.handle(message, answer);
-        return;
+        return this.#options.bucketAdmin.handle(message, answer);
       case "reap":
       case "quiescence":
-        if (isMember) this.#options.reapService.handle(message, answer);
-        return;
+        return this.#options.reapService.handle(message, answer);
       case "get":
       case "put":
         return this.#command(message, link, deadlineMs, answer);
-      case "client-list":
-      case "client-conflicts":
-      case "client-bucket":
-      case "client-set-bucket":
-      case "client-delete-bucket":
-      case "client-puts":
-      case "client-states":
-        return serveClient(
-          this.#options.api,
-          message,
-          deadlineMs,
-          (outcome) => answer(messageOf(outcome)),
-          link.hangup,
-        );
       case "gossip":
-        if (isMember) membership.receive(message, link);
-        return;
+        return membership.receive(message, link);
       case "join":
         return this.#join(message, link.hello.credential, answer);
       case "ring":
         return answer(ringTable(placements, membership.memberTable, environment.settings.valueBytesMax));
-      case "fetched":
-      case "digested":
-      case "stored":
-      case "recalled":
-      case "got":
-      case "put-done":
-      case "failed":
-      case "listed":
-      case "inventoried":
-      case "conflicts-listed":
-      case "pulled":
-      case "compared":
-      case "branched":
-      case "rechecked":
-      case "merged":
-      case "repair-status":
-      case "fenced":
-      case "owners-synced":
-      case "indexed":
-      case "weighed":
-      case "ring-table":
-      case "reaped":
-      case "quiescence-said":
-      case "risk-said":
-      case "report-said":
-      case "facts-kept-said":
-      case "start-said":
-      case "digests-said":
-      case "stores-said":
-        // Only members are asked, so only they may reply: a client must not be able to report a write as durable.
-        if (isMember) calls.answer(requestId, message, link.hello);
-        return;
-      case "hello":
-      case "proof":
-      case "refused":
-      case "welcome":
-      case "waiting":
-      case "client-listed":
-      case "client-conflicts-listed":
-      case "client-bucket-said":
-      case "client-puts-said":
-      case "client-states-said":
-        return;
       default:
-        unreachable(message);
+        // Does not compile while a request of members has no case above.
+        return serveClient(api, message, deadlineMs, (outcome) => answer(messageOf(outcome)), link.hangup);
     }
   }
 
@@ -257,11 +202,6 @@ export class Dispatcher {
     if (refusal !== undefined) return answer(messageOf(refusal));
     this.#options.admission.admit(join, token, answer);
   }
-}
-
-/** Coordinators go on sending these while this node does not answer. Repairs and transfers wait for each answer. */
-function bringsWrite({ kind }: Message): boolean {
-  return kind === "store" || kind === "stores" || kind === "store-hint";
 }
 
 function invalid(message: Message, problem: string): MalformedError {

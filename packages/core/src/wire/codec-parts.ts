@@ -1,15 +1,9 @@
 /** Encodings shared by several messages: enumerations, flags, quorums and lists. docs/formats/frame.md describes them. */
-import { assert } from "../base/assert.js";
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
-import type { MessageKind, MessageOf, OperationTag, PutCommand } from "./messages.js";
 
-export interface MessageCodec<K extends MessageKind> {
-  readonly number: number;
-  write(writer: Writer, message: MessageOf<K>): void;
-  read(reader: Reader): MessageOf<K>;
-}
+export const OPERATION_ID_BYTES = 16;
 
 const quorumNames = ["one", "quorum", "all"] as const;
 
@@ -76,57 +70,6 @@ export function readList<T>(reader: Reader, read: () => T, most: number = shared
   const items: T[] = [];
   for (let left = reader.count(1, most); left > 0; left--) items.push(read());
   return items;
-}
-
-/**
- * The highest bit in the last byte of a command (its hops) asks for a trace; in the last byte of an answer (its
- * fallbacks) it says that a trace follows.
- */
-const TRACED = 0x80;
-
-export function writeCount(writer: Writer, count: number, isTraced: boolean): void {
-  writer.u8(isTraced ? count | TRACED : count);
-}
-
-export function countOf(byte: number): number {
-  return byte & ~TRACED;
-}
-
-export function isTraced(byte: number): boolean {
-  return byte >= TRACED;
-}
-
-/** `id` must have 16 bytes: another length would shift all fields behind it. */
-export function writeOperation(writer: Writer, operation: OperationTag): void {
-  assert(operation.id.length === 16, "an operation id has 16 bytes");
-  writer.raw(operation.id);
-  writer.u64(operation.check);
-}
-
-export function readOperation(reader: Reader, maybeRetry: boolean): OperationTag {
-  return { id: reader.raw(16), check: reader.u64(), maybeRetry };
-}
-
-type Expiry = Pick<PutCommand, "ttlSeconds" | "expiresAtMs">;
-
-/**
- * When a value expires, as one number: seconds from now, doubled (0: never), or a moment in milliseconds since the epoch, doubled, plus one. Undefined if the
- * bucket's setting applies.
- */
-export function expiryOf({ ttlSeconds, expiresAtMs }: Expiry): number | undefined {
-  if (expiresAtMs !== undefined) return expiresAtMs * 2 + 1;
-  return ttlSeconds === undefined ? undefined : ttlSeconds * 2;
-}
-
-export const NO_EXPIRY: Expiry = { ttlSeconds: undefined, expiresAtMs: undefined };
-
-export function readExpiry(reader: Reader): Expiry {
-  const expiry = reader.uvarint();
-  const isMoment = expiry % 2 === 1;
-  return {
-    ttlSeconds: isMoment ? undefined : expiry / 2,
-    expiresAtMs: isMoment ? (expiry - 1) / 2 : undefined,
-  };
 }
 
 /** An optional last field is left out where it is empty, so that each message has one encoding. */

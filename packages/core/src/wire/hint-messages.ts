@@ -1,4 +1,5 @@
 /** Requests of a coordinator to a fallback: to store a state for an owner, and to read what it holds of a key (Dynamo §4.6). */
+import { request } from "./descriptor.js";
 
 /** Sends a state that a fallback must store together with a hint for an owner. Answered like `store`. */
 export interface StoreHint {
@@ -16,4 +17,32 @@ export interface Peek {
   readonly id: Uint8Array;
 }
 
-export type HintRequest = StoreHint | Peek;
+export const hintMessages = {
+  "store-hint": request<StoreHint>({
+    number: 40,
+    size: "any",
+    carries: "writes",
+    check: ({ id, name }, valid) => valid.id(id) ?? valid.member(name),
+    write(writer, message) {
+      writer.blob(message.id);
+      writer.blob(message.body);
+      writer.string(message.name);
+      writer.u48(message.instance);
+    },
+    read: (reader) => ({
+      kind: "store-hint",
+      id: reader.blob(),
+      body: reader.blob(),
+      name: reader.string(),
+      instance: reader.u48(),
+    }),
+  }),
+  peek: request<Peek>({
+    number: 41,
+    size: "small",
+    carries: "no-state",
+    check: ({ id }, valid) => valid.id(id),
+    write: (writer, message) => writer.blob(message.id),
+    read: (reader) => ({ kind: "peek", id: reader.blob() }),
+  }),
+};

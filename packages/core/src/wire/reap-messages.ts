@@ -1,9 +1,7 @@
-/**
- * Messages between members about the reaping of tombstones (decision 23), the risk report, restarts of data folders
- * (decision 25), and the reports of their doors.
- */
-import type { Fault } from "../base/failure.js";
-import type { ReapStep, ReapAnswer } from "../base/reap-answers.js";
+/** Messages between members about the reaping of tombstones (decision 23). */
+import { reapAnswers, reapSteps, type ReapAnswer, type ReapStep } from "../base/reap-answers.js";
+import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
+import { reply, request, type Described } from "./descriptor.js";
 
 /** One step of reaping, sent to each other owner of the partition. Owners compare each record by its digest. */
 export interface Reap {
@@ -40,62 +38,63 @@ export interface QuiescenceSaid {
   readonly waitsFor: string;
 }
 
-/** Asks for a member's part of the risk report. */
-export interface AskRisk {
-  readonly kind: "risk";
-}
+export const reapMessages = {
+  reap: request<Reap>({
+    number: 70,
+    size: "list",
+    carries: "no-state",
+    check: ({ partition, records }, valid) =>
+      valid.partition(partition) ?? valid.each(records, ({ id }) => valid.idIn(partition, id)),
+    write(writer, message) {
+      writeOneOf(writer, reapSteps, message.step);
+      writer.u16(message.partition);
+      writer.uvarint(message.epoch);
+      writeList(writer, message.records, ({ id, digest }) => {
+        writer.blob(id);
+        writer.u64(digest);
+      });
+    },
+    read: (reader) => ({
+      kind: "reap",
+      step: readOneOf(reader, reapSteps),
+      partition: reader.u16(),
+      epoch: reader.uvarint(),
+      records: readList(reader, () => ({ id: reader.blob(), digest: reader.u64() })),
+    }),
+  }),
+  reaped: reply<Reaped>({
+    number: 71,
+    size: "list",
+    write: (writer, message) => writeList(writer, message.answers, (word) => writeOneOf(writer, reapAnswers, word)),
+    read: (reader) => ({ kind: "reaped", answers: readList(reader, () => readOneOf(reader, reapAnswers)) }),
+  }),
+  quiescence: request<AskQuiescence>({
+    number: 72,
+    size: "small",
+    carries: "no-state",
+    write(writer, message) {
+      writer.uvarint(message.boot);
+      writer.uvarint(message.epoch);
+    },
+    read: (reader) => ({ kind: "quiescence", boot: reader.uvarint(), epoch: reader.uvarint() }),
+  }),
+  "quiescence-said": reply<QuiescenceSaid>({
+    number: 73,
+    size: "small",
+    write(writer, message) {
+      writer.uvarint(message.boot);
+      writer.uvarint(message.epoch);
+      writeFlags(writer, message.isDrained);
+      writer.string(message.waitsFor);
+    },
+    read: (reader) => ({
+      kind: "quiescence-said",
+      boot: reader.uvarint(),
+      epoch: reader.uvarint(),
+      isDrained: readFlags(reader, 1)(0),
+      waitsFor: reader.string(),
+    }),
+  }),
+};
 
-/** Ages are in milliseconds, `since` in milliseconds since the epoch. */
-export interface RiskSaid {
-  readonly kind: "risk-said";
-  readonly upMs: number;
-  readonly filling: readonly number[];
-  readonly damaged: number;
-  readonly hints: number;
-  readonly oldestHintAgeMs: number;
-  readonly tombstones: number;
-  readonly oldestTombstone:
-    | { readonly bucket: string; readonly key: string; readonly since: number; readonly why: string }
-    | undefined;
-  readonly compared: readonly { readonly name: string; readonly agoMs: number }[];
-  readonly faults: readonly Fault[];
-}
-
-export const startAnswers = ["fine", "later", "unknown"] as const;
-export type StartAnswer = (typeof startAnswers)[number];
-
-/** One start of an instance: its number, and 48 random bits drawn at that start. */
-export interface StartMark {
-  readonly boot: number;
-  readonly start: number;
-}
-
-/**
- * Asks whether the member knows of a later start of this instance than `starts`, the last of which is the current one:
- * then the data folder is an old copy.
- */
-export interface AskStart {
-  readonly kind: "start";
-  readonly instance: number;
-  readonly starts: readonly StartMark[];
-}
-
-export interface StartSaid {
-  readonly kind: "start-said";
-  readonly answer: StartAnswer;
-}
-
-/** Asks for what a member's doors know about a topic, such as their clients' requests. */
-export interface AskReport {
-  readonly kind: "report";
-  readonly topic: string;
-}
-
-/** `json`: empty if the member's doors make no such report. */
-export interface ReportSaid {
-  readonly kind: "report-said";
-  readonly json: string;
-}
-
-export type ReapRequest = Reap | AskQuiescence;
-export type ReapReply = Reaped | QuiescenceSaid;
+export type ReapRequest = Described<typeof reapMessages, "handler">;

@@ -1,7 +1,7 @@
-/**
- * Messages between members about the assignments of partitions and the transfer of their data (decisions 18, 19).
- * Assignments are encoded by ring/assignment-codec.ts.
- */
+/** Messages between members about the assignments of partitions (decisions 18, 19), which ring/assignment-codec.ts encodes. */
+import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
+import { readFlags, readList, writeFlags, writeList } from "./codec-parts.js";
+import { reply, request } from "./descriptor.js";
 
 /** The assignment by which the sender chose the replicas of a request. */
 export interface ByAssignment {
@@ -47,32 +47,83 @@ export interface OwnersSynced {
   readonly records: Uint8Array;
 }
 
-/** Asks for a page of a partition's index: hashes of keys with the digests of their states, ordered by hash. */
-export interface IndexPage {
-  readonly kind: "index";
-  readonly partition: number;
-  readonly fromHash: bigint;
-  readonly limit: number;
+export function writeByAssignment(writer: Writer, by: ByAssignment): void {
+  writer.uvarint(by.epoch);
+  writer.u8(by.phase);
 }
 
-export interface Indexed {
-  readonly kind: "indexed";
-  readonly entries: readonly { readonly hash: bigint; readonly digest: bigint }[];
-  /** There are more entries after the last hash. */
-  readonly more: boolean;
-  /** The number of keys in the whole partition, as far as they have been counted. */
-  readonly total: number;
+export function readByAssignment(reader: Reader): ByAssignment {
+  const epoch = reader.uvarint();
+  const phase = reader.u8();
+  if (phase !== 1 && phase !== 2 && phase !== 3) throw new MalformedError(`${phase} is no phase`);
+  return { epoch, phase };
 }
 
-/** Asks how much data a member holds of each partition, to forecast what a change of the membership would transfer. */
-export interface Weigh {
-  readonly kind: "weigh";
-}
-
-export interface Weighed {
-  readonly kind: "weighed";
-  readonly partitions: readonly { readonly partition: number; readonly keys: number; readonly bytes: number }[];
-}
-
-export type RingRequest = Owners | OwnersSync | IndexPage | Weigh;
-export type RingReply = OwnersSeen | Fenced | OwnersSynced | Indexed | Weighed;
+export const ringMessages = {
+  owners: request<Owners>({
+    number: 50,
+    size: "list",
+    carries: "no-state",
+    check: ({ begin, records }, valid) =>
+      valid.each(begin, (partition) => valid.partition(partition)) ?? valid.assignments(records),
+    write(writer, message) {
+      writer.string(message.ring);
+      writer.blob(message.records);
+      writeList(writer, message.begin, (partition) => writer.u16(partition));
+    },
+    read: (reader) => ({
+      kind: "owners",
+      ring: reader.string(),
+      records: reader.blob(),
+      begin: readList(reader, () => reader.u16()),
+    }),
+  }),
+  "owners-seen": request<OwnersSeen>({
+    number: 51,
+    size: "list",
+    senders: ["member", "answering"],
+    carries: "no-state",
+    check: ({ seen, newer }, valid) =>
+      valid.each(seen, ({ partition }) => valid.partition(partition)) ?? valid.assignments(newer),
+    write(writer, message) {
+      writer.string(message.ring);
+      writeList(writer, message.seen, ({ partition, epoch, confirmed }) => {
+        writer.u16(partition);
+        writer.uvarint(epoch);
+        writeFlags(writer, confirmed);
+      });
+      writer.blob(message.newer);
+    },
+    read: (reader) => ({
+      kind: "owners-seen",
+      ring: reader.string(),
+      seen: readList(reader, () => ({
+        partition: reader.u16(),
+        epoch: reader.uvarint(),
+        confirmed: readFlags(reader, 1)(0),
+      })),
+      newer: reader.blob(),
+    }),
+  }),
+  fenced: reply<Fenced>({
+    number: 52,
+    size: "list",
+    check: ({ records }, valid) => valid.assignments(records),
+    write: (writer, message) => writer.blob(message.records),
+    read: (reader) => ({ kind: "fenced", records: reader.blob() }),
+  }),
+  "owners-sync": request<OwnersSync>({
+    number: 53,
+    size: "list",
+    carries: "no-state",
+    write: (writer, message) => writeList(writer, message.digests, (digest) => writer.u64(digest)),
+    read: (reader) => ({ kind: "owners-sync", digests: readList(reader, () => reader.u64()) }),
+  }),
+  "owners-synced": reply<OwnersSynced>({
+    number: 54,
+    size: "list",
+    check: ({ records }, valid) => valid.assignments(records),
+    write: (writer, message) => writer.blob(message.records),
+    read: (reader) => ({ kind: "owners-synced", records: reader.blob() }),
+  }),
+};

@@ -1,6 +1,6 @@
 /** Arbitrary messages of every kind, for property tests. Leaving out a kind does not compile. */
 import { putResults } from "../../src/wire/client-messages.js";
-import { startAnswers } from "../../src/wire/reap-messages.js";
+import { startAnswers } from "../../src/wire/start-messages.js";
 import { reapSteps, reapAnswers } from "../../src/base/reap-answers.js";
 import fc from "fast-check";
 import { failureCodes, faultKinds, type Failure } from "../../src/base/failure.js";

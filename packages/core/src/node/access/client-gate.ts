@@ -1,34 +1,13 @@
 /** The one place where the peer port asks whether a client has the right that its message needs (I156). */
 import type { AccessControl } from "../../access/access-control.js";
-import { everyone, refusalOf, refusalTexts, scopeOf, type Caller, type Needs } from "../../access/rights.js";
+import { everyone, refusalOf, refusalTexts, scopeOf, type Caller } from "../../access/rights.js";
 import { fail, type Outcome } from "../../base/failure.js";
 import { BucketNames, SLASH } from "../../base/key-id.js";
 import type { Log } from "../../ports/log.js";
 import type { Link } from "../../ports/network.js";
-import type { ClientRequest } from "../../wire/client-messages.js";
-import type { Hello, Message, MessageOf } from "../../wire/messages.js";
+import { descriptors, type Hello, type Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import { credentialOf } from "./access.js";
-
-export type FromClient = MessageOf<"get" | "put" | "ring"> | ClientRequest;
-
-/** A new message of clients must be listed here. */
-const needs: { readonly [K in FromClient["kind"]]: Needs } = {
-  get: "read",
-  put: "write",
-  ring: "credential",
-  "client-list": "list",
-  "client-conflicts": "list",
-  "client-bucket": "read",
-  "client-set-bucket": "configure",
-  "client-delete-bucket": ["configure", "write"],
-  "client-puts": "write",
-  "client-states": ["list", "read"],
-};
-
-export function isFromClient(message: Message): message is FromClient {
-  return message.kind in needs;
-}
 
 export class ClientGate {
   readonly #access: AccessControl;
@@ -47,8 +26,10 @@ export class ClientGate {
    * Returns the message, or why it is refused. A request for the conflicts of all buckets is limited to one bucket if
    * the client has rights on that one only.
    */
-  pass(message: FromClient, { hello: from, certified }: Link): FromClient | Outcome<never> {
+  pass(message: Message, { hello: from, certified }: Link): Message | Outcome<never> {
     if (!this.#access.isRequired) return message;
+    const { needs } = descriptors[message.kind];
+    if (needs === undefined) return message;
     const known = this.#callers.get(from);
     const caller = known ?? this.#access.identify(credentialOf(from, certified));
     if (caller === everyone) return message;
@@ -61,19 +42,19 @@ export class ClientGate {
         : { ...message, bucket: scope.bucket ?? "" };
     }
     const bucket = this.#bucketOf(message);
-    const refusal = refusalOf(caller, needs[message.kind], bucket);
+    const refusal = refusalOf(caller, needs, bucket);
     if (refusal !== undefined) return this.#refuse(refusal, message, from);
     if (message.kind === "client-set-bucket" || message.kind === "client-delete-bucket")
       this.#log("info", "audit", { door: "peer", by: caller?.name, name: from.name, message: message.kind, bucket });
     return message;
   }
 
-  #refuse(code: "unauthorized" | "forbidden", { kind }: FromClient, { name }: Hello): Outcome<never> {
+  #refuse(code: "unauthorized" | "forbidden", { kind }: Message, { name }: Hello): Outcome<never> {
     this.#access.denied({ door: "peer", name, message: kind, why: code });
     return fail(code, refusalTexts[code]);
   }
 
-  #bucketOf(message: FromClient): string | undefined {
+  #bucketOf(message: Message): string | undefined {
     if ("bucket" in message) return message.bucket;
     if (!("id" in message)) return undefined;
     // An id without a slash names no bucket, and no right covers it.

@@ -10,7 +10,7 @@ import { isSameProof, memberProof, oldProof } from "../../access/member-proof.js
 import type { AccessControl } from "../../access/access-control.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { Address } from "../../ports/network.js";
-import { CHALLENGE_BYTES } from "../../wire/greeting/greeting-codecs.js";
+import { CHALLENGE_BYTES } from "../../wire/greeting-messages.js";
 import type { Challenge, Hello, Proof } from "../../wire/messages.js";
 import type { FactStore } from "../membership/fact-store.js";
 import { proofKey } from "../membership/facts.js";

@@ -4,7 +4,7 @@
  */
 import { limits } from "../../base/limits.js";
 import type { Storage } from "../../ports/storage.js";
-import type { StartMark, StartAnswer } from "../../wire/reap-messages.js";
+import type { StartMark, StartAnswer } from "../../wire/start-messages.js";
 import { encodeDisowned } from "../api/identity.js";
 import type { Environment } from "../environment.js";
 import type { FactStore } from "../membership/fact-store.js";

@@ -12,7 +12,7 @@
  */
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
-import type { StartAnswer } from "../../wire/reap-messages.js";
+import type { StartAnswer } from "../../wire/start-messages.js";
 
 export interface CloneCheckOptions {
   readonly clock: Clock;

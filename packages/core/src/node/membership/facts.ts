@@ -18,7 +18,7 @@ import {
   type MembershipEvent,
 } from "../../ring/membership-log.js";
 import type { ConflictMode } from "../../versions/key-state.js";
-import type { StartMark } from "../../wire/reap-messages.js";
+import type { StartMark } from "../../wire/start-messages.js";
 import { newestStampOf, readSlot, slotProblem, writeSlot, type BucketSlot } from "./bucket-entry.js";
 
 /**

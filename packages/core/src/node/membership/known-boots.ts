@@ -4,7 +4,7 @@
  */
 import { equalBytes } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
-import type { StartMark, StartAnswer } from "../../wire/reap-messages.js";
+import type { StartMark, StartAnswer } from "../../wire/start-messages.js";
 
 export class KnownBoots {
   /** For each instance its last start, preceded by the earlier ones that no member has confirmed. */

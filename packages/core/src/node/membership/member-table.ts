@@ -3,7 +3,7 @@ import { NO_STAMP, type HybridClock, type Stamp } from "../../base/hlc.js";
 import type { Member } from "../../ring/members.js";
 import { membershipEventId, type MembershipEvent } from "../../ring/membership-log.js";
 import type { Ring } from "../../ring/ring.js";
-import type { AskStart, StartAnswer } from "../../wire/reap-messages.js";
+import type { AskStart, StartAnswer } from "../../wire/start-messages.js";
 import { START_KEY } from "../../gossip/state.js";
 import type { Environment } from "../environment.js";
 import type { Callee } from "../rpc/calls.js";

@@ -5,7 +5,7 @@
  */
 import { HybridClock, NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
-import type { AskStart, StartAnswer, StartMark } from "../../wire/reap-messages.js";
+import type { AskStart, StartAnswer, StartMark } from "../../wire/start-messages.js";
 import type { Received } from "../../gossip/state.js";
 import type { Address, Link } from "../../ports/network.js";
 import type { Ring } from "../../ring/ring.js";

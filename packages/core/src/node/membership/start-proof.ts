@@ -6,7 +6,7 @@
 import { equalBytes } from "../../base/bytes.js";
 import { Reader, Writer } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
-import type { StartMark } from "../../wire/reap-messages.js";
+import type { StartMark } from "../../wire/start-messages.js";
 
 const HASH_BYTES = 16;
 const PROOF_BYTES = 4 + 6 + HASH_BYTES;

@@ -13,7 +13,7 @@ import type { Primitives } from "../../base/primitives.js";
 import { seal, unseal } from "../../base/sealed.js";
 import type { MetaWrite, ReadOutcome } from "../../ports/storage.js";
 import type { LifetimeMark } from "../../replication/record.js";
-import type { StartMark } from "../../wire/reap-messages.js";
+import type { StartMark } from "../../wire/start-messages.js";
 import { NO_INJECTED_BUGS, type InjectedBug } from "../api/injected-bugs.js";
 
 const META_NAME = "boot";

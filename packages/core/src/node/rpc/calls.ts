@@ -3,7 +3,7 @@ import { PendingRequests } from "../../base/pending-requests.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Address, Network } from "../../ports/network.js";
 import type { InFlightEpoch, InFlightEpochs } from "../../replication/in-flight-epochs.js";
-import type { Hello, Message, MessageKind } from "../../wire/messages.js";
+import { descriptors, type Hello, type Message } from "../../wire/messages.js";
 
 /**
  * Why there is no reply. `unsent`: the request never left this node. `busy`: it did not leave either, because the queue
@@ -28,42 +28,6 @@ interface Pending {
   readonly epoch: InFlightEpoch | undefined;
 }
 
-/**
- * Messages that contain no state of a key. All others count as in flight until they are answered, and for a while after
- * their sender has given them up. Tombstones are removed only when no older state is in flight (I50).
- */
-const STATELESS: ReadonlySet<MessageKind> = new Set<MessageKind>([
-  "branch",
-  "compare",
-  "conflicts",
-  "digest",
-  "digests",
-  "quiescence",
-  "facts-kept",
-  "fetch",
-  "get",
-  "gossip",
-  "index",
-  "inventory",
-  "join",
-  "list",
-  "owners",
-  "owners-seen",
-  "owners-sync",
-  "peek",
-  "pull",
-  "recall",
-  "put",
-  "reap",
-  "recheck",
-  "repair",
-  "report",
-  "ring",
-  "risk",
-  "start",
-  "weigh",
-]);
-
 export class Calls {
   readonly #pending = new PendingRequests<Pending>();
 
@@ -83,7 +47,7 @@ export class Calls {
    */
   ask(callee: Callee, message: Message, deadlineMs: number, done: CallDone): number {
     const requestId = this.#pending.nextId();
-    const epoch = STATELESS.has(message.kind) ? undefined : this.epochs.enter();
+    const epoch = descriptors[message.kind].carries === "no-state" ? undefined : this.epochs.enter();
     this.#pending.add(requestId, { callee, done, epoch });
     const result = this.network.send(callee.address, {
       requestId,
@@ -106,7 +70,7 @@ export class Calls {
 
   /** Sends a message that needs no reply. Returns false if it did not leave this node. */
   tell(to: Address, message: Message): boolean {
-    if (!STATELESS.has(message.kind)) this.#giveUp(this.epochs.enter());
+    if (descriptors[message.kind].carries !== "no-state") this.#giveUp(this.epochs.enter());
     return this.network.send(to, { requestId: 0, deadlineMs: 0, message }) === "taken";
   }
 

@@ -2,8 +2,10 @@
  * Combined calls: what several requests ask of one owner at the same time, in one message and one reply (decision 36).
  * The replica only answers what is in memory. For the rest, the coordinator sends `digest`, `fetch` or `store`.
  */
-import type { ByAssignment } from "../ring-messages.js";
-import type { ReplicaStatus, StoredStatus } from "./statuses.js";
+import { readList, readOneOf, writeList, writeOneOf } from "../codec-parts.js";
+import { reply, request, type Described } from "../descriptor.js";
+import { readByAssignment, writeByAssignment, type ByAssignment } from "../ring-messages.js";
+import { replicaStatuses, storedStatuses, type ReplicaStatus, type StoredStatus } from "./statuses.js";
 
 /** A key, with the epoch of the assignment when its request began. */
 export interface KeyAsked extends ByAssignment {
@@ -46,5 +48,74 @@ export interface StoresSaid {
   readonly statuses: readonly StoredStatus[];
 }
 
-export type SharedRequest = Digests | Stores;
-export type SharedReply = DigestsSaid | StoresSaid;
+export const sharedMessages = {
+  digests: request<Digests>({
+    number: 105,
+    size: "list",
+    carries: "no-state",
+    check: ({ keys }, valid) => valid.ids(keys),
+    write(writer, message) {
+      writeList(writer, message.keys, (key) => {
+        writer.blob(key.id);
+        writeByAssignment(writer, key);
+      });
+    },
+    read: (reader) => ({
+      kind: "digests",
+      keys: readList(reader, () => {
+        const id = reader.blob();
+        const { epoch, phase } = readByAssignment(reader);
+        return { id, epoch, phase };
+      }),
+    }),
+  }),
+  "digests-said": reply<DigestsSaid>({
+    number: 106,
+    size: "list",
+    write(writer, message) {
+      writeList(writer, message.digests, ({ status, digest }) => {
+        writeOneOf(writer, replicaStatuses, status);
+        writer.u64(digest);
+      });
+    },
+    read: (reader) => ({
+      kind: "digests-said",
+      digests: readList(reader, () => ({ status: readOneOf(reader, replicaStatuses), digest: reader.u64() })),
+    }),
+  }),
+  stores: request<Stores>({
+    number: 107,
+    size: "any",
+    carries: "writes",
+    check: ({ states }, valid) => valid.ids(states),
+    write(writer, message) {
+      writeList(writer, message.states, (state) => {
+        writer.blob(state.id);
+        writer.blob(state.body);
+        writeByAssignment(writer, state);
+      });
+    },
+    read: (reader) => ({
+      kind: "stores",
+      states: readList(reader, () => {
+        const id = reader.blob();
+        const body = reader.blob();
+        const { epoch, phase } = readByAssignment(reader);
+        return { id, body, epoch, phase };
+      }),
+    }),
+  }),
+  "stores-said": reply<StoresSaid>({
+    number: 108,
+    size: "list",
+    write(writer, message) {
+      writeList(writer, message.statuses, (status) => writeOneOf(writer, storedStatuses, status));
+    },
+    read: (reader) => ({
+      kind: "stores-said",
+      statuses: readList(reader, () => readOneOf(reader, storedStatuses)),
+    }),
+  }),
+};
+
+export type SharedRequest = Described<typeof sharedMessages, "handler">;

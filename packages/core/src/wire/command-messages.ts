@@ -1,0 +1,328 @@
+/** Reads and writes of single keys on their way to a coordinator, their answers, and the table by which a client finds the coordinator. */
+import { assert } from "../base/assert.js";
+import type { Reader, Writer } from "../base/bytes.js";
+import type { Failure } from "../base/failure.js";
+import type { QuorumArg } from "../base/quorum-arg.js";
+import type { Trace } from "../base/trace.js";
+import {
+  hasFlag,
+  OPERATION_ID_BYTES,
+  readBits,
+  readList,
+  readQuorum,
+  writeFlags,
+  writeList,
+  writeQuorum,
+} from "./codec-parts.js";
+import { clientRequest, reply } from "./descriptor.js";
+import { readFailure, writeFailure } from "./failure-codec.js";
+import { readTrace, writeTrace } from "./trace-codec.js";
+
+/** A client's read, sent to the node that should coordinate it. `hops`: how often it was forwarded, at most 1. */
+export interface GetCommand {
+  readonly kind: "get";
+  readonly id: Uint8Array;
+  readonly r: QuorumArg | undefined;
+  readonly sloppy: boolean;
+  readonly local: boolean;
+  readonly hops: number;
+  /** Whether the answer must include the request's trace. */
+  readonly explain?: boolean | undefined;
+}
+
+/** The merged state, including tombstones, and a context that covers it. An empty body means that the key was never written. */
+export interface Got {
+  readonly kind: "got";
+  readonly body: Uint8Array;
+  readonly context: Uint8Array;
+  readonly needed: number;
+  readonly received: number;
+  readonly fallbacks: number;
+  /** Present if the request asked for it. */
+  readonly trace?: Trace;
+}
+
+/** Identifies a write, so that its retries are recognised. */
+export interface OperationTag {
+  /** 16 bytes: a hash of the client's idempotency key. */
+  readonly id: Uint8Array;
+  /** A hash of the write's kind, key, context and value. The same id with another `check` is an error of the client. */
+  readonly check: bigint;
+  /** False if the client marked this as its first attempt: then owners need not be asked about an earlier one. */
+  readonly maybeRetry: boolean;
+}
+
+/** A client's write. `value: undefined` deletes the key. With an empty context the write replaces no existing version. */
+export interface PutCommand {
+  readonly kind: "put";
+  readonly id: Uint8Array;
+  readonly value: Uint8Array | undefined;
+  readonly contentType: string;
+  /** Seconds until the value expires; 0 for never; undefined for the bucket's default. */
+  readonly ttlSeconds?: number | undefined;
+  /** When the value expires, in milliseconds since the epoch; instead of `ttlSeconds`. */
+  readonly expiresAtMs?: number | undefined;
+  /** Empty: the write replaces nothing. `CURRENT_CONTEXT`: it replaces what a quorum sees now. */
+  readonly context: Uint8Array;
+  /** Also replaces earlier writes of the same client: those whose operation id has the same client part, and a lower count. */
+  readonly replacesOwn?: boolean | undefined;
+  readonly w: QuorumArg | undefined;
+  readonly sloppy: boolean;
+  readonly ifAbsent: boolean;
+  readonly operation: OperationTag | undefined;
+  /** The client's name, to be stored with the version. */
+  readonly writer?: string | undefined;
+  readonly hops: number;
+  /** Whether the answer must include the request's trace. */
+  readonly explain?: boolean | undefined;
+}
+
+export interface PutDone {
+  readonly kind: "put-done";
+  readonly context: Uint8Array;
+  /** Values that the coordinator now holds of the key. */
+  readonly siblings: number;
+  readonly needed: number;
+  readonly received: number;
+  readonly fallbacks: number;
+  /** Present if the request asked for it. */
+  readonly trace?: Trace;
+}
+
+export interface Failed {
+  readonly kind: "failed";
+  readonly failure: Failure;
+}
+
+/** Asks for the owners of all partitions, so that a client can send requests directly to a replica. */
+export interface AskRing {
+  readonly kind: "ring";
+}
+
+export interface RingTable {
+  readonly kind: "ring-table";
+  readonly version: string;
+  readonly members: readonly { readonly name: string; readonly address: string }[];
+  /** By partition, its owners as indexes into `members`. */
+  readonly owners: readonly (readonly number[])[];
+  /** The maximum size of a value in bytes. */
+  readonly valueBytesMax: number;
+}
+
+export const commandMessages = {
+  get: clientRequest<GetCommand>({
+    number: 9,
+    size: "small",
+    senders: ["client", "member"],
+    carries: "no-state",
+    needs: "read",
+    write(writer, message) {
+      writer.blob(message.id);
+      writeQuorum(writer, message.r);
+      writeFlags(writer, message.sloppy, message.local);
+      writeCount(writer, message.hops, message.explain === true);
+    },
+    read(reader) {
+      const id = reader.blob();
+      const r = readQuorum(reader);
+      const bits = readBits(reader, 2);
+      const passing = reader.u8();
+      const [sloppy, local] = [hasFlag(bits, 0), hasFlag(bits, 1)];
+      const get = { kind: "get", id, r, sloppy, local, hops: countOf(passing) } as const;
+      return isTraced(passing) ? { ...get, explain: true } : get;
+    },
+  }),
+  got: reply<Got>({
+    number: 10,
+    size: "any",
+    // The answer to a forwarded read goes on to a client as it is.
+    check: ({ body }, valid) => valid.state(body),
+    write(writer, message) {
+      writer.blob(message.body);
+      writer.blob(message.context);
+      writer.u8(message.needed);
+      writer.u8(message.received);
+      writeCount(writer, message.fallbacks, message.trace !== undefined);
+      if (message.trace !== undefined) writeTrace(writer, message.trace);
+    },
+    read(reader) {
+      const body = reader.blob();
+      const context = reader.blob();
+      const needed = reader.u8();
+      const received = reader.u8();
+      const last = reader.u8();
+      const answer = { kind: "got" as const, body, context, needed, received, fallbacks: countOf(last) };
+      return isTraced(last) ? { ...answer, trace: readTrace(reader) } : answer;
+    },
+  }),
+  put: clientRequest<PutCommand>({
+    number: 11,
+    size: "any",
+    senders: ["client", "member"],
+    carries: "no-state",
+    needs: "write",
+    write(writer, message) {
+      const { value, operation, writer: name } = message;
+      const expiry = expiryOf(message);
+      writer.blob(message.id);
+      writeFlags(
+        writer,
+        value !== undefined,
+        message.sloppy,
+        message.ifAbsent,
+        operation !== undefined,
+        operation?.maybeRetry ?? false,
+        expiry !== undefined,
+        name !== undefined,
+        message.replacesOwn === true,
+      );
+      if (value !== undefined) {
+        writer.blob(value);
+        writer.string(message.contentType);
+      }
+      writer.blob(message.context);
+      writeQuorum(writer, message.w);
+      if (operation !== undefined) writeOperation(writer, operation);
+      if (expiry !== undefined) writer.uvarint(expiry);
+      if (name !== undefined) writer.string(name);
+      writeCount(writer, message.hops, message.explain === true);
+    },
+    read(reader) {
+      const id = reader.blob();
+      const bits = readBits(reader, 8);
+      const value = hasFlag(bits, 0) ? reader.blob() : undefined;
+      const contentType = value === undefined ? "" : reader.string();
+      const context = reader.blob();
+      const w = readQuorum(reader);
+      const operation = hasFlag(bits, 3) ? readOperation(reader, hasFlag(bits, 4)) : undefined;
+      const { ttlSeconds, expiresAtMs } = hasFlag(bits, 5) ? readExpiry(reader) : NO_EXPIRY;
+      const writer = hasFlag(bits, 6) ? reader.string() : undefined;
+      const passing = reader.u8();
+      // Always the same fields: a command that has some of them only at times is slow to make and to read.
+      const put = {
+        kind: "put" as const,
+        id,
+        value,
+        contentType,
+        ttlSeconds,
+        expiresAtMs,
+        context,
+        replacesOwn: hasFlag(bits, 7) ? true : undefined,
+        w,
+        sloppy: hasFlag(bits, 1),
+        ifAbsent: hasFlag(bits, 2),
+        operation,
+        writer,
+        hops: countOf(passing),
+      };
+      return isTraced(passing) ? { ...put, explain: true } : put;
+    },
+  }),
+  "put-done": reply<PutDone>({
+    number: 12,
+    size: "any",
+    write(writer, message) {
+      writer.blob(message.context);
+      writer.uvarint(message.siblings);
+      writer.u8(message.needed);
+      writer.u8(message.received);
+      writeCount(writer, message.fallbacks, message.trace !== undefined);
+      if (message.trace !== undefined) writeTrace(writer, message.trace);
+    },
+    read(reader) {
+      const context = reader.blob();
+      const siblings = reader.uvarint();
+      const needed = reader.u8();
+      const received = reader.u8();
+      const last = reader.u8();
+      const answer = { kind: "put-done" as const, context, siblings, needed, received, fallbacks: countOf(last) };
+      return isTraced(last) ? { ...answer, trace: readTrace(reader) } : answer;
+    },
+  }),
+  failed: reply<Failed>({
+    number: 13,
+    size: "any",
+    write: (writer, message) => writeFailure(writer, message.failure),
+    read: (reader) => ({ kind: "failed", failure: readFailure(reader) }),
+  }),
+  ring: clientRequest<AskRing>({
+    number: 25,
+    size: "small",
+    senders: ["client", "member"],
+    carries: "no-state",
+    needs: "credential",
+    write: () => {},
+    read: () => ({ kind: "ring" }),
+  }),
+  "ring-table": reply<RingTable>({
+    number: 26,
+    size: "any",
+    write(writer, message) {
+      writer.string(message.version);
+      writeList(writer, message.members, (member) => {
+        writer.string(member.name);
+        writer.string(member.address);
+      });
+      writeList(writer, message.owners, (owners) => writeList(writer, owners, (owner) => writer.uvarint(owner)));
+      writer.uvarint(message.valueBytesMax);
+    },
+    read: (reader) => ({
+      kind: "ring-table",
+      version: reader.string(),
+      members: readList(reader, () => ({ name: reader.string(), address: reader.string() })),
+      owners: readList(reader, () => readList(reader, () => reader.uvarint())),
+      valueBytesMax: reader.uvarint(),
+    }),
+  }),
+};
+
+/**
+ * The highest bit in the last byte of a command (its hops) asks for a trace; in the last byte of an answer (its
+ * fallbacks) it says that a trace follows.
+ */
+const TRACED = 0x80;
+
+function writeCount(writer: Writer, count: number, isTraced: boolean): void {
+  writer.u8(isTraced ? count | TRACED : count);
+}
+
+function countOf(byte: number): number {
+  return byte & ~TRACED;
+}
+
+function isTraced(byte: number): boolean {
+  return byte >= TRACED;
+}
+
+/** `id` must have 16 bytes: another length would shift all fields behind it. */
+function writeOperation(writer: Writer, operation: OperationTag): void {
+  assert(operation.id.length === OPERATION_ID_BYTES, "an operation id has 16 bytes");
+  writer.raw(operation.id);
+  writer.u64(operation.check);
+}
+
+function readOperation(reader: Reader, maybeRetry: boolean): OperationTag {
+  return { id: reader.raw(OPERATION_ID_BYTES), check: reader.u64(), maybeRetry };
+}
+
+type Expiry = Pick<PutCommand, "ttlSeconds" | "expiresAtMs">;
+
+/**
+ * When a value expires, as one number: seconds from now, doubled (0: never), or a moment in milliseconds since the epoch, doubled, plus one. Undefined if the
+ * bucket's setting applies.
+ */
+function expiryOf({ ttlSeconds, expiresAtMs }: Expiry): number | undefined {
+  if (expiresAtMs !== undefined) return expiresAtMs * 2 + 1;
+  return ttlSeconds === undefined ? undefined : ttlSeconds * 2;
+}
+
+const NO_EXPIRY: Expiry = { ttlSeconds: undefined, expiresAtMs: undefined };
+
+function readExpiry(reader: Reader): Expiry {
+  const expiry = reader.uvarint();
+  const isMoment = expiry % 2 === 1;
+  return {
+    ttlSeconds: isMoment ? undefined : expiry / 2,
+    expiresAtMs: isMoment ? (expiry - 1) / 2 : undefined,
+  };
+}

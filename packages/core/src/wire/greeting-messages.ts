@@ -1,0 +1,91 @@
+/** The messages with which each connection begins (handshake.ts). */
+import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
+import { present, readOneOf, writeOneOf } from "./codec-parts.js";
+import { unserved } from "./descriptor.js";
+
+/** Asks the other side to prove anew who it is. */
+export interface Challenge {
+  /** 16 random bytes, drawn for this connection. */
+  readonly random: Uint8Array;
+  /** The address to which the sender has opened the connection; empty in an answer. */
+  readonly dialled: string;
+}
+
+/** The first frame of each side of a connection. Clients send 0 as instance and process, and any name. */
+export interface Hello {
+  readonly kind: "hello";
+  readonly role: "member" | "joiner" | "client";
+  readonly name: string;
+  readonly instance: number;
+  /** 48 random bits, drawn when the process started. They let a node recognise that it has connected to itself. */
+  readonly process: number;
+  /** The token of a client or joiner, or the proof of a member. */
+  readonly credential?: string | undefined;
+  /** Between members: what the other side's proof must cover. */
+  readonly challenge?: Challenge | undefined;
+}
+
+/** The second frame of the side that opened the connection, if the answer to its greeting contains a challenge. */
+export interface Proof {
+  readonly kind: "proof";
+  readonly proof: string;
+}
+
+/** The last frame of a connection whose greeting was refused. */
+export interface Refused {
+  readonly kind: "refused";
+  readonly reason: string;
+}
+
+const roles = ["member", "joiner", "client"] as const;
+export const CHALLENGE_BYTES = 16;
+
+export const greetingMessages = {
+  hello: unserved<Hello>({
+    number: 1,
+    size: "small",
+    senders: ["stranger"],
+    write(writer, message) {
+      const { credential = "", challenge } = message;
+      writeOneOf(writer, roles, message.role);
+      writer.string(message.name);
+      writer.u48(message.instance);
+      writer.u48(message.process);
+      if (credential !== "" || challenge !== undefined) writer.string(credential);
+      if (challenge !== undefined) writeChallenge(writer, challenge);
+    },
+    read(reader) {
+      const who = { role: readOneOf(reader, roles), name: reader.string() };
+      const hello = { kind: "hello", ...who, instance: reader.u48(), process: reader.u48() } as const;
+      if (reader.remaining === 0) return hello;
+      const credential = reader.string();
+      if (reader.remaining === 0) return { ...hello, credential: present(credential) };
+      return { ...hello, ...(credential !== "" && { credential }), challenge: readChallenge(reader) };
+    },
+  }),
+  proof: unserved<Proof>({
+    number: 109,
+    size: "small",
+    senders: ["challenged"],
+    write: (writer, message) => writer.string(message.proof),
+    read: (reader) => ({ kind: "proof", proof: reader.string() }),
+  }),
+  refused: unserved<Refused>({
+    number: 2,
+    size: "small",
+    senders: ["stranger", "challenged", "answering", "member", "joiner", "client"],
+    write: (writer, message) => writer.string(message.reason),
+    read: (reader) => ({ kind: "refused", reason: reader.string() }),
+  }),
+};
+
+function writeChallenge(writer: Writer, { random, dialled }: Challenge): void {
+  writer.blob(random);
+  writer.string(dialled);
+}
+
+function readChallenge(reader: Reader): Challenge {
+  const random = reader.blob().slice();
+  if (random.length !== CHALLENGE_BYTES) throw new MalformedError(`a challenge of ${random.length} bytes`);
+  return { random, dialled: reader.string() };
+}

@@ -1,0 +1,164 @@
+/** What a coordinator asks of a replica about one key: its state or digest, to store a state, or what it remembers of a write. */
+import { MalformedError } from "../base/bytes.js";
+import { OPERATION_ID_BYTES, readFlags, readOneOf, writeFlags, writeOneOf } from "./codec-parts.js";
+import { reply, request } from "./descriptor.js";
+import { readByAssignment, writeByAssignment, type ByAssignment } from "./ring-messages.js";
+import { replicaStatuses, storedStatuses, type ReplicaStatus, type StoredStatus } from "./shared/statuses.js";
+
+/** Asks a replica for its state of a key. `id` is `bucket/key` in UTF-8. */
+export interface Fetch extends ByAssignment {
+  readonly kind: "fetch";
+  readonly id: Uint8Array;
+}
+
+export interface Fetched {
+  readonly kind: "fetched";
+  readonly status: ReplicaStatus;
+  /** The encoded state: always present with `state`, and with `unknown` if the replica holds an incomplete one. */
+  readonly body: Uint8Array | undefined;
+  /**
+   * With `unknown`: the key's record is damaged, though its partition is synced. `body`, if present, is all that this
+   * replica can still read of it.
+   */
+  readonly isDamaged?: boolean;
+}
+
+/** Asks a replica for the digest of its state. */
+export interface Digest extends ByAssignment {
+  readonly kind: "digest";
+  readonly id: Uint8Array;
+}
+
+export interface Digested {
+  readonly kind: "digested";
+  readonly status: ReplicaStatus;
+  readonly digest: bigint;
+}
+
+/** Sends a state that a replica must merge into its own and store. */
+export interface Store extends ByAssignment {
+  readonly kind: "store";
+  readonly id: Uint8Array;
+  readonly body: Uint8Array;
+  /** The state contains those of all other owners, so a record that may lack writes is complete after merging it. */
+  readonly complete: boolean;
+}
+
+export interface Stored {
+  readonly kind: "stored";
+  readonly status: StoredStatus;
+}
+
+/**
+ * Asks a replica what it remembers of a write whose version was replaced. Sent for a retry of a write that the key's
+ * state shows no trace of.
+ */
+export interface Recall {
+  readonly kind: "recall";
+  readonly id: Uint8Array;
+  /** 16 bytes. */
+  readonly operationId: Uint8Array;
+}
+
+export interface Recalled {
+  readonly kind: "recalled";
+  /** Encoded by versions/past-operation.ts; empty if it remembers nothing. */
+  readonly operations: Uint8Array;
+}
+
+export const replicaMessages = {
+  fetch: request<Fetch>({
+    number: 3,
+    size: "small",
+    carries: "no-state",
+    check: ({ id }, valid) => valid.id(id),
+    write(writer, message) {
+      writer.blob(message.id);
+      writeByAssignment(writer, message);
+    },
+    read: (reader) => ({ kind: "fetch", id: reader.blob(), ...readByAssignment(reader) }),
+  }),
+  fetched: reply<Fetched>({
+    number: 4,
+    size: "any",
+    write(writer, message) {
+      writeOneOf(writer, replicaStatuses, message.status);
+      writeFlags(writer, message.body !== undefined, message.isDamaged === true);
+      if (message.body !== undefined) writer.blob(message.body);
+    },
+    read(reader) {
+      const status = readOneOf(reader, replicaStatuses);
+      const flag = readFlags(reader, 2);
+      const body = flag(0) ? reader.blob() : undefined;
+      const isDamaged = flag(1);
+      if (status !== "unknown" && (body !== undefined) !== (status === "state")) {
+        throw new MalformedError(`a fetched ${status} ${body === undefined ? "without" : "with"} a body`);
+      }
+      if (isDamaged && status !== "unknown") throw new MalformedError(`a fetched ${status} that is damaged`);
+      return { kind: "fetched", status, body, ...(isDamaged && { isDamaged }) };
+    },
+  }),
+  digest: request<Digest>({
+    number: 5,
+    size: "small",
+    carries: "no-state",
+    check: ({ id }, valid) => valid.id(id),
+    write(writer, message) {
+      writer.blob(message.id);
+      writeByAssignment(writer, message);
+    },
+    read: (reader) => ({ kind: "digest", id: reader.blob(), ...readByAssignment(reader) }),
+  }),
+  digested: reply<Digested>({
+    number: 6,
+    size: "small",
+    write(writer, message) {
+      writeOneOf(writer, replicaStatuses, message.status);
+      writer.u64(message.digest);
+    },
+    read: (reader) => ({ kind: "digested", status: readOneOf(reader, replicaStatuses), digest: reader.u64() }),
+  }),
+  store: request<Store>({
+    number: 7,
+    size: "any",
+    carries: "writes",
+    check: ({ id }, valid) => valid.id(id),
+    write(writer, message) {
+      writer.blob(message.id);
+      writer.blob(message.body);
+      writeFlags(writer, message.complete);
+      writeByAssignment(writer, message);
+    },
+    read: (reader) => ({
+      kind: "store",
+      id: reader.blob(),
+      body: reader.blob(),
+      complete: readFlags(reader, 1)(0),
+      ...readByAssignment(reader),
+    }),
+  }),
+  stored: reply<Stored>({
+    number: 8,
+    size: "small",
+    write: (writer, message) => writeOneOf(writer, storedStatuses, message.status),
+    read: (reader) => ({ kind: "stored", status: readOneOf(reader, storedStatuses) }),
+  }),
+  recall: request<Recall>({
+    number: 28,
+    size: "small",
+    carries: "no-state",
+    check: ({ id, operationId }, valid) =>
+      operationId.length === OPERATION_ID_BYTES ? valid.id(id) : "no id of an operation",
+    write(writer, message) {
+      writer.blob(message.id);
+      writer.blob(message.operationId);
+    },
+    read: (reader) => ({ kind: "recall", id: reader.blob(), operationId: reader.blob() }),
+  }),
+  recalled: reply<Recalled>({
+    number: 29,
+    size: "list",
+    write: (writer, message) => writer.blob(message.operations),
+    read: (reader) => ({ kind: "recalled", operations: reader.blob() }),
+  }),
+};

@@ -1,0 +1,154 @@
+/** Messages by which a member copies a partition from its owners, or forecasts how much would be copied (decision 19). */
+import { readFlags, readList, writeFlags, writeList } from "./codec-parts.js";
+import { reply, request } from "./descriptor.js";
+
+/** Asks for a page of a partition's index: hashes of keys with the digests of their states, ordered by hash. */
+export interface IndexPage {
+  readonly kind: "index";
+  readonly partition: number;
+  readonly fromHash: bigint;
+  readonly limit: number;
+}
+
+export interface Indexed {
+  readonly kind: "indexed";
+  readonly entries: readonly { readonly hash: bigint; readonly digest: bigint }[];
+  /** There are more entries after the last hash. */
+  readonly more: boolean;
+  /** The number of keys in the whole partition, as far as they have been counted. */
+  readonly total: number;
+}
+
+/** Asks for the states of some keys of a partition, by their hashes. Sent by a replica that syncs the partition. */
+export interface Pull {
+  readonly kind: "pull";
+  readonly partition: number;
+  /** In ascending order. */
+  readonly hashes: readonly bigint[];
+  readonly bytesMax: number;
+}
+
+export interface Pulled {
+  readonly kind: "pulled";
+  readonly states: readonly { readonly id: Uint8Array; readonly body: Uint8Array }[];
+  /** Not all states fitted. Ask again for the hashes above the last one in `states`. */
+  readonly more: boolean;
+}
+
+/** Asks how much data a member holds of each partition, to forecast what a change of the membership would transfer. */
+export interface Weigh {
+  readonly kind: "weigh";
+}
+
+export interface Weighed {
+  readonly kind: "weighed";
+  readonly partitions: readonly { readonly partition: number; readonly keys: number; readonly bytes: number }[];
+}
+
+export const transferMessages = {
+  index: request<IndexPage>({
+    number: 55,
+    size: "small",
+    carries: "no-state",
+    check: ({ partition, limit }, valid) => valid.partition(partition) ?? valid.count(limit, "indexEntriesMax"),
+    write(writer, message) {
+      writer.u16(message.partition);
+      writer.u64(message.fromHash);
+      writer.uvarint(message.limit);
+    },
+    read: (reader) => ({
+      kind: "index",
+      partition: reader.u16(),
+      fromHash: reader.u64(),
+      limit: reader.uvarint(),
+    }),
+  }),
+  indexed: reply<Indexed>({
+    number: 56,
+    size: "list",
+    check: indexProblem,
+    write(writer, message) {
+      writeFlags(writer, message.more);
+      writer.uvarint(message.total);
+      writeList(writer, message.entries, ({ hash, digest }) => {
+        writer.u64(hash);
+        writer.u64(digest);
+      });
+    },
+    read(reader) {
+      const more = readFlags(reader, 1)(0);
+      const total = reader.uvarint();
+      const entries = readList(reader, () => ({ hash: reader.u64(), digest: reader.u64() }));
+      return { kind: "indexed", entries, more, total };
+    },
+  }),
+  pull: request<Pull>({
+    number: 23,
+    size: "list",
+    carries: "no-state",
+    check: ({ partition, hashes }, valid) => valid.partition(partition) ?? valid.hashesIn(partition, hashes),
+    write(writer, message) {
+      writer.u16(message.partition);
+      writeList(writer, message.hashes, (hash) => writer.u64(hash));
+      writer.uvarint(message.bytesMax);
+    },
+    read: (reader) => ({
+      kind: "pull",
+      partition: reader.u16(),
+      hashes: readList(reader, () => reader.u64()),
+      bytesMax: reader.uvarint(),
+    }),
+  }),
+  pulled: reply<Pulled>({
+    number: 24,
+    size: "any",
+    check: ({ states }, valid) => valid.ids(states),
+    write(writer, message) {
+      writeFlags(writer, message.more);
+      writeList(writer, message.states, (state) => {
+        writer.blob(state.id);
+        writer.blob(state.body);
+      });
+    },
+    read(reader) {
+      const more = readFlags(reader, 1)(0);
+      return { kind: "pulled", more, states: readList(reader, () => ({ id: reader.blob(), body: reader.blob() })) };
+    },
+  }),
+  weigh: request<Weigh>({
+    number: 57,
+    size: "small",
+    carries: "no-state",
+    write: () => {},
+    read: () => ({ kind: "weigh" }),
+  }),
+  weighed: reply<Weighed>({
+    number: 58,
+    size: "list",
+    check: ({ partitions }, valid) => valid.each(partitions, ({ partition }) => valid.partition(partition)),
+    write(writer, message) {
+      writeList(writer, message.partitions, ({ partition, keys, bytes }) => {
+        writer.u16(partition);
+        writer.uvarint(keys);
+        writer.uvarint(bytes);
+      });
+    },
+    read: (reader) => ({
+      kind: "weighed",
+      partitions: readList(reader, () => ({
+        partition: reader.u16(),
+        keys: reader.uvarint(),
+        bytes: reader.uvarint(),
+      })),
+    }),
+  }),
+};
+
+/** A page that goes backwards, or that is empty but announces more, would make this node ask forever. */
+function indexProblem({ entries, more }: Indexed): string | undefined {
+  for (let at = 1; at < entries.length; at++) {
+    if ((entries[at] as { hash: bigint }).hash < (entries[at - 1] as { hash: bigint }).hash)
+      return "a page of an index that is out of order";
+  }
+  return more && entries.length === 0 ? "an empty page of an index that has more" : undefined;
+}
