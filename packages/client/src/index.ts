@@ -11,6 +11,7 @@ export type {
   CallOptions,
   ClientDefaults,
   KeysOptions,
+  ListOptions,
   PutOptions,
   ReadOptions,
   ResolveOptions,

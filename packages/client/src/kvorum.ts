@@ -4,9 +4,10 @@ import type { BucketChange, BucketConfig } from "@kvorum/core";
 import { Bucket } from "./buckets/bucket.js";
 import { at } from "./buckets/error-at.js";
 import type { Resolved, Siblings } from "./buckets/found.js";
+import { taken, warnOfUnknown } from "./buckets/known-options.js";
 import { conflictsOf, type Conflict } from "./buckets/lists.js";
 import { checkOptions } from "./buckets/option-check.js";
-import type { BucketOptions, CallOptions, ClientDefaults } from "./buckets/options.js";
+import type { BucketOptions, CallOptions, ClientDefaults, ListOptions } from "./buckets/options.js";
 import { ValidationError } from "./errors.js";
 import { LwwAdvice } from "./resolvers/lww.js";
 import type { AnyResolver, Resolver } from "./resolvers/resolver.js";
@@ -62,7 +63,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     }
     const { timeout, hedge, resolve } = this.#defaults;
     const complete = {
-      ...options,
+      ...taken("bucket", options),
       timeout: options.timeout ?? timeout,
       hedge: options.hedge ?? hedge,
       resolve: options.resolve ?? resolve,
@@ -79,13 +80,13 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /** Lists the keys of all buckets that have several versions, which a person or a program should resolve. */
-  conflicts(options: CallOptions = {}): AsyncGenerator<Conflict, void, undefined> {
+  conflicts(options: ListOptions = {}): AsyncGenerator<Conflict, void, undefined> {
     return conflictsOf(this.#transport, undefined, { timeout: this.#defaults.timeout, ...options });
   }
 
   /** Reads the bucket's configuration in the cluster. */
   async configuration(bucket: string, options: CallOptions = {}): Promise<BucketConfig> {
-    checkOptions(options);
+    checkOptions(taken("configuration", options));
     const { timeout, signal } = options;
     return at(bucket, this.#transport.bucketConfig(bucket, { timeoutMs: timeout, signal }));
   }
@@ -96,7 +97,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
    * those that are up apply it.
    */
   async configure(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
-    checkOptions(options);
+    checkOptions(taken("configure", options));
+    // With `n`, so that a program can pass on what `configuration` gave.
+    warnOfUnknown("configure()", change, ["conflicts", "r", "w", "ttl", "n"]);
     const { timeout, signal } = options;
     return at(bucket, this.#transport.setBucketConfig(bucket, change, { timeoutMs: timeout, signal }));
   }
@@ -106,7 +109,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
    * name can be used again at once, with the default settings.
    */
   async deleteBucket(bucket: string, options: CallOptions = {}): Promise<void> {
-    checkOptions(options);
+    checkOptions(taken("deleteBucket", options));
     const { timeout, signal } = options;
     await at(bucket, this.#transport.deleteBucket(bucket, { timeoutMs: timeout, signal }));
   }
@@ -141,11 +144,12 @@ export async function connect(
   seeds: string | readonly string[],
   options: ConnectOptions = {},
 ): Promise<Kvorum<boolean>> {
-  checkOptions(options);
+  checkOptions(taken("connect", options));
   const { name, timeout, token, tls, signal } = options;
+  warnOfUnknown("tls", tls ?? {}, ["ca", "cert", "key"]);
   const raw = RawClient.connect(typeof seeds === "string" ? [seeds] : seeds, {
     ...(name !== undefined && { name }),
-    ...(token !== undefined && { token }),
+    ...(token !== undefined && { token: token.trim() }),
     ...(tls !== undefined && { tls }),
     ...(timeout !== undefined && { timeoutMs: timeout }),
     ...(signal !== undefined && { signal }),

@@ -3,11 +3,15 @@
  * HTTP request must not load the whole core for them.
  */
 export { tokenIdOf } from "./access/token.js";
+export * from "./comparer.js";
 export * from "./exact-json.js";
 export * from "./json-fields.js";
 export * from "./json-text.js";
 export * from "./line-ends.js";
 export * from "./write-back.js";
+export * from "./base/closest.js";
+export * from "./base/duration.js";
 export * from "./base/limits.js";
 export * from "./base/names.js";
+export * from "./base/shell.js";
 export * from "./base/ttl.js";

@@ -1,5 +1,6 @@
 /** JSON that is read and written back without changing what the writer did not change: numbers keep their digits, text its indentation. */
 import { isExact, mayRound, nestingProblem, numbersOf } from "./json-text.js";
+import { withPlainLineEnds } from "./line-ends.js";
 
 export type Parsed = { readonly ok: true; readonly value: unknown } | { readonly ok: false; readonly reason: string };
 
@@ -19,6 +20,21 @@ export function parseExact(json: string): Parsed {
   const inexact = mayRound(json) ? numbersOf(json).find((token) => !isExact(token)) : undefined;
   if (inexact !== undefined) return { ok: false, reason: `has the number ${inexact}, which a merge would round` };
   return { ok: true, value };
+}
+
+/** The values of versions that can be compared field by field, or the place of the first one that can't, with the reason. */
+export function parseVersions(
+  texts: readonly string[],
+):
+  | { readonly ok: true; readonly values: readonly unknown[] }
+  | { readonly ok: false; readonly at: number; readonly reason: string } {
+  const values = [];
+  for (const [at, text] of texts.entries()) {
+    const parsed = parseExact(withPlainLineEnds(text));
+    if (!parsed.ok) return { ...parsed, at };
+    values.push(parsed.value);
+  }
+  return { ok: true, values };
 }
 
 /** As `JSON.stringify`, with the indentation and the last line break of `like`. */

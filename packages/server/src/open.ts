@@ -1,8 +1,8 @@
 /** `open`: runs a node inside the program's own process, alone or as a member of a cluster. */
 import type { AnyResolver, ClientDefaults } from "@kvorum/client";
-import { checkOptions, keptAlive, warn } from "@kvorum/client/internal";
+import { checkOptions, keptAlive, warn, warnOfUnknown } from "@kvorum/client/internal";
 import type { Log } from "@kvorum/core";
-import { openConfigOf, type NodeOptions, type OpenConfig } from "./config/open-options.js";
+import { nodeOptionNames, openConfigOf, type NodeOptions, type OpenConfig } from "./config/open-options.js";
 import { EmbeddedKvorum } from "./doors/embedded/embedded.js";
 import { guardedApi } from "./doors/embedded/guarded-api.js";
 import { runNode, type NodeInProcess } from "./runtime/run-node.js";
@@ -41,8 +41,9 @@ export async function open({
 }: OpenOptions): Promise<EmbeddedKvorum<boolean>> {
   // Checked before the node starts: if this threw later, the caller would have no object with which to stop the node.
   checkOptions({ timeout, hedge, resolve });
+  warnOfUnknown("open()", options, [...nodeOptionNames, "timeout", "hedge", "resolve", "token", "log"]);
   const node = await keptAlive(runPatiently(openConfigOf(options), log));
-  const api = guardedApi(node.api, { access: node.access, primitives: node.primitives, token });
+  const api = guardedApi(node.api, { access: node.access, primitives: node.primitives, token: token?.trim() });
   return new EmbeddedKvorum({ ...node, api }, { timeout, hedge, resolve });
 }
 

@@ -35,7 +35,7 @@ export function writingOf(each: PutOptions, bucket: BucketDefaults, contentType:
     context: context === undefined ? undefined : context === null ? NO_CONTEXT : contextBytes(context),
     idempotencyKey,
     ifAbsent,
-    ttl,
+    ttl: ttl ?? (expires === undefined ? bucket.ttl : undefined),
     expires,
     contentType,
     explain: explain !== false,

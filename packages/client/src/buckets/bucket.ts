@@ -21,6 +21,7 @@ import { NO_OPTIONS, readingOf, writingOf } from "./asked.js";
 import { errorAt } from "./error-at.js";
 import { foundSiblings, foundValue, type Resolved, type Siblings, type Written } from "./found.js";
 import { chosenOf, contentTypeOf, keeping, sourcesOf } from "./kept.js";
+import { taken } from "./known-options.js";
 import { inLanes } from "./lanes.js";
 import { conflictsOf, keysOf, type Conflict } from "./lists.js";
 import { checkOptions } from "./option-check.js";
@@ -29,6 +30,7 @@ import type {
   CallOptions,
   ExplainOptions,
   KeysOptions,
+  ListOptions,
   PutOptions,
   ReadOptions,
   ResolveOptions,
@@ -50,6 +52,9 @@ export interface Entry<T> {
   readonly value: T;
   /** As for `put`. */
   readonly context?: string | null | undefined;
+  /** As for `put`. They replace those of the call. */
+  readonly ttl?: number | undefined;
+  readonly expires?: number | undefined;
 }
 
 /** The result for one entry of `putMany`. */
@@ -117,6 +122,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   get(key: string, options: ResolveOptions<T> & { readonly resolve: Resolver<T> }): Promise<Resolved<T> | undefined>;
   get(key: string, options?: ResolveOptions<T>): Promise<Found | undefined>;
   async get(key: string, options: ResolveOptions<T> = NO_OPTIONS): Promise<Resolved<T> | Siblings<T> | undefined> {
+    if (options !== NO_OPTIONS) options = taken("get", options);
     const deadline = this.#deadline(options);
     try {
       const read = await this.#transport.get(this.name, key, this.#reading(options));
@@ -139,6 +145,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
 
   /** Returns all current versions without calling the resolver; undefined if the key has no value. */
   async getSiblings(key: string, options: ReadOptions = NO_OPTIONS): Promise<Siblings<T> | undefined> {
+    if (options !== NO_OPTIONS) options = taken("getSiblings", options);
     const deadline = this.#deadline(options);
     try {
       const read = await this.#transport.get(this.name, key, this.#reading(options));
@@ -169,6 +176,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * others wrote; with `context: null` nothing at all. To change a value that depends on the old one, use `update`.
    */
   async put(key: string, value: T, options: PutOptions = NO_OPTIONS): Promise<Written> {
+    if (options !== NO_OPTIONS) options = taken("put", options);
     const deadline = this.#deadline(options);
     try {
       return writtenOf(options, await this.#write(key, value, options, deadline));
@@ -191,9 +199,17 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     const paced = this.#paced({
       isWorthwhile: all.length >= GROUP_MIN && new Set(all.map(({ key }) => key)).size === all.length,
     });
-    return inLanes(all, sharedLimits.clientBatchInFlightMax, async ({ key, value, context }) => {
+    return inLanes(all, sharedLimits.clientBatchInFlightMax, async ({ key, value, context, ttl, expires }) => {
       try {
-        return { key, ok: true, ...(await paced.put(key, value, { ...options, context })) };
+        return {
+          key,
+          ok: true,
+          ...(await paced.put(key, value, {
+            ...options,
+            context,
+            ...((ttl ?? expires) !== undefined && { ttl, expires }),
+          })),
+        };
       } catch (error) {
         return { key, ok: false, error };
       }
@@ -205,6 +221,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * at the same time remains. It also takes the options that a `put` had.
    */
   async delete(key: string, options: WriteOptions | PutOptions = NO_OPTIONS): Promise<Written> {
+    if (options !== NO_OPTIONS) options = taken("delete", options);
     try {
       return writtenOf(options, await this.#transport.delete(this.name, key, this.#writing(options)));
     } catch (error) {
@@ -223,6 +240,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     change: (current: T | undefined) => T | Promise<T>,
     options: UpdateOptions<T> = NO_OPTIONS,
   ): Promise<Resolved<T>> {
+    if (options !== NO_OPTIONS) options = taken("update", options);
     const deadline = this.#deadline(options);
     try {
       checkOptions(options);
@@ -243,6 +261,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     ttl: number,
     options: Omit<UpdateOptions<T>, "ttl"> = NO_OPTIONS,
   ): Promise<Written | undefined> {
+    if (options !== NO_OPTIONS) options = taken("touch", options);
     const deadline = this.#deadline(options);
     try {
       checkOptions({ ...options, ttl });
@@ -262,7 +281,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   }
 
   /** Lists the keys of this bucket that have several versions, which a person or a program should resolve. */
-  conflicts(options: CallOptions = {}): AsyncGenerator<Conflict, void, undefined> {
+  conflicts(options: ListOptions = {}): AsyncGenerator<Conflict, void, undefined> {
     return conflictsOf(this.#transport, this.name, { timeout: this.#options.timeout, ...options });
   }
 

@@ -5,8 +5,9 @@
 import { sharedLimits } from "@kvorum/core";
 import type { Transport } from "../transports/transport.js";
 import { at } from "./error-at.js";
+import { limitOf, taken } from "./known-options.js";
 import { checkOptions } from "./option-check.js";
-import type { CallOptions, KeysOptions } from "./options.js";
+import type { KeysOptions, ListOptions } from "./options.js";
 
 /** A key with several versions. */
 export interface Conflict {
@@ -26,19 +27,22 @@ export async function* keysOf(
   bucket: string,
   options: KeysOptions,
 ): AsyncGenerator<string, void, undefined> {
-  checkOptions(options);
+  checkOptions(taken("keys", options));
   const { prefix = "", pageSize = sharedLimits.listLimitDefault, timeout, signal } = options;
+  let left = limitOf(options.limit);
   let cursor: string | undefined;
-  do {
+  while (left > 0) {
     signal?.throwIfAborted();
-    const query = { prefix, limit: pageSize, cursor };
+    const query = { prefix, limit: Math.min(left, pageSize), cursor };
     const page = await at(bucket, transport.listKeys(bucket, query, { timeoutMs: timeout, signal }));
-    for (const key of page.keys) {
+    for (const key of page.keys.slice(0, left)) {
       signal?.throwIfAborted();
       yield key;
     }
-    cursor = page.cursor ?? undefined;
-  } while (cursor !== undefined);
+    if (page.cursor === null) return;
+    cursor = page.cursor;
+    left -= page.keys.length;
+  }
 }
 
 /**
@@ -48,16 +52,19 @@ export async function* keysOf(
 export async function* conflictsOf(
   transport: Transport,
   bucket: string | undefined,
-  options: CallOptions,
+  options: ListOptions,
 ): AsyncGenerator<Conflict, void, undefined> {
-  checkOptions(options);
+  checkOptions(taken("conflicts", options));
   const { timeout, signal } = options;
+  let left = limitOf(options.limit);
   let cursor: string | undefined;
-  do {
+  while (left > 0) {
     signal?.throwIfAborted();
-    const query = { bucket, limit: sharedLimits.listLimitDefault, cursor };
+    const query = { bucket, limit: Math.min(left, sharedLimits.listLimitDefault), cursor };
     const page = await at(bucket ?? "conflicts", transport.listConflicts(query, { timeoutMs: timeout, signal }));
-    yield* page.conflicts;
-    cursor = page.cursor ?? undefined;
-  } while (cursor !== undefined);
+    yield* page.conflicts.slice(0, left);
+    if (page.cursor === null) return;
+    cursor = page.cursor;
+    left -= page.conflicts.length;
+  }
 }

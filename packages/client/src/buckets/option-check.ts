@@ -42,7 +42,7 @@ const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["idempotencyKey", isText],
   [
     "token",
-    (value) => (tokenIdOf(String(value)) === undefined ? "token is a text that begins with kvorum_" : undefined),
+    (value) => (tokenIdOf(String(value).trim()) === undefined ? "token is a text that begins with kvorum_" : undefined),
   ],
 ]);
 

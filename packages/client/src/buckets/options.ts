@@ -88,7 +88,12 @@ export interface UpdateOptions<T> extends ReadOptions {
   readonly resolve?: Resolver<T> | undefined;
 }
 
-export interface KeysOptions extends CallOptions {
+export interface ListOptions extends CallOptions {
+  /** The list ends after this many entries. Lists have no particular order. */
+  readonly limit?: number | undefined;
+}
+
+export interface KeysOptions extends ListOptions {
   /** List only keys that begin with this text. */
   readonly prefix?: string | undefined;
   /** Keys of one page (default 1,000). The client requests the next page when the program has consumed this one. */
@@ -110,6 +115,11 @@ export interface BucketDefaults {
    * and costs some load.
    */
   readonly hedge?: number | undefined;
+  /**
+   * Seconds until a value expires that this object puts, or that its `update` creates; 0: never. Default: the bucket's configuration in the cluster, which
+   * `configure` sets for all programs.
+   */
+  readonly ttl?: number | undefined;
 }
 
 export interface BucketOptions<T> extends BucketDefaults {

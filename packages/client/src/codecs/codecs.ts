@@ -1,5 +1,6 @@
 /** The codecs of this client: json, text, bytes and msgpack. json and msgpack accept a schema. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
+import { warnOfUnknown } from "../buckets/known-options.js";
 import type { Codec } from "./codec.js";
 import { jsonCodec } from "./json-codec.js";
 import { msgpackCodec } from "./msgpack-codec.js";
@@ -70,10 +71,21 @@ export function bytes(contentType?: string): Codec<Uint8Array> {
   };
 }
 
+/** Any other object may be a schema of a kind that we can't use. To ignore it would store values unchecked. */
+function isOptions(first: unknown): first is NumberOptions {
+  if (typeof first !== "object" || first === null) return false;
+  const kinds = Object.values(first).map((each) => typeof each);
+  return "bigint" in first || (kinds.length > 0 && kinds.every((kind) => kind === "boolean" || kind === "number"));
+}
+
 function shaped(codecOf: (bigint: boolean) => Codec<unknown>, first: unknown, options: Options = {}): Codec<unknown> {
+  warnOfUnknown("the codec", options, ["bigint", "migrate"]);
   if (isSchema(first)) return withSchema(codecOf(options.bigint === true), first, options);
   if (first === undefined) return codecOf(options.bigint === true);
-  if (typeof first === "object" && first !== null && "bigint" in first) return codecOf(first.bigint === true);
+  if (isOptions(first)) {
+    warnOfUnknown("the codec", first, ["bigint"]);
+    return codecOf(first.bigint === true);
+  }
   throw new TypeError(
     "the first argument is a Standard Schema, as zod, valibot and arktype make them, { bigint: true }, or nothing",
   );

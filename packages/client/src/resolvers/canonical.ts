@@ -2,21 +2,29 @@
  * A text that is equal for equal values, even if their fields have another order. Resolvers use it to compare and sort
  * values.
  */
+import { limits } from "@kvorum/core/checks";
 
 /**
  * JSON with sorted fields. Values that JSON cannot represent (dates, bytes, bigints, maps, sets) have a form of their
  * own.
+ * @throws RangeError if the value is nested too deeply
  */
-export function canonical(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(canonical).join()}]`;
+export function canonical(value: unknown, depth = 0): string {
+  if (depth >= limits.jsonDepthMax && typeof value === "object" && value !== null) {
+    throw new RangeError(
+      `a value is nested more than ${limits.jsonDepthMax} levels deep, which is the limit for a merge`,
+    );
+  }
+  const inner = (part: unknown): string => canonical(part, depth + 1);
+  if (Array.isArray(value)) return `[${value.map(inner).join()}]`;
   if (value instanceof Date) return `date:${value.getTime()}`;
   if (value instanceof Uint8Array) return `bytes:${Buffer.from(value).toString("hex")}`;
-  if (value instanceof Map) return `map:${canonical([...value].map(canonical).toSorted())}`;
-  if (value instanceof Set) return `set:${canonical([...value].map(canonical).toSorted())}`;
+  if (value instanceof Map) return `map:${canonical([...value].map(inner).toSorted())}`;
+  if (value instanceof Set) return `set:${canonical([...value].map(inner).toSorted())}`;
   if (typeof value === "object" && value !== null) {
     const fields = Object.entries(value).filter(([, each]) => each !== undefined);
     return `{${fields
-      .map(([name, each]) => `${JSON.stringify(name)}:${canonical(each)}`)
+      .map(([name, each]) => `${JSON.stringify(name)}:${inner(each)}`)
       .toSorted()
       .join()}}`;
   }

@@ -2,6 +2,7 @@
  * Merges JSON objects field by field. The common ancestor is not known, so a field in which the siblings differ counts
  * as changed by both.
  */
+import { warnOfUnknown } from "../buckets/known-options.js";
 import { same } from "./canonical.js";
 import { byAge, Undecided, type Resolver } from "./resolver.js";
 
@@ -28,7 +29,9 @@ export interface FieldsOptions<T> {
  * A field that only some siblings have is kept, so a field that one writer removed and another kept comes back. A field
  * with equal values is kept. A field with different values is merged by its rule or by `otherwise`.
  */
-export function fieldsResolver<T extends object>({ rules, otherwise = "newest" }: FieldsOptions<T>): Resolver<T> {
+export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Resolver<T> {
+  warnOfUnknown("fields()", options, ["rules", "otherwise"]);
+  const { rules, otherwise = "newest" } = options;
   const ruled = new Map(Object.entries(rules ?? {}) as [string, (a: unknown, b: unknown) => unknown][]);
   return (siblings) => {
     const merged = new Map<string, unknown>();

@@ -3,6 +3,7 @@
  */
 import type { Bucket } from "../buckets/bucket.js";
 import type { Resolved, Siblings } from "../buckets/found.js";
+import { taken } from "../buckets/known-options.js";
 import { checkOptions } from "../buckets/option-check.js";
 import type { ClientDefaults } from "../buckets/options.js";
 import { Kvorum, stackOver } from "../kvorum.js";
@@ -48,6 +49,6 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
 export function openFake(defaults: ClientDefaults & { readonly resolve: AnyResolver }): Promise<FakeKvorum<true>>;
 export function openFake(defaults?: ClientDefaults): Promise<FakeKvorum>;
 export async function openFake(defaults: ClientDefaults = {}): Promise<FakeKvorum<boolean>> {
-  checkOptions(defaults);
+  checkOptions(taken("openFake", defaults));
   return new FakeKvorum(new FaultyTransport(await keptAlive(startMemoryNode())), defaults);
 }

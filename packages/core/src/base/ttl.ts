@@ -4,13 +4,6 @@ import { sharedLimits } from "./limits.js";
 /** The TTL of values that never expire, also where the bucket has a default TTL. */
 export const STAYS = 0;
 
-/** Parses a number of seconds; `none` and `0` both mean never. Undefined for anything else. */
-export function parseTtl(text: string): number | undefined {
-  if (text === "none" || text === "0") return STAYS;
-  const seconds = /^[1-9]\d{0,11}$/.test(text) ? Number(text) : Number.NaN;
-  return seconds <= sharedLimits.ttlSecondsMax ? seconds : undefined;
-}
-
 /** What is wrong with a TTL that a program passed; undefined if it is valid. {@link STAYS} is. */
 export function ttlProblem(ttlSeconds: number): string | undefined {
   const isFine = Number.isSafeInteger(ttlSeconds) && ttlSeconds >= STAYS && ttlSeconds <= sharedLimits.ttlSecondsMax;

@@ -18,8 +18,7 @@ import type {
   RiskView,
   Origin,
 } from "@kvorum/core";
-import { bucketProblem, keyProblem, TTL_WORDS } from "@kvorum/core/checks";
-import { parseLifetime } from "../config/duration.js";
+import { bucketProblem, keyProblem, parseLifetime } from "@kvorum/core/checks";
 import { CliError, exitCodes, failedError, problemError, usageError, type Problem } from "./exit.js";
 import { readAll } from "./io.js";
 import { jsonOf, query, segment, type HttpClient, type HttpReply, type LazyBody } from "./http-client.js";
@@ -299,8 +298,8 @@ function writeHeaders(
 /** A lifetime as people write it, `30m`, `90` or `none`, as the server takes it: in seconds. @throws CliError */
 export function secondsOf(ttl: string): string {
   const seconds = parseLifetime(ttl);
-  if (seconds !== undefined) return seconds === 0 ? "none" : String(seconds);
-  throw usageError(`--ttl takes a duration such as 30m, or ${TTL_WORDS}; not ${JSON.stringify(ttl)}`);
+  if (typeof seconds === "number") return seconds === 0 ? "none" : String(seconds);
+  throw usageError(`--ttl ${seconds}`);
 }
 
 function headerSafe(context: string): string {

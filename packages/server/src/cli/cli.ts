@@ -1,12 +1,13 @@
 /** What every command uses: the streams for its output, a connection to the cluster, and its exit code. */
 import type { TlsOptions } from "@kvorum/client";
 import type { Log } from "@kvorum/core";
-import { limits, writerProblem } from "@kvorum/core/checks";
+import { limits, parseDuration, writerProblem } from "@kvorum/core/checks";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { BenchOptions, BenchOutput } from "../bench/run-bench.js";
 import { formatAddress, isWildcard, parseAddress } from "../config/address.js";
-import { formatDuration, parseDuration } from "../config/duration.js";
+import { formatDuration } from "../config/duration.js";
 import type { NodeConfig } from "../config/node-config.js";
+import { typedPath } from "../config/typed-text.js";
 import type { RunningNode } from "../runtime/run-node.js";
 import { version } from "../version.js";
 import { KvorumApi } from "./api.js";
@@ -14,7 +15,7 @@ import { exitCodes, type ExitCode } from "./exit.js";
 import { HttpClient } from "./http-client.js";
 import { widthOf, write, type Io } from "./io.js";
 import { clusterOf } from "./known-members.js";
-import { coloursFor, type Colours } from "./output.js";
+import { coloursFor, printable, type Colours } from "./output.js";
 import { savedToken, tokenOfNode } from "./saved-tokens.js";
 import { readTls } from "./tls.js";
 
@@ -47,6 +48,7 @@ export class Cli {
   /** The exit code of the process. */
   exit: ExitCode = exitCodes.done;
   readonly colours: Colours;
+  #hasWarnedOfWriter = false;
 
   constructor(
     readonly io: Io,
@@ -71,12 +73,14 @@ export class Cli {
 
   /** How many columns the output may use. */
   get width(): number {
-    return widthOf(this.io.stdout);
+    // A pipe has no width of its own.
+    const asked = Number(this.io.env["COLUMNS"]);
+    return !this.io.stdout.columns && Number.isInteger(asked) && asked > 0 ? asked : widthOf(this.io.stdout);
   }
 
   /** What the command shows to the cluster, and how it knows the cluster. */
   credentials(options: ClientOptions): { readonly token: string | undefined; readonly tls: TlsOptions | undefined } {
-    const path = options.tls ?? this.io.env["KVORUM_TLS"] ?? "";
+    const path = options.tls ?? typedPath(this.io.env["KVORUM_TLS"] ?? "");
     return { token: this.tokenFor(options), tls: path === "" ? undefined : readTls(path) };
   }
 
@@ -111,7 +115,19 @@ export class Cli {
     // With --url the user asks this very node.
     const findOther = options.url === undefined ? (url: string) => this.#otherMember(url, credentials) : undefined;
     const http = new HttpClient(urlOf(this.io, options), { connections, silenceMs, findOther, ...credentials });
-    return new KvorumApi(http, writerOf(this.io));
+    return new KvorumApi(http, this.#writer());
+  }
+
+  /** The name that is stored with everything that the command writes: `KVORUM_WRITER`, or the user's name. */
+  #writer(): string | undefined {
+    const given = this.io.env["KVORUM_WRITER"]?.trim();
+    const name = given || this.io.user;
+    const problem = name === undefined ? undefined : writerProblem(name);
+    if (problem === undefined) return name;
+    if (given && !this.#hasWarnedOfWriter)
+      this.say(`KVORUM_WRITER is ignored, and writes have no writer: ${printable(problem)}`);
+    this.#hasWarnedOfWriter = true;
+    return undefined;
   }
 
   /** Finds a member of the same cluster that answers, if the one at `url` does not. */
@@ -139,21 +155,21 @@ export class Cli {
   /** The token that is sent to the node that the options name; undefined if the user has given and saved no token. */
   tokenFor(options: ClientOptions): string | undefined {
     const { env } = this.io;
-    const given = options.token ?? (env["KVORUM_TOKEN"] || savedToken(env, urlOf(this.io, options)));
+    const given = options.token?.trim() ?? (env["KVORUM_TOKEN"]?.trim() || savedToken(env, urlOf(this.io, options)));
     // Only for the node on this machine: the token is sent nowhere else.
     return given ?? (options.url === undefined && !env["KVORUM_URL"] ? tokenOfNode(env) : undefined);
   }
 }
 
 export function urlOf({ env }: Io, { url, tls }: ClientOptions): string {
-  const isSecure = (tls ?? env["KVORUM_TLS"] ?? "") !== "";
+  const isSecure = (tls ?? env["KVORUM_TLS"] ?? "").trim() !== "";
   const local = urlOfNode(env["KVORUM_HTTP"]) ?? DEFAULT_URL;
-  return url ?? (env["KVORUM_URL"] || (isSecure ? local.replace("http:", "https:") : local));
+  return url?.trim() ?? (env["KVORUM_URL"]?.trim() || (isSecure ? local.replace("http:", "https:") : local));
 }
 
 /** Where the node serves HTTP whose settings are in this environment, as in its container. Undefined if they do not say. */
 function urlOfNode(http: string | undefined): string | undefined {
-  const address = http === undefined ? undefined : parseAddress(http);
+  const address = http === undefined ? undefined : parseAddress(http.trim());
   if (address === undefined || address.port === 0) return undefined;
   return `http://${formatAddress(isWildcard(address) ? { ...address, host: "127.0.0.1" } : address)}`;
 }
@@ -161,12 +177,6 @@ function urlOfNode(http: string | undefined): string | undefined {
 /** Options for a command that is about one node: if it does not answer, no other one is asked. */
 export function ofOneNode<T extends ClientOptions>(cli: Cli, options: T): T {
   return { ...options, url: urlOf(cli.io, options) };
-}
-
-/** The name that is stored with everything that the command writes: `KVORUM_WRITER`, or the user's name. */
-function writerOf({ env, user }: Io): string | undefined {
-  const name = env["KVORUM_WRITER"] || user;
-  return name === undefined || writerProblem(name) !== undefined ? undefined : name;
 }
 
 /** Adds a command to `program`, with `--help` and `--version`. */
@@ -198,7 +208,7 @@ export function addQuorumOptions(command: Command, kinds: readonly ("r" | "w")[]
 /** A whole number from `from` to `to`. */
 export function wholeNumber(from: number, to: number): (text: string) => number {
   return (text) => {
-    const value = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
+    const value = /^\d{1,15}$/.test(text.trim()) ? Number(text) : Number.NaN;
     if (value >= from && value <= to) return value;
     throw new InvalidArgumentError(`It is a whole number from ${from} to ${to}.`);
   };

@@ -65,9 +65,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   completion: ["source <(kvorum completion bash)", "kvorum completion fish > ~/.config/fish/completions/kvorum.fish"],
 };
 
-const NAMED = new RegExp(String.raw`(?<![\w./-]|npx )kvorum (?=(${Object.keys(examples).join("|")})\b(?!:))`, "g");
+const NAMED = String.raw`(?<![\w./-]|npx )kvorum (?=(?:${Object.keys(examples).join("|")})\b(?!:))`;
+/** An argument in quotation marks is a user's text, and stays as it is. */
+const QUOTED_OR_NAMED = new RegExp(String.raw`(?<= )'[^']*'(?:\\''[^']*')*|${NAMED}`, "g");
 
 /** Texts name commands as `kvorum get`. Returns the text with what the user has to type, such as `npx kvorum get`. */
 export function asTyped(text: string, invocation: string): string {
-  return text.replaceAll(NAMED, `${invocation} `);
+  return text.replaceAll(QUOTED_OR_NAMED, (found) => (found.startsWith("'") ? found : `${invocation} `));
 }

@@ -1,7 +1,7 @@
 /** How to call the command line, so that the commands that it prints work when they are copied. */
 import { existsSync } from "node:fs";
 import { basename, delimiter, join } from "node:path";
-import { quoted } from "../quoted.js";
+import { quoted } from "@kvorum/core/checks";
 import type { Io } from "./io.js";
 
 /**

@@ -19,6 +19,8 @@ export interface Io {
   readonly invocation?: string;
   /** The name of the user who runs the process; undefined if the system has none. */
   readonly user?: string | undefined;
+  /** The arguments before they were decoded; undefined if the system does not tell. */
+  argumentBytes?(): readonly Buffer[] | undefined;
   /** Calls `listener` for each signal that asks the process to end, SIGHUP of a closed terminal included, until the returned function is called. */
   onSignal(listener: () => void): () => void;
   /** Ends the process immediately, without waiting for running operations. */

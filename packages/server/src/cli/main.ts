@@ -12,6 +12,7 @@ import { asTyped } from "./examples.js";
 import { processIo, write, type Io } from "./io.js";
 import { printableLines } from "./output.js";
 import { buildProgram, usageMistake } from "./program.js";
+import { argumentBytes, refuseDamaged } from "./typed-arguments.js";
 
 const services: Services = {
   startCommand: [process.execPath, process.argv[1] ?? "", "start"],
@@ -31,7 +32,7 @@ const services: Services = {
 
 /** Runs the command, then ends the process explicitly: an open connection or timer would keep it running. */
 export async function main(argv: readonly string[]): Promise<void> {
-  const io = processIo();
+  const io = Object.assign(processIo(), { argumentBytes });
   // The program that reads our output may have ended, as `head` does after some lines. Then no further output can
   // arrive.
   io.stdout.on("error", () => io.exitNow(exitCodes.failed));
@@ -48,6 +49,7 @@ export async function run(args: readonly string[], io: Io, provided: Services = 
   const cli = new Cli(io, provided);
   const program = await buildProgram(cli, args[0]);
   try {
+    refuseDamaged(args, io);
     await program.parseAsync(args, { from: "user" });
     return cli.exit;
   } catch (error) {

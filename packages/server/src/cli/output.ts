@@ -2,6 +2,7 @@
  * Formats output: colours for terminals, and text without control characters, which could
  * manipulate a terminal.
  */
+import { UNPRINTABLE } from "@kvorum/core/checks";
 import pc from "picocolors";
 import { wantsColour, type Io, type OutputStream } from "./io.js";
 
@@ -11,13 +12,9 @@ export function coloursFor(stream: OutputStream, env: Io["env"]): Colours {
   return pc.createColors(wantsColour(stream, env));
 }
 
-/** C0 and C1 controls, and marks that reverse or hide text: what could steer a terminal or deceive its reader. */
-// oxlint-disable-next-line no-control-regex -- they are what is looked for
-const unprintable = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g;
-
 /** The text with control characters written out, such as `\u001b` for ESC and `\n` for a line feed. */
 export function printable(text: string): string {
-  return text.replace(unprintable, (character) => {
+  return text.replace(UNPRINTABLE, (character) => {
     if (character === "\n") return "\\n";
     if (character === "\t") return "\\t";
     return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
@@ -34,12 +31,11 @@ export function printableLines(text: string): string {
  * quotation mark. So a line that begins with `"` is always JSON, and all others are the key itself.
  */
 export function keyLine(key: string): string {
-  unprintable.lastIndex = 0;
-  return key.startsWith('"') || unprintable.test(key) ? printableJson(key) : key;
+  return key.startsWith('"') || key.search(UNPRINTABLE) !== -1 ? printableJson(key) : key;
 }
 
 function printableJson(text: string): string {
-  return JSON.stringify(text).replace(unprintable, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  return JSON.stringify(text).replace(UNPRINTABLE, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
 /** `1.4 MiB`. */
@@ -59,4 +55,16 @@ export function formatTime(ms: number): string {
 /** `1 key`, `2 keys`. */
 export function plural(count: number, one: string, many = `${one}s`): string {
   return `${count.toLocaleString("en-US")} ${count === 1 ? one : many}`;
+}
+
+/** The letters of Chinese, Japanese and Korean, their punctuation, and emoji. */
+const WIDE =
+  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/gu;
+
+/** The number of columns that a line takes in a terminal. */
+export function columnsOf(line: string): number {
+  return line
+    .replace(/[\p{Mn}\p{Cf}]/gu, "")
+    .replace(WIDE, "  ")
+    .replace(/[\u{10000}-\u{10ffff}]/gu, " ").length;
 }

@@ -35,7 +35,7 @@ export function processPlans(resolved: ResolvedConfig, env: Env, cores: number):
       `${data} is the data folder of one member: with --processes name another, in which each gets its own`,
     );
   }
-  const asked = textOf(raw.get("processes")?.value);
+  const asked = textOf(raw.get("processes")?.value).trim().toLowerCase();
   const count = countOf(asked === "auto" ? undefined : Number(asked), cores, data, config.name);
   const members = Array.from({ length: count }, (_, index) => memberAt(index, config, data)).filter(
     (member) => !hasLeft(member.data),
@@ -45,7 +45,9 @@ export function processPlans(resolved: ResolvedConfig, env: Env, cores: number):
   const shared = Object.fromEntries(given.map(([name, { value }]) => [name, textOf(value)]));
   // The machine is one zone, so a key has two replicas here only if there are too few other zones.
   const zone = raw.get("zone")?.origin === "default" ? config.name : config.zone;
-  const tokens = textOf(raw.get("join-token")?.value).split(",");
+  const tokens = textOf(raw.get("join-token")?.value)
+    .trim()
+    .split(/[,\s]+/);
   const peers = members.map(({ listen, advertise = listen }) => advertise);
   const isFounded = existsSync(foundedFile(data, config.name));
   const others = Object.entries(env).filter(([name]) => !settingVariables.has(name));

@@ -3,6 +3,8 @@ import { Command, type CommanderError } from "commander";
 import { version } from "../version.js";
 import type { Cli } from "./cli.js";
 import { asTyped, examples } from "./examples.js";
+import { meantCommand, summaries } from "./summaries.js";
+import { takeAsTyped } from "./typed-arguments.js";
 
 const exitCodesHelp = `
 Exit codes: 0 done, 1 failed, 2 usage or configuration, 3 not found, 4 siblings,
@@ -107,10 +109,11 @@ export async function buildProgram(cli: Cli, asked?: string): Promise<Command> {
   program
     .configureHelp({ subcommandTerm: (command) => command.name() })
     .commandsGroup(OTHERS)
-    .helpCommand(true);
+    .helpCommand("help [command]", "show a command's options and examples");
   for (const command of program.commands) {
     const [heading] = Object.entries(headings).find(([, names]) => names.includes(command.name())) ?? [OTHERS];
-    command.helpGroup(heading);
+    command.helpGroup(heading).summary(summaries[command.name()] ?? "");
+    takeAsTyped(command, cli.io);
     const lines = examples[command.name()] ?? [];
     if (lines.length > 0)
       command.addHelpText(
@@ -140,6 +143,11 @@ function intoStreams(command: Command, cli: Cli): void {
 export function usageMistake(error: CommanderError, name: string): string | undefined {
   if (error.exitCode === 0) return undefined;
   if (error.code === "commander.help") return "";
+  if (error.code === "commander.unknownCommand") {
+    const word = /'(.*)'/.exec(error.message)?.[1] ?? "";
+    const meant = meantCommand(word);
+    return `${name}: unknown command '${word}'${meant === undefined ? "" : ` (Did you mean ${meant}?)`}; see ${name} --help`;
+  }
   const mistake = error.message
     .replace(/^error: /, "")
     .replace(/\s*\n\s*/g, " ")

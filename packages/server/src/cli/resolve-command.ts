@@ -1,7 +1,7 @@
 /** Commands about a key that Kvorum prints, complete and ready to be pasted into a shell. */
+import { operands, quoted } from "@kvorum/core/checks";
 import type { Envelope } from "./api.js";
 import type { Cli, ClientOptions } from "./cli.js";
-import { printable } from "./output.js";
 
 /** `way`: an option such as `--pick 1`; empty if the user has not seen the versions yet. */
 export function resolveCommand(
@@ -10,7 +10,7 @@ export function resolveCommand(
   way: string,
   options: ClientOptions,
 ): string {
-  const ways = [way, context === null ? "" : `--context ${context}`];
+  const ways = [way, context === null ? "" : `--context ${quoted(context)}`];
   return keyCommand(cli, "resolve", { bucket, key }, ways, options);
 }
 
@@ -20,20 +20,14 @@ export function keyCommand(
   name: string,
   { bucket, key }: Pick<Envelope, "bucket" | "key">,
   ways: readonly string[],
-  { url }: ClientOptions,
+  { url, tls }: ClientOptions,
 ): string {
+  // A shell would drop the NUL, and the command would change another key.
+  if (key.includes("\0")) return "# no argument can hold the NUL in this key: use the console";
   const options = [
     ...ways,
     url === undefined ? "" : `--url ${quoted(url)}`,
-    // A name may look like an option.
-    bucket.startsWith("-") || key.startsWith("-") ? "--" : "",
+    tls === undefined ? "" : `--tls ${quoted(tls)}`,
   ];
-  return [cli.command(name), ...options, bucket, quoted(key)].filter((part) => part !== "").join(" ");
-}
-
-/** Quotes a text for bash and zsh. Control characters are escaped. */
-function quoted(text: string): string {
-  if (/^[\w@%+=:,./-]+$/.test(text)) return text;
-  const escaped = printable(text.replace(/[\\']/g, String.raw`\$&`));
-  return escaped === text ? `'${text}'` : `$'${escaped}'`;
+  return [cli.command(name), ...options, operands(bucket, key)].filter((part) => part !== "").join(" ");
 }

@@ -2,6 +2,7 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
+import { typedPath } from "../config/typed-text.js";
 import { ADMIN_TOKEN_FILE } from "../data-folder/member-key.js";
 import { failedError, messageOf } from "./exit.js";
 import type { Io } from "./io.js";
@@ -9,7 +10,16 @@ import type { Io } from "./io.js";
 type Saved = Readonly<Record<string, string>>;
 
 export function savedToken(env: Io["env"], url: string): string | undefined {
-  return readTokens(pathFor(env))[url];
+  const saved = readTokens(pathFor(env));
+  return saved[url] ?? Object.entries(saved).findLast(([other]) => nodeAt(other) === nodeAt(url))?.[1];
+}
+
+/** A text that is equal for all spellings of a node's URL. The scheme counts: a token for `https:` is never sent unencrypted. */
+function nodeAt(url: string): string {
+  const whole = url.includes("://") ? url : `http://${url}`;
+  if (!URL.canParse(whole)) return url;
+  const { protocol, host, pathname } = new URL(whole);
+  return `${protocol}//${host.replace(/^localhost\b(?![.-])/, "127.0.0.1")}${pathname.replace(/(\/v1|\/console)?\/*$/, "")}`;
 }
 
 /**
@@ -20,7 +30,7 @@ export function tokenOfNode(env: Io["env"]): string | undefined {
   const folder = env["KVORUM_DATA"];
   if (!folder) return undefined;
   try {
-    return readFileSync(join(folder, ADMIN_TOKEN_FILE), "utf8").trim();
+    return readFileSync(join(typedPath(folder), ADMIN_TOKEN_FILE), "utf8").trim();
   } catch {
     return undefined;
   }
@@ -29,7 +39,9 @@ export function tokenOfNode(env: Io["env"]): string | undefined {
 /** Undefined removes the token. Returns the path of the file. */
 export function saveToken(env: Io["env"], url: string, token: string | undefined): string {
   const path = pathFor(env);
-  const { [url]: _old, ...others } = readTokens(path);
+  const others = Object.fromEntries(
+    Object.entries(readTokens(path)).filter(([other]) => nodeAt(other) !== nodeAt(url)),
+  );
   const saved = token === undefined ? others : { ...others, [url]: token };
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });

@@ -2,8 +2,10 @@
  * Shows siblings side by side, each with its value, clock, dot and origin, so that a person can compare them and see
  * why they conflict.
  */
+import { fieldsOf, nestingProblem, parseVersions } from "@kvorum/core/checks";
 import type { SiblingView } from "./api.js";
-import { formatBytes, formatTime, printable, type Colours } from "./output.js";
+import { Differences } from "./differences.js";
+import { columnsOf, formatBytes, formatTime, printable, type Colours } from "./output.js";
 
 /** With these, two siblings fit into 80 columns. */
 const LABEL_WIDTH = 9;
@@ -11,26 +13,61 @@ const COLUMN_WIDTH_MIN = 34;
 const COLUMN_WIDTH_MAX = 60;
 const VALUE_LINES_MAX = 24;
 const VALUE_CHARS_MAX = 2000;
+/** In more lines, a reader no longer finds the differences without marks. */
+const CELL_LINES_MAX = 6;
 
-/** Tables with as many siblings as fit into `width` columns. Siblings are numbered from 1, as for `resolve --pick`. */
+/** Tables with as many siblings as fit into `width` columns. Siblings are numbered from 1, as for `resolve --pick`. Long texts follow below the tables, with their differences marked. */
 export function siblingTables(siblings: readonly SiblingView[], width: number, colours: Colours): string {
   // Each column has a border on its right; the labels have one on both sides.
   const room = width - LABEL_WIDTH - 2;
   const perTable = Math.max(1, Math.min(siblings.length, Math.floor(room / COLUMN_WIDTH_MIN)));
   const columnWidth = Math.min(COLUMN_WIDTH_MAX, Math.max(COLUMN_WIDTH_MIN, Math.floor(room / perTable)) - 1);
+  const areLong =
+    siblings.length > 1 &&
+    siblings.every(({ encoding }) => encoding === "utf8") &&
+    siblings.some((sibling) => !fits(valuePreview(sibling), columnWidth - 2));
+  const valueOf = areLong
+    ? ({ value }: SiblingView) => `${formatBytes(Buffer.byteLength(value))}, see below`
+    : valuePreview;
   const tables: string[] = [];
   for (let first = 0; first < siblings.length; first += perTable) {
-    tables.push(oneTable(siblings.slice(first, first + perTable), first + 1, columnWidth, colours));
+    tables.push(oneTable(siblings.slice(first, first + perTable), first + 1, columnWidth, colours, valueOf));
   }
+  if (areLong) tables.push(differencesOf(siblings, width, colours));
   return `${tables.join("\n")}\n`;
 }
 
-function oneTable(siblings: readonly SiblingView[], from: number, columnWidth: number, colours: Colours): string {
+function fits(preview: string, width: number): boolean {
+  const lines = preview.split("\n");
+  return lines.length <= CELL_LINES_MAX && lines.every((line) => columnsOf(line) <= width);
+}
+
+function differencesOf(siblings: readonly SiblingView[], width: number, colours: Colours): string {
+  const view = new Differences({
+    colours,
+    width,
+    label: (at) => `#${at + 1}`,
+    advice: "get --sibling N prints a whole version",
+  });
+  const texts = siblings.map(({ value }) => value);
+  const parsed = parseVersions(texts);
+  if (parsed.ok) return view.fields(fieldsOf(parsed.values), true);
+  const isJson = siblings.every(({ contentType }) => /[/+]json\s*(;|$)/i.test(contentType));
+  return (isJson ? `${view.notByFields(parsed)}\n` : "") + view.texts(texts);
+}
+
+function oneTable(
+  siblings: readonly SiblingView[],
+  from: number,
+  columnWidth: number,
+  colours: Colours,
+  valueOf: (sibling: SiblingView) => string,
+): string {
   const rows: (readonly string[])[] = [["", ...siblings.map((_, index) => `#${from + index}`)]];
   const row = (label: string, show: (sibling: SiblingView) => string): void => {
     rows.push([label, ...siblings.map((sibling) => broken(show(sibling), columnWidth - 2))]);
   };
-  row("value", (sibling) => valuePreview(sibling));
+  row("value", valueOf);
   row("type", (sibling) => printable(sibling.contentType));
   row("written", (sibling) => formatTime(sibling.timestamp));
   if (siblings.some(({ expires }) => expires !== undefined)) {
@@ -62,18 +99,6 @@ function drawn(rows: readonly (readonly string[])[], widths: readonly number[], 
   };
   const body = rows.map(drawnRow).join(`\n${border("├", "┼", "┤")}\n`);
   return `${border("┌", "┬", "┐")}\n${body}\n${border("└", "┴", "┘")}`;
-}
-
-/** The letters of Chinese, Japanese and Korean, their punctuation, and emoji. */
-const WIDE =
-  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/gu;
-
-/** The number of columns that a line takes in a terminal. */
-function columnsOf(line: string): number {
-  return line
-    .replace(/[\p{Mn}\p{Cf}]/gu, "")
-    .replace(WIDE, "  ")
-    .replace(/[\u{10000}-\u{10ffff}]/gu, " ").length;
 }
 
 /** Breaks lines that are longer than `width`. */
@@ -124,7 +149,7 @@ function bytesPreview(base64: string): string {
 
 /** Indents JSON, if this changes only white space. Parsing would round a long number. */
 function indented(json: string): string {
-  if (!/^[{[]/.test(json)) return json;
+  if (!/^[{[]/.test(json) || nestingProblem(json) !== undefined) return json;
   try {
     const parsed: unknown = JSON.parse(json);
     return JSON.stringify(parsed) === json ? JSON.stringify(parsed, null, 2) : json;

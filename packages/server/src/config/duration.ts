@@ -1,18 +1,6 @@
-/** Converts durations as people write them, such as `200ms`, `10s` or `3h`, to milliseconds and back. */
-import { parseTtl } from "@kvorum/core/checks";
+/** Writes durations, and gives their form to the HTTP API. `parseDuration` and `parseLifetime` of the core read them. */
 
 const unitMs = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 } as const;
-type Unit = keyof typeof unitMs;
-
-/**
- * Returns undefined if `text` is not a duration. A number without a unit is refused, because its unit would be a guess; only 0 needs none.
- */
-export function parseDuration(text: string): number | undefined {
-  if (text.trim() === "0") return 0;
-  const match = /^(\d{1,12}(?:\.\d{1,6})?)(ms|s|m|h|d)$/.exec(text.trim());
-  if (match === null) return undefined;
-  return Math.round(Number(match[1]) * unitMs[match[2] as Unit]);
-}
 
 /** Uses the largest unit that needs no fraction: 90,000 is `90s`, 3,600,000 is `1h`. */
 export function formatDuration(ms: number): string {
@@ -23,13 +11,4 @@ export function formatDuration(ms: number): string {
 }
 
 /** A lifetime that is no plain number of seconds. */
-export const LIFETIME = /^(none|\d+(\.\d+)?(ms|s|m|h|d))$/;
-
-/**
- * Parses the time to live of a value, as people write it: `30m`, `90` for seconds, `none` or `0` for never. Returns whole seconds, 0 for never; undefined if
- * `text` is nothing of these.
- */
-export function parseLifetime(text: string): number | undefined {
-  const ms = parseDuration(text);
-  return parseTtl(text) ?? (ms === undefined ? undefined : parseTtl(String(ms / 1_000)));
-}
+export const LIFETIME = /^(none|None|NONE|\d[\d. ]*[A-Za-z][\d. A-Za-z]*)$/;

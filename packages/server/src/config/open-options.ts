@@ -2,8 +2,6 @@
  * Converts the options of `open` to the configuration of a node. They are the settings of `kvorum start`, in camel
  * case.
  */
-import { warn } from "@kvorum/client/internal";
-import { closest } from "./closest.js";
 import { ConfigError } from "./config-error.js";
 import type { Address } from "./address.js";
 import type { Engine } from "./engine.js";
@@ -60,16 +58,17 @@ export interface NodeOptions {
   readonly joinToken?: string | undefined;
   /** The storage engine of a new data folder (default `log`). */
   readonly engine?: Engine | undefined;
-  readonly valueBytesMax?: number | undefined;
+  /** Bytes, or a text such as `4MiB`. */
+  readonly valueBytesMax?: number | string | undefined;
   readonly siblingsMax?: number | undefined;
   /** The most bytes that all siblings of a key may have together, without the largest one. */
-  readonly siblingsBytesMax?: number | undefined;
+  readonly siblingsBytesMax?: number | string | undefined;
   readonly gossipInterval?: string | undefined;
   readonly antiEntropyInterval?: string | undefined;
   readonly handoffInterval?: string | undefined;
   readonly hintTtl?: string | undefined;
   /** How long values that were overwritten in last-write-wins buckets can be viewed and restored (default `24h`); `0` keeps none. */
-  readonly lwwHistory?: string | undefined;
+  readonly lwwHistory?: string | 0 | undefined;
 }
 
 /** The configuration that results from {@link NodeOptions}. */
@@ -78,10 +77,11 @@ export type OpenConfig = Omit<NodeConfig, "http" | "listen"> & {
   readonly listen: Address | undefined;
 };
 
+export const nodeOptionNames = settingNames.map(optionName);
+
 /** @throws ConfigError with one line that names the option and what is allowed */
 export function openConfigOf(options: NodeOptions): OpenConfig {
   const given = new Map<string, unknown>(Object.entries(options).filter(([, value]) => value !== undefined));
-  checkUnknown([...given.keys()]);
   const settings: Record<string, unknown> = { name: "n1" };
   for (const name of settingNames) {
     const value = given.get(optionName(name)) ?? settingOf(name).fallback;
@@ -107,19 +107,6 @@ export function openConfigOf(options: NodeOptions): OpenConfig {
   };
   refuseExposure(opened);
   return opened;
-}
-
-/**
- * TypeScript catches unknown options, but plain JavaScript does not. A misspelt one is refused, since `seed` for `seeds` would found a
- * cluster. Others only get a warning: a program may pass its whole configuration.
- */
-function checkUnknown(given: readonly string[]): void {
-  const known = settingNames.map(optionName);
-  for (const unknown of given.filter((name) => !known.includes(name))) {
-    const meant = closest(unknown, known);
-    if (meant !== undefined) throw new ConfigError(`${unknown} is no option; did you mean ${meant}?`);
-    warn("KVORUM_UNKNOWN_OPTION", `open() ignores ${unknown}, which is no option; known are ${known.join(", ")}`);
-  }
 }
 
 /** Converts `gossip-interval` to `gossipInterval`. */

@@ -2,15 +2,15 @@
  * Collects a node's settings. Flags take precedence over environment variables, these over the configuration file, and
  * the file over defaults. For each value it is known where it comes from.
  */
-import { readFileSync } from "node:fs";
-import { parse as parseToml, TomlError } from "smol-toml";
+import { closest } from "@kvorum/core/checks";
 import { isWildcard, type Address } from "./address.js";
-import { closest } from "./closest.js";
 import { ConfigError } from "./config-error.js";
+import { readConfigFile } from "./config-file.js";
 import { refuseExposure } from "./exposure.js";
 import { schema, toNodeConfig, type Settings } from "./schema.js";
 import type { NodeConfig } from "./node-config.js";
 import { environmentName, settingNames, settingOf, type RawSetting, type SettingName } from "./settings.js";
+import { typedPath } from "./typed-text.js";
 
 export interface ConfigSources {
   /**
@@ -123,42 +123,21 @@ function refuseUnknownVariables(env: ConfigSources["env"]): void {
 function fileSettings(path: string | undefined): ReadonlyMap<string, RawSetting> {
   const found = new Map<string, RawSetting>();
   if (path === undefined) return found;
-  for (const [key, value] of Object.entries(readConfigFile(path))) {
+  for (const [key, value] of Object.entries(readConfigFile(typedPath(path)))) {
     if (!(settingNames as readonly string[]).includes(key)) {
       const meant = closest(key, settingNames);
       const advice = meant === undefined ? `known are ${settingNames.join(" ")}` : `did you mean ${meant}?`;
       throw new ConfigError(`${key} in ${path} is no setting; ${advice}`);
     }
-    found.set(key, { value, origin: `${key} in ${path}` });
+    // JSON says so that a setting has no value.
+    if (value !== null) found.set(key, { value, origin: `${key} in ${path}` });
   }
   return found;
 }
 
-function readConfigFile(path: string): object {
-  let text: string;
-  try {
-    text = readFileSync(path, "utf8");
-  } catch (error) {
-    throw new ConfigError(`the config file ${path} cannot be read: ${firstLine(error)}`);
-  }
-  try {
-    const json = path.endsWith(".json");
-    const found: unknown = json ? JSON.parse(text) : parseToml(text);
-    if (typeof found === "object" && found !== null && !Array.isArray(found)) return found;
-    throw new Error("it holds no settings by name");
-  } catch (error) {
-    const at = error instanceof TomlError ? `line ${error.line}, column ${error.column}: ` : "";
-    throw new ConfigError(`the config file ${path} is malformed: ${at}${firstLine(error)}`);
-  }
-}
-
-function firstLine(error: unknown): string {
-  return (error instanceof Error ? error.message : String(error)).split("\n", 1)[0] ?? "";
-}
-
 /** An empty variable counts as not set, because compose files and shell scripts create such variables. */
 function given(value: string | undefined): string | undefined {
-  return value === undefined || value === "" ? undefined : value;
+  return value?.trim() === "" ? undefined : value;
 }
 
 function stringOf(value: unknown): string | undefined {

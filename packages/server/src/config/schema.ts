@@ -2,14 +2,16 @@
  * Checks each setting with a zod schema, and converts the settings to the typed configuration of a node. Their names
  * are in settings.ts.
  */
-import { limits, memberProblem, tokenIdOf } from "@kvorum/core/checks";
+import { existsSync } from "node:fs";
+import { limits, memberProblem, parseDuration, tokenIdOf } from "@kvorum/core/checks";
 import { z } from "zod";
 import { formatAddress, parseAddress, type Address } from "./address.js";
-import { formatDuration, parseDuration } from "./duration.js";
+import { formatDuration } from "./duration.js";
 import { engines } from "./engine.js";
 import { formatSize, parseSize } from "./size.js";
 import type { NodeConfig } from "./node-config.js";
 import type { SettingName } from "./settings.js";
+import { needsShell, typedPath } from "./typed-text.js";
 
 const HOUR_MS = 3_600_000;
 const PROCESSES_MAX = 99;
@@ -28,20 +30,33 @@ function parsed<In extends string | number | boolean, T>(
   });
 }
 
-function text<T>(allowed: string, parse: (text: string) => T | undefined): z.ZodType<T, string> {
-  return parsed(z.string(allowed), allowed, parse);
+/** A file may have a whole number for a text, as in `zone = 1`. White space around a text means nothing, such as the CR of an environment file. */
+function text<T>(allowed: string, parse: (text: string) => T | undefined): z.ZodType<T, string | number> {
+  return parsed(z.union([z.string(), z.int(allowed)], allowed), allowed, (given) => parse(String(given).trim()));
 }
+
+/** One of `words`, also with capitals. */
+function word<const T extends string>(words: readonly T[], allowed: string): z.ZodType<T, string | number> {
+  return text(allowed, (written) => words.find((each) => each === written.toLowerCase()));
+}
+
+const path = z
+  .string("a path")
+  .transform((written) => typedPath(written))
+  .refine((found) => found !== "", "a path")
+  .refine((found) => !needsShell(found), "a path without variables; ~/ is the home folder")
+  .refine((found) => !found.includes("\ufffd") || existsSync(found), "a path in UTF-8");
 
 const member = text("1-64 of A-Z a-z 0-9 . _ -", (name) => (memberProblem(name) === undefined ? name : undefined));
 
-function address(lowestPort: 0 | 1): z.ZodType<Address, string> {
+function address(lowestPort: 0 | 1): z.ZodType<Address, string | number> {
   return text(`HOST:PORT such as 127.0.0.1:7401 or [::1]:7401, with a port from ${lowestPort} to 65535`, (written) => {
     const found = parseAddress(written);
     return found !== undefined && found.port >= lowestPort ? found : undefined;
   });
 }
 
-function duration(fromMs: number, toMs: number): z.ZodType<number, string> {
+function duration(fromMs: number, toMs: number): z.ZodType<number, string | number> {
   const range = `from ${formatDuration(fromMs)} to ${formatDuration(toMs)}`;
   return text(`a duration such as 200ms, 10s or 3h, ${range}`, (written) => {
     const ms = parseDuration(written);
@@ -52,38 +67,39 @@ function duration(fromMs: number, toMs: number): z.ZodType<number, string> {
 /** A whole number: files contain it as a number, flags and environment variables as text. */
 function whole(from: number, to: number): z.ZodType<number, string | number> {
   const allowed = `a whole number from ${from} to ${to}`;
-  return parsed(z.union([z.number(), z.string()], allowed), allowed, (given) => {
-    const value = typeof given === "number" ? given : /^\d{1,15}$/.test(given) ? Number(given) : Number.NaN;
-    return Number.isInteger(value) && value >= from && value <= to ? value : undefined;
+  return text(allowed, (written) => {
+    const value = /^\d{1,15}$/.test(written) ? Number(written) : Number.NaN;
+    return value >= from && value <= to ? value : undefined;
   });
 }
 
 /** A size in bytes: a number, or a text with a unit. */
 function size(from: number, to: number): z.ZodType<number, string | number> {
   const allowed = `bytes, such as 4096, 512KiB or 4MiB, from ${formatSize(from)} to ${formatSize(to)}`;
-  return parsed(z.union([z.number(), z.string()], allowed), allowed, (given) => {
-    const bytes = typeof given === "number" ? given : parseSize(given);
-    return bytes !== undefined && Number.isInteger(bytes) && bytes >= from && bytes <= to ? bytes : undefined;
+  return text(allowed, (written) => {
+    const bytes = parseSize(written);
+    return bytes !== undefined && bytes >= from && bytes <= to ? bytes : undefined;
   });
 }
 
 const partitions = whole(64, 65_536).refine((value) => (value & (value - 1)) === 0, "a power of two from 64 to 65536");
 
 const onOff = "true or false";
-const flag = parsed(z.union([z.boolean(), z.string()], onOff), onOff, (given) => {
-  if (given === true || given === "true" || given === "1") return true;
-  return given === false || given === "false" || given === "0" ? false : undefined;
+const flag = parsed(z.union([z.boolean(), z.string(), z.number()], onOff), onOff, (given) => {
+  const written = String(given).trim();
+  if (/^(true|yes|on|1)$/i.test(written)) return true;
+  return /^(false|no|off|0)$/i.test(written) ? false : undefined;
 });
 
 /**
  * A list: files contain an array, flags and environment variables a text with commas. `what` describes an item, such as
  * "HOST:PORT".
  */
-function list<T>(what: string, item: z.ZodType<T, string>): z.ZodType<T[], string | string[]> {
+function list<T>(what: string, item: z.ZodType<T, string | number>): z.ZodType<T[], string | string[]> {
   return z
     .union([z.array(z.string()), z.string()], `a list of ${what}, with commas between them`)
-    .transform((value) => (typeof value === "string" ? value.split(",") : value))
-    .transform((texts) => texts.map((each) => each.trim()).filter((each) => each !== ""))
+    .transform((value) => (typeof value === "string" ? value.split(/[,\s]/) : value))
+    .transform((texts): (string | number)[] => texts.map((each) => each.trim()).filter((each) => each !== ""))
     .pipe(z.array(item));
 }
 
@@ -102,13 +118,13 @@ const token = text("a token of Kvorum, which begins with kvorum_", (written) =>
 
 /** The form in which browsers send origins: without a path and without a slash at the end. */
 const origin = text("an origin such as https://app.example or http://127.0.0.1:3000, without a path", (written) => {
-  if (!/^https?:\/\/[^/?#@]+$/i.test(written) || !URL.canParse(written)) return undefined;
+  if (!/^https?:\/\/[^/?#@]+\/?$/i.test(written) || !URL.canParse(written)) return undefined;
   return new URL(written).origin;
 });
 
 export const schema = z.strictObject({
   name: member,
-  data: z.string().min(1, "a path"),
+  data: path,
   http: address(0),
   listen: address(0),
   seeds: seeds.optional(),
@@ -116,20 +132,20 @@ export const schema = z.strictObject({
   "cors-origin": list("origins", origin).optional(),
   zone: member,
   "change-zone": flag.optional(),
-  processes: z
-    .union([z.literal("auto"), whole(1, PROCESSES_MAX)], `auto, or a whole number from 1 to ${PROCESSES_MAX}`)
-    .optional(),
+  processes: text(`auto, or a whole number from 1 to ${PROCESSES_MAX}`, (written) =>
+    written.toLowerCase() === "auto" ? "auto" : whole(1, PROCESSES_MAX).safeParse(written).data,
+  ).optional(),
   partitions: partitions.optional(),
   replicas: whole(1, 16).optional(),
   advertise: address(1).optional(),
   "http-advertise": address(1).optional(),
   auth: flag.optional(),
-  tls: z.string().min(1, "a path").optional(),
+  tls: path.optional(),
   "tls-optional": flag.optional(),
   insecure: flag.optional(),
   "join-token": list("tokens", token).optional(),
   "new-admin-token": flag.optional(),
-  engine: z.enum(engines, "log or lmdb"),
+  engine: word(engines, "log or lmdb"),
   "gossip-interval": duration(10, HOUR_MS),
   "anti-entropy-interval": duration(10, 168 * HOUR_MS),
   "handoff-interval": duration(10, 24 * HOUR_MS),
@@ -140,8 +156,8 @@ export const schema = z.strictObject({
   "request-timeout": duration(10, limits.requestTimeoutMaxMs),
   "slow-request": duration(1, HOUR_MS),
   drain: duration(0, HOUR_MS),
-  "log-format": z.enum(["text", "json"], "text or json"),
-  "log-level": z.enum(["debug", "info", "warn", "error"], "debug, info, warn or error"),
+  "log-format": word(["text", "json"], "text or json"),
+  "log-level": word(["debug", "info", "warn", "error"], "debug, info, warn or error"),
   "value-bytes-max": size(1, limits.valueBytesCeiling),
   "siblings-max": whole(1, 10_000),
   "siblings-bytes-max": size(0, limits.valueBytesCeiling),

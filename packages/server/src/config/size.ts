@@ -1,13 +1,17 @@
-/** Converts sizes as people write them, such as `4096`, `512KiB` or `4MiB`, to bytes and back. */
+/** Converts sizes as people write them, such as `4096`, `512KiB`, `4Mi` or `16mb`, to bytes and back. */
 
 const units = { MiB: 1024 * 1024, KiB: 1024, B: 1 } as const;
-type Unit = keyof typeof units;
 
-/** Returns undefined if `text` is not a size. */
+/**
+ * Returns undefined if `text` is not a size. `MB` and `M` are 1,024 KiB too, as in the settings of PostgreSQL and nginx: a limit that is read so refuses nothing
+ * that its author meant to allow.
+ */
 export function parseSize(text: string): number | undefined {
-  const match = /^(\d{1,12}(?:\.\d{1,6})?)\s?(MiB|KiB|B)?$/.exec(text.trim());
+  const match = /^(\d{1,12}(?:\.\d{1,6})?)\s*(?:([kmg])i?b?|b|bytes?)?$/.exec(text.trim().toLowerCase());
   if (match === null) return undefined;
-  return Math.round(Number(match[1]) * units[(match[2] ?? "B") as Unit]);
+  const bytes = Number(match[1]) * 1024 ** " kmg".indexOf(match[2] ?? " ");
+  // `1.024` may mean a thousand, and is no number of bytes.
+  return match[2] === undefined && !Number.isInteger(bytes) ? undefined : Math.round(bytes);
 }
 
 /** Uses the largest unit that needs no fraction: 1,048,576 is `1MiB`. */

@@ -7,7 +7,7 @@ import { openDataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
 import { readFormat } from "../data-folder/format-file.js";
 import { openMigrated } from "../migration/migrate-folder.js";
-import { quoted } from "../quoted.js";
+import { quoted } from "@kvorum/core/checks";
 import { loadEngine } from "../storage/open-storage.js";
 import { version } from "../version.js";
 import { createPrimitives } from "./log-folder.js";

@@ -1,12 +1,13 @@
 /** The configuration: which source takes precedence, which values are allowed, and the message for each invalid one. */
 import { isExposed } from "../../src/config/exposure.js";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { formatAddress, isWildcard, parseAddress } from "../../src/config/address.js";
 import { ConfigError } from "../../src/config/config-error.js";
-import { formatDuration, parseDuration } from "../../src/config/duration.js";
+import { parseDuration } from "@kvorum/core/checks";
+import { formatDuration } from "../../src/config/duration.js";
 import { resolveConfig } from "../../src/config/resolve-config.js";
 import { formatSize, parseSize } from "../../src/config/size.js";
 import { environmentName, settingNames } from "../../src/config/settings.js";
@@ -15,7 +16,7 @@ const folder = mkdtempSync(join(tmpdir(), "kvorum-config-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 let files = 0;
-function file(text: string, ending = "toml"): string {
+function file(text: string | Buffer, ending = "toml"): string {
   const path = join(folder, `${++files}.${ending}`);
   writeFileSync(path, text);
   return path;
@@ -104,6 +105,7 @@ describe("the configuration of a node", () => {
       engine: "lmdb",
       "log-format": "json",
       "log-level": "warn",
+      "change-zone": true,
     };
     expect(Object.keys(values).toSorted()).toEqual([...settingNames].toSorted());
     const byFlags = resolve(values).config;
@@ -285,7 +287,8 @@ test("sizes such as 16MiB are parsed and formatted", () => {
     expect(formatSize(bytes)).toBe(text);
   }
   expect([parseSize("4096"), parseSize("1.5MiB"), parseSize("1 KiB")]).toEqual([4096, 1.5 * 1024 * 1024, 1024]);
-  for (const text of ["", "MiB", "-1", "1e3", "4MB", "4mib"]) expect(parseSize(text)).toBeUndefined();
+  for (const text of ["4Mi", "4mb", "4M", "4096 kB"]) expect(parseSize(text)).toBe(4 * 1024 * 1024);
+  for (const text of ["", "MiB", "-1", "1e3", "1.024", "1,5MB", "4Mbit"]) expect(parseSize(text)).toBeUndefined();
 });
 
 test("durations such as 200ms are parsed and formatted", () => {
@@ -302,7 +305,11 @@ test("durations such as 200ms are parsed and formatted", () => {
   }
   expect(parseDuration("1.5s")).toBe(1500);
   expect(parseDuration("0")).toBe(0);
-  for (const text of ["", "5", "s", "-1s", "1 s", "1e3s", "1sm", "1S"]) expect(parseDuration(text)).toBeUndefined();
+  for (const text of ["1h30m", "1H30M", " 1 hour 30 min ", "1.5H", "5400 s"])
+    expect(parseDuration(text)).toBe(5_400_000);
+  expect(parseDuration("1w")).toBe(parseDuration("7d"));
+  for (const text of ["", "5", "s", "-1s", "1e3s", "1sm", "1M", "1y", "1m30", "30m1h", "1h1h", "1,5h"])
+    expect(parseDuration(text)).toBeUndefined();
 });
 
 test("addresses such as [::1]:7400 are parsed and formatted", () => {
@@ -317,4 +324,32 @@ test("addresses such as [::1]:7400 are parsed and formatted", () => {
   expect(["0.0.0.0", "::", "0:0:0:0:0:0:0:0", "127.0.0.1", "::1"].map((host) => isWildcard({ host, port: 1 }))).toEqual(
     [true, true, true, false, false],
   );
+});
+
+test("a file is read as editors save it", () => {
+  const toml = 'name = "n1"\r\ndata = "~/café"\r\ndrain = 0\r\nzone = 1\r\n';
+  const json = '{"name":"n1","data":"~/café","drain":0,"zone":1,"tls":null}';
+  const meant = resolve({ name: "n1", data: join(homedir(), "café"), zone: "1" }).config;
+  for (const [text, ending] of [
+    [toml, "toml"],
+    [json, "JSON"],
+    [json, "conf"],
+  ] as const) {
+    const utf16 = (): Buffer => Buffer.from(`\ufeff${text}`, "utf16le");
+    for (const bytes of [text, `\ufeff${text}`, utf16(), utf16().swap16()]) {
+      expect(resolve({ config: file(bytes, ending) }).config).toEqual(meant);
+    }
+  }
+  expect(() => resolve({ config: file(Buffer.from(toml, "latin1")) })).toThrow("a path in UTF-8");
+  expect(refusal({ data: "$STATE/kvorum" })).toContain("without variables");
+});
+
+test("values may have capitals, and white space around them", () => {
+  const env = {
+    KVORUM_LOG_LEVEL: "WARN\r",
+    KVORUM_NO_HINTS: "True",
+    KVORUM_REPLICAS: " 5",
+    KVORUM_HTTP: "127.0.0.1:9 ",
+  };
+  expect(resolve(needed, env).config).toMatchObject({ logLevel: "warn", hints: false, replicas: 5, http: { port: 9 } });
 });

@@ -56,9 +56,9 @@ test("the printed command can be pasted into a shell, with any key", () => {
   const command = (key: string, bucket = "b"): string =>
     resolveCommand(cli, { bucket, key, context: "C" }, "--pick 1", {});
   expect(command("a/b")).toBe("kvorum resolve --pick 1 --context C b a/b");
-  expect(command("it's $HOME")).toBe(String.raw`kvorum resolve --pick 1 --context C b $'it\'s $HOME'`);
+  expect(command("it's $HOME")).toBe(String.raw`kvorum resolve --pick 1 --context C b 'it'\''s $HOME'`);
   expect(command("a b")).toBe("kvorum resolve --pick 1 --context C b 'a b'");
-  expect(command("\u001b[2J")).toBe(String.raw`kvorum resolve --pick 1 --context C b $'\u001b[2J'`);
+  expect(command("\u001b[2J")).toBe(String.raw`kvorum resolve --pick 1 --context C b "$(printf '\033[2J')"`);
   expect(command("-x")).toBe("kvorum resolve --pick 1 --context C -- b -x");
   expect(command("k", "-b")).toBe("kvorum resolve --pick 1 --context C -- -b k");
 });

@@ -52,8 +52,8 @@ test("siblings are shown side by side if the terminal is wide enough, with the n
   for (const part of ["n1 (fallback), blind", "a:1", "b:2"]) expect(text).toContain(part);
 });
 
-test("the borders stay in line beside long values, wide letters and accents", () => {
-  const values = ["a".repeat(530_000), "日本語😀e\u0301"];
+test("the borders stay in line beside wide letters and accents", () => {
+  const values = ["a".repeat(31), "日本語😀e\u0301"];
   const text = siblingTables(
     values.map((value) => sibling(value)),
     80,
@@ -61,4 +61,38 @@ test("the borders stay in line beside long values, wide letters and accents", ()
   );
   const lines = text.replace("日本語😀e\u0301", "123456789").trimEnd().split("\n");
   expect([...new Set(lines.map(({ length }) => length))]).toEqual([79]);
+});
+
+const at80 = (...values: string[]): string =>
+  siblingTables(
+    values.map((value) => sibling(value, { contentType: "application/json" })),
+    80,
+    coloursFor({} as never, {}),
+  );
+
+test("long JSON is compared by fields over the whole width, and a difference is found wherever it is", () => {
+  const cart = (count: number): string =>
+    JSON.stringify({
+      owner: "alice",
+      items: Array.from({ length: 5000 }, (_, at) => ({ sku: at, count: at === 4000 ? count : 1 })),
+    });
+  const lines = at80(cart(7), cart(8)).split("\n");
+  expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(80);
+  const marked = lines.flatMap((line, at) => (line.includes("^") ? [lines[at - 1]?.[line.indexOf("^")]] : []));
+  expect(marked).toEqual(["7", "8"]);
+  expect(lines).toEqual(expect.arrayContaining(["  items", '    owner: "alice"']));
+});
+
+test("texts that differ in every line, or only in their line ends, are shown in a page or two", () => {
+  const list = (word: string, end: string): string =>
+    Array.from({ length: 30_000 }, (_, at) => `${word} ${at}${end}`).join("");
+  const different = at80(list("row", "\n"), list("line", "\n"));
+  expect(different).toMatch(/#1 {2}row 0\n.*#2 {2}line 0\n/s);
+  expect(different.split("\n").length).toBeLessThan(200);
+  expect(at80(list("row", "\n"), list("row", "\r\n"))).toContain("#2  has CRLF line ends");
+});
+
+test("JSON above the limit of nesting is shown as text, with the reason", () => {
+  const deep = (leaf: number): string => `${"[".repeat(10_000)}${leaf}${"]".repeat(10_000)}`;
+  expect(at80(deep(1), deep(2))).toMatch(/#1 is nested more than 256 levels.*\[1\].*\[2\]/s);
 });

@@ -131,7 +131,7 @@ test("e opens an editor: the command shows the lines that differ, and the file h
   );
   chmodSync(editor, 0o755);
   const said = await walk(["e", "", "", "q"], { EDITOR: editor });
-  expect(said).toMatch(/ {5}Title\n {2}A {2}back in 14 days\n {2}B {2}back in 30 days\n {5}end/);
+  expect(said).toMatch(/ {5}Title\n {2}A {2}back in 14 days\n {13}\^\^\n {2}B {2}back in 30 days\n {13}\^\^\n {5}end/);
   expect(said).toContain("A place is still marked");
   expect(await valueOf("page")).toBe("Title\nback in 14 days\nback in 30 days\nend\n");
 });

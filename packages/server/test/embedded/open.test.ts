@@ -152,7 +152,6 @@ test.each<[Partial<OpenOptions>, string]>([
   [{ engine: "paper" as "log" }, "engine"],
   [{ partitions: 100 }, "partitions"],
   [{ gossipInterval: "soon", listen: "127.0.0.1:0" }, "gossipInterval"],
-  [{ gossip_interval: "1s" } as object, "did you mean gossipInterval?"],
   [{ data: undefined } as object, "data is missing"],
 ])("invalid options %j are refused with a line that names the option", async (options, named) => {
   const error = await rejection(open({ data: await folder(), ...options }));
@@ -160,9 +159,9 @@ test.each<[Partial<OpenOptions>, string]>([
   expect(String(error)).toContain(named);
 });
 
-test("an option that is none of Kvorum's, and resembles none, gets a warning", async () => {
+test("an option that is none of Kvorum's gets a warning", async () => {
   const warned = once(process, "warning");
-  const node = await open({ data: await folder(), shopTitle: "Ada's" } as OpenOptions);
+  const node = await open({ data: await folder(), gossip_interval: "1s" } as OpenOptions);
   await node.close();
-  expect(String(await warned)).toContain("open() ignores shopTitle");
+  expect(String(await warned)).toContain("open() ignores gossip_interval; did you mean gossipInterval?");
 });

@@ -6,7 +6,7 @@ import {
   chosenValue,
   fieldName,
   fieldsOf,
-  parseExact,
+  parseVersions,
   withPlainLineEnds,
   type FieldChoice,
   type JsonField,
@@ -20,11 +20,20 @@ import { TextChoice } from "./text-choice.js";
 import { letter } from "./types.js";
 import { VersionHead } from "./version-head.js";
 
+/** A table of many thousand rows would keep the browser busy at each click. */
+const ROWS_AT_ONCE = 200;
+
 export function JsonChoice(props: ChoiceProps) {
-  const parsed = props.shown.siblings.map(({ value }) => parseExact(withPlainLineEnds(value)));
-  // Numbers that JavaScript would round are compared as text.
-  const values = parsed.flatMap((each) => (each.ok ? [each.value] : []));
-  return values.length === parsed.length ? <FieldTable {...props} values={values} /> : <TextChoice {...props} />;
+  const parsed = useMemo(() => parseVersions(props.shown.siblings.map(({ value }) => value)), [props.shown]);
+  if (parsed.ok) return <FieldTable {...props} values={parsed.values} />;
+  return (
+    <>
+      <p class="note">
+        Version {letter(parsed.at)} {parsed.reason}. The versions are compared as text.
+      </p>
+      <TextChoice {...props} />
+    </>
+  );
 }
 
 function FieldTable({ shown, isSaving, decide, values }: ChoiceProps & { readonly values: readonly JsonValue[] }) {
@@ -35,6 +44,7 @@ function FieldTable({ shown, isSaving, decide, values }: ChoiceProps & { readonl
   const [current, setCurrent] = useState(0);
   const [showsAll, setShowsAll] = useState(fields.length - different.length <= 6);
   const [taken, setTaken] = useState<number>();
+  const [rowsMax, setRowsMax] = useState(ROWS_AT_ONCE);
   const open = different.filter((field) => !choices.has(fieldName(field))).length;
 
   const choose = (field: JsonField, choice: FieldChoice): void =>
@@ -69,7 +79,9 @@ function FieldTable({ shown, isSaving, decide, values }: ChoiceProps & { readonl
         : choiceOfFields(fields, choices, withPlainLineEnds(siblings[0]?.value ?? ""));
     if (choice !== undefined) void decide(choice);
   };
-  const rows = showsAll ? fields : different;
+  const all = showsAll ? fields : different;
+  // The row that the arrow keys have reached is always there.
+  const rows = all.slice(0, Math.max(rowsMax, all.findIndex((field) => field === different[current]) + 1));
   return (
     <>
       <div class="scroll" tabIndex={0} role="region" aria-label="Fields of the versions">
@@ -103,6 +115,13 @@ function FieldTable({ shown, isSaving, decide, values }: ChoiceProps & { readonl
           </tbody>
         </table>
       </div>
+      {all.length > rows.length && (
+        <p>
+          <button type="button" class="link" onClick={() => setRowsMax(2 * rows.length)}>
+            Show more of {count(all.length, "field")}
+          </button>
+        </p>
+      )}
       {fields.length > different.length && (
         <button type="button" class="link" onClick={() => setShowsAll(!showsAll)}>
           {showsAll ? "Hide" : "Show"} {count(fields.length - different.length, "field")} that{" "}

@@ -1,5 +1,5 @@
 /** Texts side by side with only the differing words marked, and an editor for the result that starts from any of them. */
-import { withPlainLineEnds } from "@kvorum/core/checks";
+import { Comparer, withPlainLineEnds, type TextPart } from "@kvorum/core/checks";
 import { diffWordsWithSpace } from "diff";
 import { useMemo, useState } from "preact/hooks";
 import type { ChoiceProps } from "./conflict-detail.js";
@@ -7,13 +7,18 @@ import { SaveBar } from "./save-bar.js";
 import { letter } from "./types.js";
 import { VersionHead } from "./version-head.js";
 
-/** Texts that are longer, or differ in more words, are shown without marks: comparing them would take too long. */
-const DIFF_CHARS_MAX = 50_000;
-const DIFFERENCES_MAX = 1_000;
-
 export function TextChoice({ shown, isSaving, decide }: ChoiceProps) {
   const { siblings } = shown;
   const texts = useMemo(() => siblings.map(({ value }) => withPlainLineEnds(value)), [shown]);
+  // The first is compared with the second, all others with the first. The elements are kept, so that typing does not draw them again.
+  const marked = useMemo(() => {
+    const comparer = new Comparer(diffWordsWithSpace);
+    return texts.map((each, at) => <Words key={at} parts={comparer.parts(each, texts[at === 0 ? 1 : 0] ?? "")} />);
+  }, [texts]);
+  const isOneText = useMemo(
+    () => new Set(texts).size === 1 && new Set(siblings.map(({ value }) => value)).size > 1,
+    [texts],
+  );
   const [from, setFrom] = useState(0);
   const [text, setText] = useState(texts[0] ?? "");
   const [isTouched, setTouched] = useState(false);
@@ -25,12 +30,12 @@ export function TextChoice({ shown, isSaving, decide }: ChoiceProps) {
   const save = (): void => void decide(text === texts[from] ? { kind: "take", from } : { kind: "edit", from, text });
   return (
     <>
+      {isOneText && <p class="note">The versions differ only in their line ends or a byte order mark.</p>}
       <div class="texts">
         {siblings.map((version, at) => (
           <section key={version.dot} aria-label={`Version ${letter(at)}`}>
             <VersionHead version={version} at={at} takeAll={() => start(at)} />
-            {/* The first is compared with the second, all others with the first. */}
-            <Words of={version.value} beside={siblings[at === 0 ? 1 : 0]?.value ?? ""} />
+            {marked[at]}
           </section>
         ))}
       </div>
@@ -60,15 +65,13 @@ export function TextChoice({ shown, isSaving, decide }: ChoiceProps) {
   );
 }
 
-function Words({ of, beside }: { readonly of: string; readonly beside: string }) {
-  const parts = useMemo(() => {
-    const isShort = of.length + beside.length <= DIFF_CHARS_MAX;
-    const changes = isShort ? diffWordsWithSpace(beside, of, { maxEditLength: DIFFERENCES_MAX }) : undefined;
-    return changes?.filter(({ removed }) => !removed) ?? [{ value: of, added: false }];
-  }, [of, beside]);
+function Words({ parts }: { readonly parts: readonly TextPart[] }) {
   return (
     <p class="words">
-      {parts.map(({ value, added }, at) => (added ? <mark key={at}>{value}</mark> : <span key={at}>{value}</span>))}
+      {parts.map(
+        ({ text, differs }, at) =>
+          text !== "" && (differs ? <mark key={at}>{text}</mark> : <span key={at}>{text}</span>),
+      )}
     </p>
   );
 }

@@ -1,5 +1,5 @@
 /** How a bucket is read and written: makes a new one, or changes one. */
-import { bucketProblem, parseTtl } from "@kvorum/core/checks";
+import { bucketProblem, parseLifetime } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { go, link } from "../../app/router.js";
 import { tell } from "../../app/undo.js";
@@ -24,8 +24,9 @@ export function BucketSettings({ bucket, close, changed }: Props) {
   const submit = async (form: FormData): Promise<void> => {
     const name = bucket?.name ?? typed(form, "name");
     const life = typed(form, "ttl");
-    const seconds = life === "" ? null : parseTtl(life);
-    const problem = bucketProblem(name) ?? (seconds === undefined ? "a time is a number of seconds" : undefined);
+    const seconds = life === "" ? null : parseLifetime(life);
+    if (typeof seconds === "string") return setError(new Error(`the time ${seconds}`));
+    const problem = bucketProblem(name);
     if (problem !== undefined) return setError(new Error(problem));
     const kind = typed(form, "conflicts") === "lww" ? "lww" : "siblings";
     try {
@@ -70,8 +71,8 @@ export function BucketSettings({ bucket, close, changed }: Props) {
       <QuorumField name="r" label="A read waits for" value={r} />
       <QuorumField name="w" label="A write is on the disks of" value={w} />
       <label>
-        Seconds until a value expires; empty: it stays
-        <input name="ttl" inputMode="numeric" defaultValue={ttl === undefined ? "" : String(ttl)} />
+        Seconds until a value expires, or a time such as 30m; empty: it stays
+        <input name="ttl" defaultValue={ttl === undefined ? "" : String(ttl)} />
       </label>
       {error !== undefined && <Trouble error={error} />}
       <div class="acts">

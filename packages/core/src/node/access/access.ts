@@ -10,6 +10,7 @@ import { hashOfToken, isSameSecret, TOKEN_HASH_BYTES, tokenIdOf } from "../../ac
 import { equalBytes, Reader } from "../../base/bytes.js";
 import { fail, ok } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import { operands } from "../../base/shell.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
 import { ThrottledLog, type Log } from "../../ports/log.js";
@@ -129,7 +130,7 @@ export class Access implements AccessControl, TokenAdmin {
 
   joinProblem({ name, instance, token }: Joiner): { readonly why: string; readonly isFinal: boolean } | undefined {
     if (!this.#isRequired) return undefined;
-    const how = `\`kvorum join-token ${name}\` gives one, and --join-token takes it`;
+    const how = `\`kvorum join-token ${operands(name)}\` gives one, and --join-token takes it`;
     if (token === undefined) return { why: `this cluster admits a member only with a token: ${how}`, isFinal: true };
     const record = this.#recordOf(token);
     const isFor = record?.kind === "join" && (record.name === name || record.name === ANY_MEMBER);

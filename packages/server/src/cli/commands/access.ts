@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { Argument, type Command } from "commander";
 import { tokenIdOf } from "@kvorum/core/checks";
+import { savedText } from "../../config/typed-text.js";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, addCommand, duration, urlOf, type Cli, type ClientOptions } from "../cli.js";
 import { usageError } from "../exit.js";
@@ -55,6 +56,12 @@ function gathered(value: string, before?: string): string {
   return before === undefined ? value : `${before},${value}`;
 }
 
+function itemsOf(list: string): string[] {
+  const items = list.split(/[,\s]/).filter((item) => item !== "");
+  if (items.length > 0) return items;
+  throw usageError("--right and --bucket take names, with commas between them");
+}
+
 async function login(
   cli: Cli,
   given: string | undefined,
@@ -66,7 +73,7 @@ async function login(
     return cli.say(`no token is saved for ${printable(url)} any more`);
   }
   if (given === undefined && cli.io.stdin.isTTY === true) cli.say("paste the token, then press Enter and Ctrl-D:");
-  const text = (given ?? (await readAll(cli.io.stdin)).toString("utf8")).trim();
+  const text = (given ?? savedText(await readAll(cli.io.stdin))).trim();
   if (tokenIdOf(text) === undefined) throw usageError("this is no token: tokens begin with kvorum_");
   const path = saveToken(cli.io.env, url, text);
   cli.say(`the token for ${printable(url)} is saved in ${printable(path)}`);
@@ -80,8 +87,8 @@ async function token(cli: Cli, action: string, name: string | undefined, options
   if (options.right === undefined) throw usageError("--right is missing, such as --right read,write");
   const order = {
     name,
-    rights: options.right.split(","),
-    ...(options.bucket !== undefined && { buckets: options.bucket.split(",") }),
+    rights: itemsOf(options.right.toLowerCase()),
+    ...(options.bucket !== undefined && { buckets: itemsOf(options.bucket) }),
     ...ttlOf(options),
   };
   await cli.client(options, (api) => create(cli, api, "/v1/tokens", order, options));

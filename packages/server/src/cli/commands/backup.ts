@@ -52,7 +52,7 @@ export function addBackupCommands(program: Command, cli: Cli): void {
       wholeNumber(1, 1_000_000),
     )
     .option("--encrypt-to <key,…>", "encrypt for these public keys (kvorum backup-key)", (text: string) =>
-      text.split(","),
+      text.split(",").map((key) => key.trim()),
     )
     .option("--verify", "first read the files of earlier backups, and store damaged ones again")
     .option("--node", "only the node at --url; --to is a new folder, a data folder that needs no restore")

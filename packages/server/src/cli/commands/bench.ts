@@ -2,7 +2,8 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { BenchOptions } from "../../bench/run-bench.js";
 import type { WorkloadName } from "../../bench/workloads.js";
-import { parseDuration } from "../../config/duration.js";
+import { parseDuration } from "@kvorum/core/checks";
+import { parseSize } from "../../config/size.js";
 import { addClientCommand, urlOf, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
 import { exitCodes, usageError } from "../exit.js";
 
@@ -33,7 +34,7 @@ export function addBenchCommand(program: Command, cli: Cli): void {
         .default("a"),
     )
     .option("--records <count>", "keys, asked for with a zipfian skew of 0.99", wholeNumber(1, WHOLE_MAX), 100_000)
-    .option("--value-size <bytes>", "bytes of each value", wholeNumber(1, WHOLE_MAX), 1024)
+    .option("--value-size <bytes>", "bytes of each value, such as 100 or 4KiB", sizeOf, 1024)
     .option("--concurrency <count>", "operations in flight", wholeNumber(1, 65_536), 64)
     .option("--rate <per-second>", "operations a second, also while answers are slow", wholeNumber(1, WHOLE_MAX))
     .option("--seconds <seconds>", "how long is measured, such as 10 or 2m", secondsOf, 10)
@@ -93,8 +94,12 @@ function seedList(text: string): string[] {
   throw usageError(`--seeds is ${JSON.stringify(text)}: HOST:PORT of peer doors, with commas between them`);
 }
 
+function sizeOf(text: string): number {
+  return wholeNumber(1, WHOLE_MAX)(String(parseSize(text)));
+}
+
 function secondsOf(text: string): number {
-  const value = Number(/[a-z]$/.test(text) ? (parseDuration(text) ?? Number.NaN) / 1_000 : text);
+  const value = Number(/[a-z]$/i.test(text.trim()) ? (parseDuration(text) ?? Number.NaN) / 1_000 : text);
   if (text.trim() !== "" && Number.isFinite(value) && value >= 0) return value;
   throw new InvalidArgumentError("It is a number of seconds, or a duration such as 2m.");
 }

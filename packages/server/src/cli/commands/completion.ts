@@ -34,7 +34,7 @@ complete -o default -F _kvorum kvorum
 
 function fish(program: Command): string {
   const lines = program.commands.flatMap((command) => [
-    `complete -c kvorum -n __fish_use_subcommand -f -a ${command.name()} -d ${quotedForFish(command.description())}`,
+    `complete -c kvorum -n __fish_use_subcommand -f -a ${command.name()} -d ${quotedForFish(command.summary())}`,
     ...choicesOf(command).map(
       (word) => `complete -c kvorum -n '__fish_seen_subcommand_from ${command.name()}' -f -a ${word}`,
     ),

@@ -66,7 +66,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
   const remove = addClientCommand(
     program,
     "delete",
-    "remove what a context covers, or else what a quorum read sees now",
+    "delete a key: the versions that a quorum sees now, or with --context those of an earlier read; a concurrent write stays",
   )
     .argument("<bucket>")
     .argument("<key>")

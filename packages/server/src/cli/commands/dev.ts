@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { environmentName, settingNames, settingOf } from "../../config/settings.js";
-import { quoted } from "../../quoted.js";
+import { quoted } from "@kvorum/core/checks";
 import { addCommand, wholeNumber, type Cli } from "../cli.js";
 import {
   ChildNode,
@@ -60,7 +60,11 @@ const handedOn = settingNames.filter((name) => settingOf(name).own !== true);
 const ownVariables = settingNames.filter((name) => settingOf(name).own === true).map(environmentName);
 
 export function addDevCommand(program: Command, cli: Cli): void {
-  const dev = addCommand(program, "dev", "run a local cluster, one process per node, until Ctrl-C")
+  const dev = addCommand(
+    program,
+    "dev",
+    "run a local cluster, one process per node, until Ctrl-C; it shows warnings and errors, and with --log-level info all of the nodes' logs",
+  )
     .option("--nodes <count>", `how many nodes (default: ${NODES_DEFAULT})`, wholeNumber(1, NODES_MAX))
     .addOption(
       new Option("--processes <count>", `as --nodes, or auto: one for each core, at least ${NODES_DEFAULT}`)
@@ -87,7 +91,7 @@ export function addDevCommand(program: Command, cli: Cli): void {
 
 function countOrAuto(text: string): number | "auto" {
   try {
-    return text === "auto" ? text : wholeNumber(1, NODES_MAX)(text);
+    return text.trim().toLowerCase() === "auto" ? "auto" : wholeNumber(1, NODES_MAX)(text);
   } catch {
     throw new InvalidArgumentError(`It is auto, or a whole number from 1 to ${NODES_MAX}.`);
   }
@@ -130,7 +134,7 @@ async function runDev(cli: Cli, options: DevOptions, args: readonly string[]): P
   if (temporary !== undefined) cli.say(`data in ${temporary}, removed at the end; keep it with --data DIR`);
   mkdirSync(data, { recursive: true });
   const nodes: ChildNode[] = [];
-  const command = startCommand(cli);
+  const command = startCommand(cli, args);
   try {
     for (const plan of plansOf(options, data, args)) {
       // With --log-format json a line names its node itself, and programs read it.
@@ -174,9 +178,11 @@ export function plansOf(
  * Removes environment variables that are meant for a single node, such as KVORUM_NAME: all nodes would use the same
  * value.
  */
-function startCommand(cli: Cli): ChildNodeProcess {
+function startCommand(cli: Cli, handed: readonly string[]): ChildNodeProcess {
   const env = Object.fromEntries(Object.entries(cli.io.env).filter(([name]) => !ownVariables.includes(name)));
   delete env["KVORUM_CONFIG"];
+  // People get warnings and errors only, unless they ask for more. A program that asks for a format gets the whole log.
+  if (!handed.includes("--log-format") && !env["KVORUM_LOG_FORMAT"]) env["KVORUM_LOG_LEVEL"] ||= "warn";
   // Used only if the cluster asks for tokens, and only when it is founded.
   env["KVORUM_JOIN_TOKEN"] = `kvorum_${randomBytes(TOKEN_BYTES).toString("hex")}`;
   const [command, ...args] = cli.services.startCommand;
@@ -204,7 +210,12 @@ async function watch(cli: Cli, nodes: readonly ChildNode[], { data, stop, again 
   const addresses = nodes.map(({ plan: { name, http, peer } }) => ({ name, http, peer }));
   writeFileSync(join(data, FOUNDED), `${JSON.stringify({ nodes: addresses })}\n`);
   const lines = nodes.map(({ plan, pid }) => `${plan.name} http://${plan.http} peer ${plan.peer} pid ${pid}`);
-  await cli.print(`${lines.join("\n")}\nready\n`);
+  await cli.print(`${lines.join("\n")}\n`);
+  cli.say(`console http://${addresses[0]?.http}/console`);
+  const token = join(data, ADMIN_TOKEN);
+  if (existsSync(token))
+    cli.say(`sign in with ${cli.command("login")} --url http://${addresses[0]?.http} < ${quoted(token)}`);
+  await cli.print("ready\n");
   return await untilStopped(cli, nodes, { stop, again });
 }
 

@@ -10,6 +10,7 @@ import { CliError, exitCodes, failedError, notFoundError, usageError, type ExitC
 import { mergeFields } from "../merge-fields.js";
 import { InboxApi, type Name } from "../inbox/inbox-api.js";
 import { plural, printable } from "../output.js";
+import { keyCommand } from "../resolve-command.js";
 import { told } from "./data.js";
 
 interface ResolveOptions extends ClientOptions {
@@ -97,7 +98,7 @@ async function resolve(
     return exitCodes.done;
   }
   const context = options.context ?? envelope.context ?? "";
-  const shown = await shownOf(envelope, options);
+  const shown = await shownOf(cli, envelope, options);
   const choice = await chosen(cli, { ...envelope, siblings: shown }, options);
   if (choice === "stands") {
     if (options.json === true) await cli.printJson({ context: envelope.context, siblings: envelope.siblings.length });
@@ -140,7 +141,8 @@ async function undo(cli: Cli, api: KvorumApi, name: Name, { json }: ResolveOptio
 }
 
 /** The versions among which the person chooses. */
-async function shownOf(envelope: Envelope, { context, pick }: ResolveOptions): Promise<readonly SiblingView[]> {
+async function shownOf(cli: Cli, envelope: Envelope, options: ResolveOptions): Promise<readonly SiblingView[]> {
+  const { context, pick } = options;
   if (context === undefined) return envelope.siblings;
   const { shownWith } = await import("../shown.js");
   const shown = shownWith(context, envelope);
@@ -151,7 +153,7 @@ async function shownOf(envelope: Envelope, { context, pick }: ResolveOptions): P
   throw new CliError(exitCodes.failed, {
     type: "urn:kvorum:replaced-since",
     title: "The versions were replaced",
-    detail: `versions that came with this context were replaced since, and nothing was changed: look again with kvorum get ${envelope.bucket} ${envelope.key}`,
+    detail: `versions that came with this context were replaced since, and nothing was changed: look again with ${keyCommand(cli, "get", envelope, [], options)}`,
   });
 }
 
@@ -176,7 +178,7 @@ async function chosen(cli: Cli, envelope: Envelope, options: ResolveOptions): Pr
       ? { kind: "value", value: value ?? "", encoding: "utf8" }
       : { kind: "take", from: pick - 1 };
   }
-  if (options.merge === true) return mergeOf(siblings, options.prefer);
+  if (options.merge === true) return mergeOf(envelope, options.prefer);
   throw usageError(`${siblings.length} siblings: say how with --pick N, --value V or --merge, or run it at a terminal`);
 }
 
@@ -184,14 +186,14 @@ function cancelled(): CliError {
   return failedError("cancelled", "Cancelled", "nothing was changed");
 }
 
-function mergeOf(siblings: readonly SiblingView[], prefer: "newest" | undefined): Choice {
+function mergeOf({ bucket, key, siblings }: Envelope, prefer: "newest" | undefined): Choice {
   const merge = mergeFields(siblings, prefer ?? "none");
   if (merge.ok) return { kind: "merge", from: merge.like, text: merge.value };
   const way = merge.fields.length > 0 ? "--prefer newest, --pick N or --value V" : "--pick N or --value V";
   throw new CliError(exitCodes.siblings, {
     type: "urn:kvorum:merge-refused",
     title: "The siblings cannot be merged",
-    detail: `${merge.reason}: resolve with ${way}`,
+    detail: `${merge.fields.length > 0 ? "" : `${bucket}/${key}: `}${merge.reason}: resolve with ${way}`,
     fields: merge.fields,
   });
 }

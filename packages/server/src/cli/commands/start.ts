@@ -6,6 +6,7 @@ import { Option, type Command } from "commander";
 import type { ResolvedConfig } from "../../config/resolve-config.js";
 import type { NodeConfig } from "../../config/node-config.js";
 import { settingNames, settingOf, settings, type SettingName } from "../../config/settings.js";
+import { typedPath } from "../../config/typed-text.js";
 import { addCommand, type Cli } from "../cli.js";
 import { exitCodes, type ExitCode } from "../exit.js";
 import { printable } from "../output.js";
@@ -81,7 +82,7 @@ async function configOf(cli: Cli, command: Command): Promise<ResolvedConfig> {
   const raw = givenSettings({ flags: givenFlags(command), env: cli.io.env });
   const data = raw.get("data")?.value;
   if (!raw.has("name") && typeof data === "string") {
-    const name = await nameIn(data);
+    const name = await nameIn(typedPath(data));
     if (name !== undefined) raw.set("name", { value: name, origin: `the folder ${data}` });
   }
   return checkedConfig(raw);

@@ -5,10 +5,10 @@ import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { withPlainLineEnds, type Choice } from "@kvorum/core/checks";
+import { quoted, withPlainLineEnds, type Choice } from "@kvorum/core/checks";
 import { failedError } from "../exit.js";
 import type { Io } from "../io.js";
-import { comparedLines } from "./compare.js";
+import { comparedLines } from "../differences.js";
 import type { Conflict } from "./inbox-api.js";
 import { letterOf } from "./letters.js";
 
@@ -21,7 +21,10 @@ export async function edited(text: string, extension: string, env: Io["env"]): P
     // The value may be secret: only this user may read the file.
     await writeFile(path, text, { mode: 0o600 });
     // The variable may contain arguments, as in "code --wait".
-    const child = spawn(`${editor} "${path}"`, { shell: true, stdio: "inherit" });
+    const child = spawn(`${editor} ${process.platform === "win32" ? `"${path}"` : quoted(path)}`, {
+      shell: true,
+      stdio: "inherit",
+    });
     const [code] = (await once(child, "exit")) as [number | null];
     if (code !== 0) throw failedError("editor-failed", "The editor failed", `${editor} ended with ${code}`);
     const saved = await readFile(path);

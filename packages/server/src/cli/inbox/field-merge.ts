@@ -8,16 +8,15 @@ import {
   type FieldChoice,
   type JsonValue,
 } from "@kvorum/core/checks";
-import type { Colours } from "../output.js";
+import type { Differences } from "../differences.js";
 import type { Answers } from "./answers.js";
-import { shownField } from "./compare.js";
 import { letterOf, versionNamed } from "./letters.js";
 
 /** Returns undefined if the person enters `q` or gives no answer. The result is indented like `like`. */
 export async function mergedFields(
   values: readonly JsonValue[],
   like: string,
-  { answers, colours }: { readonly answers: Answers; readonly colours: Colours },
+  { answers, view }: { readonly answers: Answers; readonly view: Differences },
 ): Promise<Choice | undefined> {
   const fields = fieldsOf(values);
   const choices = new Map<string, FieldChoice>();
@@ -25,7 +24,7 @@ export async function mergedFields(
   const letters = values.map((_, at) => letterOf(at)).join(", ");
   for (const [place, field] of different.entries()) {
     const join = canJoin(field) ? ", j joins the lists" : "";
-    const question = `\n${shownField(field, colours)}\n  ${place + 1} of ${different.length}: take ${letters}${join}, q turns back > `;
+    const question = `\n${view.field(field)}\n  ${place + 1} of ${different.length}: take ${letters}${join}, q turns back > `;
     while (!choices.has(fieldName(field))) {
       const answer = await answers.ask(question);
       if (answer === undefined || answer === "q") return undefined;

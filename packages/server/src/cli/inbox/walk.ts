@@ -7,9 +7,10 @@ import { CliError, problemLine } from "../exit.js";
 import { ConnectionError } from "../http-client.js";
 import type { KvorumApi } from "../api.js";
 import type { Cli } from "../cli.js";
+import { widthOf } from "../io.js";
 import { coloursFor, formatTime, plural, printable, type Colours } from "../output.js";
 import { Answers } from "./answers.js";
-import { areTexts, compared, jsonValues, writersOf } from "./compare.js";
+import { areTexts, compared, dialogView, jsonValues, writersOf } from "./compare.js";
 import { draftOf, edited, resultOfDraft } from "./editor.js";
 import { mergedFields } from "./field-merge.js";
 import { InboxApi, type Conflict, type Name, type PastDecision } from "./inbox-api.js";
@@ -110,7 +111,8 @@ class Walk {
     this.cli.say(`\n${bold(titleOf(conflict))}\n${printable(reason.summary)} ${printable(reason.detail)}`);
     if (last !== undefined) this.cli.say(this.#colours.dim(decidedBefore(last)));
     if (assigned !== null) this.cli.say(`For ${printable(assigned.to)}: ${printable(assigned.note)}`);
-    this.cli.say(`\n${writersOf(conflict, this.#colours)}\n\n${compared(conflict, this.#colours)}\n`);
+    const view = dialogView(this.#colours, widthOf(this.cli.io.stderr));
+    this.cli.say(`\n${writersOf(conflict, view)}\n\n${compared(conflict, view)}\n`);
   }
 
   async #ask(conflict: Conflict): Promise<Step> {
@@ -142,7 +144,8 @@ class Walk {
   async #merge(conflict: Conflict, values: readonly unknown[]): Promise<Step> {
     const { answers } = this;
     const like = withPlainLineEnds(conflict.siblings[0]?.value ?? "");
-    const choice = await mergedFields(values, like, { answers, colours: this.#colours });
+    const view = dialogView(this.#colours, widthOf(this.cli.io.stderr));
+    const choice = await mergedFields(values, like, { answers, view });
     if (choice === undefined) return "again";
     const result = writeBack(conflict.siblings, choice);
     const text = withPlainLineEnds("value" in result ? result.value : "");

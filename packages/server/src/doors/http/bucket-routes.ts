@@ -1,6 +1,6 @@
 /** Buckets over HTTP: lists their names, reads and changes their settings, and deletes them. */
 import type { BucketChange, BucketConfig } from "@kvorum/core";
-import { parseLifetime } from "../../config/duration.js";
+import { parseLifetime } from "@kvorum/core/checks";
 import { emptyPage } from "../conflicts/empty-bucket.js";
 import { readBody } from "./body.js";
 import type { Exchange } from "./exchange.js";
@@ -88,6 +88,6 @@ function changeOf(body: Uint8Array, n: number): BucketChange {
 
 function secondsOf(ttl: string): number {
   const seconds = parseLifetime(ttl);
-  if (seconds !== undefined) return seconds;
-  throw new ProblemError("bad-parameter", `ttl: expected a duration of whole seconds, not ${JSON.stringify(ttl)}`);
+  if (typeof seconds === "number") return seconds;
+  throw new ProblemError("bad-parameter", `ttl ${seconds}`);
 }

@@ -1,6 +1,6 @@
 /** A JSON document that a client sends: read as UTF-8 and checked by its schema. */
 import type { z } from "zod";
-import { closest } from "../../config/closest.js";
+import { closest } from "@kvorum/core/checks";
 import { ProblemError } from "./problem.js";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });

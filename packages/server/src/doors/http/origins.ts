@@ -3,6 +3,7 @@
  * the requests of any page that the user has open. So `Host`, `Origin` and `Sec-Fetch-Site` are checked for every
  * request.
  */
+import { quoted } from "@kvorum/core/checks";
 import { isIP } from "node:net";
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http";
 
@@ -44,7 +45,7 @@ export class Origins {
     }
     if (origin === undefined) return this.#refusalOfSite(headers);
     if (this.#corsOrigins.has(origin.toLowerCase()) || isOwn(origin, host)) return undefined;
-    return `a web page of ${shown(origin)} sent this request; to allow that page, start the node with --cors-origin ${shown(origin)}`;
+    return `a web page of ${shown(origin)} sent this request; to allow that page, start the node with --cors-origin ${quoted(shown(origin))}`;
   }
 
   /**
@@ -121,7 +122,7 @@ function comparable(host: string): string {
 
 function unknownHost(host: string): string {
   const name = comparable(host);
-  return `this node is not known as ${shown(name)}; if that is its name, start it with --http-hosts ${shown(name)}`;
+  return `this node is not known as ${shown(name)}; if that is its name, start it with --http-hosts ${quoted(shown(name))}`;
 }
 
 /** Makes text from a header short and printable. */

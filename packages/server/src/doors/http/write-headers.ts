@@ -1,15 +1,8 @@
 /** Reads the headers of a PUT or DELETE: the context, the idempotency key, conditions, and the expiry. */
 import { isUtf8 } from "node:buffer";
 import type { IncomingHttpHeaders } from "node:http";
-import {
-  CURRENT_CONTEXT,
-  EXPIRES_WORDS,
-  TTL_WORDS,
-  expiresProblem,
-  writerProblem,
-  type PutCommand,
-} from "@kvorum/core";
-import { parseLifetime } from "../../config/duration.js";
+import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, writerProblem, type PutCommand } from "@kvorum/core";
+import { parseLifetime } from "@kvorum/core/checks";
 import type { DoorLimits } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 
@@ -89,10 +82,9 @@ export function expiryOf(headers: IncomingHttpHeaders): Pick<PutCommand, "ttlSec
     throw new ProblemError("bad-parameter", "Kvorum-TTL and Kvorum-Expires both say when the value ends: send one");
   }
   if (text === undefined) return {};
-  const ttlSeconds = typeof text === "string" ? parseLifetime(text) : undefined;
-  if (ttlSeconds !== undefined) return { ttlSeconds };
-  const detail = `Kvorum-TTL is a duration such as 30m, or ${TTL_WORDS} even if the bucket has a ttl, not ${JSON.stringify(text)}`;
-  throw new ProblemError("bad-parameter", detail);
+  const ttlSeconds = parseLifetime(String(text));
+  if (typeof ttlSeconds === "number") return { ttlSeconds };
+  throw new ProblemError("bad-parameter", `Kvorum-TTL ${ttlSeconds}`);
 }
 
 function expiresOf(text: string | readonly string[]): number {

@@ -1,6 +1,7 @@
 /** Turns the bytes of an input into text. The encoding is recognised by the content, unless the user names it. */
 import { isAscii, isUtf8 } from "node:buffer";
 import { TextDecoder } from "node:util";
+import { utf16Of } from "../../../config/typed-text.js";
 import type { BytePiece } from "./bytes.js";
 import { InputError } from "./input-error.js";
 
@@ -37,10 +38,8 @@ export class Decoder {
   }
 
   #recognise(head: Buffer): void {
-    const begin = head.toString("hex", 0, 4);
-    if (begin.startsWith("efbbbf")) return;
-    const utf16 = /^(fffe|..00..00)/.test(begin) ? "utf-16le" : /^(feff|00..00)/.test(begin) ? "utf-16be" : undefined;
-    const name = utf16 ?? this.encoding;
+    if (head.toString("hex", 0, 3) === "efbbbf") return;
+    const name = utf16Of(head) ?? this.encoding;
     if (name === undefined) this.#mayBeWindows = !/^\s*(\{|\[\s*\{)/.test(head.toString("latin1", 0, 1024));
     else if (new TextDecoder(name).encoding !== "utf-8") this.#other = new TextDecoder(name, { fatal: true });
   }

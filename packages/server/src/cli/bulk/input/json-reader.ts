@@ -1,5 +1,5 @@
 /** Makes entries of JSON records: of Kvorum's own lines, or, with `--key`, of any objects and of DynamoDB's items. */
-import { nestingProblem } from "@kvorum/core/checks";
+import { nestingProblem, quoted } from "@kvorum/core/checks";
 import { messageOf } from "../../exit.js";
 import { itemOf, type ImportEntry, type SourceItem } from "../entry.js";
 import { lineEntry, settingsOf } from "../json-lines.js";
@@ -90,7 +90,7 @@ export class JsonReader {
   /** A table has each key once. Two items with one key mean that `--key` is incomplete, and that all but one would be lost. */
   #refuseTwin(key: string, value: string, line: number): void {
     if ((this.#seen.get(key) ?? value) !== value) {
-      const advice = `if the table has a sort key, give --key ${this.#keyFields.join()},SORTKEY`;
+      const advice = `if the table has a sort key, give --key ${quoted(`${this.#keyFields.join()},SORTKEY`)}`;
       throw new InputError(
         `has a second item with the key ${JSON.stringify(key)} in line ${line}: ${advice}. The attributes are ${namesOf(this.#fields)}`,
       );

@@ -1,0 +1,91 @@
+/**
+ * Which options each call has. Plain JavaScript may pass others, from a typing mistake or from another store's API. They never stop the program, which
+ * may pass its whole configuration: each gives one warning.
+ */
+import { closest } from "@kvorum/core/checks";
+import { warn } from "../warnings.js";
+
+const CALL = "signal timeout";
+const READ = `${CALL} explain r sloppy hedge`;
+const WRITE = `${CALL} explain w sloppy context idempotencyKey ifAbsent ttl expires expireIn`;
+const DEFAULTS = "timeout hedge resolve";
+
+const names = {
+  get: `${READ} resolve writeBack`,
+  getSiblings: READ,
+  put: WRITE,
+  delete: WRITE,
+  update: `${READ} resolve w ttl expireIn`,
+  touch: `${READ} resolve w`,
+  keys: `${CALL} prefix pageSize limit`,
+  conflicts: `${CALL} limit`,
+  bucket: `${DEFAULTS} codec r w sloppy ttl`,
+  configuration: CALL,
+  configure: CALL,
+  deleteBucket: CALL,
+  connect: `${DEFAULTS} signal name token tls`,
+  openFake: DEFAULTS,
+};
+const known = new Map(Object.entries(names).map(([call, list]) => [call, list.split(" ")]));
+
+/** What other stores call our options. */
+const synonyms: readonly (readonly [RegExp, string])[] = [
+  [/^(expir|ttl|timetolive|lifetime|maxage|[ep]x$)/i, "ttl"],
+  [/^(timeout|deadline)/i, "timeout"],
+  [/^abort/i, "signal"],
+  [/^(nx|ifn|onlyif)/i, "ifAbsent"],
+  [/^(max|count|take)/i, "limit"],
+  [/^batch/i, "pageSize"],
+  [/^(startswith|match)/i, "prefix"],
+  [/^(consisten|quorum)/i, "w"],
+  [/^(consisten|quorum)/i, "r"],
+  [/^(version|etag|ifmatch)/i, "context"],
+  [/^(merge|onconflict)/i, "resolve"],
+  [/^(password|auth|apikey)/i, "token"],
+  [/^ssl/i, "tls"],
+  [/^(path|dir|folder|data)/i, "data"],
+];
+
+/** A program that passes its data as options must not fill the memory, or its log. */
+const WARNINGS_MAX = 100;
+const warned = new Set<string>();
+
+function warnOnce(about: string, advice: () => string): void {
+  if (warned.has(about) || warned.size >= WARNINGS_MAX) return;
+  warned.add(about);
+  warn("KVORUM_UNKNOWN_OPTION", about + advice());
+}
+
+export function warnOfUnknown(call: string, options: object, list: readonly string[]): void {
+  for (const name in options) {
+    if (list.includes(name) || (options as Record<string, unknown>)[name] === undefined) continue;
+    warnOnce(`${call} ignores ${name}`, () => {
+      const meant =
+        synonyms.find(([other, ours]) => other.test(name) && list.includes(ours))?.[1] ?? closest(name, list);
+      const unit = meant === "ttl" ? ", in seconds" : "";
+      const others = [...known].flatMap(([other, its]) => (its.includes(name) ? `${other}()` : []));
+      if (others.length > 0 && meant !== "ttl") return `; did you mean to give it to ${others.join(" or ")}?`;
+      return meant === undefined ? `; did you mean one of ${list.join(", ")}?` : `; did you mean ${meant}${unit}?`;
+    });
+  }
+}
+
+/** Warns of unknown options, and returns the options in our own words. */
+export function taken<T extends object>(call: keyof typeof names, options: T): T {
+  const list = known.get(call) as string[];
+  warnOfUnknown(`${call}()`, options, list);
+  const { expireIn, ttl, expires } = options as Record<string, unknown>;
+  if (expireIn === undefined || !list.includes("expireIn")) return options;
+  // Only Deno KV has this name, for milliseconds. Its look-alikes count seconds, so they are not guessed at, and the warning names the unit.
+  const isTaken = typeof expireIn === "number" && expireIn > 0 && expireIn < 1e12 && (ttl ?? expires) === undefined;
+  const how = isTaken ? "takes expireIn as milliseconds, like Deno KV" : "ignores this expireIn";
+  warnOnce(`${call}() ${how}`, () => "; did you mean ttl, in seconds?");
+  return isTaken ? { ...options, expireIn: undefined, ttl: Math.ceil(expireIn / 1000) } : options;
+}
+
+/** How many entries a list gives. A `limit` that is no count is ignored, as earlier releases ignored all. */
+export function limitOf(limit: unknown): number {
+  if (typeof limit === "number" && limit >= 0) return Math.floor(limit);
+  if (limit !== undefined) warnOnce("a list ignores this limit", () => "; did you mean a number from 0 on?");
+  return Infinity;
+}

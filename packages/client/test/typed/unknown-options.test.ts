@@ -1,0 +1,87 @@
+/** Options that plain JavaScript passes: those with one meaning work, and the others give one warning. */
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { json, resolvers, text } from "@kvorum/client";
+import { collect, fake, rejection } from "./support.js";
+
+let warnings: string[];
+beforeEach(() => {
+  warnings = [];
+  vi.spyOn(process, "emitWarning").mockImplementation((warning, about) => {
+    if ((about as { code?: string }).code === "KVORUM_UNKNOWN_OPTION") warnings.push(String(warning));
+  });
+});
+afterEach(() => void vi.restoreAllMocks());
+
+const strings = { codec: text(), resolve: resolvers.max<string>() };
+
+async function lives(options: object) {
+  const bucket = (await fake()).bucket("b", { ...strings, ...options });
+  const secondsOf = async (key: string) => {
+    const [{ expires, timestamp }] = (await bucket.getSiblings(key))!.siblings as [
+      { expires?: number; timestamp: number },
+    ];
+    return expires && Math.round((expires - timestamp) / 60_000) * 60;
+  };
+  return { bucket, secondsOf };
+}
+
+test("a bucket's ttl is the default of what it writes", async () => {
+  const { bucket, secondsOf } = await lives({ ttl: 600 });
+  await bucket.put("put", "v");
+  await bucket.update("new", () => "v");
+  await bucket.put("stays", "v", { ttl: 0 });
+  await bucket.update("stays", () => "w");
+  await bucket.put("moment", "v", { expires: Date.now() + 6_000_000 });
+  await bucket.putMany([
+    { key: "many", value: "v" },
+    { key: "own", value: "v", ttl: 1200 },
+  ]);
+  await bucket.delete("gone");
+  const keys = ["put", "new", "stays", "moment", "many", "own"];
+  expect(await Promise.all(keys.map(secondsOf))).toEqual([600, 600, undefined, 6000, 600, 1200]);
+  expect(warnings).toEqual([]);
+});
+
+test("expireIn is milliseconds, as in Deno KV; its look-alikes are not guessed at", async () => {
+  const { bucket, secondsOf } = await lives({});
+  await bucket.put("deno", "v", { expireIn: 600_000 } as object);
+  await bucket.put("other", "v", { expiresIn: 600 } as object);
+  expect([await secondsOf("deno"), await secondsOf("other")]).toEqual([600, undefined]);
+  expect(warnings).toEqual([
+    "put() takes expireIn as milliseconds, like Deno KV; did you mean ttl, in seconds?",
+    "put() ignores expiresIn; did you mean ttl, in seconds?",
+  ]);
+});
+
+test("limit ends a list, also across pages", async () => {
+  const kv = await fake();
+  const bucket = kv.bucket("b", strings);
+  for (const key of "abcdefg") await kv.injectConflict(bucket, key, ["1", "2"]);
+  const count = async (options: object) => (await collect(bucket.keys(options))).length;
+  expect([await count({ limit: 5, pageSize: 2 }), await count({ limit: 0 }), await count({ limit: 99 })]).toEqual([
+    5, 0, 7,
+  ]);
+  expect(await collect(kv.conflicts({ limit: 3 }))).toHaveLength(3);
+  expect([await count({ limit: "few" }), warnings.length]).toEqual([7, 1]);
+});
+
+test("an unknown option gives one warning, and the call goes on", async () => {
+  const kv = await fake();
+  const bucket = kv.bucket("b", { codec: json<number>({ bigInt: true } as object), resolver: 1 } as never);
+  for (const key of "ab") await bucket.put(key, 1, { tiemout: 5, nothing: undefined } as object);
+  expect(await bucket.get("a", { prefix: "a" } as object)).toBeDefined();
+  expect(warnings).toEqual([
+    "the codec ignores bigInt; did you mean bigint?",
+    "bucket() ignores resolver; did you mean resolve?",
+    "put() ignores tiemout; did you mean timeout?",
+    "get() ignores prefix; did you mean to give it to keys()?",
+  ]);
+});
+
+test("a merge refuses JSON above the limit of nesting, and names the key", async () => {
+  const kv = await fake();
+  const deep = (leaf: number) => `${'{"a":'.repeat(3000)}${leaf}${"}".repeat(3000)}`;
+  await kv.injectConflict(kv.bucket("b", strings), "deep", [deep(1), deep(2)]);
+  const error = await rejection(kv.bucket("b", { codec: json<object>(), resolve: resolvers.fields() }).get("deep"));
+  expect(String(error)).toMatch(/b\/deep.*nested more than 256 levels/);
+});

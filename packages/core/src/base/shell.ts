@@ -1,0 +1,35 @@
+/** Writes the arguments of a printed command so that it stays on one line, and means the same in every POSIX shell. */
+
+/** C0 and C1 controls, and marks that reverse or hide text: what could steer a terminal or deceive its reader. */
+// oxlint-disable-next-line no-control-regex -- they are what is looked for
+export const UNPRINTABLE = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g;
+
+/** `$(…)` drops line feeds at its end. A shell starts with a space, a tab and a line feed in IFS. */
+const LINE_FEED = '"${IFS#??}"';
+
+/** One argument. It can't contain NUL, which the system passes to no program. */
+export function quoted(argument: string): string {
+  // zsh expands a word that begins with `=`.
+  if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(argument)) return argument;
+  if (argument.search(UNPRINTABLE) === -1) return `'${argument.replaceAll("'", "'\\''")}'`;
+  // Not `$'…'`, which dash does not know.
+  let end = argument.length;
+  while (argument[end - 1] === "\n") end--;
+  const format = argument
+    .slice(0, end)
+    .replace(/^-|[\\%'"`$!()]/g, octal)
+    .replace(UNPRINTABLE, octal);
+  return `"$(printf '${format}')"${LINE_FEED.repeat(argument.length - end)}`;
+}
+
+/** The last arguments of a command. If one of them looks like an option, they follow `--`. */
+export function operands(...names: readonly string[]): string {
+  return [...(names.some((name) => name.startsWith("-")) ? ["--"] : []), ...names.map(quoted)].join(" ");
+}
+
+/** The UTF-8 of a character below U+10000, as the escapes of `printf`. */
+function octal(character: string): string {
+  const code = character.charCodeAt(0);
+  const bytes = code < 0x80 ? [code.toString(16)] : encodeURIComponent(character).split("%").slice(1);
+  return bytes.map((hex) => `\\${Number.parseInt(hex, 16).toString(8).padStart(3, "0")}`).join("");
+}

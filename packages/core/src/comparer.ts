@@ -1,0 +1,80 @@
+/**
+ * Bounds the work of comparing versions, in the console and at a terminal. The time of a diff grows with the length of the texts times the number of
+ * their differences, so all comparisons of one conflict share a budget. When it is used up, what lies between the first and the last difference counts as
+ * one.
+ */
+
+/** As the `diff` package gives it. */
+export interface Change {
+  readonly value: string;
+  readonly added: boolean;
+  readonly removed: boolean;
+  readonly count?: number;
+}
+export type Diff = (old: string, now: string, bounds: { maxEditLength: number }) => readonly Change[] | undefined;
+
+/** A piece of a text. One that differs is empty where only the other text has something. */
+export interface TextPart {
+  readonly text: string;
+  readonly differs: boolean;
+}
+
+const STEPS = 100_000_000;
+const EDITS_MAX = 1_000;
+/** What each pair of differences costs, and each piece that a text is split into, in steps. */
+const PAIR_STEPS = 20;
+const SPLIT_STEPS = 20;
+
+export class Comparer {
+  #steps = STEPS;
+
+  constructor(readonly diffWords: Diff) {}
+
+  /** `text` in pieces, of which those differ that `beside` lacks. */
+  parts(text: string, beside: string): readonly TextPart[] {
+    if (text === beside) return [{ text, differs: false }];
+    const [head, tail] = equalEnds(text, beside);
+    const [own, other] = [text.slice(head, text.length - tail), beside.slice(head, beside.length - tail)];
+    return [
+      { text: text.slice(0, head), differs: false },
+      ...this.changes(this.diffWords, other, own, own.length + other.length).map(({ value, added, removed }) => ({
+        text: removed ? "" : value,
+        differs: added || removed,
+      })),
+      { text: text.slice(text.length - tail), differs: false },
+    ];
+  }
+
+  /** `pieces`: into how many `diff` splits both texts, at most. */
+  changes(diff: Diff, old: string, now: string, pieces: number): readonly Change[] {
+    // Half of what is left, so that later comparisons get their share.
+    const affordable = Math.floor((this.#steps / 2 - pieces * SPLIT_STEPS) / (pieces + EDITS_MAX * PAIR_STEPS));
+    const bound = Math.min(EDITS_MAX, affordable);
+    const found = bound > 0 ? diff(old, now, { maxEditLength: bound }) : undefined;
+    const edits =
+      found?.reduce((sum, { added, removed, count = 1 }) => sum + (added || removed ? count : 0), 0) ?? bound;
+    if (bound > 0) this.#steps -= pieces * SPLIT_STEPS + edits * (pieces + edits * PAIR_STEPS);
+    return (
+      found ?? [
+        { value: old, added: false, removed: true },
+        { value: now, added: true, removed: false },
+      ]
+    );
+  }
+}
+
+const WORD_CHARS_MAX = 30;
+const OF_WORD = /[\p{L}\p{N}\p{M}]/u;
+
+/** How many characters are equal at the beginning and at the end, without a part of a word or half a surrogate pair. */
+function equalEnds(a: string, b: string): [head: number, tail: number] {
+  const shorter = Math.min(a.length, b.length);
+  let [head, tail] = [0, 0];
+  while (head < shorter && a[head] === b[head]) head++;
+  for (let n = 0; n < WORD_CHARS_MAX && head > 0 && OF_WORD.test(a.charAt(head - 1)); n++) head--;
+  if (/[\ud800-\udbff]/.test(a.charAt(head - 1))) head--;
+  while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
+  for (let n = 0; n < WORD_CHARS_MAX && tail > 0 && OF_WORD.test(a.charAt(a.length - tail)); n++) tail--;
+  if (/[\udc00-\udfff]/.test(a.charAt(a.length - tail))) tail--;
+  return [head, tail];
+}

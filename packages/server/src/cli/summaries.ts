@@ -1,0 +1,77 @@
+/** The line of each command in `kvorum --help`, and the words by which other programs know it. */
+import { closest } from "@kvorum/core/checks";
+
+export const summaries: Readonly<Record<string, string>> = {
+  dev: "run a local cluster",
+  start: "run one node",
+  config: "show a node's settings",
+  put: "write a value",
+  get: "read a value",
+  delete: "delete a key",
+  keys: "list a bucket's keys",
+  entries: "list a bucket's keys and values",
+  buckets: "list the buckets",
+  bucket: "show, configure or delete a bucket",
+  history: "show or restore overwritten values",
+  import: "load a file or a folder into a bucket",
+  export: "write a bucket as JSON lines",
+  conflicts: "list the keys that have several versions",
+  resolve: "choose or merge a key's versions",
+  explain: "show what each replica holds of a key",
+  status: "show the cluster at a glance",
+  health: "check whether a node takes requests",
+  members: "list the members",
+  ring: "show which members hold which data",
+  hot: "list the busiest keys",
+  risk: "show what could be lost now",
+  repair: "compare and mend the replicas",
+  plan: "show what a change of members would move",
+  leave: "move a member's data away, and stop it",
+  remove: "remove a dead member",
+  login: "save a token for later commands",
+  token: "create, list or revoke tokens",
+  "join-token": "create a token for a new member",
+  certs: "create TLS certificates",
+  backup: "back up a running cluster",
+  backups: "list backups",
+  "backup-key": "create a key for encrypted backups",
+  restore: "restore a backup",
+  check: "check a data folder for damage",
+  reinstate: "let a copied data folder start again",
+  bench: "measure throughput and latency",
+  completion: "print a script for shell completion",
+};
+
+const otherWords: Readonly<Record<string, string>> = {
+  dev: "demo local up",
+  start: "run serve server",
+  config: "settings env",
+  put: "set add insert write store save update create",
+  get: "cat read show fetch view",
+  delete: "del rm unset erase",
+  keys: "ls list dir scan",
+  entries: "values items",
+  buckets: "tables collections databases namespaces",
+  bucket: "drop truncate configure",
+  import: "load upload",
+  export: "dump download",
+  conflicts: "siblings diff",
+  resolve: "merge undo",
+  status: "info stats cluster",
+  health: "ping ready",
+  members: "nodes peers",
+  hot: "top",
+  leave: "decommission drain",
+  login: "logout signin auth",
+  backup: "snapshot",
+  restore: "recover",
+  check: "fsck verify",
+  bench: "benchmark",
+  "--version": "version",
+};
+
+/** The command that a person probably meant by a word that is none. */
+export function meantCommand(word: string): string | undefined {
+  const known = Object.entries(otherWords).find(([, words]) => words.split(" ").includes(word.toLowerCase()));
+  return known?.[0] ?? closest(word, [...Object.keys(summaries), "help"]);
+}
