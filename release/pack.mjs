@@ -1,53 +1,56 @@
 /**
- * `npm run pack`: packs the packages that are published into the folder packs/. `npm install` takes them from there into any project, and the release
- * publishes them.
+ * `npm run pack`: packs `kvorum` and `@kvorum/client` into packs/, or the folder given. `npm install` takes either tarball from there into any project, and the
+ * release publishes them.
  */
 import { spawnSync } from "node:child_process";
-import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { carryNeeded, copyPackage, neededBy, root, workspaces } from "./carry.mjs";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
+export const published = workspaces.filter(({ manifest }) => manifest.private !== true);
 
-const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+/** The name that npm gives to the tarball of a package. */
+export const tarballOf = ({ name, version }) => `${name.replace("@", "").replace("/", "-")}-${version}.tgz`;
 
-/** The folders and manifests of the packages that are published. Each comes after those that it needs. */
-export function publishedPackages() {
-  return manifestOf(root)
-    .workspaces.map((folder) => ({ folder: join(root, folder), manifest: manifestOf(join(root, folder)) }))
-    .filter(({ manifest }) => manifest.private !== true);
+/** Writes a package into the folder `to` as users get it: it carries our other packages, and depends on what these need. */
+async function assemble(workspace, to) {
+  const { folder, manifest } = workspace;
+  const carried = neededBy(workspace).map((each) => each.manifest);
+  const dependencies = Object.assign({}, ...[...carried, manifest].map((each) => each.dependencies));
+  for (const { name } of carried) delete dependencies[name];
+  // npm signs where a package was built only if its manifest names the repository, which a build on GitHub knows.
+  const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name } = process.env;
+  const repository = name && { type: "git", url: `git+${server}/${name}.git`, directory: relative(root, folder) };
+  const files = ["shared", ...manifest.files];
+  await copyPackage(workspace, to, { files, dependencies, devDependencies: undefined, repository });
+  // npm manages the `node_modules` at the top of a package, and would remove from it what no manifest asks for.
+  await carryNeeded(workspace, join(to, "dist/node_modules"));
+  copyFileSync(join(folder, "README.md"), join(to, "README.md"));
+  copyFileSync(join(root, "LICENSE"), join(to, "LICENSE"));
 }
 
-/**
- * Packs them into `destination`. Returns what npm says of each, with the `path` of the tarball.
- * npm signs where a package was built only if its manifest names the repository, which a build on GitHub knows.
- */
-export function pack(destination) {
+/** Packs the published packages into `destination`, and returns the paths of the tarballs. */
+async function pack(destination) {
   const work = mkdtempSync(join(tmpdir(), "kvorum-pack-"));
   try {
-    const copies = publishedPackages().map(({ folder, manifest }) => {
-      const copy = join(work, manifest.name.replace("/", "-"));
-      cpSync(folder, copy, { recursive: true, filter: (path) => !path.endsWith("node_modules") });
-      copyFileSync(join(root, "LICENSE"), join(copy, "LICENSE"));
-      const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name } = process.env;
-      const repository = { type: "git", url: `git+${server}/${name}.git`, directory: relative(root, folder) };
-      if (name !== undefined)
-        writeFileSync(join(copy, "package.json"), JSON.stringify({ ...manifest, repository }, null, 2));
-      return copy;
-    });
+    const copies = published.map((_, at) => join(work, String(at)));
+    for (const [at, workspace] of published.entries()) await assemble(workspace, copies[at]);
     mkdirSync(destination, { recursive: true });
-    const args = ["pack", "--json", "--ignore-scripts", "--pack-destination", resolve(destination), ...copies];
-    const { status, stdout, stderr } = spawnSync("npm", args, { cwd: work, encoding: "utf8", maxBuffer: 1 << 28 });
-    if (status !== 0) throw new Error(`npm pack ended with ${status}\n${stdout}\n${stderr}`);
-    return JSON.parse(stdout).map((packed) => ({ ...packed, path: join(destination, packed.filename) }));
+    const args = ["pack", "--loglevel=error", "--ignore-scripts", "--pack-destination", destination, ...copies];
+    const { status, error, stderr } = spawnSync("npm", args, { cwd: work, encoding: "utf8" });
+    if (status !== 0) throw new Error(`npm pack ended with ${status ?? error}\n${stderr}`);
+    return published.map(({ manifest }) => join(destination, tarballOf(manifest)));
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const folder = join(root, "packs");
-  rmSync(folder, { recursive: true, force: true });
-  for (const { path, size } of pack(folder)) console.log(`${relative(root, path)}  ${Math.round(size / 1024)} kB`);
+  const [, , folder] = process.argv;
+  if (folder === undefined) rmSync(join(root, "packs"), { recursive: true, force: true });
+  for (const path of await pack(resolve(folder ?? join(root, "packs")))) {
+    console.log(`${relative(".", path)}  ${Math.round(statSync(path).size / 1024)} kB`);
+  }
 }

@@ -27,7 +27,7 @@ const isAfter = (one, other) => {
   return place === undefined ? one !== other && other.includes("-") : parts(one)[place] > parts(other)[place];
 };
 
-const folders = JSON.parse(read("package.json")).workspaces;
+const folders = ["", ...JSON.parse(read("package.json")).workspaces];
 const manifests = new Map(folders.map((folder) => [folder, JSON.parse(read(join(folder, "package.json")))]));
 const names = new Set([...manifests.values()].map(({ name }) => name));
 const [{ version: current }] = manifests.values();
@@ -55,7 +55,7 @@ function renewed(manifest) {
 for (const [folder, manifest] of manifests) writeJson(join(folder, "package.json"), renewed(manifest));
 const lock = JSON.parse(read("package-lock.json"));
 for (const folder of folders) lock.packages[folder] = renewed(lock.packages[folder]);
-writeJson("package-lock.json", lock);
+writeJson("package-lock.json", { ...lock, version });
 if (existsSync(CHART)) {
   const chart = read(CHART).replace(/^version: .*$/m, `version: ${version}`);
   writeFileSync(CHART, chart.replace(/^appVersion: .*$/m, `appVersion: ${version}`));

@@ -1,4 +1,4 @@
-/** A program that uses the client alone, without the types of Node.js; check.mjs compiles it beside program.ts. */
+/** A program that uses the client alone, without the types of Node.js; packages.test.ts compiles it beside program.ts. */
 import { connect, json, resolvers } from "@kvorum/client";
 
 const kv = await connect("127.0.0.1:7401");

@@ -1,34 +1,182 @@
-/** The packages as a user gets them: packed, installed into an empty project, and within their size limits (`npm run packages`, `npm run size`). */
-import { spawnSync } from "node:child_process";
+/**
+ * Kvorum as a user gets it: installed from a git URL and from the tarballs into empty projects. It needs the npm registry, or what `npm ci` has left in npm's
+ * cache. The long form (`npm run packages`) adds `-g`, `npx`, other versions of npm, Node.js and TypeScript, publint and attw.
+ */
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { expect, it } from "vitest";
+import { promisify } from "node:util";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { count } from "../../packages/core/test/counts.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-
-function run(command: string, args: readonly string[]): string {
-  const { status, stdout, stderr } = spawnSync(command, args, { cwd: root, encoding: "utf8" });
-  expect(status, `${stdout}\n${stderr}`).toBe(0);
-  return stdout;
-}
-
-const here = process.versions.node.split(".")[0] as string;
+const read = (...path: string[]): string => readFileSync(join(...path), "utf8");
+const tool = (name: string): string => join(root, "node_modules/.bin", name);
+const { version } = JSON.parse(read(root, "package.json")) as { version: string };
 const isLong = count(0, 1) === 1;
-const nodes = isLong ? ["20", "22", "24", "26"] : [here];
+/** An installation from git fetches the tools and builds everything. */
+const timeout = 30 * 60_000;
 
-it(`packed tarballs work in an empty project on Node ${nodes.join(", ")}, under both module resolutions`, () => {
-  const said = run(process.execPath, [
-    "test/packages/check.mjs",
-    "--node",
-    nodes.join(),
-    ...(isLong ? [] : ["--quick"]),
-  ]);
-  for (const node of nodes) expect(said).toContain(`works on Node v${node}.`);
-  for (const resolution of ["nodenext", "bundler"]) expect(said).toContain(`moduleResolution ${resolution}: fine`);
+const work = mkdtempSync(join(tmpdir(), "kvorum-packages-"));
+/** The registry for the names `@kvorum/*`, which no installation may ask for. */
+const asked: string[] = [];
+const registry = createServer((request, response) => {
+  asked.push(String(request.url));
+  response.writeHead(404).end("{}");
+});
+beforeAll(() => once(registry.listen(0, "127.0.0.1"), "listening"));
+afterEach(() => expect(asked.splice(0)).toEqual([]));
+afterAll(() => {
+  registry.close();
+  rmSync(work, { recursive: true, force: true });
 });
 
-it("the client stays within its size limit", () => {
-  const sizes = JSON.parse(run("node_modules/.bin/size-limit", ["--json"])) as { name: string; size: number }[];
+async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
+  // `npm test` has put the checkout's programs on the path, and a user has none of them.
+  const path = String(process.env["PATH"]).split(":");
+  const env = {
+    ...process.env,
+    PATH: path.filter((folder) => !folder.endsWith("node_modules/.bin")).join(":"),
+    "npm_config_@kvorum:registry": `http://127.0.0.1:${(registry.address() as AddressInfo).port}/`,
+    npm_config_prefer_offline: "true",
+    npm_config_audit: "false",
+    npm_config_allow_git: "all",
+  };
+  const ended = await promisify(execFile)(command, args, { cwd, env }).catch((error: Error & { stdout: string }) => {
+    throw new Error(`${error.message}\n${error.stdout}`);
+  });
+  return ended.stdout;
+}
+
+async function projectWith(...packages: string[]): Promise<string> {
+  const project = mkdtempSync(join(work, "project-"));
+  writeFileSync(join(project, "package.json"), '{ "type": "module" }');
+  await run(project, "npm", "install", ...packages);
+  expect(read(project, "package-lock.json")).not.toContain("hasInstallScript");
+  return project;
+}
+
+/** Copies a program of this folder into a project, where it imports the client from the package `client`. */
+function copyProgram(project: string, file: string, client: string): string {
+  writeFileSync(join(project, file), read(root, "test/packages", file).replaceAll('"@kvorum/client', `"${client}`));
+  return file;
+}
+
+async function compile(project: string, file: string, types: string, compiler = "tsc"): Promise<void> {
+  const flags = ["--strict", "--noEmit", "--target", "es2022", "--skipDefaultLibCheck", "--types", types];
+  const typeRoots = ["--typeRoots", join(root, "node_modules/@types")];
+  // `preserve` resolves modules as bundlers do.
+  for (const module of isLong ? ["nodenext", "preserve"] : ["nodenext"]) {
+    await run(project, tool(compiler), ...flags, ...typeRoots, "--module", module, file);
+  }
+}
+
+/** The command, the types, and a program with an embedded node, a cluster of `nodes` processes and its console. */
+async function expectWorking(project: string, client: string, nodes: number): Promise<void> {
+  expect(await run(project, "npx", "--no", "--", "kvorum", "--version")).toContain(version);
+  await compile(project, copyProgram(project, "program.ts", client), "node");
+  const smoke = copyProgram(project, "smoke.mjs", client);
+  expect(await run(project, process.execPath, smoke, String(nodes))).toContain("works on Node");
+}
+
+describe("from a git URL", { timeout }, () => {
+  const repository = join(work, "kvorum.git");
+  const url = `git+file://${repository}`;
+  // The files as they are now, committed or not.
+  beforeAll(async () => {
+    await run(work, "git", "init", "--quiet", "--bare", repository);
+    const git = ["--git-dir", repository, "--work-tree", root, "-c", "user.name=test", "-c", "user.email=test@test"];
+    await run(root, "git", ...git, "add", "--all");
+    await run(root, "git", ...git, "commit", "--quiet", "--no-gpg-sign", "--no-verify", "--message", "All files");
+  });
+
+  it("a project gets the command, the console and the library", async () => {
+    const project = await projectWith(url);
+    await expectWorking(project, "kvorum", 3);
+    expect(existsSync(join(project, "node_modules/kvorum/packages/node_modules/@aws-sdk/client-s3"))).toBe(true);
+  });
+
+  it.runIf(isLong)("-g gives the command", async () => {
+    const prefix = join(work, "global");
+    mkdirSync(join(prefix, "lib"), { recursive: true });
+    await run(work, "npm", "install", "-g", "--prefix", prefix, url);
+    expect(await run(work, join(prefix, "bin/kvorum"), "certs", "init", "--help")).toContain("certs init");
+  });
+
+  it.runIf(isLong)("npx runs the command", async () => {
+    expect(await run(work, "npx", "--yes", url, "--version")).toContain(version);
+  });
+});
+
+describe("from a tarball", { timeout }, () => {
+  const kvorum = join(work, `kvorum-${version}.tgz`);
+  const client = join(work, `kvorum-client-${version}.tgz`);
+  beforeAll(() => run(root, "npm", "run", "pack", "--", work));
+
+  it("kvorum works alone, and shares its classes and types with a client beside it", async () => {
+    const project = await projectWith(kvorum);
+    await expectWorking(project, "kvorum", 2);
+    await run(project, "npm", "install", client);
+    await expectWorking(project, "@kvorum/client", 1);
+    if (isLong) await compile(project, "program.ts", "node", "tsc6");
+    // The program above loads the client first.
+    const otherOrder =
+      'if (require("kvorum").KvorumError === require("@kvorum/client").KvorumError) console.log("same")';
+    expect(await run(project, process.execPath, "--eval", otherOrder)).toBe("same\n");
+
+    for (const node of isLong ? [20, 22, 24, 26] : []) {
+      const name = `node-${process.platform}-${process.arch}`;
+      const program = join(await projectWith(`${name}@${node}`), "node_modules", name, "bin/node");
+      expect(await run(project, program, "smoke.mjs")).toContain(`works on Node v${node}.`);
+    }
+  });
+
+  it("the client works alone", async () => {
+    const project = await projectWith(client);
+    await compile(project, copyProgram(project, "client-only.ts", "@kvorum/client"), "");
+    const program = `import { json } from "@kvorum/client"; import { openFake } from "@kvorum/client/testing";
+      const bucket = (await openFake()).bucket("b", { codec: json() });
+      await bucket.put("k", 7);
+      console.log((await bucket.get("k")).siblings[0].value);`;
+    expect(await run(project, process.execPath, "--input-type=module", "--eval", program)).toBe("7\n");
+  });
+
+  it("both have their readme and licence, and no leftovers of the build", async () => {
+    for (const tarball of [kvorum, client]) {
+      const files = (await run(work, "tar", "-tzf", tarball)).split("\n");
+      expect(files).toEqual(expect.arrayContaining(["package/README.md", "package/LICENSE"]));
+      expect(files.filter((file) => /tsbuildinfo|\.test\.|kvorum\.mjs/.test(file))).toEqual([]);
+    }
+  });
+
+  it.runIf(isLong).each([kvorum, client])("publint and attw find no mistake in the exports of %s", async (tarball) => {
+    await run(root, tool("publint"), "--strict", tarball);
+    await run(root, tool("attw"), "--profile", "esm-only", "--no-emoji", tarball);
+  });
+
+  it.runIf(isLong).each([10, 11, 12])("npm %i packs them too", async (npm) => {
+    const name = `node-${process.platform}-${process.arch}`;
+    const tools = join(await projectWith(`npm@${npm}`, `${name}@24`), "node_modules");
+    const path = [join(tools, name, "bin"), join(tools, ".bin"), process.env["PATH"]].join(":");
+    await run(root, "env", `PATH=${path}`, "npm", "run", "pack", "--", tools);
+    expect(statSync(join(tools, `kvorum-${version}.tgz`)).size / statSync(kvorum).size).toBeCloseTo(1, 1);
+  });
+});
+
+it("npx kvorum in the checkout builds nothing", async () => {
+  const built = (): number => statSync(join(root, "packages/server/dist/bundle/main.js")).mtimeMs;
+  const before = built();
+  expect(await run(root, "npx", "kvorum", "--version")).toContain(version);
+  expect(built()).toBe(before);
+});
+
+it("the client stays within its size limit", async () => {
+  const sizes = JSON.parse(await run(root, tool("size-limit"), "--json")) as { name: string; size: number }[];
   expect(sizes).toHaveLength(2);
   console.log(sizes.map(({ name, size }) => `${name}: ${(size / 1000).toFixed(1)} kB`).join("\n"));
 });

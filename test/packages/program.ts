@@ -1,4 +1,4 @@
-/** A user's program; check.mjs compiles it with `tsc --strict` in an empty project against the packed packages. */
+/** A user's program; packages.test.ts compiles it with `tsc --strict` in an empty project against the packed packages. */
 import { connect, json, resolvers, union, type Bucket, type Resolved, type Siblings } from "@kvorum/client";
 import { checkResolver, openFake } from "@kvorum/client/testing";
 import { open } from "kvorum";

@@ -1,4 +1,4 @@
-/** A release: the new version everywhere, the steps of the workflow with a registry of the test, and the packages installed from a checkout. */
+/** A release: the new version everywhere, and the steps of the workflow with a registry of the test. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -67,7 +67,7 @@ it("npm run release gives all packages one version, and the changelog a heading"
   const before = versionOf(folder, "packages/core");
   for (const version of ["", "next", String(before), "0.0.9"]) expect((await release(version)).status).toBe(1);
   expect((await release("9.1.0")).said).toContain("git tag v9.1.0");
-  for (const each of workspaces) expect(versionOf(folder, each)).toBe("9.1.0");
+  for (const each of [".", ...workspaces]) expect(versionOf(folder, each)).toBe("9.1.0");
   expect(read(folder, "packages/server/package.json")).toContain('"@kvorum/client": "9.1.0"');
   expect(JSON.parse(read(folder, "package-lock.json")).packages["packages/client"]).toMatchObject({
     version: "9.1.0",
@@ -110,31 +110,14 @@ it("the steps of the workflow publish all packages, also if the first attempt fa
   expect((await step("compare the tag with the version")).status).toBe(0);
   expect((await step("compare the tag with the version", { GITHUB_REF_NAME: "v0.0.1" })).status).toBe(1);
   expect((await step("pack")).status).toBe(0);
-  const refused = new Set(["@kvorum/client"]);
+  const refused = new Set(["kvorum"]);
   const { env, uploads } = await startRegistry(refused);
   expect((await step("publish", env)).status).toBe(1);
-  const names = ["@kvorum/core", "@kvorum/store", "@kvorum/client", "kvorum"];
+  const names = ["@kvorum/client", "kvorum"];
   const published = names.map((name) => `${name}/${version}`);
-  expect(uploads).toEqual(published.slice(0, 2));
+  expect(uploads).toEqual(published.slice(0, 1));
   refused.clear();
   const { status, said } = await step("publish", env);
   expect(status, said).toBe(0);
   expect(uploads).toEqual(published);
-});
-
-it("the two lines of the README install the packages from a checkout", async () => {
-  const [, block = ""] = /```sh\n(npm run pack[\s\S]*?)```/.exec(read(root, "README.md")) ?? [];
-  const [pack = "", install = ""] = block.split("\n");
-  expect((await run(pack, root)).status).toBe(0);
-  const project = join(folder, "project");
-  mkdirSync(project);
-  writeFileSync(join(project, "package.json"), '{ "type": "module" }');
-  const installed = await run(install.replace("../kvorum", root), project, { npm_config_prefer_offline: "true" });
-  expect(installed.status, installed.said).toBe(0);
-  expect(installed.said).not.toContain("EBADENGINE");
-  const program =
-    'import { open } from "kvorum"; import { connect } from "@kvorum/client"; console.log(typeof open, typeof connect);';
-  expect((await run(`node -e '${program}' --input-type module; npx kvorum --version`, project)).said).toContain(
-    "function function",
-  );
 });

@@ -1,11 +1,11 @@
-/** Runs the packed packages in an empty project on every supported Node.js, with the given number of nodes; started by check.mjs. */
+/** Runs the packed packages in an empty project on every supported Node.js, with the given number of nodes; started by packages.test.ts. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { createRequire } from "node:module";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { bytes, ConflictError, connect, json, msgpack, resolvers, text, union } from "@kvorum/client";
+import { bytes, ConflictError, connect, json, msgpack, resolvers, text, union, ValidationError } from "@kvorum/client";
 import { checkResolver, openFake } from "@kvorum/client/testing";
 import { connect as same, open } from "kvorum";
 import { startCluster } from "kvorum/testing";
@@ -23,11 +23,12 @@ const data = mkdtempSync(join(tmpdir(), "kvorum-packed-"));
 const node = await open({ data });
 await node.bucket("blobs", { codec: bytes() }).put("k", new Uint8Array([1]));
 await node.bucket("events", { codec: msgpack() }).put("k", { at: new Date(0) });
+await assert.rejects(node.bucket("blobs", { codec: bytes() }).get(""), ValidationError);
 await node.close();
 rmSync(data, { recursive: true });
 
 const lmdb = ["start", "--name", "n1", "--data", data, "--engine", "lmdb"];
-const refused = spawnSync(process.execPath, ["node_modules/kvorum/bin/kvorum.js", ...lmdb], { encoding: "utf8" });
+const refused = spawnSync(process.execPath, ["node_modules/.bin/kvorum", ...lmdb], { encoding: "utf8" });
 assert.equal(refused.status, 2, refused.stderr);
 assert.match(
   refused.stderr,
@@ -44,6 +45,10 @@ const carts = kv.bucket("carts", {
 });
 await carts.update("alice", (cart) => ({ items: [...(cart?.items ?? []), "book"] }));
 assert.deepEqual((await carts.get("alice"))?.value, { items: ["book"] });
+const page = await (await fetch(cluster.urls[0])).text();
+const script = await fetch(new URL(/<script[^>]* src="([^"]+)"/.exec(page)[1], cluster.urls[0]));
+assert.match(script.headers.get("content-type"), /javascript/, "the console is in the package");
+await script.arrayBuffer();
 await kv.close();
 await cluster.close();
 

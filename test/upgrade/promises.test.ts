@@ -41,7 +41,7 @@ describe.each(releases)("the programs of %s", (release) => {
   let cluster: LocalCluster;
   beforeAll(async () => {
     copyFileSync(new URL(`programs/${release}.ts`, import.meta.url), join(programs, "uses.ts"));
-    // One part expects an installation without LMDB, which this checkout has. test/packages/check.mjs tests that.
+    // One part expects an installation without LMDB, which this checkout has. test/packages tests that.
     const smoke = join(programs, "smoke.mjs");
     writeFileSync(smoke, readFileSync(smoke, "utf8").replace(/^const lmdb = .*?\n\n/ms, ""));
     const sources = readdirSync(programs).filter((file) => file.endsWith(".ts"));

@@ -11,6 +11,7 @@ import { HOLDER_FILE } from "./holder.js";
 import { lockFolder } from "./lock.js";
 import { judgeMount } from "./mount.js";
 import { PRIVATE_FOLDER } from "./private.js";
+import { refuseWindows } from "./refuse-windows.js";
 import { syncFolder } from "./sync-folder.js";
 
 export interface DataFolderOptions {
@@ -38,6 +39,7 @@ export interface DataFolder {
  * folder is not changed in these cases.
  */
 export async function openDataFolder(path: string, options: DataFolderOptions): Promise<DataFolder> {
+  refuseWindows();
   const folder = resolve(path);
   try {
     await makeFolder(folder);

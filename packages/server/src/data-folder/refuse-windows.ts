@@ -1,0 +1,8 @@
+/** Windows can't flush a folder, so a new file of the log might be gone after a power cut, with writes that were acknowledged. */
+import { DataFolderError } from "./errors.js";
+
+/** @throws DataFolderError on Windows, where clients work and nodes do not */
+export function refuseWindows(): void {
+  if (process.platform !== "win32") return;
+  throw new DataFolderError("a node and its data folder need Linux or macOS; on Windows, WSL");
+}

@@ -1,0 +1,79 @@
+/**
+ * Copies our own packages into one that users install, so that npm need not ask a registry for them. The copies lie in a folder `node_modules` with their
+ * manifests: Node.js finds them there under their names, and TypeScript takes two copies of one name and version for one.
+ */
+import { createHash } from "node:crypto";
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+
+export const root = fileURLToPath(new URL("..", import.meta.url));
+
+export const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+
+/** The folders and manifests of the repository's packages. Each comes after those that it needs. */
+export const workspaces = manifestOf(root).workspaces.map((place) => {
+  const folder = join(root, place);
+  return { folder, manifest: manifestOf(folder) };
+});
+
+/** Our packages that `workspace` needs, directly or not. */
+export function neededBy({ manifest }) {
+  const direct = workspaces.filter((each) => each.manifest.name in (manifest.dependencies ?? {}));
+  return [...new Set(direct.flatMap((each) => [...neededBy(each), each]))];
+}
+
+/** Copies the built packages that `workspace` needs into the folder `modules`. */
+export async function carryNeeded(workspace, modules) {
+  for (const each of neededBy(workspace)) await copyPackage(each, join(modules, each.manifest.name));
+}
+
+/** Copies a built package, with `changes` to its manifest. */
+export async function copyPackage(workspace, to, changes = {}) {
+  const { folder, manifest } = workspace;
+  const filter = (path) => basename(path) !== ".tsbuildinfo";
+  for (const part of manifest.files.filter((name) => !name.startsWith("!"))) {
+    cpSync(join(folder, part), join(to, part), { recursive: true, filter });
+  }
+  // No other package carries `kvorum`.
+  const exports = manifest.name === "kvorum" ? manifest.exports : await writeSharedEntries(workspace, to);
+  writeFileSync(join(to, "package.json"), `${JSON.stringify({ ...manifest, exports, ...changes }, null, 2)}\n`);
+}
+
+/**
+ * A project with `kvorum` and `@kvorum/client` has two copies of the client, but `instanceof` needs one class of each error. So each entry point gets a
+ * file that exports from the copy which the process has loaded first. Returns the manifest's `exports` for these files.
+ */
+async function writeSharedEntries(workspace, to) {
+  const { folder, manifest } = workspace;
+  const entries = Object.entries(manifest.exports).filter(([, entry]) => entry.default !== undefined);
+  const write = (name, lines) => writeFileSync(join(to, "shared", name), `${lines.join("\n")}\n`);
+  mkdirSync(join(to, "shared"));
+  write("first-copy.js", [
+    "// If a process loads several copies of this build, all use the first, so that each class exists once.",
+    ...entries.map(([, entry], at) => `import * as entry${at} from ".${entry.default}";`),
+    `const key = Symbol.for("${manifest.name} ${digestOf(workspace)}");`,
+    `export const entries = (globalThis[key] ??= [${entries.map((_, at) => `entry${at}`).join(", ")}]);`,
+  ]);
+  const exports = { ...manifest.exports };
+  for (const [at, [path, { types, default: own }]] of entries.entries()) {
+    const names = Object.keys(await import(pathToFileURL(join(folder, own)).href));
+    write(basename(own), [
+      'import { entries } from "./first-copy.js";',
+      `export const { ${names.join(", ")} } = entries[${at}];`,
+    ]);
+    // Only bundlers read `module`. They can leave out unused code if they get the modules themselves.
+    exports[path] = { types, module: own, default: `./shared/${basename(own)}` };
+  }
+  return exports;
+}
+
+/** Tells builds apart, which the version does not: all commits between two releases have the same. */
+function digestOf(workspace) {
+  const hash = createHash("sha256");
+  for (const { folder } of [...neededBy(workspace), workspace]) {
+    const files = readdirSync(join(folder, "dist"), { recursive: true }).filter((name) => name.endsWith(".js"));
+    for (const file of files.toSorted()) hash.update(readFileSync(join(folder, "dist", file)));
+  }
+  return hash.digest("hex").slice(0, 16);
+}
