@@ -1,12 +1,15 @@
 /**
  * All limits of Kvorum. Names end with their unit. Limits that refuse data apply to clients' requests only: repair
- * never drops data because of a limit.
+ * never drops data because of a limit. Each comment describes the lines below it, and appears in docs/reference/limits.md.
  */
 
 /** Those that clients need as well. They stand apart so that a bundle of the client does not contain the others. */
 export const sharedLimits = {
+  /** The length of a bucket's name. */
   bucketBytesMax: 64,
+  /** The length of a key in UTF-8. */
   keyBytesMax: 1024,
+  /** The size of a value, unless `--value-bytes-max` says otherwise. */
   valueBytesMax: 1024 * 1024,
   /** The length of the name that a writer may store with a version, in Unicode characters. */
   writerCharsMax: 64,
@@ -16,6 +19,7 @@ export const sharedLimits = {
   expiresAtMsMin: 315_532_800_000,
   /** The latest moment at which a value can expire, in milliseconds since the epoch. */
   expiresAtMsMax: 4_000_000_000_000_000,
+  /** The length of an idempotency key. */
   idempotencyKeyBytesMax: 255,
   /** The length of a context in its base64url form. */
   contextCharsMax: 8192,
@@ -61,9 +65,11 @@ export const sharedLimits = {
   lingerMs: 1_000,
   /** A read or write waits at most this long for a node to begin with it. */
   requestWaitMs: 300,
+  /** How long a request may take unless it names a timeout, and the longest timeout that it may name. */
   requestTimeoutMs: 5_000,
-  slowRequestMs: 500,
   requestTimeoutMaxMs: 120_000,
+  /** A request that takes longer is logged. */
+  slowRequestMs: 500,
 
   /** How many calls a client has in flight at once. Further ones wait in the client. */
   clientCallsInFlightMax: 512,
@@ -78,6 +84,7 @@ export const sharedLimits = {
   /** Keys whose last write a client remembers, so that its next put replaces it. */
   clientOwnWritesMax: 10_000,
 
+  /** How many keys a page of a list has by default, and at most. */
   listLimitDefault: 1_000,
   listLimitMax: 10_000,
 } as const;
@@ -88,6 +95,7 @@ export const limits = /* @__PURE__ */ (() =>
     ...sharedLimits,
     /** The highest value that an operator may set `valueBytesMax` and `siblingsBytesMax` to. */
     valueBytesCeiling: 16 * 1024 * 1024,
+    /** The length of a content type. */
     contentTypeBytesMax: 255,
     /** How deeply JSON may be nested where Kvorum looks into it: to import, compare or merge it. A put stores any bytes. */
     jsonDepthMax: 256,
@@ -192,6 +200,7 @@ export const limits = /* @__PURE__ */ (() =>
     handoffsAtOnce: 16,
     handoffTimeoutMs: 5_000,
     handoffStopMs: 2_000,
+    /** How often hints are tried, and after how long any owner may take one. */
     handoffIntervalMs: 10_000,
     hintRedirectAfterMs: 3 * 3_600_000,
     /**
@@ -248,6 +257,7 @@ export const limits = /* @__PURE__ */ (() =>
     /** The values of writes from the peer port that a node works on, and what may wait for its disk. Above either, it refuses writes for a moment. */
     peerWritesBytesMax: 48 * 1024 * 1024,
     unflushedBytesMax: 64 * 1024 * 1024,
+    /** How long a client is told to wait after such a refusal. */
     writeRetryMs: 100,
 
     /** The size at which the log starts a new segment: in a large store, and in a small one. Less on a small disk. */
@@ -300,6 +310,7 @@ export const limits = /* @__PURE__ */ (() =>
     /** How long after its sender gave it up a message may still arrive: twice as long as a connection may stall. */
     messageLifeMs: 20_000,
 
+    /** The time between rounds of gossip, the size of a message, and how many members a round reaches. */
     gossipIntervalMs: 1_000,
     gossipMessageBytesMax: 16 * 1024,
     gossipFanout: 3,
@@ -323,6 +334,7 @@ export const limits = /* @__PURE__ */ (() =>
     ownersMax: 16,
     assignmentEpochMax: 2 ** 40,
     epochStepsAheadMax: 1_024,
+    /** How many partitions a ring has at most. */
     partitionsMax: 65_536,
     /** How many earlier starts a member names that no other has confirmed. */
     startsMax: 16,
@@ -335,9 +347,11 @@ export const limits = /* @__PURE__ */ (() =>
     pagesAtOnceMax: 4,
     pagesWaitingMax: 64,
 
+    /** The size of an HTTP request's head. */
     httpHeaderBytesMax: 32 * 1024,
     /** The size of a configuration sent over HTTP. */
     httpDocumentBytesMax: 64 * 1024,
+    /** Open HTTP connections of one node. */
     httpConnectionsMax: 10_000,
     /** Open pages of the console, each of which gets live data over a connection of its own. */
     httpEventStreamsMax: 100,
@@ -349,6 +363,7 @@ export const limits = /* @__PURE__ */ (() =>
     /** A request's head must have come within this time, and the whole request within the second. */
     httpHeadTimeoutMs: 20_000,
     httpReceiveTimeoutMs: 120_000,
+    /** An HTTP connection without a request is closed after this time. */
     httpIdleTimeoutMs: 65_000,
     /**
      * If a request is answered before its whole body arrived: how much of the rest is read and discarded, and how long a

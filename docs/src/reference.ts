@@ -1,0 +1,339 @@
+/**
+ * `npm run reference` writes the pages of docs/reference from the tables that the code itself uses. With `--check` it
+ * writes nothing, and exits with 1 if a page is out of date. `--folder` names another place for the pages.
+ */
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import { failureCodes, limits, type FailureCode } from "@kvorum/core";
+import type { Command, Option } from "commander";
+import { errorOf, type KvorumErrorCode } from "../../packages/client/dist/errors.js";
+import { Cli } from "../../packages/server/dist/cli/cli.js";
+import { examples } from "../../packages/server/dist/cli/examples.js";
+import { exitCodes } from "../../packages/server/dist/cli/exit.js";
+import { processIo } from "../../packages/server/dist/cli/io.js";
+import { buildProgram } from "../../packages/server/dist/cli/program.js";
+import { schema } from "../../packages/server/dist/config/schema.js";
+import { environmentName, settingNames, settingOf } from "../../packages/server/dist/config/settings.js";
+import { formatSize } from "../../packages/server/dist/config/size.js";
+import { problemKinds } from "../../packages/server/dist/doors/http/problem.js";
+import { addDiskMetrics } from "../../packages/server/dist/doors/metrics/disk-metrics.js";
+import { addDoorMetrics } from "../../packages/server/dist/doors/metrics/door-metrics.js";
+import { NodeMetrics } from "../../packages/server/dist/doors/metrics/node-metrics.js";
+import { addPeerMetrics } from "../../packages/server/dist/doors/metrics/peer-metrics.js";
+
+const root = fileURLToPath(new URL("../..", import.meta.url));
+
+/** Stands for a running node: the script reads the names and help texts of its tables, never a value. */
+function unused(): never {
+  throw new Error("the reference has no running node");
+}
+
+/** The text of all TypeScript files below a folder of the server. */
+function sourceOf(folder: string): string {
+  const path = join(root, "packages/server/src", folder);
+  const files = readdirSync(path, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts"));
+  return files
+    .toSorted()
+    .map((file) => readFileSync(join(path, file), "utf8"))
+    .join("\n");
+}
+
+/** Throws if the server's source has a name of this pattern that the page would lack. */
+function demandAll(pattern: RegExp, known: readonly string[]): void {
+  for (const [, name = ""] of sourceOf("").matchAll(pattern))
+    if (!known.includes(name)) throw new Error(`add ${name} to docs/src/reference.ts`);
+}
+
+const code = (text: string): string => `\`${text}\``;
+
+/** Outside of code spans, Markdown would take `<name>` for HTML and `*` for emphasis. */
+const escaped = (text: string): string =>
+  text.replaceAll(/`[^`]*`|[<*]/g, (hit) => (hit[0] === "`" ? hit : `\\${hit}`));
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map((cell) => escaped(cell).replaceAll("|", "\\|").replaceAll("\n", "<br>")).join(" | ")} |`;
+  return [line(head), `|${"---|".repeat(head.length)}`, ...rows.map(line)].join("\n");
+}
+
+const variables: Readonly<Record<string, string>> = {
+  KVORUM_URL: "the default of `--url`",
+  KVORUM_TOKEN: "the default of `--token`",
+  KVORUM_TLS: "the default of `--tls`",
+  KVORUM_WRITER: "the name that is stored with each write; by default the user's name",
+  KVORUM_CONFIG: "the default of `--config`",
+  KVORUM_HTTP: "without `KVORUM_URL`: the address of the node on this machine, as in its container",
+  KVORUM_DATA: "without a URL or a token: the folder in which that node keeps the administrator's token",
+};
+
+async function commandLine(): Promise<string[]> {
+  demandAll(/env\["(KVORUM_\w+)"\]/g, [...Object.keys(variables), ...settingNames.map(environmentName)]);
+  const services = { startCommand: ["kvorum"], untilServing: unused, runNode: unused, runBench: unused } as const;
+  const program = await buildProgram(new Cli(processIo(), services));
+  const help = program.createHelp();
+  const rowOf = (option: Option): string[] => [code(option.flags), help.optionDescription(option)];
+  const isSame = (a: Option, b: Option): boolean => a.flags === b.flags && a.description === b.description;
+  const get = program.commands.find((command) => command.name() === "get");
+  const common = get?.options.filter((option) => ["url", "token", "tls", "json"].includes(option.name())) ?? [];
+  const isSetting = (option: Option): boolean =>
+    settingNames.some((name) => option.long === `--${name}` && option.description.startsWith(settingOf(name).help));
+
+  function* sections(command: Command, name: string): Generator<string> {
+    const all = help.visibleOptions(command).filter((option) => !["help", "version"].includes(option.name()));
+    const shared = all.filter((option) => common.some((each) => isSame(each, option)));
+    const settings = all.filter(isSetting);
+    const own = all.filter((option) => !shared.includes(option) && !settings.includes(option));
+    const rows = [
+      ...help.visibleArguments(command).map((each) => [code(each.name()), help.argumentDescription(each)]),
+      ...own.map(rowOf),
+    ];
+    if (settings.length > 0) {
+      const which = settings.length === settingNames.length ? "all" : "most";
+      rows.push(["settings", `${which} of [a node's settings](configuration.md)`]);
+    }
+    if (shared.length > 0)
+      rows.push([shared.map((each) => code(each.long ?? "")).join(" "), "[as above](#common-flags)"]);
+    yield `### ${name}`;
+    yield `${code(`kvorum ${name} ${command.usage()}`)}: ${escaped(command.description())}`;
+    if (rows.length > 0) yield table(["argument or flag", "meaning"], rows);
+    const lines = examples[name];
+    if (lines !== undefined) yield ["```sh", ...lines, "```"].join("\n");
+    for (const inner of command.commands) yield* sections(inner, `${name} ${inner.name()}`);
+  }
+
+  const groups = [...new Set(program.commands.map((command) => command.helpGroup()))].map((heading) => ({
+    heading: heading.replace(/:$/, ""),
+    commands: program.commands.filter((command) => command.helpGroup() === heading),
+  }));
+  return [
+    "# Command line",
+    "`kvorum COMMAND --help` prints the same. [Errors](errors.md#exit-codes) has the exit codes.",
+    table(
+      ["topic", "commands"],
+      groups.map(({ heading, commands }) => [heading, commands.map((c) => `[${c.name()}](#${c.name()})`).join(", ")]),
+    ),
+    "## Common flags",
+    table(["flag", "meaning"], common.map(rowOf)),
+    "## Environment",
+    table(
+      ["variable", "meaning"],
+      Object.entries(variables).map(([name, meaning]) => [code(name), meaning]),
+    ),
+    ...groups.flatMap(({ heading, commands }) => [
+      `## ${heading}`,
+      ...commands.flatMap((command) => [...sections(command, command.name())]),
+    ]),
+  ];
+}
+
+function configuration(): string[] {
+  const rows = settingNames.map((name) => {
+    const { argument, help, fallback } = settingOf(name);
+    // The schema refuses this text, and its message says what it allows. A path may be any text.
+    const allowed = schema.shape[name].safeParse("?").error?.issues[0]?.message ?? "a path";
+    const values = argument === undefined ? "a switch" : allowed;
+    return [code(name), fallback === undefined ? "" : code(fallback), help, values];
+  });
+  return [
+    "# Configuration",
+    "Each setting of `kvorum start` can be given in three ways. A flag comes before a variable, and that before the file.\n" +
+      "`kvorum config` shows what applies, and where it comes from. [Buckets](../guide/buckets.md) have settings of their own.",
+    table(
+      ["way", "example"],
+      [
+        ["a flag", code("--gossip-interval 2s")],
+        ["a variable", code(`${environmentName("gossip-interval")}=2s`)],
+        ["the file that `--config` names", code('gossip-interval = "2s"')],
+      ],
+    ),
+    "A switch is a flag without a value, and `true` or `false` elsewhere. Lists have commas between their items.",
+    table(["setting", "default", "meaning", "values"], rows),
+  ];
+}
+
+type Limit = keyof typeof limits;
+
+/** A row that has one of these limits stands in the first table. */
+const limitsOfUsers: readonly Limit[] = [
+  "bucketBytesMax",
+  "keyBytesMax",
+  "valueBytesMax",
+  "valueBytesCeiling",
+  "contentTypeBytesMax",
+  "writerCharsMax",
+  "ttlSecondsMax",
+  "idempotencyKeyBytesMax",
+  "contextCharsMax",
+  "requestTimeoutMs",
+  "listLimitMax",
+  "jsonDepthMax",
+  "lwwHistoryMs",
+  "siblingsMax",
+  "siblingsBytesMax",
+  "stateBytesMax",
+  "operationMemoryMs",
+  "clockSkewMaxMs",
+  "hintsMax",
+  "bucketsConfiguredMax",
+  "tokensMax",
+  "httpHeaderBytesMax",
+  "httpConnectionsMax",
+];
+
+function amountOf(name: Limit): string {
+  const value = limits[name];
+  if (/Bytes/.test(name) && value % 1024 === 0) return formatSize(value).replace(/(?<=\d)(?=[A-Z])/, " ");
+  const units = Object.entries({ h: 3_600_000, min: 60_000, s: 1_000, ms: 1 });
+  const isDuration = /Ms(Min|Max)?$/.test(name) && value < limits.expiresAtMsMin;
+  const unit = isDuration ? units.find(([, ms]) => value % ms === 0) : undefined;
+  return unit === undefined ? value.toLocaleString("en-US") : `${value / unit[1]} ${unit[0]}`;
+}
+
+function limitsPage(): string[] {
+  const source = readFileSync(join(root, "packages/core/src/base/limits.ts"), "utf8");
+  // A comment describes the lines that follow it directly.
+  const groups = [...source.matchAll(/^ +\/\*\*((?:(?!\*\/)[^])*)\*\/\n((?: +\w+: .*\n)+)/gm)].map(
+    ([, comment = "", lines = ""]) => ({
+      meaning: comment.replaceAll(/\s*\n\s*\*?\s*/g, " ").trim(),
+      names: [...lines.matchAll(/^ +(\w+):/gm)].map(([, name]) => name as Limit),
+    }),
+  );
+  const described = new Set<string>(groups.flatMap(({ names }) => names));
+  const bare = Object.keys(limits).filter((name) => !described.has(name));
+  if (bare.length > 0) throw new Error(`limits.ts has no comment above ${bare.join(", ")}`);
+  const tableOf = (isForUsers: boolean): string =>
+    table(
+      ["limit", "value", "meaning"],
+      groups
+        .filter(({ names }) => names.some((name) => limitsOfUsers.includes(name)) === isForUsers)
+        .map(({ names, meaning }) => [names.map(code).join("\n"), names.map(amountOf).join("\n"), meaning]),
+    );
+  return [
+    "# Limits",
+    "These are the defaults; [settings](configuration.md) change some. A limit refuses requests of clients only: repair and transfers never drop data because of one.\n" +
+      "[Sizing](../guide/operating.md#sizing) says how much memory and disk a node needs.",
+    "## What programs meet",
+    tableOf(true),
+    "## Inside nodes and clients",
+    tableOf(false),
+  ];
+}
+
+function metrics(): string[] {
+  const { registry } = new NodeMetrics(unused, false, unused);
+  addDiskMetrics(registry, "");
+  addPeerMetrics(registry, unused);
+  addDoorMetrics(registry, "http", { count: 0, bytes: 0, cut: 0 }, 0);
+  // prom-client's types lack the labels, and our own histograms have neither those nor a type.
+  const all = registry.getMetricsAsArray() as unknown as {
+    name: string;
+    help: string;
+    type?: string;
+    labelNames?: string[];
+    label?: string;
+  }[];
+  demandAll(
+    /(?:name: |\[\s*)"(kvorum_\w+)"/g,
+    all.map(({ name }) => name),
+  );
+  const rows = all
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, help, type = "histogram", label, labelNames = label === undefined ? [] : [label] }) => [
+      code(labelNames.length === 0 ? name : `${name}{${labelNames.join(",")}}`),
+      type,
+      help,
+    ]);
+  return [
+    "# Metrics",
+    "Each node serves these at `/metrics`, beside Node.js's own `process_*` and `nodejs_*`. With `--engine lmdb` it has no `kvorum_store_*`.\n" +
+      "[Running Kvorum](../guide/operating.md#what-to-alert-on) has the alerts.",
+    table(["metric", "type", "meaning"], rows),
+  ];
+}
+
+/** This does not compile while a code of the client is missing. */
+const clientErrors: Readonly<Record<Exclude<KvorumErrorCode, FailureCode>, readonly [string, string]>> = {
+  timeout: ["TimeoutError", "The call's timeout has passed; `waitedFor` says at which step"],
+  unreachable: ["UnreachableError", "No member accepted the request"],
+  closed: ["ClosedError", "The client was closed before an answer arrived"],
+  conflict: ["ConflictError", "The resolver leaves the choice to a person; the error has `siblings` and `context`"],
+  "resolver-failed": ["ResolverError", "The resolver threw or returned undefined; the siblings remain"],
+  unresolved: ["KvorumError", "The program read `value` of a bucket without a resolver"],
+  "bad-value": ["ValidationError", "The codec or its schema rejected the value"],
+  "session-not-met": ["KvorumError", "No reachable replica has everything that the session has seen"],
+  "cluster-changed": ["KvorumError", "Only members of another cluster answer, as after a restore: connect again"],
+  protocol: ["KvorumError", "The client does not understand the answer"],
+};
+
+const exits: Readonly<Record<keyof typeof exitCodes, string>> = {
+  done: "Done",
+  failed: "Failed",
+  usage: "Wrong usage or configuration",
+  notFound: "Not found",
+  siblings: "The key has siblings",
+  storage: "The [data folder](../guide/members.md#exit-code-5-the-data-folder-is-refused) is refused or fails",
+  partial: "A [backup](../guide/backups.md#whole-partial-fragment) lacks members",
+};
+
+function errors(): string[] {
+  const ofCluster = Object.entries(problemKinds)
+    .toSorted(([, a], [, b]) => a.status - b.status)
+    .map(([name, { status, title }]) => {
+      const failure = failureCodes.find((each) => each === name);
+      const thrown = failure === undefined ? "" : code(errorOf({ code: failure, detail: "", effect: "none" }).name);
+      return [code(name), String(status), thrown, title];
+    });
+  // The commands have no table of these: each names its own where it fails.
+  const found = sourceOf("cli").matchAll(/(?:failedError\(\s*"|type: "urn:kvorum:)([\w-]+)",\s*(?:title: )?"([^"]+)"/g);
+  const ofCommands = new Map([...found].map(([, name = "", title = ""]) => [name, title]));
+  ofCommands.set("cluster-changed", "Another cluster answers");
+  return [
+    "# Errors",
+    "Codes never change; messages may. Over HTTP and with `--json`, an error is a problem document (RFC 9457) whose `type` is `urn:kvorum:CODE` and whose `detail` says what to do.\n" +
+      "The typed client rejects with a `KvorumError` that has the `code`.",
+    "A failed write has an `effect`. With `none`, nothing was written. With `unknown`, the value may still appear: send the write again with the same idempotency key.",
+    "## From the cluster",
+    "Codes without a class occur only over HTTP.",
+    table(["code", "HTTP status", "class in the client", "meaning"], ofCluster),
+    "## From the typed client",
+    table(
+      ["code", "class", "meaning"],
+      Object.entries(clientErrors).map(([name, [thrown, meaning]]) => [code(name), code(thrown), meaning]),
+    ),
+    "## From the command line",
+    table(
+      ["code", "meaning"],
+      [...ofCommands.keys()]
+        .filter((name) => !(name in problemKinds))
+        .toSorted()
+        .map((name) => [code(name), ofCommands.get(name) ?? ""]),
+    ),
+    "## Exit codes",
+    table(
+      ["code", "meaning"],
+      Object.entries(exitCodes).map(([name, exit]) => [String(exit), exits[name as keyof typeof exits]]),
+    ),
+  ];
+}
+
+const { values: flags } = parseArgs({
+  options: { check: { type: "boolean" }, folder: { type: "string", default: join(root, "docs/reference") } },
+});
+const pages = {
+  "command-line.md": await commandLine(),
+  "configuration.md": configuration(),
+  "limits.md": limitsPage(),
+  "metrics.md": metrics(),
+  "errors.md": errors(),
+};
+for (const [name, parts] of Object.entries(pages)) {
+  const path = join(flags.folder, name);
+  const text = `<!-- Generated by \`npm run reference\`: change the code, not this page. -->\n${parts.join("\n\n")}\n`;
+  if (flags.check !== true) writeFileSync(path, text);
+  else if (!existsSync(path) || readFileSync(path, "utf8") !== text) {
+    console.error(`docs/reference/${name} is out of date: run \`npm run reference\``);
+    process.exitCode = 1;
+  }
+}
