@@ -1,7 +1,7 @@
 /** Settings of V8 for a process that runs one node and nothing else. An embedded node leaves those of its program alone. */
 import { setFlagsFromString } from "node:v8";
 
-/** V8 reads each of these when it needs it, so they may be changed after its start. docs/performance.md has the measurements. */
+/** V8 reads each of these when it needs it, so they may be changed after its start. */
 const FLAGS = [
   // The path of a request is compiled again whenever a new kind of request comes. With V8's default of 920, that takes seconds of processor time.
   "--max-inlined-bytecode-size-cumulative=250",

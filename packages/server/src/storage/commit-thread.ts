@@ -1,6 +1,6 @@
 /**
  * A thread that appends a group of the log and flushes it in one step. The thread pool needs two jobs for that, and the second begins only when the
- * event loop has time for the result of the first. Busy nodes write up to a tenth more with this thread (docs/performance.md).
+ * event loop has time for the result of the first.
  */
 import { Worker } from "node:worker_threads";
 import { NO_SUCH_PATH, type Pinned } from "../data-folder/pinned.js";

@@ -1,7 +1,7 @@
 /**
  * Decides how long the log waits for further batches before it flushes a group. One flush with its callbacks and
- * answers costs about the same for one batch as for many. So a node with much work waits a little, which saves a
- * quarter of the processor time of a write (docs/performance.md). A node with little work flushes at once.
+ * answers costs about the same for one batch as for many. So a node with much work waits a little, which saves
+ * processor time. A node with little work flushes at once.
  */
 
 import { watchUtilization } from "../utilization.js";

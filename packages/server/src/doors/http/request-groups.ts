@@ -1,7 +1,7 @@
 /**
  * Begins and answers requests for keys in groups. The typed client sends many requests in one packet, but over HTTP each
  * has a connection of its own and arrives alone. In a group, requests share their messages to other members, and
- * their code stays in the processor's caches (docs/performance.md).
+ * their code stays in the processor's caches.
  *
  * Usually a group is what arrives in one turn of the event loop. A busy node with many open requests waits for half of
  * their usual number, so that it gathers one half while the other one runs.
