@@ -20,6 +20,7 @@ export default defineConfig({
             "@kvorum/core": source("packages/core/src/index.ts"),
             // The longer names first: a name also matches what begins with it.
             "@kvorum/client/internal": source("packages/client/src/internal.ts"),
+            "@kvorum/client/tls": source("packages/client/src/tls.ts"),
             "@kvorum/client/testing": source("packages/client/src/testing.ts"),
             "@kvorum/client": source("packages/client/src/index.ts"),
             "kvorum/testing": source("packages/server/src/testing.ts"),

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `bash test/checker.sh NAME` prints the path of a program that tests need. Where it is missing, it is installed for the tests alone,
-# into node_modules: the programs of Kubernetes and SeaweedFS from conda-forge, by micromamba, and promtool from Debian's package prometheus. Ends with another code than 0 if that fails.
+# into node_modules: the programs of Kubernetes and SeaweedFS from conda-forge, by micromamba, and nginx and promtool from Debian's packages. Ends with another code than 0 if that fails.
 set -euo pipefail
 name=$1
 command -v "$name" && exit 0
@@ -11,17 +11,19 @@ if [[ ! -x $tools/$name ]]; then
   trap 'rm -rf "$work"' EXIT
   cd "$work"
   from_conda() { timeout 600 micromamba create -y -q -p "$work/usr" -c conda-forge "$1" >&2; }
+  from_debian() {
+    timeout 600 apt-get download -qq "$1" >&2 || { timeout 600 apt-get update -qq && timeout 600 apt-get download -qq "$1"; } >&2
+    dpkg -x "$1"_*.deb .
+  }
   case "$name" in
     helm) from_conda kubernetes-helm ;;
     kubectl) from_conda kubernetes-client ;;
     kube-apiserver) from_conda kubernetes-server ;;
     etcd) from_conda etcd ;;
     weed) from_conda seaweedfs ;;
-    promtool)
-      timeout 600 apt-get download -qq prometheus >&2 || { timeout 600 apt-get update -qq && timeout 600 apt-get download -qq prometheus; } >&2
-      dpkg -x prometheus_*.deb .
-      ;;
+    promtool) from_debian prometheus ;;
+    nginx) from_debian nginx ;;
   esac
-  mv "usr/bin/$name" "$tools/"
+  mv usr/*bin/"$name" "$tools/"
 fi
 realpath "$tools/$name"

@@ -312,7 +312,7 @@ describe("a value that is too large is 413 before it is read", () => {
 
 describe("paths and methods", () => {
   it("an unknown path is 404, a method that a path does not have is 405, each with a problem", async () => {
-    for (const path of ["/v1", "/v1/kv", "/v2/kv/a/b", "/v1/kv/a/b/c", "/nothing"]) {
+    for (const path of ["/v1", "/v1/kv", "/v2/kv/a/b", "/nothing"]) {
       expectProblem(await http().get(path), 404, "no-such-route");
     }
     const reply = await http().send("POST", kv("paths", "k"), {}, "x");

@@ -5,7 +5,7 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH="$PWD/node_modules/.bin:$PATH"
 
-more=(addresses alerts backup backup-choice bench chart buckets cluster-backup console/pages damage data-folder examples expiry faults flush founding growing kubernetes manifests memory packages/one-file packages/packages packages/release repair simulation
+more=(addresses alerts backup backup-choice bench certificates chart buckets cluster-backup console/pages damage data-folder examples expiry faults flush founding growing kubernetes manifests memory packages/one-file packages/packages packages/release proxy repair simulation
   storage/faults storage/power rolling telemetry upgrade/migration upgrade/promises upgrade/stored-data upgrade/upgrade)
 mode=${1:-}
 case "$mode" in

@@ -92,6 +92,13 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "The clock of {{ $labels.instance }} is wrong by {{ $value | humanizeDuration }}"
+      - alert: KvorumCertificateExpires
+        expr: kvorum_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The certificate of {{ $labels.instance }}, or an authority above it, expires within 30 days"
+          description: "After that no new connection to the member works. `kvorum risk` names the file and the time left."
       - alert: KvorumNotSettled
         expr: min by (job) (kvorum_settled) == 0
         for: 1h

@@ -3,7 +3,7 @@ import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
 
-type Name = "helm" | "promtool" | "kubectl" | "kube-apiserver" | "etcd" | "weed";
+type Name = "helm" | "nginx" | "promtool" | "kubectl" | "kube-apiserver" | "etcd" | "weed";
 type Checker = (args: readonly string[], input?: string) => SpawnSyncReturns<string>;
 
 /** Finds or installs the program, and returns its path. If it cannot be had, skips the test, with the reason. */

@@ -101,7 +101,7 @@ export class ClientSession implements Dispatcher {
         frameBytesMax: sharedLimits.frameBytesMax,
         queueBytesMax: sharedLimits.peerQueueBytesMax,
       },
-      secure: options.tls && secureContextOf(options.tls),
+      secure: options.tls && secureContextOf(options.tls, Boolean(options.token)),
       clusterId: NO_CLUSTER,
     } as const;
     this.#router = new Router({ ...peer }, seeds);

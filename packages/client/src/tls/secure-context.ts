@@ -1,15 +1,20 @@
 /** Makes Node's form of a client's TLS options. */
 import type { SecureContext } from "node:tls";
 import { ValidationError } from "../errors.js";
+import type { PemFile } from "./pem.js";
+import { checkTls } from "./tls-files.js";
 import type { TlsOptions } from "./tls-options.js";
 
-/** @throws ValidationError if a text is no certificate or key, or if they don't belong together */
-export function secureContextOf(options: TlsOptions): SecureContext {
+/** @throws ValidationError if members would refuse what the options contain */
+export function secureContextOf(options: TlsOptions, hasToken: boolean): SecureContext {
+  const given = (field: "cert" | "key"): PemFile | undefined => {
+    const content = options[field];
+    return content === undefined ? undefined : { name: `tls.${field}`, content };
+  };
   try {
-    const { ca, cert, key } = options;
-    const [own, ownKey] = [cert, key].map((text) => (text === undefined ? undefined : Buffer.from(text)));
-    const { createSecureContext } = process.getBuiltinModule("node:tls");
-    return createSecureContext({ ca: Buffer.from(ca), ...(own && { cert: own }), ...(ownKey && { key: ownKey }) });
+    const files = { ca: { name: "tls.ca", content: options.ca ?? "" }, cert: given("cert"), key: given("key") };
+    const { pem } = checkTls(files, hasToken ? [] : ["clientAuth"], Date.now());
+    return process.getBuiltinModule("node:tls").createSecureContext(pem);
   } catch (error) {
     throw new ValidationError("bad-parameter", `tls can't be used: ${(error as Error).message}`);
   }

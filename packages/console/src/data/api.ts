@@ -69,12 +69,15 @@ export async function send(method: string, to: string, ask: Ask = {}): Promise<R
   const isChange = method !== "GET" && method !== "HEAD";
   const writer: Record<string, string> =
     isChange && userName.value !== "" ? { "Kvorum-Writer": encodeURIComponent(userName.value) } : {};
+  // Behind a proxy, this shows the node that the path is unchanged. It also shows that the request is from the node's own
+  // page, because browsers let no other page send this header.
+  const forProxies = { "Kvorum-Path": `/${to}` };
   let answer: Response;
   try {
     answer = await fetch(url, {
       ...{
         method,
-        headers: { ...authorization, ...writer, ...headers },
+        headers: { ...authorization, ...writer, ...forProxies, ...headers },
         signal: AbortSignal.any(signals),
         cache: "no-store",
       },

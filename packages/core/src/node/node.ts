@@ -120,6 +120,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.doorReports = new DoorReports({ environment, peers, membership });
     this.valueHistory = new MembersHistory({ environment, peers, membership, placements, states, replicaService });
     this.#riskReport = new RiskReport({
+      doorReports: this.doorReports,
       environment,
       peers,
       membership,

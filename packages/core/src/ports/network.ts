@@ -54,5 +54,7 @@ export interface Network {
   send(to: Address, envelope: Envelope): SendResult;
   /** Calls `run` once, before the frames of this turn leave. So what several requests ask of one member can share a frame. */
   atTurnsEnd(run: () => void): void;
+  /** What has lately kept this node from connecting, such as the resolver or TLS; undefined if the network knows no reason. */
+  readonly obstacle?: string | undefined;
   close(done: () => void): void;
 }

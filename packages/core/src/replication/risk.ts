@@ -4,6 +4,7 @@
  */
 import { clockErrorText, durationText } from "../base/duration-text.js";
 import type { Fault } from "../base/failure.js";
+import { certificateLines, type MemberCertificate } from "./certificate-risk.js";
 
 /** What one member reports of itself. Ages are in milliseconds rather than times, because clocks may differ. */
 export interface MemberRisk {
@@ -40,6 +41,7 @@ export interface RiskFacts {
   readonly said: ReadonlyMap<string, MemberRisk>;
   /** The number of keys with several values; undefined when it could not be determined. */
   readonly conflicts: number | undefined;
+  readonly certificates?: readonly MemberCertificate[];
   readonly nowMs: number;
   /** Comparisons and tombstones older than these limits are reported as a risk. */
   readonly comparedStaleMs: number;
@@ -75,6 +77,8 @@ export interface RiskView {
   readonly damaged: number;
   /** What goes wrong on a member, or did within the last hour. */
   readonly faults: readonly (Fault & { readonly on: string })[];
+  /** Of each member with TLS that answered, the earliest end first. Earlier releases do not tell. */
+  readonly certificates?: readonly MemberCertificate[] | undefined;
 }
 
 export function assessRisk(facts: RiskFacts): RiskView {
@@ -96,6 +100,7 @@ export function assessRisk(facts: RiskFacts): RiskView {
     conflicts: conflicts ?? null,
     damaged,
     faults: [...said].flatMap(([on, member]) => member.faults.map((fault) => ({ ...fault, on }))),
+    certificates: facts.certificates ?? [],
   };
   const risks = linesOf(facts, view);
   const ok = risks.length === 0;
@@ -198,6 +203,7 @@ function linesOf(facts: RiskFacts, found: Findings): string[] {
   if (damaged > 0)
     lines.push(`${counted(damaged, "damaged record waits", "damaged records wait")} to be healed from their peers`);
   for (const fault of found.faults) lines.push(faultText(fault));
+  for (const certificate of found.certificates ?? []) lines.push(...certificateLines(certificate, nowMs));
   return lines;
 }
 

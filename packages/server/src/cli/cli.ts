@@ -81,7 +81,8 @@ export class Cli {
   /** What the command shows to the cluster, and how it knows the cluster. */
   credentials(options: ClientOptions): { readonly token: string | undefined; readonly tls: TlsOptions | undefined } {
     const path = options.tls ?? typedPath(this.io.env["KVORUM_TLS"] ?? "");
-    return { token: this.tokenFor(options), tls: path === "" ? undefined : readTls(path) };
+    const token = this.tokenFor(options);
+    return { token, tls: path === "" ? undefined : readTls(path, token !== undefined) };
   }
 
   /** What the user types before the name of a command: `kvorum`, or `npx kvorum`. */
@@ -137,7 +138,7 @@ export class Cli {
   ): Promise<string | undefined> {
     const known = clusterOf(this.io.env, url);
     for (const other of known?.urls ?? []) {
-      const http = new HttpClient(other, { connections: 1, silenceMs: OTHER_SILENCE_MS, ...credentials });
+      const http = new HttpClient(other, { connections: 1, silenceMs: OTHER_SILENCE_MS, member: true, ...credentials });
       try {
         // By now another cluster may have this address.
         if ((await new KvorumApi(http).cluster()).cluster !== known?.cluster) continue;

@@ -47,11 +47,12 @@ export function failedError(name: string, title: string, detail: string, more: R
 }
 
 /**
- * The error for a problem that the HTTP API returned. Its status decides the exit code: 404 is "not found", 400 is
- * "wrong usage", all others are "failed".
+ * The error for a problem that the HTTP API returned. Only a node's own `not-found` is "not found", since any server
+ * can say 404. 400 is "wrong usage", and all others are "failed".
  */
 export function problemError(problem: Problem, status: number, retryAfterMs?: number): CliError {
-  const exit = status === 404 ? exitCodes.notFound : status === 400 ? exitCodes.usage : exitCodes.failed;
+  const exit =
+    problem.type === "urn:kvorum:not-found" ? exitCodes.notFound : status === 400 ? exitCodes.usage : exitCodes.failed;
   return new CliError(exit, problem, retryAfterMs);
 }
 

@@ -5,7 +5,9 @@
 import { Agent as HttpAgent, request as httpRequest, type ClientRequest, type IncomingMessage } from "node:http";
 import type { Agent as HttpsAgent, AgentOptions } from "node:https";
 import type { Readable } from "node:stream";
+import type { PeerCertificate } from "node:tls";
 import type { TlsOptions } from "@kvorum/client";
+import { namedIn } from "@kvorum/client/tls";
 import { tokenIdOf } from "@kvorum/core/checks";
 import { CliError, exitCodes, failedError, messageOf, usageError } from "./exit.js";
 import { readAll } from "./io.js";
@@ -61,15 +63,20 @@ export class ConnectionError extends CliError {
 }
 
 function adviceFor(url: string, cause: NodeJS.ErrnoException): string {
-  if (isDistrusted(cause)) return "; --tls names the ca.crt of the cluster";
   const { code } = cause;
+  if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
+    return "; use one of those in --url, or add it with kvorum certs node --host";
+  if (code === "CERT_HAS_EXPIRED") return "; renew the node's certificate, or look at this machine's clock";
+  if (code === "CERT_NOT_YET_VALID") return "; look at this machine's clock";
+  if (isDistrusted(cause)) return "; --tls names the ca.crt of the cluster";
+  if (cause.message.includes("wrong version number")) return "; this node uses no TLS, so its URL begins with http:";
   const isHere = /\/\/(127\.|localhost|\[::1\])/.test(url);
   if (code === "ECONNREFUSED" && isHere) {
     return "; is a node running there? --url names another one, and kvorum dev starts three";
   }
   // So ends a connection to the port of the peer protocol, which does not speak HTTP.
-  const isForeign = code === "ECONNRESET" || code?.startsWith("HPE_") === true;
-  return isForeign ? "; if that is the peer port (--listen, 7401), take the one of --http (7400)" : "";
+  const isPeerPort = code === "ECONNRESET" || code?.startsWith("HPE_") === true;
+  return isPeerPort ? "; if that is the peer port (--listen, 7401), take the one of --http (7400)" : "";
 }
 
 /** How long to wait for a refusal after the server has asked for the body: it sends a refusal immediately. */
@@ -98,6 +105,11 @@ export interface HttpClientOptions {
   readonly token?: string | undefined;
   /** For `https:` URLs whose certificate comes from the cluster's own authority. */
   readonly tls?: TlsOptions | undefined;
+  /**
+   * The member that is asked at an address which the cluster has told. Its certificate need not list that address, if it
+   * names the member: members know each other the same way. `true`: any member.
+   */
+  readonly member?: string | true | undefined;
   /** Called if the node can't be reached. Resolves with the URL of another member, which is asked from then on. */
   readonly findOther?: ((url: string) => Promise<string | undefined>) | undefined;
 }
@@ -114,6 +126,7 @@ export class HttpClient {
   readonly #findOther: HttpClientOptions["findOther"];
   /** The search for another member, which all requests that need one share. */
   #search: Promise<string | undefined> | undefined;
+  #member: HttpClientOptions["member"];
   readonly #agent: HttpAgent | HttpsAgent;
   readonly #request: typeof httpRequest;
   readonly #silenceMs: number;
@@ -122,14 +135,21 @@ export class HttpClient {
   readonly #credentials: Readonly<Record<string, string>>;
 
   /** @throws CliError with the usage exit code, if `url` is not a URL. */
-  constructor(url: string, { connections = 8, silenceMs = 30_000, token, tls, findOther }: HttpClientOptions = {}) {
+  constructor(
+    url: string,
+    { connections = 8, silenceMs = 30_000, token, tls, member, findOther }: HttpClientOptions = {},
+  ) {
     this.#target = targetOf(url);
     this.#findOther = findOther;
+    this.#member = member;
     const secure = this.url.startsWith("https:");
     // TLS takes longer to load than most commands take without it.
     const https = secure ? process.getBuiltinModule("node:https") : undefined;
     const options = { keepAlive: true, maxSockets: connections };
-    this.#agent = https === undefined ? new HttpAgent(options) : new https.Agent({ ...options, ...httpsOptions(tls) });
+    this.#agent =
+      https === undefined
+        ? new HttpAgent(options)
+        : new https.Agent({ ...options, ...httpsOptions(tls, () => this.#member) });
     this.#request = https?.request ?? httpRequest;
     this.#silenceMs = silenceMs;
     this.security = { token: token && tokenOf(token), tls };
@@ -139,6 +159,11 @@ export class HttpClient {
   /** The node that is asked. */
   get url(): string {
     return this.#target.url;
+  }
+
+  /** A client with the same credentials for one member of the cluster. The caller closes it. */
+  toMember(member: string, url: string): HttpClient {
+    return new HttpClient(url, { connections: 1, silenceMs: this.#silenceMs, ...this.security, member });
   }
 
   /**
@@ -160,8 +185,10 @@ export class HttpClient {
   async #hasOther(error: unknown): Promise<boolean> {
     if (!(error instanceof ConnectionError) || !error.isUnconnected || this.#findOther === undefined) return false;
     const other = await (this.#search ??= this.#findOther(this.url));
-    if (other !== undefined) this.#target = targetOf(other);
-    return other !== undefined;
+    if (other === undefined) return false;
+    this.#target = targetOf(other);
+    this.#member = true;
+    return true;
   }
 
   /** Reads an answer that may be too large for memory, as a stream. @throws ConnectionError if no answer begins */
@@ -200,7 +227,9 @@ export class HttpClient {
             // The server refused the request before its body was sent. It would read the next request as this body, so
             // the connection cannot be used again.
             if (!outgoing.writableFinished) outgoing.destroy();
-            resolve({ status: incoming.statusCode ?? 0, headers: flat(incoming), body });
+            const reply = { status: incoming.statusCode ?? 0, headers: flat(incoming), body };
+            if (isForeign(request, reply)) reject(foreignError(this.url, request, reply));
+            else resolve(reply);
           },
           (error: NodeJS.ErrnoException) => reject(this.#failure(outgoing, error)),
         );
@@ -220,6 +249,8 @@ export class HttpClient {
       headers: {
         ...this.#credentials,
         ...headers,
+        // A proxy may decode these, and then another key would be read or written. The node compares the two paths.
+        ...(/%2[EF]/.test(path) ? { "kvorum-path": path.split("?")[0] as string } : {}),
         ...(bytes === undefined ? {} : { "content-length": String(bytes) }),
         ...(isOffered(body, offer) ? { expect: "100-continue" } : {}),
       },
@@ -233,6 +264,25 @@ export class HttpClient {
     const effect = isRead || isUnsent ? "none" : "unknown";
     return stale ? new StaleConnection(this.url, error, effect) : new ConnectionError(this.url, error, effect);
   }
+}
+
+const KEY_PATH = /^\/v1\/kv\/[^/?]+\/[^/?]+(\?|$)/;
+
+/** Whether an answer would pass for a key's value, or for its absence, although no node has said so. */
+function isForeign({ method, path }: HttpRequest, { status, headers, body }: HttpReply): boolean {
+  if (status === 200) return KEY_PATH.test(path) && headers["kvorum-context"] === undefined;
+  if (status !== 404) return false;
+  const type = headers["content-type"] ?? "";
+  if (type.startsWith("application/vnd.kvorum+json")) return false;
+  return !type.startsWith("application/problem+json") || (method !== "HEAD" && !body.includes("urn:kvorum:not-found"));
+}
+
+function foreignError(url: string, { method, path }: HttpRequest, { status, body }: HttpReply): CliError {
+  const advice = body.includes("urn:kvorum:no-such-route")
+    ? "the URL of a node has no path such as /v1, and a node of an earlier release has fewer routes"
+    : "is that the URL of a node?";
+  const detail = `${url} does not serve ${method} ${path.split("?")[0]} as a node does (HTTP ${status}); ${advice}`;
+  return failedError("not-kvorum", "Not a Kvorum node", detail);
 }
 
 /** The server had already closed this kept-alive connection when the request was sent. */
@@ -304,9 +354,15 @@ function flat({ headers }: IncomingMessage): Record<string, string | undefined> 
   );
 }
 
-function httpsOptions(tls: TlsOptions | undefined): AgentOptions {
+function httpsOptions(tls: TlsOptions | undefined, asked: () => HttpClientOptions["member"]): AgentOptions {
   const [ca, cert, key] = [tls?.ca, tls?.cert, tls?.key].map((text) => text && Buffer.from(text));
-  return { ...(ca && { ca }), ...(cert && { cert }), ...(key && { key }) };
+  const checkServerIdentity = (host: string, shown: PeerCertificate): Error | undefined => {
+    const named = namedIn(shown.subjectaltname);
+    const member = asked();
+    if (named?.role === "member" && named.names.some((name) => member === true || member === name)) return undefined;
+    return process.getBuiltinModule("node:tls").checkServerIdentity(host, shown);
+  };
+  return { ...(ca && { ca }), ...(cert && { cert }), ...(key && { key }), checkServerIdentity };
 }
 
 /** Its text isn't shown: it may be a token with a mistake. */

@@ -2,23 +2,26 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { TlsOptions } from "@kvorum/client";
+import { checkTls, type PemFile, type TlsFiles } from "@kvorum/client/tls";
 import { messageOf, usageError } from "./exit.js";
 
 /**
  * `path` is the certificate of the cluster's authority, or a folder with it as `ca.crt`. If the folder also has `tls.crt`
  * and `tls.key`, the command shows this certificate. @throws CliError
  */
-export function readTls(path: string): TlsOptions {
+export function readTls(path: string, hasToken = false): TlsOptions {
   try {
-    if (!statSync(path).isDirectory()) return { ca: readFileSync(path) };
-    const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((name) => join(path, name)) as [
-      string,
-      string,
-      string,
-    ];
-    if (!existsSync(cert)) return { ca: readFileSync(ca) };
-    return { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
+    return checkTls(filesAt(path), hasToken ? [] : ["clientAuth"], Date.now()).pem;
   } catch (error) {
     throw usageError(`--tls: ${messageOf(error)}`);
   }
 }
+
+function filesAt(path: string): TlsFiles {
+  if (!statSync(path).isDirectory()) return { ca: read(path) };
+  const ca = read(join(path, "ca.crt"));
+  if (!existsSync(join(path, "tls.crt"))) return { ca };
+  return { ca, cert: read(join(path, "tls.crt")), key: read(join(path, "tls.key")) };
+}
+
+const read = (name: string): PemFile => ({ name, content: readFileSync(name) });

@@ -31,6 +31,7 @@ import { goneText, watchFolder } from "../data-folder/gone.js";
 import { readMemberKey, writeMemberKey } from "../data-folder/member-key.js";
 import { markLeft } from "../data-folder/left.js";
 import { createHttpDoor, type HttpDoor } from "../doors/http/door.js";
+import { addCertificateMetrics } from "../doors/metrics/certificate-metrics.js";
 import { addDiskMetrics } from "../doors/metrics/disk-metrics.js";
 import { NodeMetrics } from "../doors/metrics/node-metrics.js";
 import { addPeerMetrics } from "../doors/metrics/peer-metrics.js";
@@ -42,6 +43,7 @@ import { loadEngine, type OpenedStorage } from "../storage/open-storage.js";
 import { reinstateCommand } from "../tools/reinstate-folder.js";
 import { FolderSnapshots } from "../tools/snapshots.js";
 import { Certificates } from "../tls/certificates.js";
+import { Obstacles } from "../transport/obstacles.js";
 import { secureServer } from "../tls/secure-server.js";
 import { TcpNetwork } from "../transport/tcp-network.js";
 import { version } from "../version.js";
@@ -153,6 +155,7 @@ async function startOn(
   const metrics = new NodeMetrics(() => (node as Node).stats(), true, stats);
   addDiskMetrics(metrics.registry, folder.path);
   if (config.listen !== undefined) addPeerMetrics(metrics.registry, () => tcp.stats);
+  if (certificates !== undefined) addCertificateMetrics(metrics.registry, () => certificates.report.endsAt);
   const meter = new RequestMeter(metrics, primitives.text, systemClock);
   const network = config.listen === undefined ? noNetwork : tcp;
   const memberKey = await readMemberKey(folder.path);
@@ -228,8 +231,13 @@ async function startOn(
     door = createHttpDoor({
       ...{ node, primitives, clock: systemClock, metrics, snapshots, log, faults, access, slowRequests },
       logsRequests: config.logLevel === "debug",
-      secure: certificates && ((server) => secureServer(server, certificates)),
-      origins: { hosts: hostsOf(config), corsOrigins: config.corsOrigins },
+      secure: certificates && ((server) => secureServer(server, certificates, new Obstacles(log, systemClock))),
+      certificate: certificates && (() => certificates.report),
+      origins: {
+        hosts: hostsOf(config),
+        corsOrigins: config.corsOrigins,
+        isCertified: (host) => certificates?.isFor(host) === true,
+      },
       limits: { valueBytesMax: config.valueBytesMax, requestTimeoutMs: config.requestTimeoutMs },
     });
     const http =

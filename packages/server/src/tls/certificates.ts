@@ -3,23 +3,31 @@
  * `tls.crt`, `tls.key` and `ca.crt` of one folder, as `kvorum certs node` and cert-manager write it. When they are
  * replaced, the node uses the new ones for all further connections.
  */
-import { createPrivateKey, X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
-import { namedIn } from "@kvorum/client/internal";
-import type { Clock, Log } from "@kvorum/core";
+import { checkTls, namedIn, type CheckedTls, type Link, type PemFile } from "@kvorum/client/tls";
+import { CERTIFICATE_WARNING_MS, type CertificateReport, type Clock, type Log } from "@kvorum/core";
+import { operands } from "@kvorum/core/checks";
 import { ConfigError } from "../config/config-error.js";
+import { trialHandshake } from "./trial-handshake.js";
 
+/** A member accepts connections and opens them. */
+const USAGES = ["serverAuth", "clientAuth"] as const;
 const LOOK_MS = 2_000;
 const DAY_MS = 86_400_000;
-/** From then on the log says each day when the certificate ends. */
-const WARN_DAYS = 30;
 
-interface Files {
-  readonly ca: Buffer;
-  readonly cert: Buffer;
-  readonly key: Buffer;
+type Files = Readonly<Record<"ca" | "cert" | "key", PemFile & { readonly content: Buffer }>>;
+
+/** Files that have passed all checks. */
+interface Loaded {
+  readonly files: Files;
+  readonly pem: CheckedTls["pem"];
+  readonly context: SecureContext;
+  readonly own: X509Certificate;
+  /** The certificate of the chain that ends first. */
+  readonly firstToEnd: Link;
 }
 
 export interface CertificatesOptions {
@@ -34,26 +42,23 @@ export interface CertificatesOptions {
 
 export class Certificates {
   readonly #options: CertificatesOptions;
-  #files: Files;
-  #context: SecureContext;
-  #endsAtMs: number;
+  #loaded: Loaded;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
-  #failures = 0;
+  /** Why the folder's files failed at the last look. It counts at the second one: files are replaced one after the other. */
+  #failure: { readonly why: string; readonly isConfirmed: boolean } | undefined;
   readonly #listeners: ((options: SecureContextOptions) => void)[] = [];
   #cancelLook: () => void = () => {};
 
-  private constructor(options: CertificatesOptions, files: Files) {
+  private constructor(options: CertificatesOptions, loaded: Loaded) {
     this.#options = options;
-    this.#files = files;
-    this.#endsAtMs = checked(files, options.name);
-    this.#context = createSecureContext(files);
+    this.#loaded = loaded;
     this.#warn();
   }
 
   /** @throws ConfigError if a file is missing or wrong */
   static async load(options: CertificatesOptions): Promise<Certificates> {
     try {
-      return new Certificates(options, await read(options.folder));
+      return new Certificates(options, await checked(await read(options.folder), options));
     } catch (error) {
       throw new ConfigError(`tls ${options.folder}: ${(error as Error).message}`, { cause: error });
     }
@@ -65,18 +70,24 @@ export class Certificates {
 
   /** For connections that this node opens. */
   get context(): SecureContext {
-    return this.#context;
+    return this.#loaded.context;
   }
 
-  get endsAtMs(): number {
-    return this.#endsAtMs;
+  get report(): CertificateReport {
+    const { endsAtMs, what } = this.#loaded.firstToEnd;
+    return { endsAt: endsAtMs, what, refused: this.#failure?.isConfirmed === true ? this.#failure.why : null };
+  }
+
+  /** Whether the certificate lists this host name. */
+  isFor(host: string): boolean {
+    return /^[\w-][\w.-]*$/.test(host) && this.#loaded.own.checkHost(host, { subject: "never" }) !== undefined;
   }
 
   /** Calls `use` now, and again when the files have changed. */
   follow(use: (options: SecureContextOptions) => void): void {
     if (this.#listeners.length === 0) this.#lookLater();
     this.#listeners.push(use);
-    use(this.#files);
+    use(this.#loaded.pem);
   }
 
   /** Stops looking for new files. */
@@ -92,53 +103,66 @@ export class Certificates {
   }
 
   async #look(): Promise<void> {
-    const { folder, name, log } = this.#options;
+    const { folder, log } = this.#options;
     this.#warn();
     try {
       const files = await read(folder);
-      if (isSame(files, this.#files)) return;
-      const endsAtMs = checked(files, name);
-      this.#context = createSecureContext(files);
-      this.#files = files;
-      this.#endsAtMs = endsAtMs;
-      this.#failures = 0;
-      for (const use of this.#listeners) use(files);
-      log("info", "new certificate", { folder, until: new Date(endsAtMs).toISOString() });
+      if (!isSame(files, this.#loaded.files)) this.#use(await checked(files, this.#options));
+      this.#failure = undefined;
     } catch (error) {
-      // The first failure says nothing: the files are replaced one after the other.
       const why = (error as Error).message;
-      if (++this.#failures === 2) log("warn", "new certificate refused; the old one stays in use", { folder, why });
+      const before = this.#failure;
+      this.#failure = { why, isConfirmed: before?.why === why };
+      if (before?.why !== why || before.isConfirmed) return;
+      log("warn", "new certificate refused; the old one stays in use", { folder, why });
+    }
+  }
+
+  #use(loaded: Loaded): void {
+    const { folder, log, clock } = this.#options;
+    const before = this.#loaded;
+    this.#loaded = loaded;
+    for (const use of this.#listeners) use(loaded.pem);
+    log("info", "new certificate", { folder, until: new Date(loaded.firstToEnd.endsAtMs).toISOString() });
+    try {
+      checkTls({ ...loaded.files, ca: before.files.ca }, USAGES, clock.wallMs());
+    } catch {
+      // Only the other members know whether they have the new ca.crt too.
+      log("warn", "the new certificate is of another authority; members and clients need the new ca.crt", { folder });
     }
   }
 
   #warn(): void {
-    const nowMs = this.#options.clock.wallMs();
-    const days = Math.floor((this.#endsAtMs - nowMs) / DAY_MS);
-    if (days >= WARN_DAYS || nowMs - this.#warnedAtMs < DAY_MS) return;
+    const { folder, log, clock } = this.#options;
+    const nowMs = clock.wallMs();
+    const { endsAtMs, what } = this.#loaded.firstToEnd;
+    if (endsAtMs - nowMs >= CERTIFICATE_WARNING_MS || nowMs - this.#warnedAtMs < DAY_MS) return;
     this.#warnedAtMs = nowMs;
-    const what = days < 0 ? "this node's certificate has ended" : "this node's certificate ends soon";
-    this.#options.log("warn", what, { until: new Date(this.#endsAtMs).toISOString(), folder: this.#options.folder });
+    const event = endsAtMs < nowMs ? "this node's certificate has ended" : "this node's certificate ends soon";
+    log("warn", event, { until: new Date(endsAtMs).toISOString(), what, folder });
   }
 }
 
 /** Reads one file after another, so that the error always names the first one that is missing. */
 async function read(folder: string): Promise<Files> {
-  const file = (name: string): Promise<Buffer> => readFile(join(folder, name));
+  const file = async (name: string): Promise<Files["ca"]> => ({ name, content: await readFile(join(folder, name)) });
   return { ca: await file("ca.crt"), cert: await file("tls.crt"), key: await file("tls.key") };
 }
 
 function isSame(a: Files, b: Files): boolean {
-  return a.ca.equals(b.ca) && a.cert.equals(b.cert) && a.key.equals(b.key);
+  return (["ca", "cert", "key"] as const).every((file) => a[file].content.equals(b[file].content));
 }
 
-/** Returns when the certificate ends, in milliseconds since the epoch. @throws Error if it can't be this member's */
-function checked({ cert, key }: Files, name: string): number {
-  const certificate = new X509Certificate(cert);
-  if (!certificate.checkPrivateKey(createPrivateKey(key))) throw new Error("tls.key does not belong to tls.crt");
-  const named = namedIn(certificate.subjectAltName);
+/** @throws Error if other members would not accept these files as this member's */
+async function checked(files: Files, { name, clock }: CertificatesOptions): Promise<Loaded> {
+  const { pem, chain } = checkTls(files, USAGES, clock.wallMs());
+  const own = (chain[0] as Link).certificate;
+  const named = namedIn(own.subjectAltName);
   if (named?.role !== "member" || !named.names.includes(name)) {
     const whom = named === undefined ? "no member" : `the ${named.role} ${named.names.join(", ")}`;
-    throw new Error(`tls.crt names ${whom}, not the member ${name}; \`kvorum certs node ${name}\` makes one`);
+    throw new Error(`tls.crt names ${whom}, not the member ${name}; \`kvorum certs node ${operands(name)}\` makes one`);
   }
-  return Date.parse(certificate.validTo);
+  await trialHandshake(pem);
+  const firstToEnd = chain.reduce((first, link) => (link.endsAtMs < first.endsAtMs ? link : first));
+  return { files, pem, context: createSecureContext(pem), own, firstToEnd };
 }

@@ -1,7 +1,7 @@
 /** Puts TLS before a server that does not know of it: the HTTP server, and that of the peer port. */
 import type { Server, Socket } from "node:net";
 import { createServer } from "node:tls";
-import type { SecureContextOptions } from "node:tls";
+import type { SecureContextOptions, TLSSocket } from "node:tls";
 
 /** The first byte of every connection with TLS. HTTP and the peer protocol begin with a letter. */
 const TLS_RECORD = 0x16;
@@ -16,11 +16,17 @@ export interface TlsForServer {
   readonly isOptional: boolean;
 }
 
+/** Learns how each handshake has ended. */
+export interface HandshakeWatcher {
+  accepted(socket: TLSSocket): void;
+  handshakeFailed(error: Error, from: string): void;
+}
+
 /**
  * The listeners that \`server\` has for connections get them when their handshake is complete. A client's certificate is
  * asked for but not needed: \`certifiedBy\` tells whether a socket has a valid one.
  */
-export function secureServer(server: Server, tls: TlsForServer): void {
+export function secureServer(server: Server, tls: TlsForServer, watcher: HandshakeWatcher): void {
   const serve = server.listeners("connection") as ((socket: Socket) => void)[];
   const begin = (socket: Socket): void => {
     for (const each of serve) each.call(server, socket);
@@ -33,9 +39,13 @@ export function secureServer(server: Server, tls: TlsForServer): void {
     ALPNProtocols: ["http/1.1"],
   });
   tls.follow((options) => secure.setSecureContext(options));
-  secure.on("tlsClientError", (_error, socket) => socket.destroy());
+  secure.on("tlsClientError", (error, socket) => {
+    watcher.handshakeFailed(error, socket.remoteAddress ?? "");
+    socket.destroy();
+  });
   secure.on("secureConnection", (socket) => {
     greeting.delete(nameOf(socket));
+    watcher.accepted(socket);
     begin(socket);
   });
   const greet = (socket: Socket): void => {

@@ -11,32 +11,11 @@ import {
 } from "@kvorum/client/internal";
 import { isSpoken, numberOf, Writer, type Address, type Clock, type Log, type TextCodec } from "@kvorum/core";
 import { parseAddress } from "../config/address.js";
+import { Turns } from "./turns.js";
 
 const IN_TURN = "upgrade the older side one release at a time; see docs/guide/upgrading.md";
-/** Old members and clients connect again every second, or more often. */
-const QUIET_MS = 60_000;
 const LINES_MAX = 16;
 const PROBES_MAX = 64;
-
-/** Lets each key pass once a minute, and at most `keysMax` of them. */
-class Turns {
-  readonly #keys = new Set<string>();
-  #sinceMs = 0;
-
-  constructor(
-    readonly clock: Clock,
-    readonly keysMax: number,
-  ) {}
-
-  take(key: string): boolean {
-    const nowMs = this.clock.monotonicMs();
-    if (nowMs - this.#sinceMs >= QUIET_MS) this.#keys.clear();
-    if (this.#keys.size === 0) this.#sinceMs = nowMs;
-    if (this.#keys.has(key) || this.#keys.size === this.keysMax) return false;
-    this.#keys.add(key);
-    return true;
-  }
-}
 
 export class OtherReleases {
   readonly #lines: Turns;

@@ -41,6 +41,7 @@ import { formatAddress, parseAddress } from "../config/address.js";
 import type { TcpNetworkOptions, TcpStats, TransportLimits } from "./tcp-options.js";
 import { secureServer } from "../tls/secure-server.js";
 import { answerToHttp } from "./http-at-peer-port.js";
+import { Obstacles } from "./obstacles.js";
 import { OtherReleases } from "./other-releases.js";
 import { PeerConnection } from "./peer-connection.js";
 import { PeerMemory } from "./peer-memory.js";
@@ -71,6 +72,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   readonly #log: ThrottledLog;
   readonly #faults: Faults;
   readonly #otherReleases: OtherReleases;
+  readonly #obstacles: Obstacles;
 
   constructor(options: TcpNetworkOptions) {
     this.#options = options;
@@ -81,6 +83,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     this.#log = new ThrottledLog(log, () => this.#clock.monotonicMs());
     this.#faults = options.faults ?? new Faults(log, this.#clock, "peer");
     this.#otherReleases = new OtherReleases(log, options.text, this.#clock);
+    this.#obstacles = new Obstacles(log, this.#clock);
     const { frameBytesMax, peerQueueBytesMax, replyQueueBytesMax, replyQueueBytesPause } = this.#limits;
     const onMistake = (error: unknown): void => this.#mistaken(error);
     const common = { ...this.#limits, slabs: new SlabPool(options.text), turn: this.#turn, frameBytesMax, onMistake };
@@ -99,7 +102,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     );
     // Some connections above the limit are accepted, to tell the client why it is refused. The system refuses all
     // further ones.
-    if (this.#options.tls !== undefined) secureServer(server, this.#options.tls);
+    if (this.#options.tls !== undefined) secureServer(server, this.#options.tls, this.#obstacles);
     server.maxConnections = this.#limits.peerConnectionsMax + REFUSALS_AT_ONCE;
     this.#server = server;
     return new Promise((resolve, reject) => {
@@ -144,6 +147,10 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     const peer = this.#peers.get(address);
     peer?.session?.pipe.destroy("forgotten");
     peer?.forgive();
+  }
+
+  get obstacle(): string | undefined {
+    return this.#obstacles.latest;
   }
 
   get stats(): TcpStats {
@@ -250,6 +257,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     const { tls } = this.#options;
     if (tls === undefined || role !== "member" || (tls.isOptional && certified === undefined)) return undefined;
     if (certified?.role === "member" && certified.names.includes(name)) return undefined;
+    const why = certified === undefined ? this.#obstacles.distrustOf(name) : undefined;
+    if (why !== undefined) return `${UNAUTHORIZED}TLS refuses the certificate of ${name}: ${why}`;
     return `${UNAUTHORIZED}${name} has no certificate as the member ${name}`;
   }
 
@@ -290,6 +299,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
 
   #dial(peer: TcpPeer): TcpSession {
     const socket = dial(peer.target, peer.isSecure ? this.#options.tls?.context : undefined);
+    this.#obstacles.dialled(socket, peer.address, peer.target.host, this.#options.tls?.isOptional !== false);
     peer.session = this.#open("opener", peer.address, socket, this.#outboundOptions);
     return peer.session;
   }

@@ -64,11 +64,28 @@ test("metrics have the documented names and count the answers", async () => {
   await own.door.close();
 });
 
+test.each(["/v1/kv/b/k/", "/v1/kv/b/a/b", "/v1/v1/kv/b/k", "//v1/kv/b/k", "/kv/b/k", "/db/v1/kv/b/k"])(
+  "%s was meant for a key, so it is not 404",
+  async (path) => {
+    for (const method of ["GET", "HEAD", "PUT", "DELETE"]) expect((await door.ask(method, path)).status).toBe(400);
+  },
+);
+
+test("a path that differs from the one in Kvorum-Path is refused", async () => {
+  const statusOf = async (path: string, sent: string) =>
+    (await door.ask("PUT", path, { headers: { "kvorum-path": sent }, body: "x" })).status;
+  expect(await statusOf("/v1/kv/b/a", "/v1/kv/b/%2Fa")).toBe(400);
+  expect(await statusOf("/v1/kv/b/%2fa?w=1", "/v1/kv/b/%2Fa")).toBe(204);
+});
+
+test("HEAD /v1/events answers with the headers", async () => {
+  const { status, headers } = await door.ask("HEAD", "/v1/events");
+  expect([status, headers["content-type"]]).toEqual([200, "text/event-stream"]);
+});
+
 test.each([
   ["GET", "/nowhere"],
   ["GET", "/v1"],
-  ["GET", "/v1/kv/b/k/"],
-  ["GET", "/v1/kv/b/a/b"],
   ["GET", "//v1/cluster"],
   ["PUT", "/v2/kv/b/k"],
   ["PROPFIND", "/nowhere"],
@@ -88,7 +105,7 @@ test.each([
   ["POST", "/v1/kv/b/k", "DELETE, GET, HEAD, PUT"],
   ["PATCH", "/v1/kv/b/k", "DELETE, GET, HEAD, PUT"],
   ["PROPFIND", "/v1/kv/b/k", "DELETE, GET, HEAD, PUT"],
-  ["OPTIONS", "/v1/buckets/b", "GET, HEAD, PUT"],
+  ["OPTIONS", "/v1/buckets/b", "DELETE, GET, HEAD, PUT"],
   ["DELETE", "/v1/cluster", "GET, HEAD"],
   ["POST", "/", "GET, HEAD"],
 ])("%s on %s is refused with 405 and the allowed methods", async (method, path, allow) => {

@@ -32,10 +32,19 @@ describe("a request of another site's web page is refused on every route", () =>
     "an image on a sister site": { "sec-fetch-site": "same-site", "sec-fetch-mode": "no-cors" },
     "a name that was made to lead here": { host: "evil.example:7400" },
     "such a name, as the page's own": { host: "evil.example", origin: "http://evil.example" },
+    "such a name, behind a proxy": { origin: "http://evil.example", "kvorum-path": "/" },
+    "another port, behind a proxy that drops ports": {
+      host: "node1",
+      origin: "http://node1",
+      "sec-fetch-site": "same-site",
+    },
     "a name that ends like a known one": { host: "evil-node1.example" },
   };
   test.each(Object.entries(foreign))("if it is %s", async (_what, headers) => {
     for (const [method, path] of everywhere) {
+      const isLink = "sec-fetch-mode" in headers && headers["sec-fetch-mode"] === "navigate";
+      const isScript = "origin" in headers && !("host" in headers);
+      if ((isLink && path === "/") || (isScript && path.startsWith("/assets/"))) continue;
       const answer = await door.ask(method, path, { headers });
       expect([method, path, answer.status]).toEqual([method, path, 403]);
       expect(answer.json()).toMatchObject({ type: "urn:kvorum:forbidden" });
@@ -62,10 +71,20 @@ test.each([
   expect((await door.ask("GET", "/v1/cluster", { headers: own })).status).toBe(200);
 });
 
-test("a page opens if the user typed its address or followed a link on the same site", async () => {
+test("a page opens if the user typed its address or followed a link", async () => {
   const typed = { "sec-fetch-site": "none", "sec-fetch-mode": "navigate" };
   const sister = { "sec-fetch-site": "same-site", "sec-fetch-mode": "navigate" };
-  for (const headers of [typed, sister]) expect((await door.ask("GET", "/", { headers })).status).toBe(200);
+  const other = { "sec-fetch-site": "cross-site", "sec-fetch-mode": "navigate" };
+  for (const headers of [typed, sister, other]) expect((await door.ask("GET", "/", { headers })).status).toBe(200);
+});
+
+test.each([
+  { origin: "https://db.example", "sec-fetch-site": "same-origin" },
+  { origin: "http://localhost:8080", "sec-fetch-site": "same-origin" },
+  { origin: "http://10.1.2.3", "kvorum-path": "/v1/cluster" },
+  { origin: "http://node1.example:8080", "kvorum-path": "/v1/cluster" },
+])("behind a proxy that replaces Host, the page of $origin is the node's own", async (headers) => {
+  expect((await door.ask("GET", "/v1/cluster", { headers })).status).toBe(200);
 });
 
 test("the refusal names the setting that would allow the request", async () => {
@@ -83,6 +102,8 @@ test("a page that the operator has allowed may send all requests, and read answe
   expect([asked.status, asked.headers["access-control-allow-origin"]]).toEqual([204, PAGE]);
   expect(asked.headers["access-control-allow-methods"]).toContain("PUT");
   expect(asked.headers["access-control-allow-headers"]).toContain("Authorization");
+  // It tells the node's own page from others.
+  expect(asked.headers["access-control-allow-headers"]).not.toMatch(/kvorum-path/i);
   for (const path of ["/v1/cluster", "/nowhere"]) {
     const answer = await door.ask("GET", path, { headers });
     expect(answer.headers).toMatchObject({ "access-control-allow-origin": PAGE, vary: "Origin" });

@@ -13,7 +13,7 @@ const clock = new ManualClock();
 const log: string[] = [];
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), "kvorum-tls-"));
-  authority = await issueAuthority(10);
+  authority = await issueAuthority(3650);
   log.length = 0;
 });
 afterEach(() => rm(folder, { recursive: true }));
@@ -58,10 +58,12 @@ it("new files are used, and wrong ones leave the old certificate in use", async 
   await write(await member("n2"));
   await look(2);
   expect([used, log]).toEqual([[first.cert], ["new certificate refused; the old one stays in use"]]);
+  expect(certificates.report.refused).toContain("names the member n2");
   const second = await member("n1");
   await write(second);
   await look(1);
   expect([used, log.at(-1)]).toEqual([[first.cert, second.cert], "new certificate"]);
+  expect(certificates.report.refused).toBeNull();
   certificates.close();
 });
 
@@ -70,6 +72,7 @@ it("the log says when a certificate ends soon", async () => {
   await load();
   expect(log).toEqual([]);
   await load(Date.now() + 40 * 86_400_000);
-  await load(Date.now() + 60 * 86_400_000);
-  expect(log).toEqual(["this node's certificate ends soon", "this node's certificate has ended"]);
+  expect(log).toEqual(["this node's certificate ends soon"]);
+  await expect(load(Date.now() + 60 * 86_400_000)).rejects.toThrow("tls.crt has expired");
+  await expect(load(Date.now() - 86_400_000)).rejects.toThrow("tls.crt is not yet valid by this machine's clock");
 });

@@ -70,6 +70,20 @@ describe("a member", () => {
   });
 });
 
+it("both sides log the reason for which TLS refuses a certificate", async () => {
+  const lines: string[] = [];
+  const log = (_level: string, event: string, about?: object) => void lines.push(`${event} ${JSON.stringify(about)}`);
+  world = new TcpWorld({}, { log }, (name) => tlsFor(name === "a" ? "foreign" : name));
+  const [a, b] = [await world.endpoint("a"), await world.endpoint("b")];
+  a.network.send(b.address, ask(1));
+  b.network.send(a.address, ask(2));
+  await world.until(() => a.refusals.length > 0 && b.losses.length > 0);
+  expect(a.refusals[0]).toMatch(/TLS refuses the certificate of .*\([A-Z_]+\)/);
+  expect(lines.join("\n")).toMatch(/TLS refuses the certificate of a connection.*\([A-Z_]+\)/);
+  expect(lines.join("\n")).toMatch(/cannot connect to a member.*certificate/);
+  expect(b.network.obstacle).toContain("certificate");
+});
+
 describe("while a cluster turns TLS on", () => {
   it.each([
     ["without TLS", undefined],

@@ -4,11 +4,12 @@
  */
 import { ok } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import { CERTIFICATE_TOPIC, certificatesOf, type MemberCertificate } from "../../replication/certificate-risk.js";
 import { assessRisk, type MemberRisk, type RiskView } from "../../replication/risk.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { AntiEntropy } from "../anti-entropy/anti-entropy.js";
 import type { RecordRepair } from "../anti-entropy/record-repair.js";
-import type { ConflictPage, Reply } from "../api/api.js";
+import type { ConflictPage, Reply, Reports } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Handoff } from "../handoff/handoff.js";
 import type { Membership } from "../membership/membership.js";
@@ -25,6 +26,7 @@ export interface RiskReportOptions {
   readonly reaper: Reaper;
   readonly antiEntropy: AntiEntropy;
   readonly recordRepair: RecordRepair;
+  readonly doorReports: Reports;
   /** Answers with a page of the conflicts and their number over the whole cluster. */
   readonly countConflicts: (timeoutMs: number, done: Reply<ConflictPage>) => void;
 }
@@ -60,19 +62,32 @@ export class RiskReport {
   }
 
   ask(timeoutMs: number, reply: Reply<RiskView>): void {
-    const { environment, peers, membership, countConflicts } = this.#options;
+    const { environment, peers, membership, doorReports, countConflicts } = this.#options;
     const { self, clock } = environment;
     const names = membership.memberTable.members().map(({ name }) => name);
     const reachable = names.filter((name) => name === self || membership.seemsAlive(name));
     const deadlineAtMs = clock.monotonicMs() + timeoutMs;
     const answerSelf = (answer: (said: Message) => void): void => answer(this.own());
+    // Both questions go out at once, so a silent member uses up the time only once.
+    let certificates: readonly MemberCertificate[] | undefined;
+    let gathered: { readonly replies: Gathered; readonly conflicts: number | undefined } | undefined;
+    const finish = (): void => {
+      if (certificates && gathered) reply(ok(this.#assess(gathered.replies, gathered.conflicts, certificates)));
+    };
+    doorReports.ask(CERTIFICATE_TOPIC, timeoutMs, (reports) => {
+      certificates = reports.ok ? certificatesOf(reports.value) : [];
+      finish();
+    });
     peers.gather(reachable, { kind: "risk" }, deadlineAtMs, answerSelf, (replies) => {
       const leftMs = Math.max(1, deadlineAtMs - clock.monotonicMs());
-      countConflicts(leftMs, (page) => reply(ok(this.#assess(replies, page.ok ? page.value.total : undefined))));
+      countConflicts(leftMs, (page) => {
+        gathered = { replies, conflicts: page.ok ? page.value.total : undefined };
+        finish();
+      });
     });
   }
 
-  #assess(replies: Gathered, conflicts: number | undefined): RiskView {
+  #assess(replies: Gathered, conflicts: number | undefined, certificates: readonly MemberCertificate[]): RiskView {
     const { environment, membership, placements } = this.#options;
     const { identity, settings, clock } = environment;
     const said = new Map<string, MemberRisk>();
@@ -87,6 +102,7 @@ export class RiskReport {
       owners: Array.from({ length: identity.partitions }, (_, partition) => placements.of(partition).reads),
       said,
       conflicts,
+      certificates,
       nowMs: clock.wallMs(),
       comparedStaleMs: settings.antiEntropyIntervalMs * limits.comparedStaleRounds,
       tombstoneOldMs: limits.tombstoneOldMs,

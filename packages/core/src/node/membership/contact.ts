@@ -80,6 +80,8 @@ export class Contact {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs < this.#tellIsolationAtMs) return;
     this.#tellIsolationAtMs = nowMs + ISOLATED_AGAIN_MS;
+    const why = this.#options.calls.network.obstacle;
+    if (why !== undefined) return this.#options.log("warn", "this node reaches no member", { why });
     const text = "this node reaches no member; if they were all started at new addresses, give one in --seeds";
     this.#options.log("warn", text, {});
   }

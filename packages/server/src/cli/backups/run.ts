@@ -89,7 +89,7 @@ async function firstDueMs(cli: Cli, store: BackupStore, options: ClientOptions, 
 async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOptions): Promise<ExitCode> {
   const { keep, encryptTo: recipients = [], verify = false } = options;
   const api = cli.apiOf(options, 1);
-  const sources = await sourcesOf(cli, options, api).finally(() => api.http.close());
+  const sources = await sourcesOf(api).finally(() => api.http.close());
   const { place, taken, faults, newBytes } = await takeBackup({ ...sources, store, recipients, verify });
   const { name, backup, state, members, missing } = taken;
   const { at, cluster } = backup;

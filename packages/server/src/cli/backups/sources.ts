@@ -6,8 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterView, MemberView } from "@kvorum/core";
 import { partitionGroups } from "../../tools/backups/coverage.js";
 import type { BackupOptions, BackupSource } from "../../tools/backups/take-backup.js";
-import type { KvorumApi } from "../api.js";
-import type { Cli, ClientOptions } from "../cli.js";
+import { KvorumApi } from "../api.js";
 import { CliError, messageOf } from "../exit.js";
 
 /** A member sends one backup at a time. We wait so long for that of another process to end. */
@@ -15,18 +14,16 @@ const BUSY_MS_MAX = 30_000;
 const BUSY_PAUSE_MS = 200;
 
 export async function sourcesOf(
-  cli: Cli,
-  options: ClientOptions,
   api: KvorumApi,
 ): Promise<Pick<BackupOptions, "cluster" | "via" | "members" | "partitions">> {
   const first = await api.cluster();
   const ring = await api.ring();
   const { cluster, node: via } = first;
-  const { protocol, host } = new URL(api.http.url);
+  const { protocol } = new URL(api.http.url);
   const connect = ({ name, http }: MemberView): KvorumApi => {
     // Behind a tunnel or a published port, --url reaches a member whose own address does not.
-    const url = `${protocol}//${name === via ? host : http}`;
-    return cli.apiOf({ ...options, url, token: cli.tokenFor(options) }, 1);
+    const url = name === via ? api.http.url : `${protocol}//${http}`;
+    return new KvorumApi(api.http.toMember(name, url));
   };
   const sources = new Map<string, BackupSource>();
   const views = new Map<string, ClusterView>();

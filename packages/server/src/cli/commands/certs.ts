@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Argument, type Command } from "commander";
+import { certificatesIn, keyIn, type PemFile } from "@kvorum/client/tls";
 import { memberProblem } from "@kvorum/core/checks";
 import { writeSecret } from "../../data-folder/member-key.js";
 import { PRIVATE_FOLDER } from "../../data-folder/private.js";
@@ -63,6 +64,7 @@ async function certs(cli: Cli, action: string, names: readonly string[], options
     const folder = join(options.dir, together ?? (some[0] as string));
     await save(folder, { "ca.crt": authority.cert, "tls.key": issue.key, "tls.crt": issue.cert });
     cli.say(`${printable(folder)} has the certificate of the ${role} ${some.join(", ")}, valid until ${endOf(issue)}`);
+    if (endOf(authority) < endOf(issue)) cli.say(`it works only until ${endOf(authority)}, when its authority ends`);
   }
 }
 
@@ -84,9 +86,18 @@ async function init(cli: Cli, { dir, days = AUTHORITY_DAYS }: CertsOptions): Pro
 }
 
 async function authorityIn(dir: string): Promise<Issue> {
+  const read = async (name: string): Promise<PemFile> => ({ name, content: await readFile(name) });
   try {
-    const [cert, key] = await Promise.all(["ca.crt", "ca.key"].map((name) => readFile(join(dir, name), "utf8")));
-    return { cert, key } as Issue;
+    const [certFile, keyFile] = [await read(join(dir, "ca.crt")), await read(join(dir, "ca.key"))];
+    const all = certificatesIn(certFile);
+    const key = keyIn(keyFile);
+    // While one authority replaces another, the file has both.
+    const own = all.find((each) => each.checkPrivateKey(key));
+    if (own === undefined) throw new Error(`${keyFile.name} does not belong to ${certFile.name}`);
+    if (key.asymmetricKeyDetails?.namedCurve !== "prime256v1") throw new Error(`${keyFile.name} is no key on P-256`);
+    if (Date.parse(own.validTo) < Date.now()) throw new Error(`${certFile.name} has expired`);
+    const cert = [own, ...all.filter((each) => each !== own)].map(String).join("");
+    return { cert, key: key.export({ type: "pkcs8", format: "pem" }).toString() };
   } catch (error) {
     throw usageError(`${messageOf(error)}; \`kvorum certs init\` makes an authority, and --dir says where it is`);
   }

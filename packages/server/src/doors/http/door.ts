@@ -5,10 +5,10 @@
 import { once } from "node:events";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { Faults, limits as defaultLimits, openAccess } from "@kvorum/core";
+import { CERTIFICATE_TOPIC, Faults, limits as defaultLimits, openAccess } from "@kvorum/core";
 import { forgetBucket } from "../conflicts/deleted-bucket.js";
 import { NodeKeys } from "../conflicts/node-keys.js";
-import type { AccessControl, Clock, Log, NodeApi, Primitives, TokenAdmin } from "@kvorum/core";
+import type { AccessControl, CertificateReport, Clock, Log, NodeApi, Primitives, TokenAdmin } from "@kvorum/core";
 import { fastify } from "fastify";
 import type { FastifyInstance } from "fastify";
 import { backupRoutes } from "./backup-routes.js";
@@ -30,6 +30,7 @@ import type { NodeMetrics } from "../metrics/node-metrics.js";
 
 import type { SlowRequests } from "../traffic/slow-requests.js";
 import { Traffic } from "../traffic/traffic.js";
+import { refuseMangledKey } from "./mangled-paths.js";
 import { nodeRoutes } from "./node-routes.js";
 import { Origins, type OriginOptions } from "./origins.js";
 import { ProblemError } from "./problem.js";
@@ -58,6 +59,8 @@ export interface HttpDoorOptions {
   readonly access?: AccessControl & TokenAdmin;
   /** Puts TLS before the server; undefined for HTTP without it. */
   readonly secure?: ((server: Server) => void) | undefined;
+  /** What the risk report says of this node's certificate; undefined without TLS. */
+  readonly certificate?: (() => CertificateReport) | undefined;
   /**
    * Which host names and web pages are allowed. By default only the node's own web pages, and clients that address it
    * by an IP address or a name without a dot.
@@ -110,7 +113,8 @@ export function createHttpDoor(options: HttpDoorOptions): HttpDoor {
     limits.httpEventStreamsMax,
   );
   const traffic = new Traffic(metrics, options.slowRequests, clock);
-  node.doorReports.source = (topic) => traffic.report(topic);
+  node.doorReports.source = (topic) =>
+    topic === CERTIFICATE_TOPIC ? options.certificate && JSON.stringify(options.certificate()) : traffic.report(topic);
   traffic.start();
   node.afterDeletion = (bucket, done) => {
     const keys = new NodeKeys({ node, primitives, clock, log, timeoutMs: FORGET_MS });
@@ -235,9 +239,8 @@ function refuseRoute(door: DoorContext, request: IncomingMessage, response: Serv
     const { path } = parseTarget(request.url as string);
     const allowed = methodsAt(routes, path);
     if (allowed.length === 0) {
-      const detail =
-        "there is no such path; /v1/openapi.json lists those there are, and a / inside a key is sent as %2F";
-      throw new ProblemError("no-such-route", detail);
+      refuseMangledKey(path);
+      throw new ProblemError("no-such-route", "there is no such path; /v1/openapi.json lists those there are");
     }
     const detail = `${request.method} is not for this path; it takes ${allowed.join(", ")}`;
     exchange.fail({ code: "method-not-allowed", detail, effect: "none" }, { Allow: allowed.join(", ") });

@@ -6,6 +6,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { everyone, refusalOf, refusalTexts } from "@kvorum/core";
 import { credentialOf } from "./credentials.js";
 import { Exchange, type DoorContext } from "./exchange.js";
+import { refuseChangedPath } from "./mangled-paths.js";
 import { bucketOf } from "./parameters.js";
 import { ProblemError } from "./problem.js";
 import type { Route } from "./routes.js";
@@ -33,11 +34,12 @@ export function enter(
     // with errors.
     if (forPage !== undefined)
       for (const [name, value] of Object.entries(forPage)) response.setHeader(name, value as string);
-    const refusal = door.origins.refusalOf(headers);
+    const refusal = door.origins.refusalOf(headers, entry.path);
     if (refusal !== undefined) throw new ProblemError("forbidden", refusal);
     const preflight = door.origins.preflightHeadersFor(method, headers);
     if (preflight !== undefined) return exchange.send(204, preflight, undefined);
     authorize(exchange, entry);
+    refuseChangedPath(request);
     step(exchange);
   });
 }

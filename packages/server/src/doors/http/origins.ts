@@ -13,6 +13,8 @@ export interface OriginOptions {
    * allowed.
    */
   readonly hosts: readonly string[];
+  /** Whether the node's certificate lists this name, which makes it one of `hosts`. */
+  readonly isCertified?: (host: string) => boolean;
   /** The origins of web pages that may use this node, such as `https://app.example`. */
   readonly corsOrigins: readonly string[];
 }
@@ -29,22 +31,38 @@ const JUDGED_MAX = 64;
 export class Origins {
   readonly #hosts: ReadonlySet<string>;
   readonly #corsOrigins: ReadonlySet<string>;
+  readonly #isCertified: OriginOptions["isCertified"];
   readonly #judged = new Set<string>();
 
-  constructor({ hosts, corsOrigins }: OriginOptions) {
+  constructor({ hosts, corsOrigins, isCertified }: OriginOptions) {
+    this.#isCertified = isCertified;
     this.#hosts = new Set(hosts.map(comparable));
     this.#corsOrigins = new Set(corsOrigins.map((origin) => origin.toLowerCase()));
   }
 
-  /** Why a request with these headers is refused; undefined if it is allowed. */
-  refusalOf(headers: IncomingHttpHeaders): string | undefined {
+  /** Why a request with these headers is refused; undefined if it is allowed. `route`: the path of its route. */
+  refusalOf(headers: IncomingHttpHeaders, route: string): string | undefined {
     const { host, origin } = headers;
     if (host !== undefined && !this.#judged.has(host)) {
       if (!this.#isKnown(host)) return unknownHost(host);
       if (this.#judged.size < JUDGED_MAX) this.#judged.add(host);
     }
+    // A link or a redirect from anywhere may open the console. Opening it changes nothing, and the other site can't read it.
+    if (route === "/" && headers["sec-fetch-mode"] === "navigate") return undefined;
     if (origin === undefined) return this.#refusalOfSite(headers);
-    if (this.#corsOrigins.has(origin.toLowerCase()) || isOwn(origin, host)) return undefined;
+    if (this.#corsOrigins.has(origin.toLowerCase())) return undefined;
+    const site = headers["sec-fetch-site"];
+    if (site === undefined || site === "same-origin") {
+      // The console's scripts are no secret, and browsers load them with an `Origin`.
+      if (isOwn(origin, host) || route.startsWith("/assets/")) return undefined;
+      // A proxy may have replaced `Host`. Then the browser tells that the page is the node's own, but only over HTTPS and on
+      // loopback. Elsewhere `Kvorum-Path` does: another page would need a preflight for that header, and none allows it.
+      const page = URL.parse(origin);
+      if (page !== null && (site !== undefined || headers["kvorum-path"] !== undefined)) {
+        // The page's name takes the place of `Host` against DNS rebinding, which does not work over HTTPS.
+        return page.protocol === "https:" || this.#isKnown(page.host) ? undefined : unknownHost(page.host);
+      }
+    }
     return `a web page of ${shown(origin)} sent this request; to allow that page, start the node with --cors-origin ${quoted(shown(origin))}`;
   }
 
@@ -88,12 +106,13 @@ export class Origins {
    */
   #isKnown(host: string): boolean {
     const name = comparable(host);
-    return isIP(name) !== 0 || !name.includes(".") || name.endsWith(".localhost") || this.#hosts.has(name);
+    const isSafe = isIP(name) !== 0 || !name.includes(".") || name.endsWith(".localhost");
+    return isSafe || this.#hosts.has(name) || this.#isCertified?.(name) === true;
   }
 
   /**
    * Browsers send no `Origin` with simple GETs. These change nothing but cost work, so those from other sites are
-   * refused too, unless the user followed a link.
+   * refused too, unless the user followed a link on the same site.
    */
   #refusalOfSite(headers: IncomingHttpHeaders): string | undefined {
     const site = headers["sec-fetch-site"];

@@ -255,6 +255,17 @@ export const risk = z.object({
       }),
     )
     .meta({ description: "What goes wrong on a member, or did within the last hour" }),
+  certificates: z
+    .array(
+      z.object({
+        on: name,
+        endsAt: z.number().meta({ description: "The earliest end in its chain, in milliseconds since the epoch" }),
+        what: z.string().meta({ description: "The certificate that ends then" }),
+        refused: z.string().nullable().meta({ description: "Why it does not use the files that its folder has now" }),
+      }),
+    )
+    .optional()
+    .meta({ description: "Of each member with TLS that answered, the earliest end first" }),
 }) satisfies z.ZodType<RiskView>;
 
 const repairCounts = {

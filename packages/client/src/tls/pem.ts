@@ -1,0 +1,57 @@
+/** Reads certificates and keys from PEM files as editors and other tools leave them. Errors name the file and its fault. */
+import type { KeyObject, X509Certificate } from "node:crypto";
+
+export interface PemFile {
+  /** What messages call it: a path, or the name of an option. */
+  readonly name: string;
+  readonly content: string | Uint8Array;
+}
+
+const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[^]*?(?:-----END \1-----|(?=-----BEGIN )|$)/g;
+/** The first bytes of certificates and keys in binary form: a sequence of ASN.1. */
+const DER_SEQUENCE = 0x30;
+
+/** In the order of the file; at least one. @throws Error */
+export function certificatesIn(file: PemFile): X509Certificate[] {
+  const crypto = process.getBuiltinModule("node:crypto");
+  return blocksOf(file, "certificate", "openssl x509 -inform der").map((block, at) => {
+    try {
+      return new crypto.X509Certificate(block);
+    } catch (cause) {
+      throw new Error(`certificate ${at + 1} of ${file.name} is cut off or damaged`, { cause });
+    }
+  });
+}
+
+/** @throws Error */
+export function keyIn(file: PemFile): KeyObject {
+  const [block = ""] = blocksOf(file, "private key", "openssl pkey -inform der");
+  if (/BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(block)) {
+    throw new Error(`${file.name} is encrypted with a passphrase; \`openssl pkey\` writes the key without one`);
+  }
+  try {
+    return process.getBuiltinModule("node:crypto").createPrivateKey(block);
+  } catch (cause) {
+    throw new Error(`the key in ${file.name} is cut off, damaged or of a kind that TLS does not use`, { cause });
+  }
+}
+
+function blocksOf({ name, content }: PemFile, kind: string, converter: string): string[] {
+  const text = textOf(content).replaceAll(/\s*[\r\n]\s*/g, "\n");
+  const all = [...text.matchAll(BLOCK)].map(([block, label = ""]) => ({ block, label: label.toLowerCase() }));
+  const wanted = all.filter(({ label }) => label.endsWith(kind));
+  if (wanted.length > 0) return wanted.map(({ block }) => block);
+  const none = `${name} holds no ${kind} in PEM`;
+  if (text.trim() === "") throw new Error(`${none}: it is empty`);
+  if (all[0] !== undefined) throw new Error(`${none}, only a block "${all[0].label.toUpperCase()}"`);
+  if (text.charCodeAt(0) === DER_SEQUENCE) throw new Error(`${none}: it seems to be DER; \`${converter}\` converts it`);
+  const isPath = typeof content === "string" && /^.*\.(crt|pem|key|cer)$/.test(content);
+  throw new Error(isPath ? `${none}: give the file's contents, not its path` : none);
+}
+
+/** Windows PowerShell writes UTF-16. */
+function textOf(content: string | Uint8Array): string {
+  if (typeof content === "string") return content;
+  const bytes = Buffer.from(content);
+  return bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf16le" : "utf8");
+}

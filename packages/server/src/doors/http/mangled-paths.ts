@@ -1,0 +1,40 @@
+/**
+ * Notices paths that a proxy has rewritten, or that begin at a wrong base URL. Such a request must not get 404, which
+ * means that the key has no value, and must not reach another key.
+ */
+import type { IncomingMessage } from "node:http";
+import { ProblemError } from "./problem.js";
+import { decodeSegment, parseTarget } from "./target.js";
+
+const PROXY =
+  "a proxy must pass the path on unchanged (in nginx: proxy_pass without a path); see docs/guide/proxies.md";
+
+/** For a path without a route. @throws ProblemError if it was meant for a key */
+export function refuseMangledKey(path: readonly string[]): void {
+  const at = path.findIndex((segment, index) => segment === "kv" && (index === 1 || path[index - 1] === "v1"));
+  if (at < 0 || at === path.length - 1) return;
+  const isAtRoot = at === 2;
+  throw new ProblemError(
+    "bad-parameter",
+    isAtRoot
+      ? `this is no path of a key: a / inside a key is sent as %2F, and ${PROXY}`
+      : "the paths of keys begin with /v1/kv; give the URL of the node without /v1 or another path",
+  );
+}
+
+/**
+ * A proxy that decodes and tidies paths turns the key `/a` into `a`, and `a/history` into the history of `a`. So a client
+ * may repeat the path in `Kvorum-Path`. @throws ProblemError if another one has arrived
+ */
+export function refuseChangedPath({ url, headers }: IncomingMessage): void {
+  const sent = headers["kvorum-path"];
+  if (typeof sent !== "string" || decoded(sent) === decoded(url as string)) return;
+  throw new ProblemError(
+    "bad-parameter",
+    `the path has changed on its way: the URL of a node does not end in /v1, and ${PROXY}`,
+  );
+}
+
+function decoded(target: string): string {
+  return JSON.stringify(parseTarget(target).path.map((segment) => decodeSegment(segment, "the path")));
+}

@@ -1,0 +1,31 @@
+/**
+ * Lets TLS itself judge a member's files: the member connects to itself, in memory, as two members would. That finds what
+ * the checks of the files do not know, such as weak signatures and the constraints of an authority.
+ */
+import { duplexPair } from "node:stream";
+import { connect, createServer, type SecureContextOptions } from "node:tls";
+
+/** @throws Error with the reason of TLS */
+export async function trialHandshake(files: SecureContextOptions): Promise<void> {
+  const [near, far] = duplexPair();
+  try {
+    await new Promise<void>((resolve, reject) => {
+      createServer({ ...files, requestCert: true, rejectUnauthorized: false })
+        .on("tlsClientError", reject)
+        .on("secureConnection", (socket) => {
+          socket.on("error", reject);
+          if (socket.authorized) socket.write("!");
+          else reject(new Error(String(socket.authorizationError)));
+        })
+        .emit("connection", far);
+      connect({ ...files, socket: near, checkServerIdentity: () => undefined })
+        .on("error", reject)
+        .once("data", () => resolve());
+    });
+  } catch (cause) {
+    throw new Error(`TLS refuses tls.crt with this ca.crt: ${(cause as Error).message}`, { cause });
+  } finally {
+    near.destroy();
+    far.destroy();
+  }
+}
