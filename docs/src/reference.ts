@@ -133,7 +133,9 @@ function configuration(): string[] {
     const { argument, help, fallback } = settingOf(name);
     // The schema refuses this text, and its message says what it allows. A path may be any text.
     const allowed = schema.shape[name].safeParse("?").error?.issues[0]?.message ?? "a path";
-    const values = argument === undefined ? "a switch" : allowed;
+    // The table above has the examples, and a list's message describes one item.
+    const brief = allowed.replace(/,? such as .*(?=, (from|with a port) )/, "");
+    const values = argument === undefined ? "a switch" : argument.includes("…") ? `a list, each ${brief}` : brief;
     return [code(name), fallback === undefined ? "" : code(fallback), help, values];
   });
   return [
@@ -148,7 +150,21 @@ function configuration(): string[] {
         ["the file that `--config` names", code('gossip-interval = "2s"')],
       ],
     ),
-    "A switch is a flag without a value, and `true` or `false` elsewhere. Lists have commas between their items.",
+    "The file is TOML or JSON, in UTF-8 or UTF-16. Values may be written in these ways:",
+    table(
+      ["kind", "forms"],
+      [
+        [
+          "duration",
+          "`200ms`, `90 s`, `1h30m`, `2 days`, `1w`, `0`. Not `1M`, which may mean months, and no other bare number",
+        ],
+        ["size", "`4096`, `512k`, `16mb`, `4MiB`. K, M and G are always powers of 1,024"],
+        ["switch", "a flag without a value; elsewhere `true`, `yes`, `on`, `1`, or `false`, `no`, `off`, `0`"],
+        ["list", "items with commas or spaces between them, or an array in a file"],
+        ["path", "`~/` and `$HOME/` are the home folder"],
+      ],
+    ),
+    "## Settings",
     table(["setting", "default", "meaning", "values"], rows),
   ];
 }
@@ -184,7 +200,7 @@ const limitsOfUsers: readonly Limit[] = [
 
 function amountOf(name: Limit): string {
   const value = limits[name];
-  if (/Bytes/.test(name) && value % 1024 === 0) return formatSize(value).replace(/(?<=\d)(?=[A-Z])/, " ");
+  if (name.includes("Bytes")) return formatSize(value).replace(/(?<=\d)(?=[A-Z])/, " ");
   const units = Object.entries({ h: 3_600_000, min: 60_000, s: 1_000, ms: 1 });
   const isDuration = /Ms(Min|Max)?$/.test(name) && value < limits.expiresAtMsMin;
   const unit = isDuration ? units.find(([, ms]) => value % ms === 0) : undefined;
