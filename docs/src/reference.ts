@@ -18,6 +18,7 @@ import { schema } from "../../packages/server/dist/config/schema.js";
 import { environmentName, settingNames, settingOf } from "../../packages/server/dist/config/settings.js";
 import { formatSize } from "../../packages/server/dist/config/size.js";
 import { problemKinds } from "../../packages/server/dist/doors/http/problem.js";
+import { addCertificateMetrics } from "../../packages/server/dist/doors/metrics/certificate-metrics.js";
 import { addDiskMetrics } from "../../packages/server/dist/doors/metrics/disk-metrics.js";
 import { addDoorMetrics } from "../../packages/server/dist/doors/metrics/door-metrics.js";
 import { NodeMetrics } from "../../packages/server/dist/doors/metrics/node-metrics.js";
@@ -239,6 +240,7 @@ function limitsPage(): string[] {
 
 function metrics(): string[] {
   const { registry } = new NodeMetrics(unused, false, unused);
+  addCertificateMetrics(registry, unused);
   addDiskMetrics(registry, "");
   addPeerMetrics(registry, unused);
   addDoorMetrics(registry, "http", { count: 0, bytes: 0, cut: 0 }, 0);
