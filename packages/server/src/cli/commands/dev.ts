@@ -6,6 +6,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { environmentName, settingNames, settingOf } from "../../config/settings.js";
+import { refuseWindows } from "../../data-folder/refuse-windows.js";
 import { quoted } from "@kvorum/core/checks";
 import { addCommand, wholeNumber, type Cli } from "../cli.js";
 import {
@@ -81,6 +82,7 @@ export function addDevCommand(program: Command, cli: Cli): void {
     .option("--partitions <count>", "at founding only: partitions of the ring")
     .option("--replicas <count>", "at founding only: replicas of each key");
   addSettings(dev, handedOn).action(async (given: DevFlags) => {
+    refuseWindows();
     const options = { ...given, nodes: nodesOf(given, availableParallelism()) };
     const last = options.portBase + PORTS_PER_NODE * (options.nodes - 1) + 1;
     if (last > PORT_MAX)
