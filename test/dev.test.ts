@@ -69,6 +69,8 @@ describe("the README's first minute", () => {
       expect(dev.lines[i]).toContain(String(base + 10 * i));
     }
     expect(dev.words.join("")).toContain(tmpdir());
+    expect(dev.words.join("")).toContain(`console http://127.0.0.1:${base}/console`);
+    expect(dev.words.join("")).not.toMatch(/ info /);
   });
 
   /** A program with the peer ports of this test. */

@@ -39,6 +39,24 @@ test("a conflict appears by itself, is resolved field by field, undone and resol
   await opened.check();
 });
 
+test("JSON that is nested too deeply is refused by name and shown as text, and large conflicts are shown", async () => {
+  const { http } = cluster().node(0);
+  const forms = {
+    deep: (n: number) => `${'{"a":'.repeat(3000)}[${n}]${"}".repeat(3000)}`,
+    wide: (n: number) => JSON.stringify(Object.fromEntries(Array.from({ length: 20_000 }, (_, at) => [`f${at}`, n]))),
+  };
+  for (const [key, form] of Object.entries(forms)) {
+    for (const n of [1, 2]) await http.put(kv("odd", key), form(n), { "content-type": "application/json" });
+  }
+  const { page } = opened;
+  await page.goto(`${http.url}/#/conflicts/odd/deep`);
+  await page.getByText(/Version A is nested more than 256 levels/).waitFor();
+  expect(await page.locator("mark").allTextContents()).toEqual(["1", "2"]);
+  await page.goto(`${http.url}/#/conflicts/odd/wide`);
+  await page.getByText("Show more of 20,000 fields").waitFor();
+  for (const key of Object.keys(forms)) await http.delete(kv("odd", key));
+});
+
 test("a bucket and a key are made, changed, undone and deleted, with the user's name", async () => {
   const { page } = opened;
   await page.getByRole("button", { name: "Your name" }).click();

@@ -5,6 +5,11 @@ import { parse as parseToml, TomlError } from "smol-toml";
 import { ConfigError } from "./config-error.js";
 import { savedText } from "./typed-text.js";
 
+/** Each finds strings, which stay, and what counts as white space: the no-break spaces of text from a web page, and in JSON comments and last commas. */
+const TOML_SPACE = /("(?:[^"\\\n]|\\.)*"|'[^'\n]*')|\u00a0/g;
+const JSON_SPACE = /("(?:[^"\\\n]|\\.)*")|\u00a0|\/\/.*|\/\*[^]*?\*\//g;
+const LAST_COMMA = /("(?:[^"\\\n]|\\.)*")|,(?=\s*[\]}])/g;
+
 /** @throws ConfigError */
 export function readConfigFile(path: string): object {
   let text: string;
@@ -14,7 +19,10 @@ export function readConfigFile(path: string): object {
     throw new ConfigError(`the config file ${path} cannot be read: ${firstLine(error)}`);
   }
   try {
-    const found = /\.json$/i.test(path) || /^\s*\{/.test(text) ? parseJson(text) : parseToml(text);
+    const found =
+      /\.json$/i.test(path) || /^\s*[{/]/.test(text)
+        ? parseJson(text)
+        : parseToml(text.replace(TOML_SPACE, keptOrSpace));
     if (typeof found === "object" && found !== null && !Array.isArray(found)) return found;
     throw new Error("it holds no settings by name");
   } catch (error) {
@@ -26,7 +34,12 @@ export function readConfigFile(path: string): object {
 
 function parseJson(text: string): unknown {
   if (text.trim() === "") throw new Error("it is empty");
-  return JSON.parse(text);
+  return JSON.parse(text.replace(JSON_SPACE, keptOrSpace).replace(LAST_COMMA, keptOrSpace));
+}
+
+/** As many spaces as there were characters, so that an error names the right place. */
+function keptOrSpace(found: string, string: string | undefined): string {
+  return string ?? found.replace(/./g, " ");
 }
 
 function firstLine(error: unknown): string {

@@ -129,8 +129,7 @@ function fileSettings(path: string | undefined): ReadonlyMap<string, RawSetting>
       const advice = meant === undefined ? `known are ${settingNames.join(" ")}` : `did you mean ${meant}?`;
       throw new ConfigError(`${key} in ${path} is no setting; ${advice}`);
     }
-    // JSON says so that a setting has no value.
-    if (value !== null) found.set(key, { value, origin: `${key} in ${path}` });
+    found.set(key, { value, origin: `${key} in ${path}` });
   }
   return found;
 }

@@ -327,8 +327,8 @@ test("addresses such as [::1]:7400 are parsed and formatted", () => {
 });
 
 test("a file is read as editors save it", () => {
-  const toml = 'name = "n1"\r\ndata = "~/café"\r\ndrain = 0\r\nzone = 1\r\n';
-  const json = '{"name":"n1","data":"~/café","drain":0,"zone":1,"tls":null}';
+  const toml = 'name = "n1"\r\ndata = "~/café"\r\ndrain =\u00a00\r\nzone = 1\r\n';
+  const json = '// n1\n{"name":"n1","data":"~/café",\u00a0"drain":0,"zone":1, /* last */}';
   const meant = resolve({ name: "n1", data: join(homedir(), "café"), zone: "1" }).config;
   for (const [text, ending] of [
     [toml, "toml"],
@@ -340,7 +340,10 @@ test("a file is read as editors save it", () => {
       expect(resolve({ config: file(bytes, ending) }).config).toEqual(meant);
     }
   }
-  expect(() => resolve({ config: file(Buffer.from(toml, "latin1")) })).toThrow("a path in UTF-8");
+  expect(resolve({ config: file('{"name":"n1","data":"/a//b,]"}', "json") }).config.data).toBe("/a//b,]");
+  expect(() => resolve({ config: file(Buffer.from('name = "n1"\ndata = "café"', "latin1")) })).toThrow(
+    "a path in UTF-8",
+  );
   expect(refusal({ data: "$STATE/kvorum" })).toContain("without variables");
 });
 

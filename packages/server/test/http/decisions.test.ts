@@ -116,6 +116,18 @@ describe("expiry, type and line ends", () => {
     expect(await versions("b/k")).toEqual([{ value: "[\r\n 1,\r\n 2\r\n]\r\n", contentType: "text/plain", expires }]);
   });
 
+  test("stay with a key that a rule skips for its nesting, while the other keys are resolved", async () => {
+    for (const n of [1, 2]) {
+      await put("b/deep", `${"[".repeat(10_000)}${n}${"]".repeat(10_000)}`);
+      await put("b/flat", `[${n}]`);
+    }
+    const { results } = (await post("/v1/resolutions", { rule: "union" })).json();
+    expect(results).toMatchObject([
+      { key: "deep", outcome: "skipped", why: expect.stringContaining("256 levels") },
+      { key: "flat", outcome: "resolved" },
+    ]);
+  });
+
   test("follow from the shown versions if a request leaves them out, never from one that came later", async () => {
     const expires = clock.wallMs() + HOUR_MS;
     await put("b/chosen", "a");

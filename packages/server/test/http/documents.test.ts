@@ -97,7 +97,7 @@ test.each([
   ['{"ttl":1.5}', "ttl"],
   ['{"ttl":"60"}', "ttl"],
   ['{"ttl":99999999999}', "ttl"],
-  ['{"ttl":"10ms"}', "ttl: expected a duration of whole seconds"],
+  ['{"ttl":"10ms"}', "ttl is at least a second"],
   ['{"conflicts":1}', 'conflicts: expected one of "siblings"|"lww"'],
   ['{"replicas":3}', "replicas"],
   ['{"conflict":"lww"}', 'did you mean "conflicts"?'],

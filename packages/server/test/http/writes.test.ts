@@ -74,7 +74,7 @@ test.each(["-1", "1.5", "10ms", "1e3", "", "soon", "01", "3155760001", "10, 10"]
     const answer = await door.ask("PUT", KEY, { body: "x", headers: { "kvorum-ttl": ttl } });
     expect(answer.status).toBe(400);
     expect(answer.json()).toMatchObject({ type: "urn:kvorum:bad-parameter", effect: "none" });
-    expect(answer.json()["detail"]).toContain("whole number of seconds up to");
+    expect(answer.json()["detail"]).toContain(ttl === "10ms" ? "at least a second" : "whole number of seconds up to");
     expect(door.node.puts).toEqual([]);
   },
 );
