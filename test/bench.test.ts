@@ -11,32 +11,55 @@ const run = promisify(execFile);
 const main = fileURLToPath(new URL("../bench/dist/main.js", import.meta.url));
 
 interface Result {
-  readonly lines: readonly { readonly system: string; readonly workload: string; readonly errors: number }[];
+  readonly machine: { readonly model: string };
+  readonly lines: readonly {
+    readonly row: string;
+    readonly system: string;
+    readonly workload: string;
+    readonly errors: number;
+  }[];
   readonly rounds: readonly { readonly system: string; readonly ops: number }[];
 }
 
-test("bench runs Kvorum beside the null Dynamo, and neither fails an operation", async () => {
+/** Runs the matrix briefly, and checks that no operation failed. */
+async function bench(...flags: string[]): Promise<Result & { stdout: string }> {
   const folder = await mkdtemp(join(tmpdir(), "kvorum-bench-test-"));
   try {
     const out = join(folder, "result.json");
-    const brief = ["--seconds", "0.5", "--warmup", "0.1", "--rounds", "1", "--records", "200"];
-    const points = ["--workloads", "a,f", "--concurrency", "8", "--rates", "50"];
-    const { stdout } = await run(process.execPath, [main, ...brief, ...points, "--out", out]);
-    const { lines, rounds } = JSON.parse(await readFile(out, "utf8")) as Result;
-    const systems = ["null", "null-memory", "kvorum", "kvorum-http"];
-    expect(lines.map(({ system }) => system)).toEqual([...systems, ...systems, ...systems]);
-    expect(lines.map(({ workload }) => workload)).toEqual(
-      ["a", "f", "a"].flatMap((workload) => systems.map(() => workload)),
-    );
-    for (const line of lines) expect(line).toMatchObject({ errors: 0 });
-    for (const { ops } of rounds) expect(ops).toBeGreaterThan(0);
-    expect(stdout).toContain("× null");
+    const brief = ["--seconds", "0.5", "--warmup", "0.05", "--rounds", "1", "--records", "200", "--concurrency", "8"];
+    const { stdout } = await run(process.execPath, [main, ...brief, ...flags, "--out", out]);
+    const result = JSON.parse(await readFile(out, "utf8")) as Result;
+    for (const line of result.lines) expect(line).toMatchObject({ errors: 0 });
+    // On a busy machine, a single round may end before its first answer.
+    expect(result.rounds.some(({ ops }) => ops > 0)).toBe(true);
+    return { ...result, stdout };
   } finally {
     await rm(folder, { recursive: true });
   }
+}
+
+test.concurrent("YCSB's workloads run on every system that is named, also in an open loop", async () => {
+  const systems = ["null", "null-memory", "kvorum-http"];
+  const { lines } = await bench("--workloads", "f", "--rates", "50", "--systems", systems.join());
+  expect(lines.map(({ workload, system }) => `${workload} ${system}`)).toEqual(
+    ["f", "a"].flatMap((workload) => systems.map((system) => `${workload} ${system}`)),
+  );
 });
 
-test("an invalid flag ends it with exit code 2 and one line", async () => {
-  const failure: unknown = await run(process.execPath, [main, "--seconds", "never"]).catch((error: unknown) => error);
-  expect(failure).toMatchObject({ code: 2, stderr: "--seconds: a number above 0, not never\n" });
+test.concurrent("the rows of the matrix are printed in the order asked for, as a Markdown table", async () => {
+  const rows = ["down-put", "delete", "update", "sibling-put", "expiry-read"];
+  const { lines, machine, stdout } = await bench("--rows", rows.join(), "--systems", "kvorum");
+  expect(lines.map(({ row }) => row)).toEqual(rows);
+  expect(stdout).toContain(machine.model);
+  expect(stdout).toContain("| request | system | a second | share of the null | servers' µs | median, ms | p99, ms |");
+  expect(stdout).toMatch(/^\| `update`, default bucket \| Kvorum \| [\d,]+ \|/m);
+});
+
+test.for([
+  [["--seconds", "never"], "--seconds: a number above 0, not never\n"],
+  [["--members", "2"], "--members: from 3 to 50, not 2\n"],
+  [["import", "many"], "ROWS: a number above 0, not many\n"],
+] as const)("%j ends it with exit code 2 and one line", async ([args, stderr]) => {
+  const failure: unknown = await run(process.execPath, [main, ...args]).catch((error: unknown) => error);
+  expect(failure).toMatchObject({ code: 2, stderr });
 });

@@ -14,7 +14,7 @@ import { until } from "./support/until.js";
 import { tagOf, valueOf } from "./support/values.js";
 
 const run = promisify(execFile);
-const program = fileURLToPath(new URL("../bench/dist/repair.js", import.meta.url));
+const program = fileURLToPath(new URL("../bench/dist/main.js", import.meta.url));
 
 interface Figures {
   readonly rows: readonly {
@@ -43,7 +43,7 @@ test("repairs exactly the writes that a node missed, at a cost that depends on t
     const misses = count(1, 0) ? [10, 100] : [0, 10, 100];
     const steps = ["--keys", sizes.join(","), "--missed", misses.join(",")];
     const flags = [...steps, "--seconds", String(count(0.5, 10)), "--out", out];
-    const { stdout } = await run(process.execPath, [program, ...flags], { maxBuffer: 1e7 });
+    const { stdout } = await run(process.execPath, [program, "repair", ...flags], { maxBuffer: 1e7 });
     console.log(stdout);
     const { rows, wiped } = JSON.parse(await readFile(out, "utf8")) as Figures;
     expect(rows.length).toBe(sizes.length * misses.length);

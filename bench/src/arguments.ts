@@ -1,9 +1,17 @@
-/** The flags of `npm run bench`. */
+/** The arguments of `npm run bench` and of its subcommands. Invalid ones end the process with code 2 and one line. */
 import { parseArgs } from "node:util";
-import { parseWorkload, workloadNames, type WorkloadName } from "../../packages/server/dist/bench/workloads.js";
+import { workloadNames } from "../../packages/server/dist/bench/workloads.js";
+import { rowNames, rows, type RowName } from "./rows.js";
 
-const ownSystems = ["null", "null-memory", "kvorum", "kvorum-http"] as const;
+export const subcommands = "store client repair migration import growth console overload secure history profile".split(
+  " ",
+);
+
+const ownSystems = ["null", "null-memory", "kvorum", "kvorum-http", "bare-http"] as const;
 export type OwnSystem = (typeof ownSystems)[number];
+
+const MEMBERS_MAX = 50;
+const matrix = rowNames.filter((name) => name !== "mostly-read" && name !== "modify");
 
 export interface BenchArguments {
   /** The measured seconds of each round, and the seconds of load before them. */
@@ -12,86 +20,112 @@ export interface BenchArguments {
   /** In each round every system runs once; the result is the median of the rounds. */
   readonly rounds: number;
   readonly concurrencies: readonly number[];
-  /** Operations per second of workload A in an open loop. */
+  /** Operations per second of the row `half` in an open loop. */
   readonly rates: readonly number[];
-  readonly workloads: readonly WorkloadName[];
+  readonly rows: readonly RowName[];
   readonly records: number;
   readonly valueBytes: number;
+  readonly members: number;
   readonly systems: readonly OwnSystem[];
-  /** Also run the other stores that are installed. */
-  readonly peers: boolean;
+  /** Whether to run the other stores; "ready": those whose server and client are both installed. */
+  readonly peers: boolean | "ready";
   /** Exit with 1 when a goal is missed. */
   readonly check: boolean;
   /** The file for the results as JSON; default bench/results/<date>.json. */
   readonly out: string | undefined;
 }
 
-export const usage = `usage: npm run bench -- [flags]
-  --quick                     the main points once, in less than two minutes
-  --workloads a,b,c,w,f       a: half reads, half updates; b: 95 % reads; c: reads;
-                              w: updates; f: half reads, half read and write back
-  --concurrency 1,16,64,256   operations in flight, a line for each
-  --rates 500,2000            workload A again, so many operations a second also
-                              while answers are slow; latency counts from when each was due
-  --systems null,null-memory,kvorum,kvorum-http
-  --peers                     also Redis Cluster, NATS and etcd, where installed
-  --rounds 3                  rounds; the median is shown
+const usage = `usage: npm run bench -- [flags], or npm run bench -- SUBCOMMAND (bench/README.md)
+  subcommands: ${subcommands.join(", ")}
+
+  --rows ${matrix.join()}
+                              these by default; also mostly-read and modify
+  --workloads a,b,c,w,f       YCSB's names for half, mostly-read, read, put and modify
+  --systems ${ownSystems.join()}
+  --peers, --no-peers         Redis Cluster, NATS and etcd; a run of the whole matrix
+                              has those whose server and client are installed
+  --members 3                 of Kvorum and of the null
+  --concurrency 64            requests in flight; with a list, a line for each
+  --rates 500,2000            the row half again, so many requests a second also while
+                              answers are slow; latency counts from when each was due
+  --rounds 3                  the median is shown
   --seconds 3 --warmup 1      counted seconds a round, and full load before them
   --records 100000 --value-size 1024
+  --quick                     one round of 2 seconds with 10,000 records
   --check                     exit 1 when a goal is missed
   --out FILE                  where the JSON goes (default bench/results/<date>.json)`;
 
-/** @throws Error with a message for people. */
-export function parseArguments(args: readonly string[]): BenchArguments | "help" {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      ...{ seconds: { type: "string" }, warmup: { type: "string" }, rounds: { type: "string" } },
-      ...{ concurrency: { type: "string" }, rates: { type: "string" }, workloads: { type: "string" } },
-      ...{ records: { type: "string" }, "value-size": { type: "string", default: "1024" }, out: { type: "string" } },
-      systems: { type: "string" },
-      ...{ peers: { type: "boolean", default: false }, quick: { type: "boolean", default: false } },
-      ...{ check: { type: "boolean", default: false }, help: { type: "boolean", default: false } },
-    },
-  });
-  if (values.help) return "help";
-  const { quick } = values;
-  const list = (text: string): string[] => text.split(",").map((part) => part.trim());
-  const each = (flag: string, text: string): number[] => list(text).map((part) => whole(flag, part));
+export function parseArguments(args: string[]): BenchArguments {
+  const values = flagsOf(args);
+  if (values.help) {
+    console.log(usage);
+    process.exit(0);
+  }
+  const { quick, workloads } = values;
+  const chosen = [
+    ...list(values.rows).map((name) => oneOf("--rows", name, rowNames)),
+    ...list(workloads?.toLowerCase()).flatMap((text) => {
+      const workload = oneOf("--workloads", text, workloadNames);
+      return rowNames.filter((name) => rows[name].isPlain && rows[name].workload === workload);
+    }),
+  ];
+  const systems = ownSystems.filter((name) => name !== (workloads === undefined ? "null-memory" : "bare-http"));
+  const members = whole("--members", values.members ?? "3");
+  if (members < 3 || members > MEMBERS_MAX) refuse(`--members: from 3 to ${MEMBERS_MAX}, not ${members}`);
+  if (values.peers && members !== 3) refuse("--peers: the other stores run only beside 3 members");
+  const isWhole = chosen.length === 0 && values.systems === undefined && !quick && members === 3;
   return {
     seconds: positive("--seconds", values.seconds ?? (quick ? "2" : "3")),
     warmupSeconds: positive("--warmup", values.warmup ?? "1"),
     rounds: whole("--rounds", values.rounds ?? (quick ? "1" : "3")),
-    concurrencies: each("--concurrency", values.concurrency ?? (quick ? "64" : "1,16,64,256")),
-    rates: values.rates === "" ? [] : each("--rates", values.rates ?? (quick ? "500" : "500,2000")),
-    workloads: list(values.workloads ?? (quick ? "c,a,w" : "c,b,a,w,f")).map(workloadOf),
+    concurrencies: wholes("--concurrency", values.concurrency ?? "64"),
+    rates: wholes("--rates", values.rates),
+    rows: chosen.length === 0 ? matrix : [...new Set(chosen)],
     records: whole("--records", values.records ?? (quick ? "10000" : "100000")),
-    valueBytes: whole("--value-size", values["value-size"]),
-    systems: list(values.systems ?? (quick ? "null,kvorum,kvorum-http" : ownSystems.join())).map(systemOf),
-    ...{ peers: values.peers, check: values.check, out: values.out },
+    valueBytes: whole("--value-size", values["value-size"] ?? "1024"),
+    systems: list(values.systems ?? systems.join()).map((name) => oneOf("--systems", name, ownSystems)),
+    peers: !values["no-peers"] && (values.peers ?? (isWhole && "ready")),
+    ...{ members, check: values.check ?? false, out: values.out },
   };
 }
 
-function workloadOf(text: string): WorkloadName {
-  const workload = parseWorkload(text);
-  if (workload === undefined) throw new Error(`--workloads: ${text} is none of ${workloadNames.join(", ")}`);
-  return workload;
+function flagsOf(args: string[]) {
+  const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
+  const options = {
+    ...{ seconds: text, warmup: text, rounds: text, concurrency: text, rates: text, rows: text, workloads: text },
+    ...{ records: text, "value-size": text, members: text, systems: text, out: text },
+    ...{ peers: flag, "no-peers": flag, quick: flag, check: flag, help: flag },
+  };
+  try {
+    return parseArgs({ args, options }).values;
+  } catch (error) {
+    return refuse((error as Error).message);
+  }
 }
 
-function systemOf(text: string): OwnSystem {
-  const system = ownSystems.find((name) => name === text);
-  if (system === undefined) throw new Error(`--systems: ${text} is none of ${ownSystems.join(", ")}`);
-  return system;
+export function refuse(message: string): never {
+  console.error(message);
+  process.exit(2);
 }
 
-function positive(flag: string, text: string): number {
+export function oneOf<T extends string>(what: string, text: string, names: readonly T[]): T {
+  return names.find((name) => name === text) ?? refuse(`${what}: ${text} is none of ${names.join(", ")}`);
+}
+
+export function positive(what: string, text: string): number {
   const value = Number(text);
-  if (!(value > 0 && Number.isFinite(value))) throw new Error(`${flag}: a number above 0, not ${text}`);
-  return value;
+  return value > 0 && Number.isFinite(value) ? value : refuse(`${what}: a number above 0, not ${text}`);
 }
 
-function whole(flag: string, text: string): number {
-  const value = positive(flag, text);
-  if (!Number.isInteger(value)) throw new Error(`${flag}: a whole number, not ${text}`);
-  return value;
+export function whole(what: string, text: string): number {
+  const value = positive(what, text);
+  return Number.isInteger(value) ? value : refuse(`${what}: a whole number, not ${text}`);
+}
+
+export function wholes(what: string, text: string | undefined): number[] {
+  return [...new Set(list(text).map((part) => whole(what, part)))];
+}
+
+function list(text = ""): string[] {
+  return text === "" ? [] : text.split(",").map((part) => part.trim());
 }

@@ -1,11 +1,27 @@
-/** The server processes of a benchmark: starts them, waits until they print `ready`, and stops them. */
+/** The server processes of a benchmark and their folders. All of them go when this process exits, also after an error. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 const READY_TIMEOUT_MS = 30_000;
 const STOP_TIMEOUT_MS = 20_000;
 const LAST_WORDS_CHARS = 4_000;
+
+const processes: ChildProcess[] = [];
+const folders: string[] = [];
+process.on("exit", () => {
+  for (const child of processes) child.kill("SIGKILL");
+  for (const folder of folders) rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+});
+
+export function scratchFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), "kvorum-bench-"));
+  folders.push(folder);
+  return folder;
+}
 
 export class Child {
   readonly #process: ChildProcess;
@@ -17,6 +33,7 @@ export class Child {
     child: ChildProcess,
   ) {
     this.#process = child;
+    processes.push(child);
     this.#exit = once(child, "exit");
     child.stderr?.setEncoding("utf8").on("data", (text: string) => {
       this.#words = (this.#words + text).slice(-LAST_WORDS_CHARS);
@@ -43,12 +60,7 @@ export class Child {
       });
     });
     const failed = child.#exit.then(() => Promise.reject(new Error(`${name} ended: ${child.#words}`)));
-    try {
-      await withDeadline(Promise.race([ready, failed]), readyMs, `${name} is not ready`);
-    } catch (error) {
-      process_.kill("SIGKILL");
-      throw error;
-    }
+    await withDeadline(Promise.race([ready, failed]), readyMs, `${name} is not ready`);
     return child;
   }
 

@@ -1,24 +1,20 @@
 /** Finds free ports for clusters on this machine. */
 import { createServer } from "node:net";
 
-const NODES = 3;
-/** The distance between two nodes of `kvorum dev`. A node's peer port follows its HTTP port. */
-export const PORTS_PER_NODE = 10;
 const BASE_FIRST = 17_400;
 const BASE_LAST = 27_400;
 const APART = 100;
 
 /**
- * Returns a base port from which all ports of a cluster are free. The search begins at a random port, so that two runs that start together do not
+ * Returns the first of `count` free ports in a row. The search begins at a random port, so that two runs that start together do not
  * choose the same ones.
  */
-export async function freePorts(): Promise<number> {
+export async function freePorts(count = 16): Promise<number> {
   const places = (BASE_LAST - BASE_FIRST) / APART;
   const start = Math.floor(Math.random() * places);
   for (let tried = 0; tried < places; tried++) {
     const base = BASE_FIRST + ((start + tried) % places) * APART;
-    const nodes = Array.from({ length: NODES }, (_, i) => base + i * PORTS_PER_NODE);
-    const ports = nodes.flatMap((port) => [port, port + 1]);
+    const ports = Array.from({ length: count }, (_, i) => base + i);
     if ((await Promise.all(ports.map(isFree))).every(Boolean)) return base;
   }
   throw new Error(`no free ports from ${BASE_FIRST} to ${BASE_LAST}`);

@@ -2,13 +2,14 @@
  * Runs every point on each system in turn, for several rounds. The systems alternate because other load on the machine varies: then it affects all of
  * them alike, and the median removes the worst of it.
  */
-import { runLoad, type LoadResult } from "../../packages/server/dist/bench/load.js";
 import { ValueSource, Workload, type WorkloadName } from "../../packages/server/dist/bench/workloads.js";
 import type { BenchArguments } from "./arguments.js";
-import { cpuMicros } from "./cpu-time.js";
+import { measureLoad, type Measured } from "./measure.js";
+import { rows, stages, type RowName } from "./rows.js";
 import type { System, SystemName } from "./systems/system.js";
 
 export interface Point {
+  readonly row: RowName;
   readonly workload: WorkloadName;
   /** The number of pending operations; with a rate, the largest allowed number. */
   readonly concurrency: number;
@@ -16,59 +17,38 @@ export interface Point {
   readonly rate?: number | undefined;
 }
 
-export interface Round extends LoadResult {
+export interface Round extends Measured {
   readonly system: SystemName;
   readonly point: Point;
-  /** The user and system time for one operation: of all servers together, and of this process. Null if the system does not tell. */
-  readonly serverMicrosPerOp: number | null;
-  readonly clientMicrosPerOp: number | null;
 }
 
 /** In an open loop, at most this many operations are pending. Further ones start later, but their latency counts from when they were due. */
 const OPEN_IN_FLIGHT_MAX = 1_024;
 
-export function pointsOf({ workloads, concurrencies, rates }: BenchArguments): readonly Point[] {
-  const closed = concurrencies.flatMap((concurrency) => workloads.map((workload) => ({ workload, concurrency })));
-  const open = rates.map((rate) => ({ workload: "a" as const, concurrency: OPEN_IN_FLIGHT_MAX, rate }));
-  return [...closed, ...open];
+export function pointsOf(args: BenchArguments): readonly Point[] {
+  const at = (row: RowName, concurrency: number): Point => ({ row, workload: rows[row].workload, concurrency });
+  return [
+    ...args.concurrencies.flatMap((concurrency) => args.rows.map((row) => at(row, concurrency))),
+    ...args.rates.map((rate) => ({ ...at("half", OPEN_IN_FLIGHT_MAX), rate })),
+  ];
 }
 
-export async function runRounds(
-  systems: readonly System[],
-  args: BenchArguments,
-  progress: (round: Round) => void,
-): Promise<readonly Round[]> {
-  const rounds: Round[] = [];
-  for (const point of pointsOf(args)) {
-    for (let number = 1; number <= args.rounds; number++) {
+export async function* runRounds(systems: readonly System[], args: BenchArguments): AsyncGenerator<Round> {
+  const stageOf = ({ row }: Point): number => stages.indexOf(rows[row].stage);
+  for (const point of pointsOf(args).toSorted((a, b) => stageOf(a) - stageOf(b))) {
+    // All systems use the round's number as their seed, so that they get the same keys in the same order.
+    for (let seed = 1; seed <= args.rounds; seed++) {
       for (const system of systems) {
-        const round = await runRound(system, point, args, number);
-        rounds.push(round);
-        progress(round);
+        const target = await system.prepare(point.row);
+        if (target === undefined) continue;
+        const measured = await measureLoad(system.servers.pids, {
+          ...{ target, concurrency: point.concurrency, rate: point.rate },
+          workload: new Workload(point.workload, args.records, seed),
+          values: new ValueSource(args.valueBytes, seed),
+          ...{ warmupMs: args.warmupSeconds * 1000, durationMs: args.seconds * 1000 },
+        });
+        yield { ...measured, system: system.name, point };
       }
     }
   }
-  return rounds;
-}
-
-/** All systems use the same seed, so that they get the same keys in the same order. */
-async function runRound(system: System, point: Point, args: BenchArguments, seed: number): Promise<Round> {
-  const load = {
-    target: point.workload === "f" ? system.modifying : system.overwriting,
-    workload: new Workload(point.workload, args.records, seed),
-    values: new ValueSource(args.valueBytes, seed),
-    ...{ concurrency: point.concurrency, rate: point.rate, warmupMs: 0 },
-  };
-  await runLoad({ ...load, durationMs: args.warmupSeconds * 1000 });
-  const servers = cpuMicros(system.pids);
-  const client = process.cpuUsage();
-  const result = await runLoad({ ...load, durationMs: args.seconds * 1000 });
-  const { user, system: kernel } = process.cpuUsage(client);
-  const after = cpuMicros(system.pids);
-  const isKnown = servers !== undefined && after !== undefined && result.ops > 0;
-  return {
-    ...{ ...result, system: system.name, point },
-    serverMicrosPerOp: isKnown ? (after - servers) / result.ops : null,
-    clientMicrosPerOp: result.ops > 0 ? (user + kernel) / result.ops : null,
-  };
 }

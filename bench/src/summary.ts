@@ -1,7 +1,9 @@
 /** Evaluates the rounds: medians, each system's share of the null Dynamo's speed, and the goals. */
 import type { BenchArguments } from "./arguments.js";
+import { failuresOf, IN_FLIGHT, slowest } from "./measure.js";
 import { median } from "./median.js";
 import { pointsOf, type Point, type Round } from "./rounds.js";
+import { rows } from "./rows.js";
 import type { SystemName } from "./systems/system.js";
 
 /** The medians of all rounds. */
@@ -26,12 +28,6 @@ export interface Goal {
   readonly met: boolean;
 }
 
-const IN_FLIGHT = 64;
-/** The wanted share of the durable null's speed, through the client with 64 operations pending. */
-const shares = { c: 0.5, a: 0.4, w: 0.4 } as const;
-/** The largest allowed multiple of the null's 99th percentile. */
-const P99_MAX = 2;
-
 export function linesOf(rounds: readonly Round[], args: BenchArguments): readonly Line[] {
   return pointsOf(args).flatMap((point) => {
     const here = rounds.filter((round) => isSame(round.point, point));
@@ -47,29 +43,33 @@ export function linesOf(rounds: readonly Round[], args: BenchArguments): readonl
   });
 }
 
-/** Only goals for which both systems were run. */
+/** Goals are for Kvorum's client with 64 requests in flight. Only those whose row and null were run. */
 export function goalsOf(lines: readonly Line[]): readonly Goal[] {
-  return Object.entries(shares).flatMap(([workload, wanted]) => {
-    const at = (system: SystemName): Line | undefined =>
-      lines.find(
-        (line) =>
-          line.system === system && line.workload === workload && isSame(line, { ...line, concurrency: IN_FLIGHT }),
-      );
-    const [theNull, kvorum] = [at("null"), at("kvorum")];
-    if (theNull === undefined || kvorum === undefined) return [];
-    const name = `${workload.toUpperCase()} at ${IN_FLIGHT} in flight`;
-    const share = kvorum.opsPerSecond / theNull.opsPerSecond;
-    const p99 = kvorum.p99Ms / theNull.p99Ms;
-    return [
+  return lines.flatMap((line) => {
+    const theNull = lines.find((other) => other.system === "null" && isSame(other, line));
+    if (line.system !== "kvorum" || line.concurrency !== IN_FLIGHT || theNull === undefined) return [];
+    const { share, p99 } = rows[line.row];
+    const [speed, slowness] = [line.opsPerSecond / theNull.opsPerSecond, line.p99Ms / theNull.p99Ms];
+    const goals: Goal[] = [];
+    if (share !== undefined) {
       // A cluster that fails requests does not meet a speed goal.
-      { what: `${name}, × the null's speed`, wanted, reached: share, met: share >= wanted && kvorum.errors === 0 },
-      { what: `${name}, × the null's p99 at most`, wanted: P99_MAX, reached: p99, met: p99 <= P99_MAX },
-    ];
+      const met = speed >= share && line.errors === 0;
+      goals.push({ what: `${line.row}, × the null's speed`, wanted: share, reached: speed, met });
+    }
+    if (p99 !== undefined) {
+      goals.push({
+        what: `${line.row}, × the null's p99 at most`,
+        wanted: p99,
+        reached: slowness,
+        met: speed > 0 && slowness <= p99,
+      });
+    }
+    return goals;
   });
 }
 
 function isSame(a: Point, b: Point): boolean {
-  return a.workload === b.workload && a.concurrency === b.concurrency && a.rate === b.rate;
+  return a.row === b.row && a.concurrency === b.concurrency && a.rate === b.rate;
 }
 
 function lineOf(
@@ -90,12 +90,7 @@ function lineOf(
     p999Ms: median(rounds.map((round) => slowest(round, "p999Ms"))),
     serverMicrosPerOp: known(rounds.map((round) => round.serverMicrosPerOp)),
     clientMicrosPerOp: known(rounds.map((round) => round.clientMicrosPerOp)),
-    errors: rounds.reduce((sum, { errors }) => sum + Object.values(errors).reduce((a, b) => a + b, 0), 0),
+    errors: rounds.reduce((sum, round) => sum + failuresOf(round), 0),
     ofNull: nullOpsPerSecond === undefined ? null : opsPerSecond / nullOpsPerSecond,
   };
-}
-
-/** If several kinds of operations run together, the table shows the latency of the slowest kind. */
-function slowest({ read, update, modify }: Round, percentile: "p50Ms" | "p99Ms" | "p999Ms"): number {
-  return Math.max(read[percentile], update[percentile], modify[percentile]);
 }

@@ -1,6 +1,10 @@
-/** The null Dynamo's client: one connection to each node, used in turns. An answer is matched with its request by number. */
+/**
+ * The null Dynamo's client: one connection to each node, used in turns if all three own every key, and else that of the key's first owner.
+ * An answer is matched with its request by number.
+ */
 import { connect, type Socket } from "node:net";
 import { frameReader, FrameWriter, operations } from "./frames.js";
+import { ownersOf, partitionOf } from "./owners.js";
 
 type Settle = (value: Buffer | undefined) => void;
 
@@ -8,11 +12,14 @@ export class NullClient {
   readonly #sockets: Socket[] = [];
   readonly #nodes: FrameWriter[] = [];
   readonly #waiting = new Map<number, Settle>();
+  /** By partition, the index of the node to ask. */
+  #coordinators: readonly number[] | undefined;
   #lastId = 0;
 
   static async connect(ports: readonly number[]): Promise<NullClient> {
     const client = new NullClient();
     for (const port of ports) await client.#dial(port);
+    if (ports.length > 3) client.#coordinators = ownersOf(ports).map(([first]) => ports.indexOf(first as number));
     return client;
   }
 
@@ -32,7 +39,7 @@ export class NullClient {
     return new Promise((resolve) => {
       const id = (this.#lastId = (this.#lastId + 1) >>> 0);
       this.#waiting.set(id, resolve);
-      this.#nodes[id % this.#nodes.length]?.send(operation, id, key, value);
+      this.#nodes[this.#coordinators?.[partitionOf(key)] ?? id % this.#nodes.length]?.send(operation, id, key, value);
     });
   }
 

@@ -8,6 +8,7 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import { frameReader, FrameWriter, operations } from "./frames.js";
+import { ownersOf, partitionOf } from "./owners.js";
 import type { NullStore } from "./store.js";
 
 const DIGEST = Buffer.alloc(8);
@@ -27,6 +28,8 @@ interface Waiting {
 export class NullNode {
   readonly #store: NullStore;
   readonly #others: FrameWriter[] = [];
+  /** With more than three members: by partition, its other owners. */
+  #owners: readonly (readonly FrameWriter[])[] | undefined;
   readonly #sockets: Socket[] = [];
   #server: Server | undefined;
   readonly #waiting = new Map<number, Waiting>();
@@ -55,6 +58,10 @@ export class NullNode {
       this.#others.push(new FrameWriter(socket));
       this.#sockets.push(socket);
     }
+    if (others.length < COPIES) return;
+    this.#owners = ownersOf([port, ...others]).map((owners) =>
+      this.#others.filter((_, i) => owners.includes(others[i] as number)),
+    );
   }
 
   close(): void {
@@ -77,13 +84,17 @@ export class NullNode {
 
   #put(client: FrameWriter, id: number, key: string, value: Buffer): void {
     const asked = this.#wait({ client, id, asked: COPIES, value: undefined, answers: 0 });
-    for (const other of this.#others) other.send(operations.store, asked, key, value);
+    for (const other of this.#replicasOf(key)) other.send(operations.store, asked, key, value);
     this.#store.put(key, value, () => this.#answered(asked));
   }
 
   #get(client: FrameWriter, id: number, key: string): void {
     const asked = this.#wait({ client, id, asked: QUORUM, value: this.#store.get(key), answers: 1 });
-    this.#others[asked % this.#others.length]?.send(operations.digest, asked, key, undefined);
+    this.#replicasOf(key)[asked % (COPIES - 1)]?.send(operations.digest, asked, key, undefined);
+  }
+
+  #replicasOf(key: string): readonly FrameWriter[] {
+    return this.#owners?.[partitionOf(key)] ?? this.#others;
   }
 
   #wait(waiting: Waiting): number {

@@ -1,10 +1,10 @@
-/** One process of the null Dynamo: `node process.js VALUE_BYTES FOLDER|memory PORT OTHER OTHER`. Prints `ready` when it can reach the others. */
+/** One process of the null Dynamo: `node process.js VALUE_BYTES FOLDER|memory PORT OTHER OTHER...`. Prints `ready` when it can reach the others. */
 import { NullNode } from "./node.js";
 import { DurableStore, MemoryStore } from "./store.js";
 
 const [valueBytes, folder, port, ...others] = process.argv.slice(2);
-if (folder === undefined || others.length !== 2)
-  throw new Error("usage: process VALUE_BYTES FOLDER|memory PORT OTHER OTHER");
+if (folder === undefined || others.length < 2)
+  throw new Error("usage: process VALUE_BYTES FOLDER|memory PORT OTHER OTHER...");
 
 const bytes = Number(valueBytes);
 const node = new NullNode(folder === "memory" ? new MemoryStore(bytes) : new DurableStore(folder, bytes));

@@ -19,39 +19,26 @@ type Ask = (
   body?: Uint8Array,
 ) => Promise<Answer>;
 
-export interface HttpTargets {
-  targetOf(bucket: string): Target;
-  close(): void;
-}
-
 /** `urls` are those of all nodes. */
-export function httpTargets(urls: readonly string[], valueBytes: number): HttpTargets {
-  const agent = new Agent({ keepAlive: true });
+export function httpTarget(urls: readonly string[], bucket: string, valueBytes: number): Target {
+  // The agent closes idle connections before the server does, so that no round begins on one that is being closed.
+  const agent = new Agent({ keepAlive: true, timeout: 2_000 });
   const doors = urls.map((url) => new URL(url));
   let turn = 0;
-  const askOf =
-    (bucket: string): Ask =>
-    (method, key, headers, body) =>
-      new Promise((resolve, reject) => {
-        const door = doors[turn++ % doors.length] as URL;
-        const path = `/v1/kv/${bucket}/${key}`;
-        const asked = request({ agent, method, path, headers, host: door.hostname, port: door.port }, (response) => {
-          const parts: Buffer[] = [];
-          response.on("data", (part: Buffer) => void parts.push(part));
-          response.on("end", () =>
-            resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(parts) }),
-          );
-        });
-        asked.on("error", (error) => reject(new KvorumError("unreachable", error.message)));
-        asked.end(body);
+  const ask: Ask = (method, key, headers, body) =>
+    new Promise((resolve, reject) => {
+      const door = doors[turn++ % doors.length] as URL;
+      const path = `/v1/kv/${bucket}/${key}`;
+      const asked = request({ agent, method, path, headers, host: door.hostname, port: door.port }, (response) => {
+        const parts: Buffer[] = [];
+        response.on("data", (part: Buffer) => void parts.push(part));
+        response.on("end", () =>
+          resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(parts) }),
+        );
       });
-  return {
-    targetOf: (bucket) => targetOver(askOf(bucket), valueBytes),
-    close: () => agent.destroy(),
-  };
-}
-
-function targetOver(ask: Ask, valueBytes: number): Target {
+      asked.on("error", (error) => reject(new KvorumError("unreachable", error.message)));
+      asked.end(body);
+    });
   /** Returns the context that covers what was read. */
   const read = async (key: string): Promise<string> => {
     const { status, headers, body } = await ask("GET", key, {});

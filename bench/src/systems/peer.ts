@@ -1,15 +1,14 @@
 /** What the other replicating stores have in common. They are used as Debian packages them. */
-import { mkdtemp, rm } from "node:fs/promises";
 import { connect } from "node:net";
-import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { existsSync } from "node:fs";
 import { KvorumError } from "@kvorum/client";
 import type { Target } from "../../../packages/server/dist/bench/load.js";
-import { Child } from "../child.js";
+import { Child, scratchFolder } from "../child.js";
 import { freePorts } from "../ports.js";
+import { rows } from "../rows.js";
 import { lookUntil } from "../until.js";
-import type { System, SystemOptions } from "./system.js";
+import { filledOnce, serversOf, type System, type SystemOptions } from "./system.js";
 
 export type PeerName = "redis" | "nats" | "etcd";
 
@@ -17,7 +16,6 @@ export type PeerName = "redis" | "nats" | "etcd";
 export interface PeerClient {
   get(key: string): Promise<Uint8Array | null | undefined>;
   put(key: string, value: Buffer): Promise<unknown>;
-  close(): Promise<void> | void;
 }
 
 export interface Peer {
@@ -48,36 +46,22 @@ export function hasLibrary({ library }: Peer): boolean {
   }
 }
 
-export async function startPeer(peer: Peer, { valueBytes }: SystemOptions): Promise<System> {
-  const base = await freePorts();
-  const folder = await mkdtemp(join(tmpdir(), `kvorum-${peer.name}-`));
+export async function startPeer(peer: Peer, options: SystemOptions): Promise<System> {
+  const { name, about, processes } = peer;
+  const [base, folder] = [await freePorts(), scratchFolder()];
   const children: Child[] = [];
-  const stop = async (): Promise<void> => {
-    await Promise.all(children.map((child) => child.stop()));
-    await rm(folder, { recursive: true, force: true });
-  };
-  try {
-    for (let i = 0; i < peer.processes; i++) {
-      children.push(Child.run(`${peer.name} ${i}`, peer.program, await peer.args(i, base, folder)));
-    }
-    for (let i = 0; i < peer.processes; i++) {
-      await lookUntil(`${peer.name} listens on ${base + i}`, () => isOpen(base + i), PATIENCE);
-    }
-    const client = await peer.connect(base);
-    const target = targetOf(client, valueBytes);
-    return {
-      ...{ name: peer.name, about: peer.about, overwriting: target, modifying: target },
-      pids: children.map((child) => child.pid),
-      lastWords: () => children.map((child) => child.lastWords).join(""),
-      stop: async () => {
-        await client.close();
-        await stop();
-      },
-    };
-  } catch (error) {
-    await stop();
-    throw error;
+  for (let i = 0; i < processes; i++) {
+    children.push(Child.run(`${name} ${i}`, peer.program, await peer.args(i, base, folder)));
   }
+  for (let i = 0; i < processes; i++)
+    await lookUntil(`${name} listens on ${base + i}`, () => isOpen(base + i), PATIENCE);
+  const filled = filledOnce(name, targetOf(await peer.connect(base), options.valueBytes), options);
+  return {
+    name,
+    about,
+    servers: serversOf(children),
+    prepare: async (row) => (rows[row].isPlain ? filled() : undefined),
+  };
 }
 
 /** Loads a client library. Its type is unknown here; each store casts it. */

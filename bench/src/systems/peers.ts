@@ -15,7 +15,6 @@ interface RedisClient {
   pipeline(): {
     set(key: string, value: Buffer): { call(...words: (string | number)[]): { exec(): Promise<RedisReply[]> } };
   };
-  disconnect(): void;
   once(event: "ready" | "error", listener: (error?: Error) => void): void;
 }
 type RedisReply = readonly [error: Error | null, result: unknown];
@@ -52,7 +51,7 @@ const redis: Peer = {
     };
     // Replicas join after the masters have formed the cluster.
     await lookUntil("the replicas of Redis follow", () => put("first", Buffer.from("1")).then(() => true), PATIENCE);
-    return { get: (key) => next().getBuffer(key), put, close: () => clients.forEach((client) => client.disconnect()) };
+    return { get: (key) => next().getBuffer(key), put };
   },
 };
 
@@ -62,7 +61,6 @@ interface NatsBucket {
 }
 interface NatsConnection {
   jetstream(options: object): { readonly views: { kv(name: string, options?: object): Promise<NatsBucket> } };
-  close(): Promise<void>;
 }
 interface NatsLibrary {
   connect(options: { readonly servers: string }): Promise<NatsConnection>;
@@ -95,7 +93,6 @@ const nats: Peer = {
     return {
       get: async (key) => (await next().get(key))?.value,
       put: (key, value) => next().put(key, value),
-      close: async () => void (await Promise.all(connections.map((connection) => connection.close()))),
     };
   },
 };
@@ -103,7 +100,6 @@ const nats: Peer = {
 interface EtcdClient {
   get(key: string): { buffer(): Promise<Uint8Array | null> };
   put(key: string): { value(value: Buffer | string): { exec(): Promise<unknown> } };
-  close(): void;
 }
 interface EtcdLibrary {
   readonly Etcd3: new (options: { readonly hosts: readonly string[] }) => EtcdClient;
@@ -130,7 +126,6 @@ const etcd: Peer = {
     return {
       get: (key) => next().get(key).buffer(),
       put: (key, value) => next().put(key).value(value).exec(),
-      close: () => clients.forEach((client) => client.close()),
     };
   },
 };

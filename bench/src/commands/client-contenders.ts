@@ -1,15 +1,16 @@
 /**
- * The clients that `npm run bench:client` compares: bare frames, the client in bytes, and a typed bucket. All send the same messages to replicas of
+ * The clients that `npm run bench -- client` compares: bare frames, the client in bytes, and a typed bucket. All send the same messages to replicas of
  * the keys, and each write has an idempotency key, so that the servers do the same work.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { connect, json, resolvers } from "@kvorum/client";
 import { RawClient } from "@kvorum/client/internal";
 import type { GetCommand, PutCommand } from "@kvorum/core";
+import { BENCH_BUCKET } from "../../../packages/server/dist/bench/cluster-setup.js";
 import { bucketKey } from "./client-report.js";
 import { FrameClient } from "./frame-client.js";
 
-export const BUCKET = "overhead";
+export const BUCKET = BENCH_BUCKET;
 export const keys = Array.from({ length: 256 }, (_, i) => `key-${i}`);
 
 export type Op = "get" | "put";

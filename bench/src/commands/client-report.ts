@@ -1,5 +1,4 @@
-/** Evaluates and prints the results of `npm run bench:client`. */
-import { createServer, type AddressInfo } from "node:net";
+/** Evaluates and prints the results of `npm run bench -- client`. */
 
 /** The result of one client in one round. */
 export interface Round {
@@ -62,12 +61,4 @@ export function median(numbers: readonly number[]): number {
 
 export function bucketKey(bucket: string, key: string): Uint8Array {
   return new Uint8Array(Buffer.from(`${bucket}/${key}`));
-}
-
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }

@@ -1,18 +1,18 @@
 /**
- * `npm run bench:client [-- --check]`: what the typed client costs compared with the bare protocol. Three clients do the same reads and writes in
+ * `npm run bench -- client [--check]`: what the typed client costs compared with the bare protocol. Three clients do the same reads and writes in
  * turn, with 64 requests in flight: first against a real cluster of three, for which the goal is set, then against a stub that answers at once, which
  * shows the client's own cost. With `--check` it exits with 1 when the goal is missed.
  */
-import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { connect, json } from "@kvorum/client";
+import { json } from "@kvorum/client";
 import { RawClient } from "@kvorum/client/internal";
-import { startCluster, type LocalCluster } from "kvorum/testing";
-import { Child } from "./child.js";
+import { Child } from "../child.js";
+import { Cluster } from "../cluster.js";
+import { freePorts } from "../ports.js";
 import { BUCKET, contenders, keys, type Op } from "./client-contenders.js";
-import { freePort, lineOf, show, showGoal, type Line, type Round } from "./client-report.js";
-import { cpuMicros } from "./cpu-time.js";
+import { lineOf, show, showGoal, type Line, type Round } from "./client-report.js";
+import { cpuMicros } from "../cpu-time.js";
 
 const { values: flags } = parseArgs({
   options: {
@@ -26,8 +26,6 @@ const { values: flags } = parseArgs({
 const inFlight = Number(flags["in-flight"]);
 const roundMs = Number(flags.seconds) * 1000;
 const rounds = Number(flags.rounds);
-/** Time for every node to receive the bucket's settings. */
-const GOSSIP_MS = 2_000;
 const stub = fileURLToPath(new URL("./stub-process.js", import.meta.url));
 
 /** The bytes of `{"text":""}` around the text. */
@@ -40,39 +38,24 @@ interface Servers {
   readonly pids: readonly number[];
 }
 
-const cluster = await startCluster(3);
-try {
-  const state = await prepare(cluster);
-  const stubAddress = `127.0.0.1:${await freePort()}`;
-  const child = await Child.start("stub", stub, [stubAddress, state]);
-  try {
-    const pids = cluster.nodes.flatMap(({ pid }) => pid ?? []);
-    const real = { name: "a cluster of three", seeds: cluster.seeds, pids };
-    const free = { name: "a stub", seeds: [stubAddress], pids: [child.pid] };
-    let isMet = true;
-    for (const op of ["get", "put"] as const) {
-      isMet = showGoal(op, await measure(real, op)) && isMet;
-      await measure(free, op);
-    }
-    if (flags.check && !isMet) process.exitCode = 1;
-  } finally {
-    await child.stop();
-  }
-} finally {
-  await cluster.close();
+const cluster = await Cluster.start(3);
+const stubAddress = `127.0.0.1:${await freePorts(1)}`;
+const child = await Child.start("stub", stub, [stubAddress, await prepare()]);
+const real = { name: "a cluster of three", seeds: cluster.seeds, pids: cluster.pids };
+const free = { name: "a stub", seeds: [stubAddress], pids: [child.pid] };
+for (const op of ["get", "put"] as const) {
+  if (!showGoal(op, await measure(real, op)) && flags.check) process.exitCode = 1;
+  await measure(free, op);
 }
 
 /** Writes the keys and returns the stored state of one of them, for the stub. */
-async function prepare({ seeds }: LocalCluster): Promise<string> {
-  const kv = await connect(seeds);
-  // The puts have no context, so a bucket that keeps siblings would collect one with each.
-  await kv.configure(BUCKET, { conflicts: "lww" });
-  await pause(GOSSIP_MS);
+async function prepare(): Promise<string> {
+  const kv = await cluster.connect();
   const bucket = kv.bucket(BUCKET, { codec: json<typeof value>() });
   const outcomes = await bucket.putMany(keys.map((key) => ({ key, value })));
   if (outcomes.some(({ ok }) => !ok)) throw new Error("the keys could not be written");
   await kv.close();
-  const raw = await RawClient.connect(seeds);
+  const raw = await RawClient.connect(cluster.seeds);
   const { body } = await raw.get(BUCKET, keys[0] as string);
   const state = Buffer.from(body).toString("base64");
   await raw.close();

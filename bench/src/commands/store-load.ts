@@ -1,6 +1,6 @@
-/** The load of `npm run bench:store`: puts and gets in a closed loop, and filling a store. */
+/** The load of `npm run bench -- store`: puts and gets in a closed loop, and filling a store. */
 import type { Primitives, Storage } from "@kvorum/core";
-import { median } from "./median.js";
+import { median } from "../median.js";
 
 export type Operation = (i: number, done: () => void) => void;
 

@@ -3,8 +3,10 @@
 const [WIDTH, HEIGHT] = [240, 150];
 const [LEFT, RIGHT, TOP, BOTTOM] = [52, 16, 30, 26];
 
-/** `names`: the columns, in their order. */
-export function linePlot(rows, [xName, ...yNames]) {
+export type Figures = Readonly<Record<string, number>>;
+
+export function linePlot(rows: readonly Figures[]): string {
+  const [xName = "", ...yNames] = Object.keys(rows[0] ?? {});
   const plots = yNames.map(
     (yName, at) => `<g transform="translate(${at * WIDTH} 0)">${onePlot(rows, xName, yName)}</g>`,
   );
@@ -15,14 +17,15 @@ export function linePlot(rows, [xName, ...yNames]) {
   return `<svg xmlns="http://www.w3.org/2000/svg" ${size} role="img"><title>${yNames.join("; ")}, by ${xName}</title><style>${style}</style>${plots.join("")}</svg>\n`;
 }
 
-function onePlot(rows, xName, yName) {
-  const xs = rows.map((row) => Math.log10(row[xName]));
-  const ys = rows.map((row) => row[yName]);
+function onePlot(rows: readonly Figures[], xName: string, yName: string): string {
+  const counts = rows.map((row) => row[xName] ?? 0);
+  const xs = counts.map(Math.log10);
+  const ys = rows.map((row) => row[yName] ?? 0);
   const [first, last, most] = [Math.min(...xs), Math.max(...xs), Math.max(...ys) || 1];
-  const xOf = (x) => Math.round(LEFT + ((x - first) / (last - first || 1)) * (WIDTH - LEFT - RIGHT));
-  const yOf = (y) => Math.round(HEIGHT - BOTTOM - (y / most) * (HEIGHT - TOP - BOTTOM));
-  const points = xs.map((x, at) => [xOf(x), yOf(ys[at])]);
-  const label = (x, y, anchor, text, kind = "") =>
+  const xOf = (x: number): number => Math.round(LEFT + ((x - first) / (last - first || 1)) * (WIDTH - LEFT - RIGHT));
+  const yOf = (y: number): number => Math.round(HEIGHT - BOTTOM - (y / most) * (HEIGHT - TOP - BOTTOM));
+  const points = xs.map((x, at) => [xOf(x), yOf(ys[at] ?? 0)] as const);
+  const label = (x: number, y: number, anchor: string, text: string, kind = ""): string =>
     `<text x="${x}" y="${y}" text-anchor="${anchor}"${kind}>${text}</text>`;
   return [
     label(LEFT, 16, "start", yName, ' class="t"'),
@@ -31,10 +34,10 @@ function onePlot(rows, xName, yName) {
     ),
     `<path class="l" d="M${points.map((point) => point.join(" ")).join("L")}"/>`,
     ...points.map(([x, y]) => `<circle cx="${x}" cy="${y}" r="3"/>`),
-    ...[0, rows.length - 1].map((at) => label(points[at][0], HEIGHT - 8, "middle", short(rows[at][xName]))),
+    ...[0, rows.length - 1].map((at) => label(points[at]?.[0] ?? 0, HEIGHT - 8, "middle", short(counts[at] ?? 0))),
   ].join("");
 }
 
-function short(count) {
+function short(count: number): string {
   return Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 }).format(count);
 }

@@ -1,19 +1,21 @@
 /**
- * `npm run bench:repair`: what anti-entropy costs, on three real nodes with all other healers off. One node misses a number of changes. The table
+ * `npm run bench -- repair`: what anti-entropy costs, on three real nodes with all other healers off. One node misses a number of changes. The table
  * compares the bytes that repair it with the smallest possible number, and shows that they depend on the number of changes, not of keys. Then a node
  * loses its disk and returns while clients continue.
  */
-import { writeFile } from "node:fs/promises";
+import { rm, writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
 import type { Kvorum } from "@kvorum/client";
-import { clientTarget } from "../../packages/server/dist/bench/client-target.js";
-import { BENCH_BUCKET } from "../../packages/server/dist/bench/cluster-setup.js";
-import { loadRecords } from "../../packages/server/dist/bench/load-records.js";
-import { runLoad, type LoadResult } from "../../packages/server/dist/bench/load.js";
-import { recordKey, ValueSource, Workload } from "../../packages/server/dist/bench/workloads.js";
-import { RepairCluster, until } from "./repair-cluster.js";
+import { clientTarget } from "../../../packages/server/dist/bench/client-target.js";
+import { BENCH_BUCKET } from "../../../packages/server/dist/bench/cluster-setup.js";
+import { loadRecords } from "../../../packages/server/dist/bench/load-records.js";
+import { runLoad, type LoadResult } from "../../../packages/server/dist/bench/load.js";
+import { recordKey, ValueSource, Workload } from "../../../packages/server/dist/bench/workloads.js";
+import { until, type Cluster, type ClusterDocument } from "../cluster.js";
+import { failuresOf, IN_FLIGHT, slowest } from "../measure.js";
+import { areReplicasEqual, held, repair, startRepairCluster } from "./repair-cluster.js";
 
-const usage = `usage: npm run bench:repair -- [flags]
+const usage = `usage: npm run bench -- repair [flags]
   --keys 1000,10000,100000   keys, step by step
   --missed 0,1,10,100,1000   changes that one node misses, each in turn
   --value-size 1024
@@ -54,7 +56,6 @@ interface Felt {
   readonly errors: number;
 }
 
-const LOAD_CONCURRENCY = 64;
 /** A moderate load by clients while a node is refilled, not the most that the machine can do. */
 const FOREGROUND_CONCURRENCY = 4;
 
@@ -64,16 +65,16 @@ class Measurement {
   #changes = 0;
 
   constructor(
-    readonly cluster: RepairCluster,
+    readonly cluster: Cluster,
     readonly client: Kvorum,
     readonly valueBytes: number,
   ) {}
 
   async load(keys: number): Promise<void> {
     const target = clientTarget(this.client, BENCH_BUCKET, this.valueBytes);
-    await loadRecords(target, keys, new ValueSource(this.valueBytes, 0), LOAD_CONCURRENCY);
+    await loadRecords(target, keys, new ValueSource(this.valueBytes, 0), IN_FLIGHT);
     // A write may reach its third replica after the acknowledgement, or never. Repair, so that all replicas are equal at the start.
-    await this.cluster.repair();
+    await repair(this.cluster);
   }
 
   async row(keys: number, missed: number): Promise<Row> {
@@ -81,7 +82,7 @@ class Measurement {
     const target = clientTarget(this.client, BENCH_BUCKET, this.valueBytes);
     const changed = new Map<string, Uint8Array>();
     if (missed > 0) {
-      await cluster.stopNode("n3");
+      await cluster.stop(["n3"]);
       for (let i = 0; i < missed; i++) {
         const key = recordKey(Math.floor((i * keys) / missed));
         const value = new Uint8Array(this.valueBytes).fill(++this.#changes % 251);
@@ -91,13 +92,13 @@ class Measurement {
       await cluster.startNode("n3");
       await cluster.settled();
     }
-    const first = await cluster.repair();
-    const digests = await cluster.digests();
+    const first = await repair(cluster);
+    const replicasEqual = await areReplicasEqual(cluster);
     let changesHeld = 0;
     for (const [key, value] of changed) {
-      if (Buffer.from(value).equals(await cluster.held("n3", key))) changesHeld++;
+      if (Buffer.from(value).equals(await held(cluster, "n3", key))) changesHeld++;
     }
-    const second = await cluster.repair();
+    const second = await repair(cluster);
     const leastBytes = [...changed].reduce(
       (sum, [key, value]) => sum + BENCH_BUCKET.length + 1 + key.length + value.length,
       0,
@@ -105,7 +106,7 @@ class Measurement {
     const row = {
       ...{ keys, missed, ...first, leastBytes, secondRunBytes: second.bytesSent, changesHeld },
       shareOfData: first.bytesSent / (keys * this.valueBytes),
-      replicasEqual: new Set(digests).size === 1,
+      replicasEqual,
     };
     this.rows.push(row);
     return row;
@@ -114,29 +115,26 @@ class Measurement {
   async wipe(keys: number, seconds: number): Promise<Wiped> {
     const { cluster } = this;
     const before = feltOf(await this.#foreground(keys, seconds * 1_000));
-    await cluster.stopNode("n3");
-    await cluster.wipe("n3");
-    await cluster.sees("n3", "down");
+    await cluster.stop(["n3"]);
+    await rm(cluster.dataOf("n3"), { recursive: true });
+    await cluster.seenDown("n3");
     const startedMs = performance.now();
     await cluster.startNode("n3");
     let during: LoadResult | undefined;
     const load = this.#foreground(keys, seconds * 1_000).then(async (result) => (during = result));
     await until("n3 is whole", async () => {
-      const { settled, transfers } = await cluster.json<{ settled: boolean; transfers: unknown[] }>(
-        "n3",
-        "/v1/cluster",
-      );
+      const { settled, transfers } = await cluster.json<ClusterDocument>("n3", "/v1/cluster");
       return settled && transfers.length === 0;
     });
     const took = (performance.now() - startedMs) / 1_000;
     await load;
     await cluster.settled();
-    await cluster.repair();
+    await repair(cluster);
     this.wiped = {
       ...{ keys, seconds: took, keysPerSecond: keys / took },
       mebibytesPerSecond: (keys * this.valueBytes) / took / 2 ** 20,
       ...{ before, during: feltOf(during as LoadResult | undefined) },
-      replicasEqual: new Set(await cluster.digests()).size === 1,
+      replicasEqual: await areReplicasEqual(cluster),
     };
     return this.wiped;
   }
@@ -153,8 +151,7 @@ class Measurement {
 
 function feltOf(result: LoadResult | undefined): Felt {
   if (result === undefined) throw new Error("the load has not ended");
-  const errors = Object.values(result.errors).reduce((sum, count) => sum + count, 0);
-  return { opsPerSecond: result.opsPerSecond, p99Ms: Math.max(result.read.p99Ms, result.update.p99Ms), errors };
+  return { opsPerSecond: result.opsPerSecond, p99Ms: slowest(result, "p99Ms"), errors: failuresOf(result) };
 }
 
 function rowText(row: Row): string {
@@ -193,28 +190,24 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   const steps = values.keys.split(",").map(Number);
   const missed = values.missed.split(",").map(Number);
-  const cluster = await RepairCluster.start();
-  try {
-    const client = await cluster.connect();
-    const measurement = new Measurement(cluster, client, Number(values["value-size"]));
-    process.stdout.write(`${HEAD}\n`);
-    for (const keys of steps) {
-      await measurement.load(keys);
-      for (const count of missed.filter((each) => each <= keys)) {
-        process.stdout.write(`${rowText(await measurement.row(keys, count))}\n`);
-      }
+  const cluster = await startRepairCluster();
+  const client = await cluster.connect();
+  const measurement = new Measurement(cluster, client, Number(values["value-size"]));
+  process.stdout.write(`${HEAD}\n`);
+  for (const keys of steps) {
+    await measurement.load(keys);
+    for (const count of missed.filter((each) => each <= keys)) {
+      process.stdout.write(`${rowText(await measurement.row(keys, count))}\n`);
     }
-    if (!values["no-wipe"]) {
-      const wiped = await measurement.wipe(steps.at(-1) ?? 0, Number(values.seconds));
-      process.stdout.write(`${wipedText(wiped)}\n`);
-    }
-    await client.close();
-    const { rows, wiped } = measurement;
-    if (values.out !== undefined) await writeFile(values.out, `${JSON.stringify({ rows, wiped }, undefined, 2)}\n`);
-    return rows.every((row) => row.replicasEqual && row.keysRepaired === row.missed) ? 0 : 1;
-  } finally {
-    await cluster.destroy();
   }
+  if (!values["no-wipe"]) {
+    const wiped = await measurement.wipe(steps.at(-1) ?? 0, Number(values.seconds));
+    process.stdout.write(`${wipedText(wiped)}\n`);
+  }
+  await client.close();
+  const { rows, wiped } = measurement;
+  if (values.out !== undefined) await writeFile(values.out, `${JSON.stringify({ rows, wiped }, undefined, 2)}\n`);
+  return rows.every((row) => row.replicasEqual && row.keysRepaired === row.missed) ? 0 : 1;
 }
 
 function wipedText({ keys, seconds, keysPerSecond, mebibytesPerSecond, before, during, replicasEqual }: Wiped): string {

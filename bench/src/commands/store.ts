@@ -1,15 +1,15 @@
 /**
- * `npm run bench:store`: compares the log engine with LMDB and with a bare log, in one process: durable puts, gets, starts and merging. The systems
+ * `npm run bench -- store`: compares the log engine with LMDB and with a bare log, in one process: durable puts, gets, starts and merging. The systems
  * alternate in rounds. Only compare results of one run with each other.
  */
 import { readdirSync, statSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { createPrimitives } from "@kvorum/client/internal";
-import { openLmdb } from "../../packages/server/dist/storage/lmdb-storage.js";
-import { openLogStorage } from "../../packages/server/dist/storage/open-log-storage.js";
-import { BareLog } from "./bare-log.js";
+import { openLmdb } from "../../../packages/server/dist/storage/lmdb-storage.js";
+import { openLogStorage } from "../../../packages/server/dist/storage/open-log-storage.js";
+import { BareLog } from "../bare-log.js";
+import { scratchFolder } from "../child.js";
 import { StoreGoals } from "./store-goals.js";
 import {
   closed,
@@ -24,9 +24,9 @@ import {
   type Measured,
   type Operation,
 } from "./store-load.js";
-import { median } from "./median.js";
+import { median } from "../median.js";
 
-const USAGE = `usage: npm run bench:store -- [flags]
+const USAGE = `usage: npm run bench -- store [flags]
   --quick   short rounds and up to 100,000 keys, to see that all works
   --check   exit 1 when a goal is missed`;
 const IN_FLIGHT = [1, 16, 64, 256];
@@ -50,15 +50,11 @@ async function main(): Promise<number> {
     process.stderr.write(`${USAGE}\n`);
     return unknown === "--help" ? 0 : 2;
   }
-  const folder = await mkdtemp(join(tmpdir(), "kvorum-bench-store-"));
-  try {
-    await puts(folder);
-    await gets(folder);
-    await starts(folder);
-    await merging(folder);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  const folder = scratchFolder();
+  await puts(folder);
+  await gets(folder);
+  await starts(folder);
+  await merging(folder);
   say(`\n${goals.lines.join("\n")}`);
   return flags.has("--check") && !goals.areMet ? 1 : 0;
 }
