@@ -31,15 +31,9 @@ module.exports = {
   forbidden: [
     {
       name: "no-cycles",
-      comment: "of what runs; in core types may not form one either (no-cycles-in-core)",
+      comment: "in any package, also of types alone",
       severity: "error",
-      from: { pathNot: "^packages/core/src" },
-      to: { circular: true, viaOnly: { dependencyTypesNot: ["type-only"] } },
-    },
-    {
-      name: "no-cycles-in-core",
-      severity: "error",
-      from: { path: "^packages/core/src" },
+      from: {},
       to: { circular: true },
     },
     {

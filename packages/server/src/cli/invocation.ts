@@ -2,13 +2,12 @@
 import { existsSync } from "node:fs";
 import { basename, delimiter, join } from "node:path";
 import { quoted } from "@kvorum/core/checks";
-import type { Io } from "./io.js";
 
 /**
  * `kvorum` if the user's shell finds it: after a global installation, or in a container. Otherwise `npx kvorum`, which works in a checkout and in a
  * project that has installed the package. `script`: the path of the running program.
  */
-export function invocationOf(script: string, env: Io["env"]): string {
+export function invocationOf(script: string, env: Readonly<Record<string, string | undefined>>): string {
   if (basename(script) === "kvorum.mjs") return `node ${quoted(script)}`;
   // npm and npx add folders of the project to the PATH, but only for the programs that they start.
   const isOfNpm = (folder: string): boolean => env["npm_command"] !== undefined && folder.includes("node_modules");

@@ -155,7 +155,7 @@ export class FakeNode implements NodeApi {
 
   request(id: Uint8Array, { door, timeoutMs, explain = false }: RequestOptions): Request {
     const key = keyIdOfBytes(testPrimitives, 256, id);
-    const placement = { epoch: 1, phase: 3, reads: ["n1"], writes: [["n1"]], all: ["n1"] } as const;
+    const placement = { epoch: 1, phase: 3, reads: ["n1"], readsRemoved: 0, writes: [["n1"]], all: ["n1"] } as const;
     return new Request(key, placement, door, 0, timeoutMs, Infinity, explain, () => {});
   }
 

@@ -193,9 +193,16 @@ describe("the checker for stale reads (C8)", () => {
 
   it("accepts stale reads if the quorums of the read and the write need not overlap", () => {
     const run = new Case();
-    run.put("a").needed = 1;
+    run.put("a", [], { quorum: "one" }).needed = 1;
     run.get();
     expect(run.judge(staleReads)).toEqual([]);
+  });
+
+  it("demands that majorities meet, however few replies they needed", () => {
+    const run = new Case();
+    run.put("a").needed = 1;
+    run.get();
+    expect(run.judge(staleReads)).toEqual(["no-stale-read"]);
   });
 });
 

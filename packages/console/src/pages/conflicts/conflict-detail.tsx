@@ -9,7 +9,7 @@ import { Assign } from "./assign.js";
 import { ClockDiagram } from "./clock-diagram.js";
 import { JsonChoice } from "./json-choice.js";
 import { TextChoice } from "./text-choice.js";
-import { letter, type Conflict } from "./types.js";
+import { letter, type Conflict, type ChoiceProps } from "./types.js";
 import { WholeChoice } from "./whole-choice.js";
 
 const DAY_MS = 86_400_000;
@@ -93,12 +93,6 @@ export function ConflictDetail({ newest, changed }: Props) {
       <History of={newest} />
     </article>
   );
-}
-
-export interface ChoiceProps {
-  readonly shown: Conflict;
-  readonly isSaving: boolean;
-  readonly decide: (choice: Choice) => Promise<void>;
 }
 
 function Versions(props: ChoiceProps) {

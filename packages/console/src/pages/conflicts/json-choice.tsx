@@ -14,7 +14,7 @@ import {
 } from "@kvorum/core/checks";
 import { useKeys } from "../../app/keys.js";
 import { count } from "../../parts/text.js";
-import type { ChoiceProps } from "./conflict-detail.js";
+import type { ChoiceProps } from "./types.js";
 import { SaveBar } from "./save-bar.js";
 import { TextChoice } from "./text-choice.js";
 import { letter } from "./types.js";

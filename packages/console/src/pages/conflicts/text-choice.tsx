@@ -2,7 +2,7 @@
 import { Comparer, withPlainLineEnds, type TextPart } from "@kvorum/core/checks";
 import { diffWordsWithSpace } from "diff";
 import { useMemo, useState } from "preact/hooks";
-import type { ChoiceProps } from "./conflict-detail.js";
+import type { ChoiceProps } from "./types.js";
 import { SaveBar } from "./save-bar.js";
 import { letter } from "./types.js";
 import { VersionHead } from "./version-head.js";

@@ -1,4 +1,5 @@
 /** The documents of the conflict inbox; docs/guide/inbox.md describes the requests. */
+import type { Choice } from "@kvorum/core/checks";
 import type { Resolution } from "../../data/decisions.js";
 
 export type Kind = "json" | "text" | "image" | "binary" | "mixed";
@@ -67,4 +68,11 @@ export function idOf({ bucket, key }: Pick<ListedConflict, "bucket" | "key">): s
 export function letter(at: number): string {
   const last = String.fromCharCode(65 + (at % 26));
   return at < 26 ? last : letter(Math.floor(at / 26) - 1) + last;
+}
+
+/** What each way to choose among versions is given. */
+export interface ChoiceProps {
+  readonly shown: Conflict;
+  readonly isSaving: boolean;
+  readonly decide: (choice: Choice) => Promise<void>;
 }

@@ -4,7 +4,7 @@
  */
 import { useState } from "preact/hooks";
 import { Content } from "../../parts/content.js";
-import type { ChoiceProps } from "./conflict-detail.js";
+import type { ChoiceProps } from "./types.js";
 import { SaveBar } from "./save-bar.js";
 import { letter } from "./types.js";
 import { VersionHead } from "./version-head.js";
