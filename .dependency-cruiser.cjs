@@ -150,7 +150,7 @@ module.exports = {
         path: "^packages/[^/]+/src/",
         pathNot: [
           "^packages/[^/]+/src/index\\.ts$",
-          "^packages/(client|server)/src/(internal|testing)\\.ts$",
+          "^packages/(client|server)/src/(internal|testing|tls)\\.ts$",
           "^packages/core/src/checks\\.ts$",
           "^$1/",
         ],
