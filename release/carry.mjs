@@ -73,7 +73,7 @@ function digestOf(workspace) {
   const hash = createHash("sha256");
   for (const { folder } of [...neededBy(workspace), workspace]) {
     const files = readdirSync(join(folder, "dist"), { recursive: true }).filter((name) => name.endsWith(".js"));
-    for (const file of files.toSorted()) hash.update(readFileSync(join(folder, "dist", file)));
+    for (const file of files.map(String).toSorted()) hash.update(readFileSync(join(folder, "dist", file)));
   }
   return hash.digest("hex").slice(0, 16);
 }

@@ -80,13 +80,13 @@ describe("the next step", () => {
   });
 
   it("keeps removed owners in a set until the remaining ones have merged from each other", () => {
-    const open = nextOf(stepAfter(rest(..."abcde"), view("abc", "abc")));
-    expect(open).toEqual({ epoch: 8, from: [..."abcde"], to: [..."abc"], phase: 1 });
-    expect(sourcesOf(open, "a", isMember(..."abc"))).toEqual(["b", "c"]);
-    const cancelled: Assignment = { epoch: 8, from: [..."abcde"], to: [..."abcdf"], phase: 1 };
-    expect(nextOf(stepAfter(cancelled, view("abc", "abc"))).to).toEqual([..."abcde"]);
-    const ending: Assignment = { epoch: 9, from: [..."abcdf"], to: [..."abcde"], phase: 2 };
-    expect(nextOf(stepAfter(ending, view("abcf", "abcf"))).to).toEqual([..."abcde"]);
+    const open = nextOf(stepAfter(rest(..."abcde".split("")), view("abc", "abc")));
+    expect(open).toEqual({ epoch: 8, from: "abcde".split(""), to: "abc".split(""), phase: 1 });
+    expect(sourcesOf(open, "a", isMember(..."abc".split("")))).toEqual(["b", "c"]);
+    const cancelled: Assignment = { epoch: 8, from: "abcde".split(""), to: "abcdf".split(""), phase: 1 };
+    expect(nextOf(stepAfter(cancelled, view("abc", "abc"))).to).toEqual("abcde".split(""));
+    const ending: Assignment = { epoch: 9, from: "abcdf".split(""), to: "abcde".split(""), phase: 2 };
+    expect(nextOf(stepAfter(ending, view("abcf", "abcf"))).to).toEqual("abcde".split(""));
   });
 
   it("completes a change that has begun before it considers a newer target", () => {
