@@ -3,6 +3,7 @@
  * only later, on the other side of a connection and without the file's name.
  */
 import type { X509Certificate } from "node:crypto";
+import { warn } from "../warnings.js";
 import { certificatesIn, keyIn, type PemFile } from "./pem.js";
 
 export interface TlsFiles {
@@ -64,9 +65,10 @@ export function checkTls({ ca, cert, key }: TlsFiles, usages: readonly Usage[], 
   const chain = chainOf(linkOf(own, cert.name), authorities, nowMs);
   const last = (chain.at(-1) as Link).certificate;
   if (!trusted.some((each) => isRoot(each) && each.raw.equals(last.raw))) {
-    throw new Error(
-      `${cert.name} does not lead to an authority in ${ca.name}: its issuer ${oneLine(last.issuer)} is missing; append an intermediate to ${cert.name}, or a root to ${ca.name}`,
-    );
+    const problem = `${cert.name} does not lead to an authority in ${ca.name}: its issuer ${oneLine(last.issuer)} is missing; append an intermediate to ${cert.name}, or a root to ${ca.name}`;
+    // Members share their authorities. Clients may have one of their own, which only the members need to know.
+    if (usages.includes("serverAuth")) throw new Error(problem);
+    warn("KVORUM_TLS_CHAIN", `${problem}. Members will refuse it, unless they trust that issuer.`);
   }
   for (const link of chain) {
     const problem = timeProblem(link, nowMs) ?? usageProblem(link, usages);

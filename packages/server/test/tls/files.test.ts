@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { connect } from "@kvorum/client";
 import { systemClock } from "@kvorum/client/internal";
 import * as x509 from "@peculiar/x509";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { readTls } from "../../src/cli/tls.js";
 import { Certificates } from "../../src/tls/certificates.js";
 
@@ -61,13 +61,6 @@ async function folderWith(changes): Promise<string> {
 const load = (folder) => Certificates.load({ folder, name: "n1", isOptional: false, clock: systemClock, log() {} });
 
 it.each([
-  ["no intermediate", { cert: leaf.cert }, "tls.crt", /its issuer CN=Middle is missing/],
-  [
-    "another root",
-    { ca: (await authority("Other", 9)).cert, cert: good.cert + root.cert },
-    "ca.crt",
-    /CN=Root is missing/,
-  ],
   ["only the intermediate as the authority", { ca: middle.cert }, "ca.crt", /holds no root certificate.*CN=Root/],
   ["serverAuth only", below(await member(middle, [serverAuth]), middle), "tls.crt", /lacks .* clientAuth/],
   ["an intermediate that has ended", below(await member(ended), ended), "tls.crt", /CN=Ended in .* has expired/],
@@ -87,6 +80,27 @@ it.each([
   expect(() => readTls(folder)).toThrow(join(folder, file));
   await expect(connect("127.0.0.1:1", { tls: { ...good, ...changes } })).rejects.toThrow(reason);
 });
+
+it.each([
+  ["no intermediate", { cert: leaf.cert }, "tls.crt", /its issuer CN=Middle is missing/],
+  [
+    "another root",
+    { ca: (await authority("Other", 9)).cert, cert: good.cert + root.cert },
+    "ca.crt",
+    /CN=Root is missing/,
+  ],
+])(
+  "files with %s are refused by a node; a client warns, because members may trust its issuer",
+  async (_what, changes, file, reason) => {
+    const folder = await folderWith(changes);
+    await expect(load(folder)).rejects.toThrow(reason);
+    await expect(load(folder)).rejects.toThrow(file);
+    const warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    onTestFinished(() => warned.mockRestore());
+    expect(readTls(folder).key).toBeDefined();
+    expect(warned.mock.calls[0]?.[0]).toMatch(reason);
+  },
+);
 
 it("a node refuses what only a handshake finds", async () => {
   const strict = await authority("Strict", 900, undefined, 0);
