@@ -127,7 +127,7 @@ async function interactions(browser: Browser): Promise<void> {
     await timed("filter the list by age", () => choose("604800"), "aside", "No conflicts");
     await timed("show all ages again", () => choose(""), "aside .rows a");
     await timed("data: the buckets", () => nav("Data"), "aside[aria-label=Buckets] a", "carts");
-    await timed("data: keys of a bucket", () => rows.first().click(), ".keys-list a");
+    await timed("data: keys of a bucket", () => rows.filter({ hasText: "carts" }).click(), ".keys-list a");
     const key = `cart-${KEYS - 1 - turn}`;
     await timed("data: the one key with a prefix", () => search(key), ".keys-list", key);
     const found = page.getByRole("link", { name: key, exact: true });
