@@ -88,7 +88,7 @@ export class Turn {
     write.add(draft, leftMs);
     line.held = { write, sharing };
     this.end();
-    const written = await deadline.within("write", write.result);
+    const written = await deadline.within("write", write.result, { effect: "unknown" });
     return { written, isLast: write.draft === draft };
   }
 

@@ -24,10 +24,10 @@ export class Deadline {
   }
 
   /** Returns the result of `work`, or rejects if the call ends first; the result of `work` is then ignored. */
-  within<T>(wait: Wait, work: PromiseLike<T>): Promise<T> {
+  within<T>(wait: Wait, work: PromiseLike<T>, details?: KvorumErrorDetails): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       let forget = (): void => {};
-      const timer = setTimeout(() => end(this.over(wait)), Math.max(0, this.#endMs - performance.now()));
+      const timer = setTimeout(() => end(this.over(wait, details)), Math.max(0, this.#endMs - performance.now()));
       const settle = (): void => {
         clearTimeout(timer);
         forget();
@@ -46,6 +46,6 @@ export class Deadline {
 
   /** The error of a call whose time ended during this wait. */
   over(wait: Wait, details?: KvorumErrorDetails): TimeoutError {
-    return new TimeoutError(wait, this.timeoutMs, details ?? (wait === "write" ? { effect: "unknown" } : {}));
+    return new TimeoutError(wait, this.timeoutMs, details);
   }
 }

@@ -1,12 +1,10 @@
 /** Updates of one key that wait share one read and one write (I260). */
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { json, resolvers } from "@kvorum/client";
 import { Kvorum } from "@kvorum/client/internal";
 import type { GetOptions, PutOptions } from "../../src/request-options.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { TransportAround } from "../../src/transports/around.js";
-import { Deadline } from "../../src/waits/deadline.js";
-import { rejection } from "./support.js";
 
 class Counting extends TransportAround {
   gets = 0;
@@ -97,9 +95,15 @@ test("an update that is aborted while it waits is left out, and one whose write 
   expect(await stored()).toEqual([0, 1, 3]);
 });
 
-test("a wait for a shared write that runs out of time says that its effect is unknown", async () => {
-  const deadline = new Deadline(1, { closed: new AbortController().signal });
-  expect(await rejection(deadline.within("write", new Promise(() => {})))).toMatchObject({ effect: "unknown" });
+test("an update whose time ends during the shared write says that its effect is unknown", async () => {
+  const { counting, push } = await hotKey();
+  const timers = vi.spyOn(globalThis, "setTimeout");
+  onTestFinished(() => timers.mockRestore());
+  // Fires the last timer of the update with the shorter timeout, instead of waiting for it.
+  const expire = () => timers.mock.calls.findLast(([, ms = 0]) => ms > 30_000 && ms <= 60_000)?.[0]();
+  counting.beforePut = (count) => count === 2 && expire();
+  const ends = await Promise.allSettled([push(1, { timeout: 60_000 }), push(2, { timeout: 120_000 })]);
+  expect(ends).toMatchObject([{ reason: { code: "timeout", effect: "unknown" } }, { status: "fulfilled" }]);
 });
 
 test("a later update keeps the TTL that an earlier one has set, and other quorums get requests of their own", async () => {

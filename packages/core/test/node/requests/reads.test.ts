@@ -7,7 +7,7 @@ import { limits } from "../../../src/base/limits.js";
 import { Hangup } from "../../../src/ports/hangup.js";
 import { encodeAssignments } from "../../../src/ring/assignment-codec.js";
 import { testPrimitives } from "../../primitives.js";
-import { TestCluster } from "../cluster.js";
+import { hasFastPath, TestCluster } from "../cluster.js";
 
 /** With three members, every key is on all of them. */
 const three = (settings = {}): TestCluster => TestCluster.of(3, 1, settings);
@@ -26,6 +26,9 @@ function messages(cluster: TestCluster): string[] {
   return kinds;
 }
 
+/** On the fast path, requests share messages, whose kinds are plural. */
+const toOthers = (kind: string): string[] => ["n2", "n3"].map((name) => `n1>${name} ${kind}${hasFastPath ? "s" : ""}`);
+
 describe("Dynamo §4.5", () => {
   it("any storage node is eligible to receive client get and put operations for any key", () => {
     const cluster = TestCluster.of(5);
@@ -39,7 +42,7 @@ describe("Dynamo §4.5", () => {
     const cluster = three();
     const sent = messages(cluster);
     cluster.put("n1", "k", "v");
-    expect(sent.filter((each) => /put|store/.test(each))).toEqual(["n1>n2 stores", "n1>n3 stores"]);
+    expect(sent.filter((each) => /put|store/.test(each))).toEqual(toOthers("store"));
   });
 
   it("if at least W nodes respond the write is considered successful", () => {
@@ -78,7 +81,7 @@ describe("Dynamo §4.5", () => {
     const sent = messages(cluster);
     cluster.values("n1", "k");
     cluster.timeline.run(50);
-    expect(sent.filter((each) => /fetch|digest|store/.test(each))).toEqual(["n1>n2 digests", "n1>n3 digests"]);
+    expect(sent.filter((each) => /fetch|digest|store/.test(each))).toEqual(toOthers("digest"));
   });
 
   it("read repair updates outdated replicas after the answer, unless it is switched off", () => {
