@@ -1,16 +1,21 @@
 #!/usr/bin/env bash
 # Every check, cheapest first, until one fails: `bash test/run.sh short` (npm test) or `long` (npm run test:long: the full counts). `more` (npm run
-# test:more) has the short forms of the outside tests for which `npm test` has no time; CI runs them after the others.
+# test:more) has the seeds and the outside tests for which `npm test` has no time; CI runs them after the others.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH="$PWD/node_modules/.bin:$PATH"
 
-more=(addresses alerts backup backup-choice bench certificates chart buckets cluster-backup console/pages damage data-folder examples expiry faults flush founding growing kubernetes manifests memory packages/one-file packages/packages packages/release proxy repair simulation
+more=(access addresses alerts backup backup-choice bench certificates chart buckets cluster-backup console/pages damage data-folder examples expiry faults flush founding growing import import-export kubernetes manifests memory packages/one-file packages/packages packages/release proxy repair rollout simulation
   storage/faults storage/power rolling telemetry upgrade/migration upgrade/promises upgrade/stored-data upgrade/upgrade)
 mode=${1:-}
 case "$mode" in
-  short | more)
+  short)
     unset KVORUM_TEST_LONG
+    sim=(--seeds 20 --first 201)
+    ;;
+  more)
+    unset KVORUM_TEST_LONG
+    # From 200 seeds on, a run also fails if a fault never bit or too few writes were acknowledged.
     sim=(--seeds 200)
     ;;
   long)
@@ -82,6 +87,7 @@ programs_are_there() {
 # What is tested from outside, and what tests of one package see of another, is what was built.
 step build npm run --silent build
 if [[ $mode == more ]]; then
+  step sim npm run --silent sim -- "${sim[@]}"
   step programs programs_are_there
   step outside vitest run --project outside "${more[@]/#/test/}"
 else
@@ -92,7 +98,6 @@ else
   beside format oxfmt --check .
   all_ended "$begun"
   step unit vitest run --project unit --project general-path
-  # A void run fails too: a fault that never bit, too few writes, in the long run a rare path never taken.
   step sim npm run --silent sim -- "${sim[@]}"
   step programs programs_are_there
   without=()
