@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 /** The rows of the dashboard. A metric is in the first row whose pattern matches its name. */
 const ROWS = [
   ["Requests", /^kvorum_(request|siblings$|conflicts$|sibling_warnings|retired_actors)/],
-  ["Members", /^kvorum_(members|settled|build_info|gossip|clock|keys$|transfer|background)/],
+  ["Members", /^kvorum_(members|settled|build_info|gossip|clock|certificate|keys$|transfer|background)/],
   ["Faults and disk", /^kvorum_(faults|disk|damaged|lost|healed|scrubbed|tree|divergent)/],
   ["Repair", /^kvorum_(hints|read_repairs|antientropy|tombstone)/],
   ["Store", /^kvorum_store/],
@@ -22,8 +22,13 @@ const PANELS_A_ROW = 3;
 const WIDTH = 24 / PANELS_A_ROW;
 const HEIGHT = 7;
 
-/** The metrics on a page of Prometheus' text format, as `{ name, type, help }`. */
-export function metricsOf(text) {
+const CERTIFICATE_END = "kvorum_certificate_expiry_timestamp_seconds";
+const ONLY_WITH_TLS = `# HELP ${CERTIFICATE_END} The earliest end among the node's certificate and the authorities above it
+# TYPE ${CERTIFICATE_END} gauge`;
+
+/** The metrics on a page of Prometheus' text format, and the one that only a node with TLS has, as `{ name, type, help }`. */
+export function metricsOf(page) {
+  const text = [...page.split("\n").filter((line) => !line.includes(CERTIFICATE_END)), ONLY_WITH_TLS].join("\n");
   const helpOf = new Map([...text.matchAll(/^# HELP (\S+) (.*)$/gm)].map(([, name, help]) => [name, help]));
   return [...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map(([, name, type]) => ({ name, type, help: helpOf.get(name) }));
 }
