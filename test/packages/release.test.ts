@@ -9,6 +9,7 @@ import { dirname, join } from "node:path";
 import { json, text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
+import { count } from "../../packages/core/test/counts.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const read = (...path: string[]): string => readFileSync(join(...path), "utf8");
@@ -91,33 +92,37 @@ it("npm run release gives all packages one version, and the changelog a heading"
   expect((await release("--current")).status).toBe(1);
 });
 
-it("the steps of the workflow publish all packages, also if the first attempt fails halfway", async () => {
-  const workflow = read(root, ".github/workflows/publish.yml");
-  const steps = new Map(
-    [...workflow.matchAll(/- name: (.*)\n(?:(?! +- ).*\n)*? +run: (.*)$/gm)].map(([, name, line]) => [name, line]),
-  );
-  expect([...steps.keys()]).toEqual([
-    "tools",
-    "install",
-    "test",
-    "compare the tag with the version",
-    "pack",
-    "publish",
-  ]);
-  const version = String(versionOf(root, "packages/server"));
-  const step = (name: string, env = {}): ReturnType<typeof run> =>
-    run(String(steps.get(name)), root, { GITHUB_REF_NAME: `v${version}`, ...env });
-  expect((await step("compare the tag with the version")).status).toBe(0);
-  expect((await step("compare the tag with the version", { GITHUB_REF_NAME: "v0.0.1" })).status).toBe(1);
-  expect((await step("pack")).status).toBe(0);
-  const refused = new Set(["kvorum"]);
-  const { env, uploads } = await startRegistry(refused);
-  expect((await step("publish", env)).status).toBe(1);
-  const names = ["@kvorum/client", "kvorum"];
-  const published = names.map((name) => `${name}/${version}`);
-  expect(uploads).toEqual(published.slice(0, 1));
-  refused.clear();
-  const { status, said } = await step("publish", env);
-  expect(status, said).toBe(0);
-  expect(uploads).toEqual(published);
-});
+// It packs everything once more, which takes a minute.
+it.runIf(count(0, 1) === 1)(
+  "the steps of the workflow publish all packages, also if the first attempt fails halfway",
+  async () => {
+    const workflow = read(root, ".github/workflows/publish.yml");
+    const steps = new Map(
+      [...workflow.matchAll(/- name: (.*)\n(?:(?! +- ).*\n)*? +run: (.*)$/gm)].map(([, name, line]) => [name, line]),
+    );
+    expect([...steps.keys()]).toEqual([
+      "tools",
+      "install",
+      "test",
+      "compare the tag with the version",
+      "pack",
+      "publish",
+    ]);
+    const version = String(versionOf(root, "packages/server"));
+    const step = (name: string, env = {}): ReturnType<typeof run> =>
+      run(String(steps.get(name)), root, { GITHUB_REF_NAME: `v${version}`, ...env });
+    expect((await step("compare the tag with the version")).status).toBe(0);
+    expect((await step("compare the tag with the version", { GITHUB_REF_NAME: "v0.0.1" })).status).toBe(1);
+    expect((await step("pack")).status).toBe(0);
+    const refused = new Set(["kvorum"]);
+    const { env, uploads } = await startRegistry(refused);
+    expect((await step("publish", env)).status).toBe(1);
+    const names = ["@kvorum/client", "kvorum"];
+    const published = names.map((name) => `${name}/${version}`);
+    expect(uploads).toEqual(published.slice(0, 1));
+    refused.clear();
+    const { status, said } = await step("publish", env);
+    expect(status, said).toBe(0);
+    expect(uploads).toEqual(published);
+  },
+);
