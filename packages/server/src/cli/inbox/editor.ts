@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { quoted, withPlainLineEnds, type Choice } from "@kvorum/core/checks";
+import { laidOut, quoted, withPlainLineEnds, type Choice } from "@kvorum/core/checks";
 import { failedError } from "../exit.js";
 import type { Io } from "../io.js";
 import { comparedLines } from "../differences.js";
@@ -106,25 +106,4 @@ function isJson(text: string): boolean {
   } catch {
     return false;
   }
-}
-
-const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\[\s*\]|\{\s*\}|[[\]{},:]|[^\s"[\]{},:]+/g;
-/** Deeper levels are not indented further, or the file would grow with the square of the depth. */
-const INDENTS_MAX = 40;
-
-/**
- * Well-formed JSON with other white space: on one line if `indent` is empty. Unlike parsing and printing, this keeps
- * digits, escapes and the order of fields.
- */
-function laidOut(json: string, indent: string): string {
-  let depth = 0;
-  const line = (): string => (indent === "" ? "" : `\n${indent.repeat(Math.min(depth, INDENTS_MAX))}`);
-  const spaced = (token: string): string => {
-    if (token === "{" || token === "[") depth++;
-    if (token === "}" || token === "]") depth--;
-    if (token === "{" || token === "[" || token === ",") return token + line();
-    if (token === "}" || token === "]") return line() + token;
-    return token === ":" && indent !== "" ? ": " : token;
-  };
-  return (json.match(JSON_TOKEN) ?? []).map(spaced).join("");
 }

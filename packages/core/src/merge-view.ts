@@ -1,0 +1,137 @@
+/**
+ * A merge as a person sees it: the parts of a value, who changed each, and which of them are questions. The node makes
+ * the view, and the console and the terminal turn a person's picks into the result here. All values are texts, so that
+ * no number is rounded on the way.
+ */
+import { layOutLike } from "./json-layout.js";
+import type { Choice } from "./write-back.js";
+
+/**
+ * - `same`: all versions agree, and no version is known to have changed it.
+ * - `merged`: changed without a conflict, and in the result.
+ * - `ruled`: a conflict that the path's rule has decided.
+ * - `conflict`: changed in different ways. A question.
+ * - `unknown`: the versions differ, and do not say which of them changed it. A question.
+ */
+export const partStates = ["same", "merged", "ruled", "conflict", "unknown"] as const;
+export type PartState = (typeof partStates)[number];
+
+/** JSON on one line, or lines of a text with line feeds. Null: the field or the element is not there. */
+export type PartValue = string | null;
+
+interface Placed {
+  /** Unique in the view. In JSON it is the path, so it stays the same when another version arrives. */
+  readonly id: string;
+  /** The name of a field; what identifies an element (`sku pen`); the lines of a text (`lines 3-5`); empty for the root. */
+  readonly name: string;
+}
+
+/** A field, an element of a list, or some lines of a text. */
+export interface Part extends Placed {
+  readonly state: PartState;
+  /** What stood there before the versions parted. Left out if that is not known, and for `same`. */
+  readonly ancestor?: PartValue;
+  /** One for each version. Empty for `same`. */
+  readonly values: readonly PartValue[];
+  /** The places of the versions that are known to have changed it. */
+  readonly changedBy: readonly number[];
+  /** Left out for a question. */
+  readonly result?: PartValue;
+  /** The rule that decided a part which is `ruled`. */
+  readonly rule?: string;
+}
+
+/** An object, a list or a text in which the versions differ. Its parts are in the order of the result. */
+export interface Group extends Placed {
+  readonly of: "object" | "list" | "text";
+  readonly parts: readonly (Part | Group)[];
+  /** For a list whose versions disagree about the order. Its values are JSON lists of the ids of `parts`. */
+  readonly order?: Part;
+}
+
+export interface MergeView {
+  readonly kind: "json" | "text";
+  /** The whole value before the versions parted; null if it is not known, or if the key did not exist. */
+  readonly ancestor: string | null;
+  readonly root: Part | Group;
+  /** The number of parts that are `conflict` or `unknown`. */
+  readonly questions: number;
+  /** The place of the version whose layout and line ends the result has. */
+  readonly like: number;
+}
+
+/** The place of a version, or a value that the person has typed. */
+export type PartPick = number | { readonly value: PartValue };
+/** By the id of a part. Any part that is not `same` can be picked, also one that is no question. */
+export type Picks = ReadonlyMap<string, PartPick>;
+
+export function isGroup(part: Part | Group): part is Group {
+  return "parts" in part;
+}
+
+export function isQuestion({ state }: Part): boolean {
+  return state === "conflict" || state === "unknown";
+}
+
+/** A part, and the names of the groups around it, the outermost first and without the root. */
+export interface Row {
+  readonly part: Part;
+  readonly within: readonly string[];
+}
+
+/** All parts, from top to bottom. The order of a list follows its elements. */
+export function rowsOf(node: Part | Group, within: readonly string[] = [], isRoot = true): readonly Row[] {
+  if (!isGroup(node)) return [{ part: node, within }];
+  const inner = isRoot ? within : [...within, node.name];
+  const parts = node.order === undefined ? node.parts : [...node.parts, node.order];
+  return parts.flatMap((part) => rowsOf(part, inner, false));
+}
+
+/** What the result has for a part; undefined for a question without a pick. */
+export function valueOfPart(part: Part, picks: Picks): PartValue | undefined {
+  const pick = picks.get(part.id);
+  if (pick === undefined) return part.result;
+  return typeof pick === "number" ? part.values[pick] : pick.value;
+}
+
+/**
+ * What the picks come to, for `writeBack`; undefined while a question has no pick. Without picks and questions, this is
+ * the value that `resolvers.threeWay()` gives. `shown`: the values of the versions.
+ */
+export function choiceOfPicks(
+  { kind, root, like }: MergeView,
+  picks: Picks,
+  shown: readonly { readonly value: string }[],
+): Choice | undefined {
+  const parts = rowsOf(root).flatMap(({ part }) => (part.state === "same" ? [] : [part]));
+  if (parts.some((part) => valueOfPart(part, picks) === undefined)) return undefined;
+  // A person who has picked one version everywhere has taken it, with its type and its expiry.
+  const [first] = picks.values();
+  const isAllOf = (at: number): boolean => parts.every((part) => valueOfPart(part, picks) === part.values[at]);
+  if (typeof first === "number" && isAllOf(first)) return { kind: "take", from: first };
+  const text = assembled(root, picks) ?? "";
+  if (kind === "text") return { kind: "edit", from: like, text };
+  return { kind: "merge", from: like, text: layOutLike(text, shown[like]?.value ?? "") };
+}
+
+/** The value of a part or a group, without layout. Questions without a pick are left out. */
+export function assembled(node: Part | Group, picks: Picks): PartValue {
+  if (!isGroup(node)) return valueOfPart(node, picks) ?? null;
+  const texts = ordered(node, picks).flatMap((part) => {
+    const text = assembled(part, picks);
+    if (text === null) return [];
+    return [node.of === "object" ? `${JSON.stringify(part.name)}:${text}` : text];
+  });
+  if (node.of === "text") return texts.join("");
+  return node.of === "object" ? `{${texts.join(",")}}` : `[${texts.join(",")}]`;
+}
+
+/** Elements that the picked order does not name follow their predecessors. */
+function ordered({ parts, order }: Group, picks: Picks): readonly (Part | Group)[] {
+  const picked = order !== undefined && picks.has(order.id) ? valueOfPart(order, picks) : undefined;
+  if (picked === undefined || picked === null) return parts;
+  const places = new Map((JSON.parse(picked) as string[]).map((id, at) => [id, at]));
+  let last = -1;
+  const placed = parts.map((part) => ({ part, place: (last = places.get(part.id) ?? last) }));
+  return placed.sort((a, b) => a.place - b.place).map(({ part }) => part);
+}
