@@ -66,7 +66,12 @@ export function Loaded<T>(props: {
   );
 }
 
+/** Many texts begin with the name of a member, a writer or a key, which must stay as it is written. So only these words get a capital. */
+const ORDINARY_START =
+  /^(?:a|all|an|both|each|every|give|how|it|its|no|not|nothing|one|only|reads|that|the|there|these|this|too|type|writes)(?= )/;
+
+/** A text of the node as a sentence. */
 export function sentence(text: string): string {
-  const whole = text.charAt(0).toUpperCase() + text.slice(1);
+  const whole = text.replace(ORDINARY_START, (word) => word.charAt(0).toUpperCase() + word.slice(1));
   return /[.!?…]$/.test(whole) ? whole : `${whole}.`;
 }
