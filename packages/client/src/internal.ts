@@ -28,3 +28,4 @@ export { RetryingTransport } from "./transports/retrying.js";
 export { NodeTransport, type EmbeddedApi, type NodeTransportOptions } from "./transports/node-transport.js";
 export { warn } from "./warnings.js";
 export { contextText } from "./context-text.js";
+export { mergeText, textHunks, type TextHunk } from "./merging/text.js";
