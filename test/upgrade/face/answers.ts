@@ -18,7 +18,6 @@ const whileRunning = [
   "resolve c two --pick 1",
   "resolve c fields --merge --prefer newest",
   "resolve b absent --value v",
-  "delete b k",
   "import b $/lines --concurrency 2",
   "export b",
   "status",
@@ -34,6 +33,8 @@ const whileRunning = [
   "+bucket b --ttl 1h",
   "+entries b",
   "+health",
+  // After the reports, whose fields would otherwise depend on how far the reaper has got.
+  "delete b k",
   "backup --to $/backup",
 ];
 const whileStopped = [
@@ -82,9 +83,11 @@ export async function answersOf(program?: string, isFirstRelease = false): Promi
 }
 
 function* fieldsOf(value: unknown, path: string): Generator<string> {
-  if (value === null || typeof value !== "object") {
-    yield path.endsWith(".type") ? `${path} ${String(value)}` : `${path}${value === null ? "" : ` as ${typeof value}`}`;
-    if (value !== null) yield path;
+  // Whatever its value: some fields are null until the node has looked, such as the oldest tombstone.
+  if (path !== "") yield path;
+  if (value === null) return;
+  if (typeof value !== "object") {
+    yield path.endsWith(".type") ? `${path} ${String(value)}` : `${path} as ${typeof value}`;
   } else if (Array.isArray(value)) {
     yield `${path}[]`;
     for (const item of value) yield* fieldsOf(item, `${path}[]`);
