@@ -99,6 +99,8 @@ export const limits = /* @__PURE__ */ (() =>
     contentTypeBytesMax: 255,
     /** How deeply JSON may be nested where Kvorum looks into it: to import, compare or merge it. A put stores any bytes. */
     jsonDepthMax: 256,
+    /** The merge rules of a bucket, as JSON. */
+    mergeRulesCharsMax: 4096,
     /**
      * Overwritten values of last-write-wins buckets: how long they are kept by default, how many of one key, how many
      * of them from any one minute, how large they are together (the newest may be larger), and how much a node keeps of all keys, in total and per second.

@@ -1,0 +1,86 @@
+/** The numbers of JSON, compared and added as decimals: 0.1 + 0.2 is 0.3, and no large integer is rounded. */
+
+/** A number that JavaScript would write differently, such as `1.50` or `9007199254740993`. */
+export class JsonNumber {
+  constructor(readonly text: string) {}
+
+  toString(): string {
+    return this.text;
+  }
+}
+
+export type Decimal = number | JsonNumber;
+
+/** Sums are refused for numbers with more digits than this before or after the point: `1e999999999` has a short text. */
+const DIGITS_MAX = 1000;
+
+export function numberOf(text: string): Decimal {
+  const number = Number(text);
+  return String(number) === text ? number : new JsonNumber(text);
+}
+
+/** The number is `sign` 0.`digits` × 10^`point`. Zero has no digits. */
+interface Parts {
+  readonly sign: "" | "-";
+  readonly digits: string;
+  readonly point: bigint;
+}
+
+function partsOf(number: Decimal): Parts {
+  const [, sign, whole = "", fraction = "", exponent = "0"] =
+    /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(String(number)) ?? [];
+  const all = whole + fraction;
+  const first = all.search(/[1-9]/);
+  if (first < 0) return { sign: "", digits: "", point: 0n };
+  let end = all.length;
+  while (all[end - 1] === "0") end--;
+  const point = BigInt(exponent) + BigInt(whole.length - first);
+  return { sign: sign === "-" ? "-" : "", digits: all.slice(first, end), point };
+}
+
+/** One text for each value: the one that JavaScript would write, if its numbers were exact. */
+export function canonicalNumber(number: Decimal): string {
+  if (typeof number === "number") return String(number);
+  const parts = partsOf(number);
+  const { sign, digits, point } = parts;
+  if (point > -6n && point <= 21n) return withoutExponent(parts);
+  const mantissa = digits.length === 1 ? digits : `${digits[0]}.${digits.slice(1)}`;
+  return `${sign}${mantissa}e${point > 0n ? "+" : ""}${point - 1n}`;
+}
+
+function withoutExponent({ sign, digits, point }: Parts): string {
+  const at = Number(point);
+  if (digits === "") return "0";
+  if (at <= 0) return `${sign}0.${"0".repeat(-at)}${digits}`;
+  return sign + (at >= digits.length ? digits.padEnd(at, "0") : `${digits.slice(0, at)}.${digits.slice(at)}`);
+}
+
+export function compareDecimals(a: Decimal, b: Decimal): number {
+  if (typeof a === "number" && typeof b === "number") return Math.sign(a - b);
+  const [x, y] = [partsOf(a), partsOf(b)];
+  const signOf = ({ sign, digits }: Parts): number => (digits === "" ? 0 : sign === "-" ? -1 : 1);
+  if (signOf(x) !== signOf(y)) return Math.sign(signOf(x) - signOf(y));
+  if (x.point === y.point && x.digits === y.digits) return 0;
+  return (x.point === y.point ? x.digits > y.digits : x.point > y.point) ? signOf(x) : -signOf(x);
+}
+
+/** Whether {@link addDecimals} takes this number. */
+export function isAddable(number: Decimal): boolean {
+  if (typeof number === "number") return true;
+  const { digits, point } = partsOf(number);
+  return point <= DIGITS_MAX && BigInt(digits.length) - point <= DIGITS_MAX;
+}
+
+/** `a + b`, or `a - b` with the sign -1. Both must be {@link isAddable}. */
+export function addDecimals(a: Decimal, b: Decimal, sign: 1 | -1 = 1): Decimal {
+  if (Number.isSafeInteger(a) && Number.isSafeInteger(b)) {
+    const sum = (a as number) + sign * (b as number);
+    if (Number.isSafeInteger(sum)) return sum;
+  }
+  const [x, y] = [partsOf(a), partsOf(b)];
+  const placesOf = ({ digits, point }: Parts): number => digits.length - Number(point);
+  const places = Math.max(0, placesOf(x), placesOf(y));
+  const scaled = (parts: Parts): bigint =>
+    BigInt(`${parts.sign}0${parts.digits}${"0".repeat(places - placesOf(parts))}`);
+  return numberOf(withoutExponent(partsOf(new JsonNumber(`${scaled(x) + BigInt(sign) * scaled(y)}e-${places}`))));
+}

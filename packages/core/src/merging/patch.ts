@@ -1,0 +1,175 @@
+/** Patches: JSON Merge Patch (RFC 7396), and Kvorum's own for counters and sets. */
+import { limits } from "../base/limits.js";
+import { addDecimals, isAddable, type Decimal } from "./decimal.js";
+import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, parseJson, type Json } from "./json.js";
+import { namesOfPointer, pointerOf } from "./paths.js";
+import { RulesAt, type MergeRules } from "./rules.js";
+
+export const MERGE_PATCH_TYPE = "application/merge-patch+json";
+export const KVORUM_PATCH_TYPE = "application/vnd.kvorum.patch+json";
+export type PatchType = typeof MERGE_PATCH_TYPE | typeof KVORUM_PATCH_TYPE;
+
+type Operation = { readonly path: string; readonly names: readonly string[] } & (
+  | { readonly verb: "increment"; readonly by: Decimal }
+  | { readonly verb: "add" | "remove"; readonly elements: readonly Json[] }
+);
+
+/** A patch that was checked. */
+export type Patch =
+  | { readonly type: typeof MERGE_PATCH_TYPE; readonly value: Json }
+  | { readonly type: typeof KVORUM_PATCH_TYPE; readonly operations: readonly Operation[] };
+
+/** `reason` is a sentence for the user. */
+type Refused = { readonly ok: false; readonly reason: string };
+
+class Refusal extends Error {}
+
+/** Reads and checks the body of a patch. */
+export function parsePatch(type: PatchType, text: string): { readonly ok: true; readonly patch: Patch } | Refused {
+  const parsed = parseJson(text);
+  if (!parsed.ok) return { ok: false, reason: `the patch ${parsed.reason}` };
+  const { value } = parsed;
+  return refusing(() => ({
+    ok: true,
+    patch: type === MERGE_PATCH_TYPE ? { type, value } : { type, operations: operationsOf(value) },
+  }));
+}
+
+/** Which rule the patch needs and the bucket lacks, as a sentence; undefined if it has all. */
+export function patchRulesProblem(patch: Patch, rules: MergeRules): string | undefined {
+  for (const { verb, path, names } of patch.type === KVORUM_PATCH_TYPE ? patch.operations : []) {
+    const needed = verb === "increment" ? "sum" : "set";
+    if (names.reduce((at, name) => at.below(name), RulesAt.root(rules)).rule === needed) continue;
+    const setting = JSON.stringify({ merge: { [path]: needed } });
+    return `"${verb}" needs the merge rule "${needed}" at ${JSON.stringify(path)}, so that concurrent changes add up: give the bucket the setting ${setting}`;
+  }
+  return undefined;
+}
+
+/**
+ * The patched value. A missing value counts as `{}`, a missing number as 0, and a missing set as empty. An element of a
+ * list is named as in open paths: `/lines/sku=pen/qty`, or by its index. Refuses if the value has another type at a path.
+ */
+export function applyPatch(
+  value: Json | undefined,
+  patch: Patch,
+): { readonly ok: true; readonly value: Json } | Refused {
+  if (patch.type === MERGE_PATCH_TYPE) return { ok: true, value: mergePatched(value, patch.value) };
+  return refusing(() => {
+    const owned = new Set<Json>();
+    const patched = patch.operations.reduce((result, operation) => operated(result, operation, 0, owned), value);
+    return { ok: true, value: patched === undefined ? {} : patched };
+  });
+}
+
+function refusing<T>(attempt: () => T): T | Refused {
+  try {
+    return attempt();
+  } catch (error) {
+    if (error instanceof Refusal) return { ok: false, reason: error.message };
+    throw error;
+  }
+}
+
+function mergePatched(target: Json | undefined, patch: Json): Json {
+  if (!isJsonObject(patch)) return patch;
+  const members = new Map(isJsonObject(target) ? Object.entries(target) : []);
+  for (const [name, part] of Object.entries(patch)) {
+    if (part === null) members.delete(name);
+    else members.set(name, mergePatched(members.get(name), part));
+  }
+  return Object.fromEntries(members);
+}
+
+/** Removals come first, so that an element which a patch both removes and adds is in the set, as after a merge. */
+const VERBS = ["increment", "remove", "add"] as const;
+
+function operationsOf(patch: Json): Operation[] {
+  const example = '{"increment":{"/stock":-3},"add":{"/tags":["a"]},"remove":{"/tags":["b"]}}';
+  if (!isJsonObject(patch)) throw new Refusal(`the patch must be an object such as ${example}`);
+  const unknown = Object.keys(patch).find((name) => !VERBS.some((verb) => verb === name));
+  if (unknown !== undefined) {
+    throw new Refusal(`the patch has ${JSON.stringify(unknown)}, but only "increment", "add" and "remove" are known`);
+  }
+  return VERBS.flatMap((verb) => {
+    const { [verb]: paths = {} } = patch;
+    if (!isJsonObject(paths)) throw new Refusal(`"${verb}" must be an object with paths, as in ${example}`);
+    return Object.entries(paths).map(([path, argument]) => operationOf(verb, path, argument));
+  });
+}
+
+function operationOf(verb: Operation["verb"], path: string, argument: Json): Operation {
+  const names = namesOfPointer(path);
+  const where = `"${verb}" at ${JSON.stringify(path)}`;
+  if (names === undefined) throw new Refusal(`${where}: a path is a JSON Pointer, such as "/stock"`);
+  if (names.includes("*")) throw new Refusal(`${where}: a patch names one path, and "*" stands for many`);
+  if (names.length + depthOf(argument) > limits.jsonDepthMax) {
+    throw new Refusal(`${where} would nest the value more than ${limits.jsonDepthMax} levels deep`);
+  }
+  if (verb !== "increment") {
+    if (!isJsonList(argument)) throw new Refusal(`${where} needs a list of elements, such as ["a"]`);
+    return { verb, path, names, elements: argument };
+  }
+  if (!isJsonNumber(argument)) throw new Refusal(`${where} needs a number, not ${kindOf(argument)}`);
+  if (!isAddable(argument)) throw new Refusal(`${where}: the number has too many digits`);
+  return { verb, path, names, by: argument };
+}
+
+function depthOf(value: Json): number {
+  if (!isJsonList(value) && !isJsonObject(value)) return 0;
+  return 1 + Object.values(value).reduce((most: number, part) => Math.max(most, depthOf(part)), 0);
+}
+
+/** `owned`: the copies that earlier operations made. They are changed in place, so that a long patch copies an object once. */
+function operated(value: Json | undefined, operation: Operation, depth: number, owned: Set<Json>): Json | undefined {
+  const name = operation.names[depth];
+  if (name === undefined) return operatedHere(value, operation);
+  if (isJsonList(value)) {
+    const at = placeIn(value, name);
+    const element = value[at];
+    if (element === undefined) throw mismatch(operation, depth, `a list without the element ${JSON.stringify(name)}`);
+    return value.with(at, operated(element, operation, depth + 1, owned) as Json);
+  }
+  if (value !== undefined && !isJsonObject(value)) throw mismatch(operation, depth, `${kindOf(value)}, not an object`);
+  const member = operated(value && memberOf(value, name), operation, depth + 1, owned);
+  if (member === undefined) return value;
+  const copy = value !== undefined && owned.has(value) ? value : { ...value };
+  owned.add(copy);
+  return Object.defineProperty(copy, name, { value: member, enumerable: true, writable: true, configurable: true });
+}
+
+function placeIn(list: readonly Json[], name: string): number {
+  if (/^(?:0|[1-9]\d*)$/.test(name)) return Number(name);
+  const by = name.slice(0, name.indexOf("="));
+  const wanted = pointerOf([name]);
+  return list.findIndex((element) => {
+    const id = isJsonObject(element) ? memberOf(element, by) : undefined;
+    return id !== undefined && pointerOf([{ by, id }]) === wanted;
+  });
+}
+
+function operatedHere(value: Json | undefined, operation: Operation): Json | undefined {
+  const depth = operation.names.length;
+  if (operation.verb === "increment") {
+    if (value === undefined) return addDecimals(0, operation.by);
+    if (!isJsonNumber(value)) throw mismatch(operation, depth, `${kindOf(value)}, not a number`);
+    if (!isAddable(value)) throw mismatch(operation, depth, "a number with too many digits");
+    return addDecimals(value, operation.by);
+  }
+  if (value !== undefined && !isJsonList(value)) throw mismatch(operation, depth, `${kindOf(value)}, not a list`);
+  const named = new Map(operation.elements.map((element) => [canonicalJson(element), element]));
+  if (operation.verb === "remove") return value?.filter((element) => !named.has(canonicalJson(element)));
+  for (const element of value ?? []) named.delete(canonicalJson(element));
+  return [...(value ?? []), ...named.values()];
+}
+
+function mismatch({ verb, path, names }: Operation, depth: number, found: string): Refusal {
+  const place = depth === 0 ? "the value" : JSON.stringify(pointerOf(names.slice(0, depth)));
+  return new Refusal(`"${verb}" at ${JSON.stringify(path)} is not possible: ${place} is ${found}`);
+}
+
+function kindOf(value: Json): string {
+  if (value === null) return "null";
+  if (isJsonNumber(value)) return "a number";
+  return isJsonList(value) ? "a list" : isJsonObject(value) ? "an object" : `a ${typeof value}`;
+}

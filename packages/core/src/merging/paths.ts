@@ -1,0 +1,28 @@
+/** Paths into JSON values, and their form as JSON Pointers (RFC 6901). */
+import { canonicalJson, type Json } from "./json.js";
+
+/**
+ * One step down: to the member with this name, or to the element of a list whose field `by` has the value `id`. Without
+ * `by` the list is a set, and `id` is the element.
+ */
+export type Step = string | { readonly by?: string; readonly id: Json };
+
+/** Such as `/lines/sku=pen/qty`. The whole value is "". */
+export function pointerOf(steps: readonly Step[]): string {
+  return steps.map((step) => `/${nameOf(step).replaceAll("~", "~0").replaceAll("/", "~1")}`).join("");
+}
+
+function nameOf(step: Step): string {
+  if (typeof step === "string") return step;
+  // A text that could be mistaken for another value keeps its quotes, so that no two elements have one name.
+  const isPlain = typeof step.id === "string" && !/^(?:["[{]|(?:-?\d[\d.e+-]*|true|false|null)$)/.test(step.id);
+  const id = isPlain ? (step.id as string) : canonicalJson(step.id);
+  return step.by === undefined ? id : `${step.by}=${id}`;
+}
+
+/** The names in a JSON Pointer; undefined if the text is none. */
+export function namesOfPointer(pointer: string): string[] | undefined {
+  if ((pointer !== "" && !pointer.startsWith("/")) || /~(?![01])/.test(pointer)) return undefined;
+  const names = pointer.split("/").slice(1);
+  return names.map((name) => name.replaceAll("~1", "/").replaceAll("~0", "~"));
+}

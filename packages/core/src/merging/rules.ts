@@ -1,0 +1,95 @@
+/** A bucket's settings for merging: the rules by path, and what its versions keep of earlier values. */
+import { limits } from "../base/limits.js";
+import { namesOfPointer, type Step } from "./paths.js";
+
+export const mergeRuleNames = ["ask", "newest", "max", "min", "union", "set", "sum", "text"] as const;
+
+/** What happens where several versions changed a path. `{ by }` names the field that identifies the elements of a list. */
+export type MergeRule = (typeof mergeRuleNames)[number] | { readonly by: string };
+
+/** Rules by JSON Pointer. `*` stands for every element of a list or member of an object; a name goes before `*`. */
+export type MergeRules = Readonly<Record<string, MergeRule>>;
+
+/**
+ * What a version keeps of the values that it replaced (decision 62).
+ *
+ * - `digests`, the default: small numbers and short words as they are, and everything else in a form that can be read
+ *   only together with a concurrent version that had read the same value.
+ * - `values`: all of them as they are.
+ * - `paths`: only which paths changed.
+ * - `off`: versions have no record.
+ */
+export const changesSettings = ["digests", "values", "paths", "off"] as const;
+export type ChangesSetting = (typeof changesSettings)[number];
+
+/** What is wrong with these rules, as a sentence; undefined if they are {@link MergeRules}. */
+export function mergeRulesProblem(rules: unknown): string | undefined {
+  if (typeof rules !== "object" || rules === null || Array.isArray(rules)) {
+    return 'merge rules are an object that maps paths to rules, such as {"/stock":"sum"}';
+  }
+  for (const [path, rule] of Object.entries(rules)) {
+    if (namesOfPointer(path) === undefined) {
+      return `${JSON.stringify(path)} is not a JSON Pointer: a path begins with "/", as in "/stock", and has "~0" for "~" and "~1" for "/" in a name`;
+    }
+    if (!isRule(rule)) {
+      return `the merge rule for ${JSON.stringify(path)} must be one of ${mergeRuleNames.join(", ")}, or {"by":"FIELD"} for a list${typeof rule === "string" ? `, not ${JSON.stringify(rule)}` : ""}`;
+    }
+  }
+  const size = JSON.stringify(rules).length;
+  if (size <= limits.mergeRulesCharsMax) return undefined;
+  return `the merge rules take ${size} characters as JSON, and the limit is ${limits.mergeRulesCharsMax}`;
+}
+
+function isRule(rule: unknown): boolean {
+  if (typeof rule !== "object" || rule === null) return mergeRuleNames.some((name) => name === rule);
+  return Object.keys(rule).length === 1 && "by" in rule && typeof rule.by === "string" && rule.by !== "";
+}
+
+interface Pattern {
+  readonly names: readonly string[];
+  readonly rule: MergeRule;
+}
+
+/** The rules at and below one path. */
+export class RulesAt {
+  static readonly #NONE = new RulesAt([], 0);
+  static readonly #known = new WeakMap<MergeRules, RulesAt>();
+
+  /** Undefined if none was declared for this path. */
+  readonly rule: MergeRule | undefined;
+
+  private constructor(
+    private readonly patterns: readonly Pattern[],
+    private readonly depth: number,
+  ) {
+    this.rule = patterns.find(({ names }) => names.length === depth)?.rule;
+  }
+
+  static root(rules: MergeRules): RulesAt {
+    let root = RulesAt.#known.get(rules);
+    if (root === undefined) {
+      const stars = ({ names }: Pattern): string => names.map((name) => (name === "*" ? "1" : "0")).join("");
+      const patterns = Object.entries(rules)
+        .flatMap(([path, rule]) => [namesOfPointer(path)].flatMap((names) => (names ? [{ names, rule }] : [])))
+        .sort((a, b) => Number(stars(a) > stars(b)) - Number(stars(a) < stars(b)));
+      RulesAt.#known.set(rules, (root = new RulesAt(patterns, 0)));
+    }
+    return root;
+  }
+
+  /** Whether no rule applies here or below. */
+  get isEmpty(): boolean {
+    return this.patterns.length === 0;
+  }
+
+  /** Whether this rule applies here or somewhere below. */
+  has(rule: MergeRule): boolean {
+    return this.patterns.some((pattern) => pattern.rule === rule);
+  }
+
+  below(step: Step): RulesAt {
+    if (this.isEmpty) return this;
+    const matching = this.patterns.filter(({ names }) => names[this.depth] === "*" || names[this.depth] === step);
+    return matching.length === 0 ? RulesAt.#NONE : new RulesAt(matching, this.depth + 1);
+  }
+}

@@ -1,0 +1,95 @@
+/** What a merge takes and returns. */
+import type { TextCodec } from "../base/bytes.js";
+import type { Stamp } from "../base/hlc.js";
+import type { Dot } from "../versions/actor.js";
+import type { VersionVector } from "../versions/version-vector.js";
+import type { Json } from "./json.js";
+import type { Step } from "./paths.js";
+import type { ChangesSetting } from "./rules.js";
+
+/** A `Sibling` is one. */
+export interface MergeVersion {
+  readonly dot: Dot;
+  readonly clock: VersionVector;
+  readonly stamp: Stamp;
+  readonly contentType: string;
+  readonly value: Uint8Array;
+  /** The version's change record. A damaged one counts as none. */
+  readonly changes?: Uint8Array | undefined;
+  /** Tombstones take no part in a merge: the value stays. */
+  readonly deleted?: boolean;
+  /** `context`: whether the writer had read something. */
+  readonly origin?: { readonly context: boolean };
+}
+
+/** Merges changes of a text by lines, as diff3 does. Undefined if they overlap. */
+export type MergeText = (ancestor: string, texts: readonly string[]) => string | undefined;
+
+/** What stands at a path. `value` is undefined if nothing does. */
+export interface Held {
+  readonly value: Json | undefined;
+}
+
+export interface Candidate extends Held {
+  /** The places of the versions that have this value, in the list that was merged. */
+  readonly versions: readonly number[];
+  /** When the value was set, or if that is not recorded, when its version was written. */
+  readonly stamp: Stamp;
+}
+
+export interface Place {
+  /** Such as `/lines/sku=pen/qty`; "" for the whole value. No two open paths of a merge have the same. */
+  readonly path: string;
+  readonly steps: readonly Step[];
+  /** Set if this is about the order of the list at `steps`. Values are then lists of the elements' identities. */
+  readonly order?: { readonly by: string };
+}
+
+/** A path that the merge could not decide. */
+export interface OpenPath extends Place {
+  /** `conflict`: several versions changed it. `unknown`: they differ, and it is not known which of them changed it. */
+  readonly kind: "conflict" | "unknown";
+  /** Undefined if it is not known. */
+  readonly ancestor: Held | undefined;
+  /** The different values, the oldest first. */
+  readonly candidates: readonly Candidate[];
+}
+
+/** A path that a version has changed since the ancestor, and the version's value there. */
+export interface ChangedPath extends Place, Held {
+  /** What stood there before; undefined if it is not known. */
+  readonly ancestor: Held | undefined;
+}
+
+export interface MergeOptions {
+  readonly text: TextCodec;
+  /** Without it, texts that several versions changed are conflicts. */
+  readonly mergeText?: MergeText | undefined;
+  /** Is asked about each path that would stay open. Undefined leaves it open. */
+  readonly decide?: ((open: OpenPath) => Held | undefined) | undefined;
+}
+
+export interface Merge {
+  /** `text`: values are strings, at the path "". `bytes`: the versions can only be compared as a whole, and have no `value`. */
+  readonly kind: "json" | "text" | "bytes";
+  /** With `bytes`, why: a sentence such as "a version is not JSON". */
+  readonly reason?: string;
+  /** Empty if the merge is complete. */
+  readonly open: readonly OpenPath[];
+  /** The merged value without its open paths; undefined if the whole value is open. */
+  readonly value: Json | undefined;
+  /** The merged value with the newest candidate that has a value at each open path: what `applyAnswers` starts from. */
+  readonly draft: Json | undefined;
+  /** `value`, laid out like the newest version; undefined while a path is open. */
+  readonly bytes: Uint8Array | undefined;
+  readonly contentType: string;
+  /** The value that all writers started from. Undefined if a part of it is not known, or if pairs of versions have different ones. */
+  ancestor(): Held | undefined;
+  /** For each version, what it is known to have changed. */
+  changed(): readonly (readonly ChangedPath[])[];
+}
+
+export interface RecordOptions extends Pick<MergeOptions, "text" | "mergeText"> {
+  /** Default: `digests`. */
+  readonly changes?: ChangesSetting | undefined;
+}
