@@ -3,8 +3,11 @@
  * field.
  */
 import type { Trace } from "@kvorum/core";
+import { contextText } from "../context-text.js";
 import { KvorumError } from "../errors.js";
 import type { Sibling } from "../read-result.js";
+import type { WriteResult } from "../request-options.js";
+import type { ExplainOptions } from "./options.js";
 
 /** One value: the only version, or several that a resolver merged. */
 export interface Resolved<T> {
@@ -73,4 +76,15 @@ export function foundSiblings<T>(
   trace: Trace | undefined,
 ): Siblings<T> {
   return new FoundSiblings(siblings, context, trace);
+}
+
+/** Passes the trace of an explained call to the function that asked for it. */
+export function tell({ explain }: ExplainOptions, trace: Trace | undefined): void {
+  if (trace !== undefined && typeof explain === "function") explain(trace);
+}
+
+export function writtenOf(options: ExplainOptions, { context, siblings, trace }: WriteResult): Written {
+  tell(options, trace);
+  const written = { context: contextText(context), siblings };
+  return trace === undefined ? written : { ...written, trace };
 }

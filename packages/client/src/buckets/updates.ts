@@ -1,0 +1,148 @@
+/** The calls that read a key and write it again. Those of one key take turns (turns.ts). */
+import { contextText } from "../context-text.js";
+import { ValidationError } from "../errors.js";
+import type { ReadResult } from "../read-result.js";
+import { Undecided } from "../resolvers/resolver.js";
+import type { Deadline } from "../waits/deadline.js";
+import { writingOf } from "./asked.js";
+import { foundValue, tell, writtenOf, type Resolved, type Written } from "./found.js";
+import { contentTypeOf, keeping } from "./kept.js";
+import type { UpdateOptions } from "./options.js";
+import type { Draft, Send } from "./shared-write.js";
+import { Turns, type Sharing, type Turn } from "./turns.js";
+import { decoded, encoded, isThenable } from "./values.js";
+import type { Current, Versions } from "./versions.js";
+
+/** What an update goes on from: a read, or the value of the update before it. */
+interface Base<T> extends Omit<Draft, "bytes"> {
+  readonly value: T | undefined;
+  readonly siblings: number;
+}
+
+/**
+ * One queue for the whole process, not one for each client: a {@link Counter} counts under the name of the process, so two clients must
+ * not update the same key at once.
+ */
+const turns = new Turns();
+
+export class Updates<T> {
+  readonly #versions: Versions<T>;
+
+  constructor(versions: Versions<T>) {
+    this.#versions = versions;
+  }
+
+  update(
+    key: string,
+    change: (current: T | undefined) => T | Promise<T>,
+    options: UpdateOptions<T>,
+    deadline: Deadline,
+  ): Promise<Resolved<T>> {
+    const update = (turn: Turn): Promise<Resolved<T>> => this.#updateNow(key, change, options, deadline, turn);
+    return turns.take(this.#lineOf(key), deadline, this.#sharing(options), update);
+  }
+
+  touch(key: string, ttl: number, options: UpdateOptions<T>, deadline: Deadline): Promise<Written | undefined> {
+    return turns.take(this.#lineOf(key), deadline, undefined, () => this.#touchNow(key, ttl, options, deadline));
+  }
+
+  #lineOf(key: string): string {
+    return `${this.#versions.transport.cluster}/${this.#versions.name}/${key}`;
+  }
+
+  async #updateNow(
+    key: string,
+    change: (current: T | undefined) => T | Promise<T>,
+    options: UpdateOptions<T>,
+    deadline: Deadline,
+    turn: Turn,
+  ): Promise<Resolved<T>> {
+    const base = await (turn.draft ? this.#baseOf(turn.draft, deadline) : this.#readBase(key, options, deadline));
+    const changed = change(base.value);
+    const value = isThenable(changed) ? await deadline.within("change", changed) : changed;
+    if (value === undefined) {
+      throw new ValidationError("bad-value", "the update gave undefined: return the new value, or use delete");
+    }
+    // Throws if the change has used up the time.
+    deadline.left("change");
+    const { w, sloppy, ttl, explain } = options;
+    const { context, contentType } = base;
+    const given = encoded(this.#versions.codec, value, context);
+    const bytes = given instanceof Promise ? await deadline.within("codec", given) : given;
+    const expiry = ttl === undefined ? base.expiry : { ttl };
+    const send: Send = async (draft, replaced, { timeoutMs: timeout, signal }) => {
+      const each = { timeout, signal, w, sloppy, explain, ttl: draft.expiry.ttl, expires: draft.expiry.expires };
+      const text = replaced instanceof Uint8Array ? contextText(replaced) : replaced;
+      const writing = writingOf({ context: text, ...each }, this.#versions.options, draft.contentType);
+      return this.#versions.transport.put(this.#versions.name, key, draft.bytes, writing);
+    };
+    const { written, isLast } = await turn.write({ bytes, contentType, context, expiry }, deadline, send);
+    tell(options, written.trace);
+    // The write's context would let a later put of this caller replace updates that it has not seen.
+    const seen = isLast || context === null ? contextText(written.context) : context;
+    const expires = ttl === undefined ? base.expiry.expires : undefined;
+    return foundValue({ value, context: seen, siblings: base.siblings }, expires, written.trace);
+  }
+
+  async #readBase(key: string, options: UpdateOptions<T>, deadline: Deadline): Promise<Base<T>> {
+    const { read, current } = await this.#readNow(key, options, deadline);
+    return {
+      value: current?.found.value,
+      siblings: Math.max(1, read.siblings.length),
+      contentType: contentTypeOf(this.#versions.codec, current?.sources ?? []),
+      context: read.contextText || null,
+      expiry: current === undefined ? {} : keeping(current.found.expires),
+    };
+  }
+
+  /** Decodes the draft, so that a `change` that modifies its argument and then throws spoils no other update. */
+  async #baseOf({ bytes, contentType, context, expiry }: Draft, deadline: Deadline): Promise<Base<T>> {
+    const copy = new Uint8Array(bytes);
+    const version = { value: copy, received: copy, contentType, dot: "of the update before" };
+    const given = decoded(this.#versions.codec, version, context ?? "");
+    const value = given instanceof Promise ? await deadline.within("codec", given) : given;
+    return { value, siblings: 1, contentType: contentTypeOf(this.#versions.codec, [version]), context, expiry };
+  }
+
+  /** A traced update shows its own requests, so it shares none. */
+  #sharing({ r, w, sloppy, explain = false }: UpdateOptions<T>): Sharing | undefined {
+    const own = this.#versions.options;
+    const quorums = `${r ?? own.r} ${w ?? own.w} ${sloppy ?? own.sloppy}`;
+    return explain === false ? { transport: this.#versions.transport, quorums } : undefined;
+  }
+
+  async #touchNow(
+    key: string,
+    ttl: number,
+    options: UpdateOptions<T>,
+    deadline: Deadline,
+  ): Promise<Written | undefined> {
+    const { read, current } = await this.#readNow(key, options, deadline);
+    if (current === undefined) return undefined;
+    const { w, sloppy, signal, explain } = options;
+    const context = read.contextText;
+    const writing = { timeout: deadline.left("codec"), signal, w, sloppy, context, explain, ttl };
+    return writtenOf(options, await this.#versions.writeBack(key, current, writing, deadline));
+  }
+
+  /** The read of an update. `current` is undefined if the key has no value. */
+  async #readNow(
+    key: string,
+    options: UpdateOptions<T>,
+    deadline: Deadline,
+  ): Promise<{ readonly read: ReadResult; readonly current: Current<T> | undefined }> {
+    const read = await this.#versions.read(key, { ...options, explain: false, timeout: deadline.left("turn") });
+    if (read.siblings.length === 0) return { read, current: undefined };
+    const given = this.#versions.resolvedOf(
+      key,
+      read,
+      options.resolve ?? this.#versions.options.resolve ?? unresolvable,
+    );
+    return { read, current: given instanceof Promise ? await deadline.within("codec", given) : given };
+  }
+}
+
+/** The resolver of an update in a bucket that has none: it fails, because `change` needs a single value. */
+function unresolvable<T>(): T {
+  throw new Undecided("several versions stand and there is no resolver: give the bucket or this update a `resolve`");
+}
