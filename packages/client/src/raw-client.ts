@@ -22,6 +22,7 @@ import {
   type ConflictPage,
   type KeyId,
   type KeyPage,
+  type MergeSettings,
   type Message,
   type OperationTag,
   type Primitives,
@@ -139,8 +140,10 @@ export class RawClient implements Transport {
   async setBucketConfig(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
     const problem = bucketChangeProblem(change);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    const { r, w, conflicts, ttl } = change;
-    const message = { kind: "client-set-bucket", bucket: checked(bucket), r, w, conflicts, ttl } as const;
+    const { r, w, conflicts, ttl, merge, changes } = change;
+    const merging =
+      (merge === undefined ? changes : merge) === undefined ? undefined : JSON.stringify({ merge, changes });
+    const message = { kind: "client-set-bucket", bucket: checked(bucket), r, w, conflicts, ttl, merging } as const;
     return this.#askAnyone(message, bucketConfigOf, options);
   }
 
@@ -190,7 +193,7 @@ export class RawClient implements Transport {
 
   #send({ id, hash, partition }: KeyId, write: Write, options: PutOptions): Promise<WriteResult> {
     const operation = operationOf(this.session.primitives, id, write, options);
-    const { w, sloppy = true, ifAbsent = false, explain, own } = options;
+    const { w, sloppy = true, ifAbsent = false, explain, own, changes, touch } = options;
     const { writer } = this.session;
     const context = own ?? write.context;
     const replacesOwn = own !== undefined;
@@ -209,6 +212,8 @@ export class RawClient implements Transport {
       ifAbsent,
       operation,
       writer,
+      changes,
+      touch,
       hops: 0,
       explain,
     };
@@ -321,5 +326,12 @@ function conflictPageOf(answer: Message): ConflictPage | undefined {
 function bucketConfigOf(answer: Message): BucketConfig | undefined {
   if (answer.kind !== "client-bucket-said") return undefined;
   const { n, r, w, conflicts, ttl } = answer;
-  return { n, r, w, conflicts, ...(ttl !== undefined && { ttl }) };
+  return {
+    n,
+    r,
+    w,
+    conflicts,
+    ...(ttl !== undefined && { ttl }),
+    ...(JSON.parse(answer.merging ?? "{}") as MergeSettings),
+  };
 }

@@ -6,11 +6,14 @@ import {
   clockJson,
   decodeState,
   formatDot,
+  mergeSettingsOf,
   Reader,
   VersionVector,
   stampMs,
   valued,
   type Got,
+  type MergeSettings,
+  type Stamp,
   type Sibling as StoredSibling,
   type TextCodec,
   type Trace,
@@ -99,6 +102,16 @@ export class ReadResult {
   /** The path of the request, if it was to be explained. */
   get trace(): Trace | undefined {
     return this.#answer.trace;
+  }
+
+  /** The bucket's rules, and what its change records keep, as the answering member knew them. */
+  get merging(): MergeSettings {
+    return mergeSettingsOf(this.#answer.merging);
+  }
+
+  /** When the newest of the values was set that have expired; undefined if none has. */
+  get expiredStamp(): Stamp | undefined {
+    return this.#answer.expiredStamp;
   }
 
   get quorum(): QuorumReport {

@@ -40,6 +40,10 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
    * known.
    */
   readonly own?: Uint8Array | undefined;
+  /** The change record, or `NO_CHANGES` for none. If it is undefined, the coordinator makes one where it can. */
+  readonly changes?: Uint8Array | undefined;
+  /** Marks the write as a touch; made by `touchOf`. */
+  readonly touch?: Uint8Array | undefined;
   /** The put may share a message with others of this group. */
   readonly group?: PutGroup | undefined;
 }

@@ -146,13 +146,25 @@ export class NodeTransport implements Transport {
   ): Promise<WriteResult> {
     const { api } = this.#options;
     const id = this.#idOf(bucket, key);
-    const { w, sloppy = true, ifAbsent = false, explain = false, own } = options;
+    const { w, sloppy = true, ifAbsent = false, explain = false, own, changes, touch } = options;
     const what = { value, contentType, ...expiryOf(options), context: options.context ?? NO_CONTEXT };
     const operation = operationOf(this.#options.primitives, id, what, options);
     const context = own ?? what.context;
     const replacesOwn = own !== undefined;
     const quorum = { w, sloppy, ifAbsent };
-    const command = { kind: "put", id, ...what, context, replacesOwn, ...quorum, operation, hops: 0, explain } as const;
+    const command = {
+      kind: "put",
+      id,
+      ...what,
+      context,
+      replacesOwn,
+      ...quorum,
+      operation,
+      changes,
+      touch,
+      hops: 0,
+      explain,
+    } as const;
     return this.#ask(options, (timeoutMs, reply) =>
       api.put(api.request(id, { door: "embedded", timeoutMs, explain }), command, (outcome) =>
         reply(outcome.ok ? { ok: true, value: writeResult(outcome.value) } : outcome),

@@ -48,7 +48,10 @@ export function serveClient(
       return api.putMany(request, timeoutMs, reply);
     case "client-set-bucket": {
       const { bucket, r, w, conflicts, ttl } = request;
+      const merging = jsonObjectOf(request.merging ?? "{}");
+      if (merging === undefined) return reply(fail("bad-parameter", "the settings for merging are no JSON object"));
       const change: BucketChange = {
+        ...merging,
         ...(r !== undefined && { r }),
         ...(w !== undefined && { w }),
         ...(conflicts !== undefined && { conflicts }),
@@ -88,6 +91,14 @@ function conflictsListed({ conflicts, cursor, total }: ConflictPage): Message {
   return { kind: "client-conflicts-listed", conflicts, cursor: cursor ?? "", total };
 }
 
-function bucketSaid({ n, r, w, conflicts, ttl }: BucketConfig): ClientBucketSaid {
-  return { kind: "client-bucket-said", n, r, w, conflicts, ttl };
+function bucketSaid({ n, r, w, conflicts, ttl, merge, changes }: BucketConfig): ClientBucketSaid {
+  return { kind: "client-bucket-said", n, r, w, conflicts, ttl, merging: JSON.stringify({ merge, changes }) };
+}
+
+function jsonObjectOf(text: string): object | undefined {
+  try {
+    return text.startsWith("{") ? (JSON.parse(text) as object) : undefined;
+  } catch {
+    return undefined;
+  }
 }

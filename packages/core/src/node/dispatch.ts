@@ -22,12 +22,14 @@ import { ringTable } from "./admin/views.js";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.js";
 import type { NodeApi } from "./api/api.js";
 import { serveClient } from "./client-service.js";
+import { forProtocol1 } from "./earlier-release.js";
 import type { Environment } from "./environment.js";
 import type { AssignmentTable } from "./membership/assignment-table.js";
 import type { Membership } from "./membership/membership.js";
 import type { Placements } from "./membership/placements.js";
 import type { Rebalancing } from "./rebalancing/rebalancing.js";
 import type { TransferService } from "./rebalancing/transfer-service.js";
+import type { States } from "./replica/states.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "./replica/watched-storage.js";
 import { commandProblem } from "./requests/command-check.js";
 import type { ReplicaService } from "./requests/replica-service.js";
@@ -42,6 +44,7 @@ export interface DispatcherOptions {
   readonly environment: Environment;
   readonly api: NodeApi;
   readonly storage: Pick<WatchedStorage, "isBacklogged">;
+  readonly states: States;
   readonly calls: Calls;
   readonly membership: Membership;
   readonly placements: Placements;
@@ -80,7 +83,7 @@ export class Dispatcher {
   receive(envelope: Envelope, link: Link): void {
     const { requestId, message: sent } = envelope;
     const answer: Answer = (reply) => {
-      if (requestId !== 0) link.reply(requestId, reply);
+      if (requestId !== 0) link.reply(requestId, link.protocol > 1 ? reply : forProtocol1(reply, this.#options.states));
     };
     const passed = link.hello.role === "client" ? this.#clientGate.pass(sent, link) : sent;
     if ("ok" in passed) return answer(messageOf(passed));

@@ -134,6 +134,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const hasEnded = (): boolean => this.#stopping || parts.ended;
     this.#roomWatch = new RoomWatch({ environment, peers, membership, storage, hasEnded });
     this.dispatcher = new Dispatcher({
+      states: parts.states,
       environment,
       api: this,
       storage,

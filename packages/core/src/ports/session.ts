@@ -62,6 +62,7 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   readonly hangup = new Hangup();
   /** The id of the cluster in this side's greeting. */
   readonly greetedAs: bigint;
+  protocol = 0;
   #refused = false;
   /** What waits for the other side's proof. */
   #held: HeldFrames | undefined;
@@ -135,6 +136,7 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   }
 
   frame(frame: Frame): void {
+    this.protocol = frame.protocol;
     switch (this.handshake.judge(frame)) {
       case "deliver":
         this.#isProofOpen = false;

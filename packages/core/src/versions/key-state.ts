@@ -7,7 +7,7 @@ import { NO_STAMP } from "../base/hlc.js";
 import type { Dot } from "./actor.js";
 import { compareDots } from "./actor.js";
 import { compareOperations } from "./operation.js";
-import { isExpired, sameContent } from "./sibling.js";
+import { isExpired, sameContent, valueStamp } from "./sibling.js";
 import type { Sibling } from "./sibling.js";
 import { VersionVector } from "./version-vector.js";
 
@@ -67,6 +67,12 @@ export function withoutExpired(state: KeyState, nowMs: number): KeyState {
   const shown = new Set(live(state, nowMs));
   const { siblings, vector } = state;
   return { siblings: siblings.filter((sibling) => sibling.deleted || shown.has(sibling)), vector };
+}
+
+/** When the newest of the values was set that have expired at `nowMs`; undefined if none has. */
+export function newestExpired(state: KeyState, nowMs: number): Stamp | undefined {
+  const stamps = valued(state).flatMap((sibling) => (isExpired(sibling, nowMs) ? valueStamp(sibling) : []));
+  return stamps.length === 0 ? undefined : stamps.reduce((a, b) => (a > b ? a : b));
 }
 
 /**

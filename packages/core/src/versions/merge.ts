@@ -10,6 +10,7 @@ import type { PastOperation } from "./past-operation.js";
 import { withoutReplacedDuplicates } from "./retries.js";
 import { compareAge, compareSiblings } from "./sibling.js";
 import type { Sibling } from "./sibling.js";
+import { withoutDeletedTouches } from "./touch.js";
 
 /**
  * Merges two states. A sibling remains if both states have it, or if only one has it and the other has not seen its
@@ -30,8 +31,8 @@ export function merge(a: KeyState, b: KeyState, mode: ConflictMode): KeyState {
 
 /**
  * Applies the rules that go beyond merging. If a retried write got two dots and one of them was replaced, the other one
- * is removed too. With last-write-wins only one version remains, also if the bucket had another mode when several were
- * written. `past`: see {@link withoutReplacedDuplicates}.
+ * is removed too. So is a touch of a value that was deleted. With last-write-wins only one version remains, also if the
+ * bucket had another mode when several were written. `past`: see {@link withoutReplacedDuplicates}.
  *
  * The vector still covers the removed versions, so they remain removed when the result is merged with any other state.
  */
@@ -41,7 +42,7 @@ export function normalize(
   past?: (operation: Operation) => readonly PastOperation[],
 ): KeyState {
   if (mode === "lww") return inMode(state, mode);
-  const siblings = withoutReplacedDuplicates(state.siblings, past);
+  const siblings = withoutDeletedTouches(withoutReplacedDuplicates(state.siblings, past));
   return siblings === state.siblings ? state : { siblings, vector: state.vector };
 }
 

@@ -21,6 +21,14 @@ export interface Origin {
   readonly writer?: string;
 }
 
+/** What a version repeats if it was written only to change when the value expires. */
+export interface Touch {
+  /** The dots of the writes that set the value: several if the touch has merged siblings. None of them is a touch. */
+  readonly repeats: VersionVector;
+  /** The newest of their stamps. */
+  readonly stamp: Stamp;
+}
+
 /** Immutable, and equal on every replica. A tombstone is a sibling with `deleted`. */
 export interface Sibling {
   readonly dot: Dot;
@@ -41,6 +49,9 @@ export interface Sibling {
   readonly operation?: Operation;
   /** The operations of the versions that this one replaced, encoded by past-operation.ts, to recognise retries. */
   readonly replaced?: Uint8Array;
+  /** The change record: which write last changed each path of the value. Only merging/ reads it. Never empty. */
+  readonly changes?: Uint8Array | undefined;
+  readonly touch?: Touch | undefined;
 }
 
 const NOTHING = new Uint8Array();
@@ -61,13 +72,20 @@ export function compareSiblings(a: Sibling, b: Sibling): number {
     compareOptional(a.operation, b.operation) ||
     compareBytes(a.replaced ?? NOTHING, b.replaced ?? NOTHING) ||
     orderVectors(a.clock, b.clock) ||
-    compareBytes(a.value, b.value)
+    compareBytes(a.value, b.value) ||
+    compareBytes(a.changes ?? NOTHING, b.changes ?? NOTHING) ||
+    compareTouches(a.touch, b.touch)
   );
 }
 
-/** The order of last-write-wins: by stamp, then by dot. */
+/** When the version's value was set. A touch does not make a value newer. */
+export function valueStamp({ touch, stamp }: Sibling): Stamp {
+  return touch === undefined ? stamp : touch.stamp;
+}
+
+/** The order of last-write-wins: by the value's stamp, then by the version's own, then by dot. */
 export function compareAge(a: Sibling, b: Sibling): number {
-  return compareNumbers(a.stamp, b.stamp) || compareDots(a.dot, b.dot);
+  return compareNumbers(valueStamp(a), valueStamp(b)) || compareNumbers(a.stamp, b.stamp) || compareDots(a.dot, b.dot);
 }
 
 /**
@@ -93,6 +111,11 @@ function compareOrigins(a: Origin, b: Origin): number {
     compareBooleans(a.context, b.context) ||
     compareStrings(a.writer ?? "", b.writer ?? "")
   );
+}
+
+function compareTouches(a: Touch | undefined, b: Touch | undefined): number {
+  if (a === undefined || b === undefined) return compareBooleans(a !== undefined, b !== undefined);
+  return compareNumbers(a.stamp, b.stamp) || orderVectors(a.repeats, b.repeats);
 }
 
 function compareOptional(a: Operation | undefined, b: Operation | undefined): number {

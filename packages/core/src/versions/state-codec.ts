@@ -13,14 +13,16 @@ import { decodePast } from "./past-operation.js";
 import { compareSiblings } from "./sibling.js";
 import type { Origin, Sibling } from "./sibling.js";
 import { decodeText } from "./text.js";
+import { decodeTouch, encodeTouch } from "./touch.js";
 import { decodeVector, encodeVector, skipVector } from "./vector-codec.js";
 import type { VersionVector } from "./version-vector.js";
 
 /**
- * `EXPIRING`: some sibling expires, and the header lists when values expire. The state determines the format, so each
- * state has one encoding.
+ * `EXPIRING`: some sibling expires, and the header lists when values expire. `EXTENDED`: some sibling has a change
+ * record or is a touch; the header is the same, and each sibling ends with more flags. The state determines the format,
+ * so each state has one encoding.
  */
-const FORMAT = { STAYING: 1, EXPIRING: 2 } as const;
+const FORMAT = { STAYING: 1, EXPIRING: 2, EXTENDED: 3 } as const;
 
 /** Flags in a sibling's first byte. */
 const DELETED = 1;
@@ -31,6 +33,9 @@ const WITH_OPERATION = 16;
 const WITH_EXPIRY = 32;
 const WITH_WRITER = 64;
 const WITH_REPLACED = 128;
+/** Flags behind a sibling's value. */
+const WITH_CHANGES = 1;
+const WITH_TOUCH = 2;
 
 type Writable<T> = { -readonly [F in keyof T]: T[F] };
 
@@ -54,19 +59,31 @@ export function liveAt({ valued: count, expiries }: LiveHeader, nowMs: number): 
   return live;
 }
 
+function formatOf({ siblings }: KeyState): number {
+  let format: number = FORMAT.STAYING;
+  for (const { changes, touch, expiresAtMs } of siblings) {
+    if (changes !== undefined || touch !== undefined) return FORMAT.EXTENDED;
+    if (expiresAtMs !== undefined) format = FORMAT.EXPIRING;
+  }
+  return format;
+}
+
 export function encodeState(writer: Writer, state: KeyState): void {
-  const isExpiring = state.siblings.some(({ expiresAtMs }) => expiresAtMs !== undefined);
+  const format = formatOf(state);
   const values = valued(state);
-  writer.u8(isExpiring ? FORMAT.EXPIRING : FORMAT.STAYING);
+  writer.u8(format);
   writer.uvarint(values.length);
-  if (isExpiring) {
+  if (format !== FORMAT.STAYING) {
     const expiries = expiriesOf(values);
     writer.uvarint(expiries.length);
     for (const expiresAtMs of expiries) writer.uvarint(expiresAtMs);
   }
   encodeVector(writer, state.vector);
   writer.uvarint(state.siblings.length);
-  for (const sibling of state.siblings) encodeSibling(writer, sibling, state.vector);
+  for (const sibling of state.siblings) {
+    encodeSibling(writer, sibling, state.vector);
+    if (format === FORMAT.EXTENDED) encodeExtension(writer, sibling);
+  }
 }
 
 /**
@@ -76,21 +93,21 @@ export function encodeState(writer: Writer, state: KeyState): void {
 export function decodeState(reader: Reader): KeyState {
   const header = decodeHeader(reader);
   const vector = decodeVector(reader);
-  const siblings = decodeSiblings(reader, vector);
+  const siblings = decodeSiblings(reader, vector, header.format);
   const state = { siblings, vector };
-  const isExpiring = siblings.some(({ expiresAtMs }) => expiresAtMs !== undefined);
-  if (isExpiring !== (header.format === FORMAT.EXPIRING)) throw new MalformedError("a state in the wrong format");
+  if (formatOf(state) !== header.format) throw new MalformedError("a state in the wrong format");
   const values = valued(state);
   const isTrue = values.length === header.valued && sameItems(expiriesOf(values), header.expiries, compareNumbers);
   if (!isTrue) throw new MalformedError("a header that does not match the versions");
   return state;
 }
 
-function decodeSiblings(reader: Reader, vector: VersionVector): readonly Sibling[] {
+function decodeSiblings(reader: Reader, vector: VersionVector, format: number): readonly Sibling[] {
   const siblings = new Array<Sibling>(reader.count(SIBLING_BYTES_MIN));
   let previous: Sibling | undefined;
   for (let i = 0; i < siblings.length; i++) {
     const sibling = decodeSibling(reader, vector);
+    if (format === FORMAT.EXTENDED) decodeExtension(reader, sibling);
     if (previous && compareSiblings(previous, sibling) >= 0) throw new MalformedError("siblings are out of order");
     siblings[i] = previous = sibling;
   }
@@ -111,8 +128,8 @@ export function peekSiblings(reader: Reader): number {
 function decodeHeader(reader: Reader): LiveHeader & { readonly format: number } {
   const format = reader.u8();
   if (format === FORMAT.STAYING) return { format, valued: reader.uvarint(), expiries: NO_EXPIRIES };
-  if (format !== FORMAT.EXPIRING) {
-    throw new MalformedError(`a state of format ${format}, of which ${FORMAT.EXPIRING} is the last known here`);
+  if (format !== FORMAT.EXPIRING && format !== FORMAT.EXTENDED) {
+    throw new MalformedError(`a state of format ${format}, of which ${FORMAT.EXTENDED} is the last known here`);
   }
   const values = reader.uvarint();
   const expiries: number[] = [];
@@ -151,7 +168,7 @@ function encodeSibling(writer: Writer, sibling: Sibling, vector: VersionVector):
   writer.blob(value);
 }
 
-function decodeSibling(reader: Reader, vector: VersionVector): Sibling {
+function decodeSibling(reader: Reader, vector: VersionVector): Writable<Sibling> {
   const flags = reader.u8();
   const isDeleted = (flags & DELETED) !== 0;
   if (isDeleted && (flags & WITH_EXPIRY) !== 0) throw new MalformedError("a tombstone that expires");
@@ -173,6 +190,20 @@ function decodeSibling(reader: Reader, vector: VersionVector): Sibling {
   if (operation !== undefined) sibling.operation = operation;
   if (replaced !== undefined) sibling.replaced = replaced;
   return sibling;
+}
+
+function encodeExtension(writer: Writer, { changes, touch }: Pick<Sibling, "changes" | "touch">): void {
+  writer.u8((changes === undefined ? 0 : WITH_CHANGES) | (touch === undefined ? 0 : WITH_TOUCH));
+  if (changes !== undefined) writer.blob(changes);
+  if (touch !== undefined) encodeTouch(writer, touch);
+}
+
+function decodeExtension(reader: Reader, sibling: Writable<Sibling>): void {
+  const flags = reader.u8();
+  if (flags > (sibling.deleted ? 0 : WITH_CHANGES | WITH_TOUCH)) throw new MalformedError(`unknown flags ${flags}`);
+  if ((flags & WITH_CHANGES) !== 0) sibling.changes = reader.blob();
+  if (sibling.changes?.length === 0) throw new MalformedError("an empty change record");
+  if ((flags & WITH_TOUCH) !== 0) sibling.touch = decodeTouch(reader);
 }
 
 function decodeOrigin(reader: Reader, flags: number): Origin {
@@ -222,4 +253,5 @@ function decodeOperation(reader: Reader): Operation {
 export const stateLayout = {
   FORMAT,
   flag: { BY_FALLBACK, DELETED, OWN_CLOCK, WITH_CONTEXT, WITH_EXPIRY, WITH_OPERATION, WITH_REPLACED, WITH_WRITER },
+  extension: { WITH_CHANGES, WITH_TOUCH, encode: encodeExtension },
 } as const;

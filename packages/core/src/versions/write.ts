@@ -11,12 +11,13 @@ import type { CausalContext } from "./context.js";
 import { boundContextVector } from "./context.js";
 import { newestStamp } from "./key-state.js";
 import type { ConflictMode, KeyState } from "./key-state.js";
+import { normalize } from "./merge.js";
 import type { Operation } from "./operation.js";
 import { encodePast, type PastOperation } from "./past-operation.js";
-import { findOperation, operationsOf, operationsReplaced, withoutReplacedDuplicates } from "./retries.js";
+import { findOperation, operationsOf, operationsReplaced } from "./retries.js";
 import { boundVector } from "./retire.js";
-import { compareSiblings } from "./sibling.js";
-import type { Origin, Sibling } from "./sibling.js";
+import { compareSiblings, valueStamp } from "./sibling.js";
+import type { Origin, Sibling, Touch } from "./sibling.js";
 import type { VersionVector } from "./version-vector.js";
 
 export interface WriteRequest {
@@ -44,6 +45,8 @@ export interface WriteRequest {
   readonly value: Uint8Array;
   readonly origin: Origin;
   readonly operation?: Operation;
+  readonly changes?: Uint8Array | undefined;
+  readonly touch?: Touch | undefined;
   /** The coordinator has just started, and remembers no operations from before. */
   readonly isFresh?: boolean;
   /** Operations of versions that the context covers, and that the coordinator's state never contained. */
@@ -92,14 +95,15 @@ export function lifetimeAfterMerge(
  * disappears together with the first attempt when that is replaced.
  */
 export function write(state: KeyState, request: WriteRequest): WriteResult {
-  const { context, mode, instance } = request;
+  const { context, mode, instance, touch } = request;
   const isLww = mode === "lww";
   const isNewest = request.stamp > stampFloor(state, context) || request.stamp === STAMP_MAX;
   assert(!isLww || isNewest, "a stamp exceeds all that its write replaces");
   assert(request.operation === undefined || !isKnown(state, request.operation), "an operation is minted once");
 
-  // With last-write-wins, a write replaces everything that its coordinator holds.
-  const seen = isLww ? state.vector.union(context.vector) : context.vector;
+  // With last-write-wins, a write replaces everything that its coordinator holds, except that a touch yields to a newer value.
+  const yields = touch !== undefined && state.siblings.some((sibling) => valueStamp(sibling) > touch.stamp);
+  const seen = isLww && !yields ? state.vector.union(context.vector) : context.vector;
   const lifetime = lifetimeToMint(state, request, seen);
   const minting = { boot: lifetime.boot, birth: lifetime.birth, instance };
   const dot = nextDot(state, minting, seen);
@@ -119,9 +123,9 @@ export function write(state: KeyState, request: WriteRequest): WriteResult {
   const namesAll = request.origin.fallback || request.isFresh === true;
   const replaced = [...missing, ...operationsReplaced(held, request.stamp, namesAll)];
   const written = siblingOf(request, dot, boundedClock, replaced);
-  const siblings = withoutReplacedDuplicates([...kept, written].sort(compareSiblings));
+  const siblings = [...kept, written].sort(compareSiblings);
   return {
-    state: { siblings, vector: bounded.vector },
+    state: normalize({ siblings, vector: bounded.vector }, mode),
     dot,
     context: {
       vector: boundContextVector(boundedClock, [dot]),
@@ -168,7 +172,7 @@ function nextDot(state: KeyState, minting: Lifetime & { readonly instance: numbe
 }
 
 function siblingOf(request: WriteRequest, dot: Dot, clock: VersionVector, replaced: readonly PastOperation[]): Sibling {
-  const { stamp, deleted, expiresAtMs, contentType, value, origin, operation } = request;
+  const { stamp, deleted, expiresAtMs, contentType, value, origin, operation, changes, touch } = request;
   assert(expiresAtMs === undefined || (!deleted && expiresAtMs > 0), "a value may expire, a tombstone does not");
   const sibling: { -readonly [Field in keyof Sibling]: Sibling[Field] } = {
     dot,
@@ -182,5 +186,7 @@ function siblingOf(request: WriteRequest, dot: Dot, clock: VersionVector, replac
   if (expiresAtMs !== undefined) sibling.expiresAtMs = expiresAtMs;
   if (operation !== undefined) sibling.operation = operation;
   if (replaced.length > 0) sibling.replaced = encodePast(replaced);
+  if (changes !== undefined) sibling.changes = changes;
+  if (touch !== undefined) sibling.touch = touch;
   return sibling;
 }

@@ -3,7 +3,7 @@
  * buckets.
  */
 import { assert } from "../base/assert.js";
-import { MalformedError } from "../base/bytes.js";
+import { MalformedError, type Reader } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import {
@@ -99,6 +99,8 @@ export interface ClientSetBucket {
   readonly conflicts: "siblings" | "lww" | undefined;
   /** The default TTL in seconds; null removes it. */
   readonly ttl: number | null | undefined;
+  /** The changes of `merge` and `changes`, as a JSON object. Release 0.1 ignores them. */
+  readonly merging?: string | undefined;
 }
 
 /** Deletes a bucket's keys and settings. The answer has the default settings. */
@@ -115,6 +117,8 @@ export interface ClientBucketSaid {
   readonly conflicts: "siblings" | "lww";
   /** The default TTL in seconds; undefined if the bucket has no default. */
   readonly ttl: number | undefined;
+  /** The `MergeSettings` as JSON; undefined from release 0.1, which has none. */
+  readonly merging?: string | undefined;
 }
 
 /** One write of {@link ClientPuts}. `key` is without its bucket, in UTF-8. */
@@ -170,6 +174,10 @@ const ttlChanges = ["keep", "none", "set"] as const;
 function said(quorum: QuorumArg | undefined): QuorumArg {
   if (quorum === undefined) throw new MalformedError("a bucket's configuration without its quorums");
   return quorum;
+}
+
+function readMerging(reader: Reader, protocol: number): string | undefined {
+  return (protocol > 1 && reader.string()) || undefined;
 }
 
 export const clientMessages = {
@@ -297,15 +305,16 @@ export const clientMessages = {
       writeOneOf(writer, conflictChanges, message.conflicts ?? "keep");
       writeOneOf(writer, ttlChanges, message.ttl === undefined ? "keep" : message.ttl === null ? "none" : "set");
       if (typeof message.ttl === "number") writer.uvarint(message.ttl);
+      writer.string(message.merging ?? "");
     },
-    read(reader) {
+    read(reader, protocol) {
       const bucket = reader.string();
       const [r, w] = [readQuorum(reader), readQuorum(reader)];
       const change = readOneOf(reader, conflictChanges);
       const conflicts = change === "keep" ? undefined : change;
       const ttlChange = readOneOf(reader, ttlChanges);
       const ttl = ttlChange === "keep" ? undefined : ttlChange === "none" ? null : reader.uvarint();
-      return { kind: "client-set-bucket", bucket, r, w, conflicts, ttl };
+      return { kind: "client-set-bucket", bucket, r, w, conflicts, ttl, merging: readMerging(reader, protocol) };
     },
   }),
   "client-delete-bucket": clientRequest<ClientDeleteBucket>({
@@ -325,14 +334,16 @@ export const clientMessages = {
       writeOneOf(writer, conflictModes, message.conflicts);
       writeFlags(writer, message.ttl !== undefined);
       if (message.ttl !== undefined) writer.uvarint(message.ttl);
+      writer.string(message.merging ?? "");
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "client-bucket-said",
       n: reader.u8(),
       r: said(readQuorum(reader)),
       w: said(readQuorum(reader)),
       conflicts: readOneOf(reader, conflictModes),
       ttl: readFlags(reader, 1)(0) ? reader.uvarint() : undefined,
+      merging: readMerging(reader, protocol),
     }),
   }),
   "client-puts": clientRequest<ClientPuts>({

@@ -2,6 +2,7 @@
 import { assert } from "../base/assert.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import type { Failure } from "../base/failure.js";
+import { readStamp, type Stamp } from "../base/hlc.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import type { Trace } from "../base/trace.js";
 import {
@@ -38,6 +39,13 @@ export interface Got {
   readonly needed: number;
   readonly received: number;
   readonly fallbacks: number;
+  /**
+   * The bucket's `MergeSettings` as JSON, unless they are the defaults. They come with every read, so a client needs no
+   * cache of them. With last-write-wins, `changes` is `off`.
+   */
+  readonly merging?: string | undefined;
+  /** When the newest of the values was set that have expired, and which the body therefore lacks. */
+  readonly expiredStamp?: Stamp | undefined;
   /** Present if the request asked for it. */
   readonly trace?: Trace;
 }
@@ -51,6 +59,9 @@ export interface OperationTag {
   /** False if the client marked this as its first attempt: then owners need not be asked about an earlier one. */
   readonly maybeRetry: boolean;
 }
+
+/** As `changes` of a write: the version gets no change record, not even from the coordinator. */
+export const NO_CHANGES = new Uint8Array();
 
 /** A client's write. `value: undefined` deletes the key. With an empty context the write replaces no existing version. */
 export interface PutCommand {
@@ -72,6 +83,10 @@ export interface PutCommand {
   readonly operation: OperationTag | undefined;
   /** The client's name, to be stored with the version. */
   readonly writer?: string | undefined;
+  /** The change record, or {@link NO_CHANGES}. If it is undefined, the coordinator makes one where it can. */
+  readonly changes?: Uint8Array | undefined;
+  /** Marks the write as a touch, over which a concurrent delete wins; made by `touchOf`. */
+  readonly touch?: Uint8Array | undefined;
   readonly hops: number;
   /** Whether the answer must include the request's trace. */
   readonly explain?: boolean | undefined;
@@ -144,15 +159,24 @@ export const commandMessages = {
       writer.u8(message.received);
       writeCount(writer, message.fallbacks, message.trace !== undefined);
       if (message.trace !== undefined) writeTrace(writer, message.trace);
+      const { merging, expiredStamp } = message;
+      writeFlags(writer, merging !== undefined, expiredStamp !== undefined);
+      if (merging !== undefined) writer.string(merging);
+      if (expiredStamp !== undefined) writer.uvarint(expiredStamp);
     },
-    read(reader) {
+    read(reader, protocol) {
       const body = reader.blob();
       const context = reader.blob();
       const needed = reader.u8();
       const received = reader.u8();
       const last = reader.u8();
-      const answer = { kind: "got" as const, body, context, needed, received, fallbacks: countOf(last) };
-      return isTraced(last) ? { ...answer, trace: readTrace(reader) } : answer;
+      const trace = isTraced(last) ? readTrace(reader) : undefined;
+      const more = protocol > 1 ? readBits(reader, 2) : 0;
+      const merging = hasFlag(more, 0) ? reader.string() : undefined;
+      const expiredStamp = hasFlag(more, 1) ? readStamp(reader) : undefined;
+      const fallbacks = countOf(last);
+      const answer = { kind: "got" as const, body, context, needed, received, fallbacks, merging, expiredStamp };
+      return trace === undefined ? answer : { ...answer, trace };
     },
   }),
   put: clientRequest<PutCommand>({
@@ -162,7 +186,7 @@ export const commandMessages = {
     carries: "no-state",
     needs: "write",
     write(writer, message) {
-      const { value, operation, writer: name } = message;
+      const { value, operation, writer: name, changes, touch } = message;
       const expiry = expiryOf(message);
       writer.blob(message.id);
       writeFlags(
@@ -186,8 +210,11 @@ export const commandMessages = {
       if (expiry !== undefined) writer.uvarint(expiry);
       if (name !== undefined) writer.string(name);
       writeCount(writer, message.hops, message.explain === true);
+      writeFlags(writer, changes !== undefined, touch !== undefined);
+      if (changes !== undefined) writer.blob(changes);
+      if (touch !== undefined) writer.blob(touch);
     },
-    read(reader) {
+    read(reader, protocol) {
       const id = reader.blob();
       const bits = readBits(reader, 8);
       const value = hasFlag(bits, 0) ? reader.blob() : undefined;
@@ -198,6 +225,9 @@ export const commandMessages = {
       const { ttlSeconds, expiresAtMs } = hasFlag(bits, 5) ? readExpiry(reader) : NO_EXPIRY;
       const writer = hasFlag(bits, 6) ? reader.string() : undefined;
       const passing = reader.u8();
+      const more = protocol > 1 ? readBits(reader, 2) : 0;
+      const changes = hasFlag(more, 0) ? reader.blob() : undefined;
+      const touch = hasFlag(more, 1) ? reader.blob() : undefined;
       // Always the same fields: a command that has some of them only at times is slow to make and to read.
       const put = {
         kind: "put" as const,
@@ -213,6 +243,8 @@ export const commandMessages = {
         ifAbsent: hasFlag(bits, 2),
         operation,
         writer,
+        changes,
+        touch,
         hops: countOf(passing),
       };
       return isTraced(passing) ? { ...put, explain: true } : put;

@@ -61,12 +61,15 @@ export interface Descriptor<M, T extends Taker = Taker> {
   /** What is wrong with the values that a member has sent (I160). */
   check(this: void, message: M, valid: ValueChecks): Problem;
   write(this: void, writer: Writer, message: M): void;
-  read(this: void, reader: Reader): M;
+  /** `protocol`: that of the sender, whose messages lack the fields that later ones have added at the end. */
+  read(this: void, reader: Reader, protocol: number): M;
 }
 
 /** The types of the messages in a table of descriptors, or of those with one taker. */
 export type Described<Table, T extends Taker = Taker> = {
-  [K in keyof Table]: Table[K] extends { readonly taker: T; read(reader: Reader): infer M } ? M : never;
+  [K in keyof Table]: Table[K] extends { readonly taker: T; read(reader: Reader, protocol: number): infer M }
+    ? M
+    : never;
 }[keyof Table];
 
 type Given<M> = Pick<Descriptor<M>, "number" | "size" | "write" | "read"> &

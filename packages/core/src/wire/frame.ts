@@ -50,6 +50,7 @@ export function isSpoken(protocol: number): boolean {
 }
 
 export interface Frame {
+  readonly protocol: number;
   readonly clusterId: bigint;
   readonly envelope: Envelope;
 }
@@ -166,10 +167,11 @@ export class FrameParser {
     const requestId = reader.u32();
     const deadlineMs = reader.u32();
     const clusterId = reader.u64();
-    const message = decodeMessage(reader.bytes[at + 3] as number, reader);
+    const protocol = reader.bytes[at + 2] as number;
+    const message = decodeMessage(reader.bytes[at + 3] as number, reader, protocol);
     // A newer release may have added fields at the end of a message (decision 47).
-    if ((reader.bytes[at + 2] as number) <= PROTOCOL_VERSION) reader.finish();
-    return { clusterId, envelope: { requestId, deadlineMs, message } };
+    if (protocol <= PROTOCOL_VERSION) reader.finish();
+    return { protocol, clusterId, envelope: { requestId, deadlineMs, message } };
   }
 }
 

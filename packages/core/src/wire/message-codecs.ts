@@ -18,8 +18,9 @@ export function encodeMessage(writer: Writer, message: Message): number {
   return descriptor.number;
 }
 
-export function decodeMessage(number: number, reader: Reader): Message {
+/** `protocol`: the sender's, if it is an earlier one.  */
+export function decodeMessage(number: number, reader: Reader, protocol = Infinity): Message {
   const descriptor = byNumber[number];
   if (descriptor === undefined) throw new MalformedError(`message kind ${number}: unknown to this version`);
-  return descriptor.read(reader);
+  return descriptor.read(reader, protocol);
 }

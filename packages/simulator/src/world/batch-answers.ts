@@ -19,6 +19,7 @@ export function reporting(
 ): Link {
   return {
     hello: link.hello,
+    protocol: link.protocol,
     hangup: link.hangup,
     reply: (requestId, reply) => {
       link.reply(requestId, reply);

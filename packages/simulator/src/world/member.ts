@@ -330,6 +330,7 @@ export class Member {
       message.hops > 0 || this.#node?.ownsPartition(this.#node.keyOfId(id).partition) === true;
     starter.receive(envelope, {
       hello: link.hello,
+      protocol: link.protocol,
       hangup: link.hangup,
       reply: (requestId, reply) => {
         link.reply(requestId, reply);

@@ -1,6 +1,8 @@
 /** What the doors (HTTP, the peer protocol, embedding) can ask of a node. Answers come by callback, at most once each. */
 import type { FaultKind, Outcome } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
+import type { ChangesSetting, MergeRules } from "../../merging/rules.js";
+import type { MergeSettings } from "../../merging/settings.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
 import type { Moves } from "../../ring/moves.js";
 import type { RiskView } from "../../replication/risk.js";
@@ -13,7 +15,7 @@ import type { Request, RequestOptions } from "./request.js";
 
 export type Reply<T> = (outcome: Outcome<T>) => void;
 
-export interface BucketConfig {
+export interface BucketConfig extends MergeSettings {
   /** The number of replicas of each key (N). It is fixed when the cluster is founded. */
   readonly n: number;
   /** How many replies a read needs by default (R): a number, `one`, `quorum` or `all`. */
@@ -30,9 +32,12 @@ export interface BucketConfig {
 }
 
 /** Fields that are left out remain unchanged. With a `ttl` of 0 or null, values do not expire by default. */
-export type BucketChange = Partial<Omit<BucketConfig, "n" | "ttl">> & {
+export type BucketChange = Partial<Omit<BucketConfig, "n" | "ttl" | "merge" | "changes">> & {
   /** After how many seconds values expire by default; 0 or null: never. */
   readonly ttl?: number | null;
+  /** Replaces all rules; null or `{}` removes them. */
+  readonly merge?: MergeRules | null;
+  readonly changes?: ChangesSetting;
 };
 
 export const memberStatuses = ["up", "suspect", "down", "joining", "leaving"] as const;

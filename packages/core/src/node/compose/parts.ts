@@ -23,6 +23,7 @@ import { ClusterClock } from "../membership/cluster-clock.js";
 import type { FactStore } from "../membership/fact-store.js";
 import { Membership } from "../membership/membership.js";
 import { Placements } from "../membership/placements.js";
+import { StateFormat } from "../membership/state-format.js";
 import { refusals } from "../membership/refusals.js";
 import type { Checkpoints } from "../rebalancing/checkpoints.js";
 import { Departure } from "../rebalancing/departure.js";
@@ -102,6 +103,7 @@ export class NodeParts {
   readonly reaper: Reaper;
   readonly antiEntropy: AntiEntropy;
   readonly recordRepair: RecordRepair;
+  readonly stateFormat: StateFormat;
   readonly scrub: Scrub;
   readonly rebalancing: Rebalancing;
   readonly departure: Departure;
@@ -162,6 +164,7 @@ export class NodeParts {
     });
     const { buckets, membership } = this;
     const { memberTable } = membership;
+    this.stateFormat = new StateFormat(facts, memberTable);
     if (facts.damaged > 0 || facts.skipped.length > 0)
       memberTable.suspectLoss(assignments.all().flatMap(({ assignment }) => [...assignment.from, ...assignment.to]));
     this.peers = new Peers({ self, clock, calls, deadlines, calleeOf: (name) => memberTable.callee(name) });

@@ -86,6 +86,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService): Coordina
     injectedBugs,
     putting,
     fastWrites,
+    stateFormat: parts.stateFormat,
     peers,
     membership,
     placements,

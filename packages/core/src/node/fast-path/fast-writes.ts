@@ -10,6 +10,7 @@ import { bodyIn, lifetimeIn, type LifetimeMark } from "../../replication/record.
 import type { CausalContext } from "../../versions/context.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
+import type { Sibling } from "../../versions/sibling.js";
 import type { PutCommand } from "../../wire/messages.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
@@ -53,6 +54,7 @@ export class FastWrites {
     context: CausalContext,
     mode: ConflictMode,
     expiresAtMs: number | undefined,
+    extension?: Pick<Sibling, "changes" | "touch">,
   ): FastWrite | undefined {
     const { self, actors, buckets, membership, replica, states } = this.#options;
     const record = replica.glance(key);
@@ -79,6 +81,8 @@ export class FastWrites {
       value: command.value,
       expiresAtMs,
       operation,
+      changes: extension?.changes,
+      touch: extension?.touch,
     });
     if (vector === undefined) return undefined;
     if (known === undefined) actors.take();

@@ -34,6 +34,7 @@ export class Buckets {
   readonly #names: BucketNames;
   readonly #default: BucketConfig;
   readonly #configs = new Map<string, BucketConfig>();
+  readonly #merging = new WeakMap<BucketConfig, string>();
   readonly #deletedAt = new Map<string, Stamp>();
   /** The buckets whose entry is being written, with the edits that wait for that. */
   readonly #turns = new Map<string, (() => void)[]>();
@@ -216,8 +217,25 @@ export class Buckets {
   }
 
   #configOf(entry: BucketEntry, n: number): BucketConfig {
-    const { ttl, ...others } = { ...defaultBucketSettings, ...(valuesOf(entry) as object) };
-    return { n, ...others, ...(ttl ? { ttl } : {}) };
+    const { ttl, merge, changes, ...others } = { ...defaultBucketSettings, ...(valuesOf(entry) as object) };
+    const config = {
+      n,
+      ...others,
+      ...(ttl ? { ttl } : {}),
+      ...(merge !== null && Object.keys(merge).length > 0 && { merge }),
+      ...(changes !== defaultBucketSettings.changes && { changes }),
+    };
+    const merging = JSON.stringify({
+      merge: config.merge,
+      changes: config.conflicts === "lww" ? "off" : config.changes,
+    });
+    if (merging !== "{}") this.#merging.set(config, merging);
+    return config;
+  }
+
+  /** What the answer to a read of this key says about merging (`Got.merging`). */
+  mergingOf(id: Uint8Array): string | undefined {
+    return this.#configs.size > 0 ? this.#merging.get(this.configOf(id)) : undefined;
   }
 
   /** The settings of the bucket that a key's id (`bucket/key`) names. */

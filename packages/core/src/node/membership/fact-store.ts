@@ -156,6 +156,11 @@ export class FactStore {
     return has(addressKey) && !has(adminKey);
   }
 
+  /** Whether the instance is known to run a later one. Neither is known of an instance whose facts have not arrived. */
+  isCurrent(instance: number): boolean {
+    return this.gossip.get(instance, adminKey) !== undefined;
+  }
+
   /** Takes a gossip message. `done` is called when its durable facts are on disk; the reply may be sent at once. */
   receive(message: GossipMessage, from: number, done: (received: Received) => void): Received {
     const received = this.gossip.receive(message, from);

@@ -31,7 +31,7 @@ export const memberPrefix = "fact/member/";
 export const bucketPrefix = "fact/bucket/";
 /** The member's {@link BucketSlot}s, by number. */
 export const slotPrefix = "fact/buckets/";
-/** The member's release knows these, and tells when facts are on its disk (decision 61). */
+/** The member's release knows these, tells when facts are on its disk (decision 61), and reads states of format 3. */
 export const adminKey = "fact/admin";
 export const addressKey = "fact/address";
 /** The member's release answers challenges in greetings (decision 50). */

@@ -14,6 +14,7 @@ import { isCurrentContext, openContext, sealContext, sealEncoded } from "../../v
 import {
   divergentDots,
   EMPTY_STATE,
+  newestExpired,
   valued,
   withoutExpired,
   type ConflictMode,
@@ -163,10 +164,22 @@ export class States {
   /**
    * The part of a state that a reader is shown at `nowMs`, by its bucket's mode. The same body when that is all of it.
    */
-  shown(body: Uint8Array, mode: ConflictMode, nowMs: number): Parsed {
+  shown(body: Uint8Array, mode: ConflictMode, nowMs: number): Parsed & { readonly expiredStamp: Stamp | undefined } {
     const state = this.decode(body);
-    const shown = withoutExpired(normalize(state, mode), nowMs);
-    return { body: shown === state ? body : this.encode(shown), state: shown };
+    const normal = normalize(state, mode);
+    const shown = withoutExpired(normal, nowMs);
+    const expiredStamp = newestExpired(normal, nowMs);
+    return { body: shown === state ? body : this.encode(shown), state: shown, expiredStamp };
+  }
+
+  /** The state without change records and the marks of touches. */
+  withoutExtensions(body: Uint8Array): Uint8Array {
+    if (body[0] !== stateLayout.FORMAT.EXTENDED) return body;
+    const { siblings, vector } = this.decode(body);
+    return this.encode({
+      siblings: siblings.map((each) => ({ ...each, changes: undefined, touch: undefined })),
+      vector,
+    });
   }
 
   /** The context of a read that saw this state, as its client carries it. */
@@ -180,7 +193,7 @@ export class States {
 
   /** The context of a read that saw a plain state, which is shown as it is; undefined for any other state, and if its value has expired. */
   sealPlain(key: KeyId, { body, digest }: Copy, clock: Pick<Clock, "wallMs">): Uint8Array | undefined {
-    const isExpiring = body[0] === stateLayout.FORMAT.EXPIRING;
+    const isExpiring = body[0] !== stateLayout.FORMAT.STAYING && body[2] !== 0;
     if (isExpiring && this.liveCount(body, clock.wallMs()) === 0) return undefined;
     const known = this.#sealed.get(key.hash, digest);
     if (known !== undefined) return known;

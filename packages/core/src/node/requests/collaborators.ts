@@ -7,6 +7,7 @@ import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { StateFormat } from "../membership/state-format.js";
 import type { AssignmentSync } from "../rebalancing/assignment-sync.js";
 import type { Actors } from "../replica/actors.js";
 import type { OverwrittenValues } from "../replica/overwritten-values.js";
@@ -80,6 +81,7 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly membership: Pick<Membership, "stamp" | "clockOffMs" | "clockDoubt" | "memberTable">;
   readonly placements: Pick<Placements, "isOwner">;
   readonly buckets: Pick<Buckets, "modeOf" | "floorOf">;
+  readonly stateFormat: StateFormat;
   readonly replica: Pick<Replica, "operations" | "lifetimeAfter">;
   readonly states: States;
   readonly actors: Actors;
@@ -107,7 +109,7 @@ export interface CoordinatorParts
   readonly forwarding: ForwardingParts;
   readonly fastPath: FastReadsOptions;
   readonly deadlines: Deadlines;
-  readonly buckets: Pick<Buckets, "modeOf" | "configOf">;
+  readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "mergingOf">;
   readonly replica: Pick<Replica, "read" | "glance">;
   readonly states: States;
 }

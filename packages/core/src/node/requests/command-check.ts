@@ -1,10 +1,12 @@
 /** Checks the bucket and key of a command that arrived over the peer protocol. The HTTP interface checks its own. */
+import { MalformedError } from "../../base/bytes.js";
 import { namesOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem, keyProblem, utf8Length, writerProblem } from "../../base/names.js";
 import { expiresProblem, ttlProblem } from "../../base/ttl.js";
 import type { Primitives } from "../../base/primitives.js";
 import { isCurrentContext } from "../../versions/context-token.js";
+import { parseTouch } from "../../versions/touch.js";
 import type { GetCommand, PutCommand } from "../../wire/messages.js";
 import { idProblem } from "../rpc/message-check.js";
 
@@ -27,10 +29,20 @@ export function commandProblem(primitives: Primitives, command: GetCommand | Put
   }
   const problemOfWriter = command.writer === undefined ? undefined : writerProblem(command.writer);
   if (problemOfWriter !== undefined) return problemOfWriter;
-  const { ttlSeconds, expiresAtMs, value } = command;
+  const { ttlSeconds, expiresAtMs, value, touch } = command;
+  if (touch !== undefined && !isTouch(touch)) return "the touch does not name the versions that it repeats";
   if (ttlSeconds === undefined && expiresAtMs === undefined) return undefined;
   if (value === undefined) return "a tombstone does not expire: a DELETE takes no TTL";
   return expiresAtMs === undefined ? ttlProblem(ttlSeconds as number) : expiresProblem(expiresAtMs);
+}
+
+function isTouch(bytes: Uint8Array): boolean {
+  try {
+    return bytes.length <= limits.vectorBytesMax && !parseTouch(bytes).repeats.isEmpty;
+  } catch (error) {
+    if (error instanceof MalformedError) return false;
+    throw error;
+  }
 }
 
 /** Says what is wrong with an id in terms of the bucket and the key, for people. */

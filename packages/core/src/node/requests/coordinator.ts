@@ -151,16 +151,19 @@ export class Coordinator {
   #got(key: KeyId, held: Copy | undefined, counted: Counted): Got {
     const { states, clock } = this.node;
     const { needed, received, fallbacks } = counted;
-    if (held === undefined) return { kind: "got", body: NOTHING, context: NOTHING, needed, received, fallbacks };
+    const merging = this.node.buckets.mergingOf(key.id);
+    if (held === undefined)
+      return { kind: "got", body: NOTHING, context: NOTHING, needed, received, fallbacks, merging };
     const { body } = held;
     const showsExpired = this.node.injectedBugs.has("expired-is-shown");
     const plain = showsExpired ? undefined : states.sealPlain(key, held, clock);
-    if (plain !== undefined) return { kind: "got", body, context: plain, needed, received, fallbacks };
+    if (plain !== undefined) return { kind: "got", body, context: plain, needed, received, fallbacks, merging };
     // Values that have expired by this node's clock are removed here, because the client's clock may be wrong.
     const nowMs = showsExpired ? 0 : clock.wallMs();
     const shown = states.shown(body, this.node.buckets.modeOf(key.id), nowMs);
     const context = states.sealContextOf(key, shown.state);
-    return { kind: "got", body: shown.body, context, needed, received, fallbacks };
+    const { expiredStamp } = shown;
+    return { kind: "got", body: shown.body, context, needed, received, fallbacks, merging, expiredStamp };
   }
 
   /**

@@ -12,9 +12,9 @@ import type { BucketConfig } from "../api/api.js";
 import { isBlindDelete } from "./command-check.js";
 
 /** The fields that {@link planWrite} looks at. */
-type Deciding = "id" | "value" | "context" | "ifAbsent" | "operation" | "w" | "ttlSeconds" | "expiresAtMs";
+type Deciding = "id" | "value" | "context" | "ifAbsent" | "operation" | "w" | "ttlSeconds" | "expiresAtMs" | "changes";
 /** The fields that mean the same on every path. Both ways to compute a state, in writes.ts and fast-writes.ts, must honour each. */
-type Carried = "kind" | "contentType" | "writer" | "replacesOwn" | "sloppy" | "hops" | "explain";
+type Carried = "kind" | "contentType" | "writer" | "touch" | "replacesOwn" | "sloppy" | "hops" | "explain";
 
 export interface WritePlan {
   /**
@@ -28,6 +28,8 @@ export interface WritePlan {
   readonly mode: ConflictMode;
   /** The TTL from which the value's expiry follows, the bucket's if the write has none; undefined if it has no use for one. */
   readonly ttlSeconds: number | undefined;
+  /** The change record that the write has brought, if the bucket keeps it. */
+  readonly changes: Uint8Array | undefined;
 }
 
 export interface RefusedWrite {
@@ -38,7 +40,7 @@ export interface RefusedWrite {
 /** It does not compile if a command or a bucket has a field, or a bucket a mode, that is not named here. */
 export function planWrite(
   command: Handled<PutCommand, Deciding | Carried>,
-  bucket: Handled<BucketConfig, "n" | "r" | "w" | "conflicts" | "ttl">,
+  bucket: Handled<BucketConfig, "n" | "r" | "w" | "conflicts" | "ttl" | "merge" | "changes">,
   valueBytesMax: number,
 ): WritePlan | RefusedWrite {
   const { value, context, ifAbsent, operation, w = bucket.w, expiresAtMs } = command;
@@ -48,13 +50,15 @@ export function planWrite(
   }
   const ttlSeconds = value === undefined || expiresAtMs !== undefined ? undefined : (command.ttlSeconds ?? bucket.ttl);
   const mode = bucket.conflicts;
+  const keepsChanges = value !== undefined && mode !== "lww" && bucket.changes !== "off";
+  const changes = keepsChanges && command.changes?.length ? command.changes : undefined;
   switch (mode) {
     case "siblings":
     case "lww": {
       const replacesFound = ifAbsent || isBlindDelete(command) || isCurrentContext(context);
       // A retry looks for its first attempt.
       const path = replacesFound || operation?.maybeRetry === true ? "quorum" : "fast";
-      return { path, replacesFound, w, mode, ttlSeconds };
+      return { path, replacesFound, w, mode, ttlSeconds, changes };
     }
     default:
       return unreachable(mode);

@@ -20,6 +20,7 @@ import {
   type KnownOperation,
 } from "../../versions/retries.js";
 import type { Origin, Sibling } from "../../versions/sibling.js";
+import { parseTouch } from "../../versions/touch.js";
 import { UnheldOperations } from "../../versions/unheld-operations.js";
 import { isUnused, stampFloor, write } from "../../versions/write.js";
 import type { PutCommand, PutDone } from "../../wire/messages.js";
@@ -155,12 +156,24 @@ export class Writes {
     const { request, command, context, plan } = order;
     if (fastWrites === undefined || !placements.isOwner(request.key.partition)) return undefined;
     const expiry = this.#expiryOf(order);
-    const write = expiry.ok ? fastWrites.write(request.key, command, context, plan.mode, expiry.value) : undefined;
-    if (!expiry.ok || write === undefined) return undefined;
+    if (!expiry.ok) return undefined;
+    const write = fastWrites.write(request.key, command, context, plan.mode, expiry.value, this.#extensionOf(order));
+    if (write === undefined) return undefined;
     return {
       write,
       isLive: command.value !== undefined && (expiry.value === undefined || expiry.value > clock.wallMs()),
     };
+  }
+
+  /** The change record and the touch of the new version. */
+  #extensionOf({ command, plan, context }: WriteOrder): Pick<Sibling, "changes" | "touch"> | undefined {
+    const { changes } = plan;
+    if (changes === undefined && command.touch === undefined) return undefined;
+    if (command.value === undefined || !this.node.stateFormat.isKnownToAll) return undefined;
+    if (command.touch === undefined) return { changes };
+    const { repeats, stamp } = parseTouch(command.touch);
+    // Only the context is signed. A stamp beyond it would let the value win over all later writes.
+    return { changes, touch: { repeats, stamp: Math.min(stamp, context.stamp) as Stamp } };
   }
 
   #written({ request }: WriteOrder, context: CausalContext, siblings: number): Written {
@@ -229,6 +242,7 @@ export class Writes {
       contentType: command.contentType,
       value: command.value ?? new Uint8Array(),
       ...(expiresAtMs !== undefined && { expiresAtMs }),
+      ...this.#extensionOf(order),
       origin: originOf(self, command, !this.node.placements.isOwner(order.request.key.partition)),
       isFresh: this.node.replica.operations.isFresh,
       ...(command.operation && { operation: { id: command.operation.id, check: command.operation.check } }),

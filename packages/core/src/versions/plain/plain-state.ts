@@ -14,12 +14,13 @@ import { limits } from "../../base/limits.js";
 import { COUNTER_MAX, type Lifetime } from "../actor.js";
 import { OPERATION_CLIENT_BYTES, OPERATION_ID_BYTES, type Operation } from "../operation.js";
 import { PlainVector } from "./plain-vector.js";
+import type { Touch } from "../sibling.js";
 import { stateLayout } from "../state-codec.js";
 import type { VersionVector } from "../version-vector.js";
 
 const TEXT_BYTES_MAX = 64;
 const OPERATION_BYTES = OPERATION_ID_BYTES + 8;
-const { flag, FORMAT } = stateLayout;
+const { extension, flag, FORMAT } = stateLayout;
 const PLAIN_FLAGS = flag.BY_FALLBACK | flag.WITH_CONTEXT | flag.WITH_OPERATION | flag.WITH_WRITER | flag.WITH_REPLACED;
 /** The flags that must agree with the header. */
 const HEADER_FLAGS = flag.DELETED | flag.WITH_EXPIRY;
@@ -40,13 +41,15 @@ export interface ReplacingWrite {
   readonly value: Uint8Array | undefined;
   readonly expiresAtMs: number | undefined;
   readonly operation: Operation | undefined;
+  readonly changes?: Uint8Array | undefined;
+  readonly touch?: Touch | undefined;
 }
 
 /** A decoded plain state. The object is used again for each state that is read. */
 export class PlainState {
   readonly #cursor = new Cursor();
   readonly #vector = new PlainVector();
-  /** Only used to move past a version's own clock. */
+  /** Only used to move past a version's own clock, and the dots that a touch repeats. */
   readonly #clock = new PlainVector();
   #vectorAt = 0;
   #vectorEnd = 0;
@@ -57,6 +60,8 @@ export class PlainState {
   #replacedAt = 0;
   #replacedEnd = 0;
   #replacedStamp = 0 as Stamp;
+  /** When the value was set: before {@link stamp} if the version is a touch. */
+  #valueStamp = 0;
   /** When the version was written; 0 if the key does not exist. */
   stamp = 0 as Stamp;
   isDeleted = false;
@@ -88,11 +93,13 @@ export class PlainState {
   #readHeader(cursor: Cursor): boolean {
     const format = cursor.u8();
     const values = cursor.u8();
-    const isExpiring = format === FORMAT.EXPIRING && values === 1 && cursor.u8() === 1;
+    const expiries = format === FORMAT.STAYING ? 0 : cursor.u8();
     this.isDeleted = values === 0;
-    this.expiresAtMs = isExpiring ? cursor.uvarint() : Infinity;
+    this.expiresAtMs = expiries === 1 ? cursor.uvarint() : Infinity;
     this.#vectorAt = cursor.at;
-    return isExpiring ? this.expiresAtMs > 0 : format === FORMAT.STAYING && values <= 1;
+    if (format === FORMAT.STAYING) return values <= 1;
+    const isKnown = format === FORMAT.EXTENDED ? expiries <= 1 : format === FORMAT.EXPIRING && expiries === 1;
+    return isKnown && values === 1 && this.expiresAtMs > 0;
   }
 
   /** Whether the state has a value that never expires. */
@@ -106,6 +113,7 @@ export class PlainState {
     this.#operationAt = 0;
     this.#replacedAt = 0;
     this.stamp = 0 as Stamp;
+    this.#valueStamp = 0;
   }
 
   /** The encoded version vector, as a context's token contains it. */
@@ -152,7 +160,8 @@ export class PlainState {
    * state has seen everything that `held` has, and its version is unknown there and has a newer stamp.
    */
   replaces(held: PlainState, ignoresUnseen = false): boolean {
-    const isNews = this.stamp > held.stamp && !this.#vector.isSeenAt(this.#writer, held.#vector);
+    const isNewer = this.stamp > held.stamp && this.#valueStamp >= held.#valueStamp;
+    const isNews = isNewer && !this.#vector.isSeenAt(this.#writer, held.#vector);
     return isNews && (ignoresUnseen || this.#vector.covers(held.#vector));
   }
 
@@ -176,15 +185,16 @@ export class PlainState {
     const isKnown = this.#vector.hasAt(place, instance, lifetime);
     const isPlain = isPlainText(write.contentType) && isPlainText(write.node) && isPlainText(writer ?? "");
     // The new stamp must be larger. This is impossible if the old version has the largest possible stamp.
-    const isNewest = stamp > this.stamp;
+    const isNewest = stamp > this.stamp && (write.touch?.stamp ?? stamp) >= this.#valueStamp;
     if (!isPlain || !isNewest || (!isKnown && this.#vector.isFull)) return undefined;
     const start = into.length;
-    into.u8(expiresAtMs === undefined ? FORMAT.STAYING : FORMAT.EXPIRING);
+    const isExtended = write.changes !== undefined || write.touch !== undefined;
+    into.u8(isExtended ? FORMAT.EXTENDED : expiresAtMs === undefined ? FORMAT.STAYING : FORMAT.EXPIRING);
     into.u8(value === undefined ? 0 : 1);
     if (expiresAtMs !== undefined) {
       into.u8(1);
       into.uvarint(expiresAtMs);
-    }
+    } else if (isExtended) into.u8(0);
     const at = into.length - start;
     this.#vector.writeNext(into, place, instance, lifetime);
     const end = into.length - start;
@@ -214,6 +224,7 @@ export class PlainState {
     if (writer !== undefined) into.string(writer);
     into.string(write.contentType);
     into.blob(value ?? NOTHING);
+    if (isExtended) extension.encode(into, write);
     return { at, end };
   }
 
@@ -270,7 +281,21 @@ export class PlainState {
     cursor.skipAscii(TEXT_BYTES_MAX);
     cursor.skip(cursor.uvarint());
     this.stamp = stamp as Stamp;
+    this.#valueStamp = stamp;
+    if (cursor.bytes[0] === FORMAT.EXTENDED && !this.#readExtension(cursor)) return false;
     return cursor.at === cursor.bytes.length && stamp <= STAMP_MAX;
+  }
+
+  #readExtension(cursor: Cursor): boolean {
+    const flags = cursor.u8();
+    if (flags === 0 || flags > (extension.WITH_CHANGES | extension.WITH_TOUCH)) return false;
+    if ((flags & extension.WITH_CHANGES) !== 0) {
+      const size = cursor.uvarint();
+      if (size === 0 || cursor.skip(size) < 0) return false;
+    }
+    if ((flags & extension.WITH_TOUCH) === 0) return true;
+    this.#valueStamp = cursor.uvarint();
+    return this.#valueStamp <= STAMP_MAX && this.#clock.read(cursor);
   }
 
   /**

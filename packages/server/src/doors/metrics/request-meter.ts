@@ -36,6 +36,7 @@ export class RequestMeter {
     const startedMs = this.clock.monotonicMs();
     return {
       hello: link.hello,
+      protocol: link.protocol,
       hangup: link.hangup,
       certified: link.certified,
       reply: (id, answer) => {
