@@ -18,7 +18,7 @@ export type SendResult = "taken" | "full" | "too-large" | "closed";
 /** The connection that a message arrived on, and the way to reply. */
 export interface Link {
   readonly hello: Hello;
-  /** The version of the protocol that the other side speaks. */
+  /** The version of the protocol that both sides speak. */
   readonly protocol: number;
   /** Undefined without TLS, or without a certificate. */
   readonly certified?: Certified | undefined;

@@ -4,7 +4,7 @@
  */
 import { assert } from "../base/assert.js";
 import { fail } from "../base/failure.js";
-import type { AllowedFrames, Frame } from "../wire/frame.js";
+import { PROTOCOL_VERSION, type AllowedFrames, type Frame } from "../wire/frame.js";
 import { Handshake, type Certified, type Host } from "../wire/handshake.js";
 import type { Envelope, Hello, Message } from "../wire/messages.js";
 import { Hangup } from "./hangup.js";
@@ -62,7 +62,7 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   readonly hangup = new Hangup();
   /** The id of the cluster in this side's greeting. */
   readonly greetedAs: bigint;
-  protocol = 0;
+  protocol = PROTOCOL_VERSION;
   #refused = false;
   /** What waits for the other side's proof. */
   #held: HeldFrames | undefined;
@@ -136,7 +136,7 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   }
 
   frame(frame: Frame): void {
-    this.protocol = frame.protocol;
+    this.protocol = frame.earlierProtocol ?? PROTOCOL_VERSION;
     switch (this.handshake.judge(frame)) {
       case "deliver":
         this.#isProofOpen = false;

@@ -50,7 +50,8 @@ export function isSpoken(protocol: number): boolean {
 }
 
 export interface Frame {
-  readonly protocol: number;
+  /** The sender's version of the protocol, if that is below this release's. */
+  readonly earlierProtocol?: number | undefined;
   readonly clusterId: bigint;
   readonly envelope: Envelope;
 }
@@ -171,7 +172,8 @@ export class FrameParser {
     const message = decodeMessage(reader.bytes[at + 3] as number, reader, protocol);
     // A newer release may have added fields at the end of a message (decision 47).
     if (protocol <= PROTOCOL_VERSION) reader.finish();
-    return { protocol, clusterId, envelope: { requestId, deadlineMs, message } };
+    const earlierProtocol = protocol < PROTOCOL_VERSION ? protocol : undefined;
+    return { earlierProtocol, clusterId, envelope: { requestId, deadlineMs, message } };
   }
 }
 

@@ -33,6 +33,7 @@ const setQuorum: fc.Arbitrary<QuorumArg> = fc.oneof(
   fc.constantFrom<QuorumArg>("one", "quorum", "all"),
 );
 const quorum = fc.option(setQuorum, { nil: undefined });
+const optional = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> => fc.option(item, { nil: undefined });
 const list = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(item, { maxLength: 5 });
 const state = { id: bytes(), body: bytes(2_000) };
 const replicaStatus = fc.constantFrom(...replicaStatuses);
@@ -51,6 +52,7 @@ const pastOperation: fc.Arbitrary<PastOperation> = fc.record({
 /** In whole microseconds, as they are encoded, up to an hour. */
 const ms = fc.integer({ min: 0, max: 3_600_000_000 }).map((us) => us / 1_000);
 const someone = text.filter((name) => name !== "");
+const merging = optional(someone);
 const call: fc.Arbitrary<TracedCall> = fc
   .record({
     ...{
@@ -154,7 +156,15 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
       hops: byte7,
     }),
   ),
-  got: told(fc.record({ kind: kind("got"), body: bytes(2_000), ...done })),
+  got: told(
+    fc.record({
+      kind: kind("got"),
+      body: bytes(2_000),
+      ...done,
+      merging,
+      expiredStamp: optional(fc.nat().map((value) => value as Stamp)),
+    }),
+  ),
   put: explained(
     fc
       .record({
@@ -176,6 +186,8 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
         ),
         own: fc.constantFrom({}, { replacesOwn: true }),
         writer: fc.option(text, { nil: undefined }),
+        changes: optional(bytes()),
+        touch: optional(bytes()),
         hops: byte7,
       })
       // A delete has no content type; a write that says nothing of its expiry has no such field.
@@ -331,6 +343,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     ...{ bucket: text, r: quorum, w: quorum },
     conflicts: fc.constantFrom("siblings" as const, "lww" as const, undefined),
     ttl: fc.oneof(natural, fc.constantFrom(null, undefined)),
+    merging,
   }),
   "client-puts": fc.record({
     ...{ kind: kind("client-puts"), bucket: text, contentType: text, writer: text },
@@ -354,6 +367,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     ...{ n: byte, r: setQuorum, w: setQuorum },
     conflicts: fc.constantFrom("siblings" as const, "lww" as const),
     ttl: fc.oneof(natural, fc.constant(undefined)),
+    merging,
   }),
   reap: fc.record({
     kind: kind("reap"),
