@@ -7,6 +7,7 @@ import { Ago, clockTime } from "../parts/time.js";
 import { sentence } from "../parts/states.js";
 import { commands, lettersOn, type KeyCommand } from "./keys.js";
 import { keyListOpen } from "./key-list.js";
+import { link } from "./router.js";
 import { notice, undoLast } from "./undo.js";
 
 export function Foot() {
@@ -21,7 +22,7 @@ export function Foot() {
 function LastDone() {
   const last = notice.value;
   if (last === undefined) return null;
-  const { state, done, undo, why, atMs } = last;
+  const { state, done, undo, why, atMs, decision } = last;
   return (
     <div class="done" role="status">
       {state === "failed" && <Icon shape="bad" />}
@@ -29,6 +30,9 @@ function LastDone() {
         {state === "undone" && "Undone: "}
         {state === "failed" ? `Can't undo: ${why}` : done}
       </span>
+      {state === "failed" && decision?.bucket && decision.key && (
+        <a href={link("data", [decision.bucket, decision.key])}>Open it</a>
+      )}
       {state === "done" && <Ago at={atMs} suffix=" ago" />}
       {undo !== undefined && (state === "done" || state === "undoing") && (
         <button type="button" class="btn small" disabled={state === "undoing"} onClick={() => void undoLast()}>

@@ -1,7 +1,10 @@
 /**
  * The last action that can be undone. The foot of the page offers this until it is used or a newer action replaces it.
+ * The node keeps decisions about keys, so the offer to undo one outlasts a reload of the page.
  */
-import { signal } from "@preact/signals";
+import { effect, signal } from "@preact/signals";
+import { undoDecision, type DecisionName } from "../data/decisions.js";
+import { count } from "../parts/text.js";
 
 export interface Undoable {
   /** What was done, as a sentence: "Saved carts/alice." */
@@ -17,13 +20,41 @@ export interface Notice extends Undoable {
   readonly atMs: number;
   readonly state: "done" | "undoing" | "undone" | "failed";
   readonly why?: string;
+  readonly decision?: DecisionName;
 }
 
-export const notice = signal<Notice | undefined>(undefined);
+const STORED = "kvorum-last-decision";
+
+export const notice = signal<Notice | undefined>(storedNotice());
+
+effect(() => {
+  const last = notice.value;
+  if (last?.decision === undefined || last.state !== "done") sessionStorage.removeItem(STORED);
+  else sessionStorage.setItem(STORED, JSON.stringify(last));
+});
+
+function storedNotice(): Notice | undefined {
+  const last = JSON.parse(sessionStorage.getItem(STORED) ?? "null") as Required<Notice> | null;
+  return last === null ? undefined : noticeOf(last.done, last.decision, last.atMs);
+}
+
+function noticeOf(done: string, { id, bucket, key }: DecisionName, atMs: number): Notice {
+  const decision = { id, bucket, key };
+  const undo = async (): Promise<string | undefined> => {
+    const left = await undoDecision(decision);
+    return left === 0 ? undefined : `the rule, except for ${count(left, "key")} that changed since.`;
+  };
+  return { done, decision, undo, atMs, state: "done" };
+}
 
 /** Shows at the foot of the page what was done, with a button that undoes it. */
 export function tell(undoable: Undoable): void {
   notice.value = { ...undoable, atMs: Date.now(), state: "done" };
+}
+
+/** As {@link tell}, for a decision that the node has recorded. */
+export function tellDecided(done: string, decision: DecisionName): void {
+  notice.value = noticeOf(done, decision, Date.now());
 }
 
 export async function undoLast(): Promise<void> {

@@ -12,13 +12,23 @@ export interface Shown extends KeyName {
   readonly context: string | null;
 }
 
-export interface Resolution {
+/** Names a decision. Without a key it is that of a rule about many keys. */
+export interface DecisionName {
   readonly id: string;
+  readonly bucket: string | null;
+  readonly key: string | null;
+}
+
+export interface Resolution extends DecisionName {
   readonly at: number;
   readonly by: string | null;
   readonly how: string;
   readonly rule: string | null;
   readonly versions: number;
+  /** The keys that a rule has decided. */
+  readonly count: number;
+  /** The node may still refuse, if the key was written since. */
+  readonly undoable: boolean;
   readonly undone: { readonly at: number; readonly by: string | null } | null;
 }
 
@@ -48,6 +58,17 @@ export function decide(shown: Shown, result: WriteBack, how: string): Promise<Re
   return post(conflictPath(shown, "resolve"), { context: shown.context, ...result, how });
 }
 
-export async function undoDecision(name: KeyName, { resolution }: Resolved): Promise<void> {
-  await post(conflictPath(name, "undo"), { resolution: resolution.id });
+/** Returns the number of keys that a rule had decided, and that stay as they are because they were written since. */
+export async function undoDecision({ id, bucket, key }: DecisionName): Promise<number> {
+  if (bucket !== null && key !== null) {
+    await post(conflictPath({ bucket, key }, "undo"), { resolution: id });
+    return 0;
+  }
+  let [cursor, left] = [null as string | null, 0];
+  do {
+    const to = path("v1", "resolutions", id, "undo");
+    const page = await post<{ readonly changed: number; readonly cursor: string | null }>(to, { cursor });
+    [cursor, left] = [page.cursor, left + page.changed];
+  } while (cursor !== null);
+  return left;
 }

@@ -29,6 +29,11 @@ export function kept<T>(name: string): Kept<T> | undefined {
   return answer !== undefined && Date.now() - answer.atMs < KEPT_MS ? (answer as Kept<T>) : undefined;
 }
 
+/** Drops the answers whose names begin so, because a change has outdated them. */
+export function forget(prefix: string): void {
+  for (const name of answers.keys()) if (name.startsWith(prefix)) answers.delete(name);
+}
+
 /** The answer that was asked for in advance and has not arrived yet. */
 export function onItsWay<T>(name: string): Promise<T> | undefined {
   return expected.get(name) as Promise<T> | undefined;

@@ -14,7 +14,7 @@ export async function save(shown: Conflict, choice: Choice, changed: (now?: Conf
   const result = writeBack(shown.siblings, choice);
   const resolved = await decide(shown, result, howOf(choice));
   const undo = async (): Promise<void> => {
-    await undoDecision(shown, resolved);
+    await undoDecision(resolved.resolution);
     changed();
   };
   tell({ done: `Saved ${shown.bucket}/${shown.key}.`, undo });

@@ -1,8 +1,8 @@
 /** Changes of keys and buckets, as requests. A change of a key can be taken back while nothing follows it. */
 import type { WrittenValue } from "@kvorum/core/checks";
-import { tell } from "../../app/undo.js";
+import { tellDecided } from "../../app/undo.js";
 import { ask, path, send } from "../../data/api.js";
-import { decide, post, undoDecision, type KeyName, type Resolved } from "../../data/decisions.js";
+import { decide, post, type KeyName, type Resolved } from "../../data/decisions.js";
 import type { BucketConfig, StoredKey, Version } from "./types.js";
 
 const ENVELOPE = "application/vnd.kvorum+json";
@@ -32,13 +32,9 @@ export async function restoreVersion(shown: StoredKey, { dot }: Version): Promis
 
 function tellOf(name: KeyName, what: string, resolved: Resolved): void {
   const done = `${what} ${name.bucket}/${name.key}`;
-  if (resolved.newer > 0) return tell({ done: `${done}. What was written meanwhile stays.`, undo });
-  if (resolved.overwritten > 0) return tell({ done: `${done}, over a newer value. Undo brings that back.`, undo });
-  tell({ done: `${done}.`, undo });
-
-  function undo(): Promise<void> {
-    return undoDecision(name, resolved);
-  }
+  const { newer, overwritten, resolution } = resolved;
+  if (newer > 0) return tellDecided(`${done}. What was written meanwhile stays.`, resolution);
+  tellDecided(overwritten > 0 ? `${done}, over a newer value. Undo brings that back.` : `${done}.`, resolution);
 }
 
 export async function setBucket(name: string, config: Partial<Omit<BucketConfig, "ttl"> & { ttl: number | null }>) {
