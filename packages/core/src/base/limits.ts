@@ -102,6 +102,16 @@ export const limits = /* @__PURE__ */ (() =>
     /** The merge rules of a bucket, as JSON. */
     mergeRulesCharsMax: 4096,
     /**
+     * A coordinator makes the change record of a write that brings none, if the new value and the values that its writer
+     * had read are at most so large.
+     */
+    recordedValueBytesMax: 64 * 1024,
+    recordedReadBytesMax: 256 * 1024,
+    /** By how much a write's change record may be larger than its value. Only the totals of counters come near it. */
+    changesBytesBeyondValue: 256 * 1024,
+    /** The memory in which a node keeps replaced versions for that purpose. */
+    recentStatesBytesMax: 8 * 1024 * 1024,
+    /**
      * Overwritten values of last-write-wins buckets: how long they are kept by default, how many of one key, how many
      * of them from any one minute, how large they are together (the newest may be larger), and how much a node keeps of all keys, in total and per second.
      * Each counts as 1 KiB at least.

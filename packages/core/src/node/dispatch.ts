@@ -151,7 +151,7 @@ export class Dispatcher {
       case "gossip":
         return membership.receive(message, link);
       case "join":
-        return this.#join(message, link.hello.credential, answer);
+        return this.#join(message, link, answer);
       case "ring":
         return answer(ringTable(placements, membership.memberTable, environment.settings.valueBytesMax));
       default:
@@ -200,10 +200,10 @@ export class Dispatcher {
     else api.put(request, command, (outcome) => answer(messageOf(outcome)));
   }
 
-  #join(join: Join, token: string | undefined, answer: Answer): void {
+  #join(join: Join, link: Link, answer: Answer): void {
     const refusal = this.#options.refusal();
     if (refusal !== undefined) return answer(messageOf(refusal));
-    this.#options.admission.admit(join, token, answer);
+    this.#options.admission.admit(join, link, answer);
   }
 }
 

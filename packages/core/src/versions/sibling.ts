@@ -54,6 +54,9 @@ export interface Sibling {
   readonly touch?: Touch | undefined;
 }
 
+/** What only a state of format 3 can say of a version. */
+export type Extension = Pick<Sibling, "changes" | "touch">;
+
 const NOTHING = new Uint8Array();
 
 /**

@@ -11,7 +11,7 @@ import type { Operation } from "./operation.js";
 import { compareNumbers, sameItems } from "./order.js";
 import { decodePast } from "./past-operation.js";
 import { compareSiblings } from "./sibling.js";
-import type { Origin, Sibling } from "./sibling.js";
+import type { Extension, Origin, Sibling } from "./sibling.js";
 import { decodeText } from "./text.js";
 import { decodeTouch, encodeTouch } from "./touch.js";
 import { decodeVector, encodeVector, skipVector } from "./vector-codec.js";
@@ -192,7 +192,7 @@ function decodeSibling(reader: Reader, vector: VersionVector): Writable<Sibling>
   return sibling;
 }
 
-function encodeExtension(writer: Writer, { changes, touch }: Pick<Sibling, "changes" | "touch">): void {
+function encodeExtension(writer: Writer, { changes, touch }: Extension): void {
   writer.u8((changes === undefined ? 0 : WITH_CHANGES) | (touch === undefined ? 0 : WITH_TOUCH));
   if (changes !== undefined) writer.blob(changes);
   if (touch !== undefined) encodeTouch(writer, touch);

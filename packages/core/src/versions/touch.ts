@@ -1,6 +1,6 @@
 /**
  * A touch repeats a value only to change when it expires. So it must not bring back what a concurrent delete has
- * removed (I280).
+ * removed (I281).
  */
 import { Reader, Writer } from "../base/bytes.js";
 import { NO_STAMP, readStamp, type Stamp } from "../base/hlc.js";

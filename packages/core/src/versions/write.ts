@@ -17,10 +17,10 @@ import { encodePast, type PastOperation } from "./past-operation.js";
 import { findOperation, operationsOf, operationsReplaced } from "./retries.js";
 import { boundVector } from "./retire.js";
 import { compareSiblings, valueStamp } from "./sibling.js";
-import type { Origin, Sibling, Touch } from "./sibling.js";
+import type { Extension, Origin, Sibling } from "./sibling.js";
 import type { VersionVector } from "./version-vector.js";
 
-export interface WriteRequest {
+export interface WriteRequest extends Extension {
   readonly mode: ConflictMode;
   /** The instance of the coordinator's data folder. */
   readonly instance: number;
@@ -45,8 +45,6 @@ export interface WriteRequest {
   readonly value: Uint8Array;
   readonly origin: Origin;
   readonly operation?: Operation;
-  readonly changes?: Uint8Array | undefined;
-  readonly touch?: Touch | undefined;
   /** The coordinator has just started, and remembers no operations from before. */
   readonly isFresh?: boolean;
   /** Operations of versions that the context covers, and that the coordinator's state never contained. */

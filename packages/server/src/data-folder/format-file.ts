@@ -17,9 +17,15 @@ export function isFormatLeftover(name: string): boolean {
 }
 
 /** The format that this version reads and writes. */
-export const FORMAT = 3;
+export const FORMAT = 4;
 /** The format of the first release. Folders from this one on are migrated. */
 const OLDEST = 2;
+
+/** Whether the records of a folder must be converted. Those of format 3 need not: format 4 only adds a kind of state. */
+export function needsConversion(format: number): boolean {
+  return format === OLDEST;
+}
+
 /** Added to the format of a folder while it is migrated, so that earlier releases refuse it and ask for a newer one. */
 const MIGRATING = 1_000;
 

@@ -3,7 +3,7 @@ import { createPrimitives } from "@kvorum/client/internal";
 import type { Log, Primitives } from "@kvorum/core";
 import { openDataFolder, type DataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
-import { FORMAT, markMigrated, markMigrating } from "../data-folder/format-file.js";
+import { FORMAT, markMigrated, markMigrating, needsConversion } from "../data-folder/format-file.js";
 import { loadEngine, type OpenedStorage, type OpenStorage } from "../storage/open-storage.js";
 import { convertRecords } from "./convert-records.js";
 import { refuseFormat2Holder, removeFormat2Locks } from "./format-2-lock.js";
@@ -23,7 +23,11 @@ export async function openMigrated(
   log: Log,
 ): Promise<OpenedStorage> {
   const { path, storagePath, format } = folder;
-  if (format === FORMAT) return await openStorage(storagePath, primitives);
+  if (!needsConversion(format)) {
+    // Before anything is written, because the earlier release would take states of a new format for damage.
+    if (format < FORMAT) await markMigrated(path);
+    return await openStorage(storagePath, primitives);
+  }
   log("info", "migrating the data folder", { folder: path, from: format, to: FORMAT });
   await markMigrating(path, format);
   // The earlier release takes its lock and then reads FORMAT. So it has the lock by now, or it will refuse the folder.

@@ -31,13 +31,15 @@ const SEGMENT = /^([0-9]{8,10})\.log$/;
 export async function backupFolder(data: string, to: string): Promise<BackupReport> {
   const from = await logFolderOf(data);
   const target = resolve(to);
+  const formatFile = join(resolve(data), FORMAT_FILE);
   await refuseExisting(target);
   await mkdir(join(target, LOG_FOLDER), { recursive: true, ...PRIVATE_FOLDER });
   try {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      // Read first: if a migration ends during the copy, the backup may still have records of the earlier format.
-      const format = await readFile(join(resolve(data), FORMAT_FILE));
-      if (await snapshot(from, join(target, LOG_FOLDER))) return await finish(data, target, format);
+      const format = await readFile(formatFile);
+      const isCopied = await snapshot(from, join(target, LOG_FOLDER));
+      // If a new release has started on the folder meanwhile, the copy may have records of both formats.
+      if (isCopied && format.equals(await readFile(formatFile))) return await finish(data, target, format);
       await rm(join(target, LOG_FOLDER), { recursive: true });
       await mkdir(join(target, LOG_FOLDER), PRIVATE_FOLDER);
     }

@@ -4,21 +4,25 @@
  */
 import { fail, type FailureCode } from "../../base/failure.js";
 import { memberProblem } from "../../base/names.js";
+import type { Link } from "../../ports/network.js";
 import { encodeAssignments } from "../../ring/assignment-codec.js";
 import type { Member } from "../../ring/members.js";
 import type { MembershipEvent } from "../../ring/membership-log.js";
 import { warnTooFewReplicas } from "../../ring/too-few-replicas.js";
+import { RELEASE } from "../../wire/frame.js";
 import type { Join, Message } from "../../wire/messages.js";
 import type { Boot } from "../boot/boot.js";
 import type { Environment } from "../environment.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import { zoneProblem } from "../membership/facts.js";
 import type { Membership } from "../membership/membership.js";
+import type { StateFormat } from "../membership/state-format.js";
 import type { Peers } from "../rpc/peers.js";
 
 type Answer = (message: Message) => void;
 
 const NOT_KEPT = "this member could not write the join to its disk; ask another";
+const EARLIER_RELEASE = `all members run kvorum ${RELEASE} or later, and store values in a format that 0.1.0 cannot read; upgrade this node, and start it again`;
 /** How long a member whose name a joiner wants may take to show that it still runs. */
 const ALIVE_MS = 1_000;
 const WEIGHT_MAX = 1_000_000;
@@ -29,6 +33,7 @@ export interface AdmissionOptions {
   readonly peers: Peers;
   readonly table: AssignmentTable;
   readonly boot: Boot;
+  readonly stateFormat: StateFormat;
 }
 
 export class Admission {
@@ -43,8 +48,8 @@ export class Admission {
     this.#options = options;
   }
 
-  /** `token`: the one that came with the greeting of the joiner. */
-  admit(join: Join, token: string | undefined, answer: Answer): void {
+  admit(join: Join, { hello: { credential: token }, protocol }: Link, answer: Answer): void {
+    if (protocol === 1 && this.#options.stateFormat.isKnownToAll) return refuse(answer, EARLIER_RELEASE);
     const joiner = `${join.name}/${join.instance}/${token}`;
     const waiting = this.#waiting.get(joiner);
     if (waiting !== undefined) {

@@ -30,6 +30,8 @@ export const injectedBugs = {
   "hint-dropped-early": "a hint is dropped when it was sent, not when an owner has the state on its disk (I34)",
   "hint-dropped-for-age": "a hint is dropped once it is older than the time after which it may go to any owner (I34)",
   "expired-is-shown": "a coordinator shows what a replica has of a key, expired or not (I54)",
+  "touch-is-a-write": "a coordinator stores a touch like any other write, so that it undoes a concurrent delete (I281)",
+  "expired-winner-forgotten": "the answer to a read does not tell that a newer sibling has expired (I282)",
   "machine-clock-believed":
     "a node decides by its own machine's clock what has expired, without asking the other members (I81)",
   "unproven-time-believed":

@@ -8,9 +8,9 @@ import type { Stamp } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { bodyIn, lifetimeIn, type LifetimeMark } from "../../replication/record.js";
 import type { CausalContext } from "../../versions/context.js";
-import type { ConflictMode } from "../../versions/key-state.js";
+import { EMPTY_STATE, type ConflictMode, type KeyState } from "../../versions/key-state.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
-import type { Sibling } from "../../versions/sibling.js";
+import type { Extension } from "../../versions/sibling.js";
 import type { PutCommand } from "../../wire/messages.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
@@ -54,7 +54,7 @@ export class FastWrites {
     context: CausalContext,
     mode: ConflictMode,
     expiresAtMs: number | undefined,
-    extension?: Pick<Sibling, "changes" | "touch">,
+    extend?: (held: () => KeyState) => Extension,
   ): FastWrite | undefined {
     const { self, actors, buckets, membership, replica, states } = this.#options;
     const record = replica.glance(key);
@@ -68,6 +68,7 @@ export class FastWrites {
     const known = record === "absent" ? undefined : actors.inForce(lifetimeIn(record));
     const lifetime = known ?? actors.next;
     const stamp = membership.stamp(Math.max(before.stamp, context.stamp, buckets.floorOf(key.id)) as Stamp);
+    const extension = extend?.(() => (record === "absent" ? EMPTY_STATE : states.decode(bodyIn(record))));
     const writer = this.#writer;
     writer.reset();
     const vector = before.write(writer, {

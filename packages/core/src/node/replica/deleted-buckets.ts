@@ -6,7 +6,7 @@ import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { BucketNames, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { LocalRecord } from "../../replication/record.js";
-import type { Sibling } from "../../versions/sibling.js";
+import { valueStamp, type Sibling } from "../../versions/sibling.js";
 import { recordOf, type Held } from "./held.js";
 import type { Copy, States } from "./states.js";
 
@@ -44,7 +44,7 @@ export class DeletedBuckets {
     if (floor === NO_STAMP) return body;
     const { siblings, vector } = this.states.decode(body);
     const isSystem = this.#names.of(id) === SYSTEM_BUCKET;
-    const left = siblings.filter((each) => each.stamp > floor || (isSystem && !this.#isAboutDeleted(each)));
+    const left = siblings.filter((each) => valueStamp(each) > floor || (isSystem && !this.#isAboutDeleted(each)));
     if (left.length === siblings.length) return body;
     return left.length === 0 ? undefined : this.states.encode({ siblings: left, vector });
   }

@@ -34,6 +34,7 @@ import type { OverwrittenValues } from "./overwritten-values.js";
 import type { PartitionStats, StateSummary } from "./partition-stats.js";
 import { isSameBeside, recordOf, type Change, type Decided, type Held, type Kept, type Removal } from "./held.js";
 import { FastMerge } from "./fast-merge.js";
+import { RecentStates } from "./recent-states.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
 import type { Parsed, States } from "./states.js";
 import type { TreesToKeep } from "./trees-to-keep.js";
@@ -83,6 +84,7 @@ export class Replica {
   readonly #acknowledgesEarly: boolean;
   /** What this replica remembers of writes whose versions were replaced. */
   readonly operations = new OperationMemory();
+  readonly recent = new RecentStates();
   damagedRecords = 0;
   /** How often the store went back to earlier states, because the disk was full. Otherwise a state only grows. */
   setbacks = 0;
@@ -119,7 +121,9 @@ export class Replica {
     const digest = digestOf(primitives, key.hash, body);
     const summary = states.summary(body);
     // The record is only valid until the store is used.
-    const summaryBefore = before === "absent" ? undefined : states.summary(bodyIn(before));
+    const bodyBefore = before === "absent" ? undefined : bodyIn(before);
+    const summaryBefore = bodyBefore && states.summary(bodyBefore);
+    if (bodyBefore !== undefined) this.recent.replaced(key.hash, bodyBefore, body);
     const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
     trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
     this.#apply(key, { body, digest, incomplete: false, lifetime }, markOf(summary), kept, meta, done);
@@ -333,6 +337,7 @@ export class Replica {
     this.#damaged.delete(key.hash);
     this.#tellTree(key, held, treeDigest(record));
     const summary = states.summary(change.body);
+    if (!sameBody && before !== undefined) this.recent.replaced(key.hash, before.body, body);
     const kept = sameBody || before === undefined ? [] : overwritten.keepMissing(key, before, body);
     this.#apply(key, record, markOf(summary), kept, meta, done);
     if (!sameBody) {

@@ -72,6 +72,14 @@ export interface RetryParts extends Pick<Environment, "clock"> {
   readonly replica: Pick<Replica, "operations">;
 }
 
+/** The change record and the touch of a new version. */
+export interface ExtensionParts extends Pick<Environment, "clock" | "injectedBugs"> {
+  readonly stateFormat: StateFormat;
+  readonly buckets: Pick<Buckets, "configOf">;
+  readonly replica: Pick<Replica, "recent">;
+  readonly states: States;
+}
+
 /** Deciding what a write replaces, and creating its version. */
 export interface WriteParts extends Pick<Environment, "self" | "identity" | "settings" | "clock" | "injectedBugs"> {
   readonly putting: PutParts;
@@ -80,9 +88,9 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly peers: Pick<Peers, "gather">;
   readonly membership: Pick<Membership, "stamp" | "clockOffMs" | "clockDoubt" | "memberTable">;
   readonly placements: Pick<Placements, "isOwner">;
-  readonly buckets: Pick<Buckets, "modeOf" | "floorOf">;
+  readonly buckets: Pick<Buckets, "modeOf" | "floorOf" | "configOf">;
   readonly stateFormat: StateFormat;
-  readonly replica: Pick<Replica, "operations" | "lifetimeAfter">;
+  readonly replica: Pick<Replica, "operations" | "lifetimeAfter" | "recent">;
   readonly states: States;
   readonly actors: Actors;
 }

@@ -162,7 +162,7 @@ export class Coordinator {
     const nowMs = showsExpired ? 0 : clock.wallMs();
     const shown = states.shown(body, this.node.buckets.modeOf(key.id), nowMs);
     const context = states.sealContextOf(key, shown.state);
-    const { expiredStamp } = shown;
+    const expiredStamp = this.node.injectedBugs.has("expired-winner-forgotten") ? undefined : shown.expiredStamp;
     return { kind: "got", body: shown.body, context, needed, received, fallbacks, merging, expiredStamp };
   }
 

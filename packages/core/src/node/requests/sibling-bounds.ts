@@ -41,7 +41,7 @@ export function siblingProblem(bounds: Bounds, { before, after, ...state }: Sibl
   // value.
   const most = factor * Math.max(bounds.siblingsBytesMax, bounds.valueBytesMax);
   const bytes = bytesBeyondLargest(after);
-  if (after.length > before.length && bytes > most) {
+  if (after.length > Math.max(before.length, 2) && bytes > most) {
     return `the key has ${before.length} siblings, and with this one ${bytes} bytes beside the largest, at most ${most} are kept`;
   }
   if (state.stateBytes <= limits.stateBytesMax || state.stateBytes <= state.stateBytesBefore()) return undefined;
@@ -51,9 +51,10 @@ export function siblingProblem(bounds: Bounds, { before, after, ...state }: Sibl
 function bytesBeyondLargest(siblings: readonly Sibling[]): number {
   let sum = 0;
   let largest = 0;
-  for (const { value } of siblings) {
-    sum += value.length;
-    largest = Math.max(largest, value.length);
+  for (const { value, changes } of siblings) {
+    const bytes = value.length + (changes?.length ?? 0);
+    sum += bytes;
+    largest = Math.max(largest, bytes);
   }
   return sum - largest;
 }

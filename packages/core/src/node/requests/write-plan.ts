@@ -7,6 +7,7 @@ import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
 import { isCurrentContext } from "../../versions/context-token.js";
 import type { ConflictMode } from "../../versions/key-state.js";
+import { isJsonOrText } from "../../versions/reading/conflict.js";
 import type { PutCommand } from "../../wire/messages.js";
 import type { BucketConfig } from "../api/api.js";
 import { isBlindDelete } from "./command-check.js";
@@ -28,8 +29,8 @@ export interface WritePlan {
   readonly mode: ConflictMode;
   /** The TTL from which the value's expiry follows, the bucket's if the write has none; undefined if it has no use for one. */
   readonly ttlSeconds: number | undefined;
-  /** The change record that the write has brought, if the bucket keeps it. */
-  readonly changes: Uint8Array | undefined;
+  /** The version's change record: the one that the write has brought, or `compare` if the coordinator makes it. */
+  readonly changes: Uint8Array | "compare" | undefined;
 }
 
 export interface RefusedWrite {
@@ -48,10 +49,14 @@ export function planWrite(
     const { failure } = fail("too-large", `the value is ${value.length} bytes, and the limit is ${valueBytesMax}`);
     return { path: "refuse", failure };
   }
+  const changesBytesMax = (value?.length ?? 0) + limits.changesBytesBeyondValue;
+  if (command.changes !== undefined && command.changes.length > changesBytesMax) {
+    const detail = `the change record is ${command.changes.length} bytes, and the limit for this value is ${changesBytesMax}`;
+    return { path: "refuse", failure: fail("too-large", detail).failure };
+  }
   const ttlSeconds = value === undefined || expiresAtMs !== undefined ? undefined : (command.ttlSeconds ?? bucket.ttl);
   const mode = bucket.conflicts;
-  const keepsChanges = value !== undefined && mode !== "lww" && bucket.changes !== "off";
-  const changes = keepsChanges && command.changes?.length ? command.changes : undefined;
+  const changes = mode === "lww" || bucket.changes === "off" ? undefined : changesOf(command);
   switch (mode) {
     case "siblings":
     case "lww": {
@@ -63,6 +68,14 @@ export function planWrite(
     default:
       return unreachable(mode);
   }
+}
+
+function changesOf({ value, contentType, context, replacesOwn, ifAbsent, changes }: PutCommand): WritePlan["changes"] {
+  // These writes replace more than their context covers, so no record could describe them.
+  if (value === undefined || replacesOwn === true || ifAbsent || isCurrentContext(context)) return undefined;
+  if (changes !== undefined) return changes.length > 0 ? changes : undefined;
+  const isCheap = context.length > 0 && value.length <= limits.recordedValueBytesMax;
+  return isCheap && isJsonOrText(contentType) ? "compare" : undefined;
 }
 
 /** A lower limit is meant for clients' values: the records for undo and the history must still fit. */

@@ -20,7 +20,6 @@ import {
   type KnownOperation,
 } from "../../versions/retries.js";
 import type { Origin, Sibling } from "../../versions/sibling.js";
-import { parseTouch } from "../../versions/touch.js";
 import { UnheldOperations } from "../../versions/unheld-operations.js";
 import { isUnused, stampFloor, write } from "../../versions/write.js";
 import type { PutCommand, PutDone } from "../../wire/messages.js";
@@ -29,6 +28,7 @@ import type { Request } from "../api/request.js";
 import { timedReadRefusal, timedWriteRefusal, wrongClockRefusal } from "./clock-check.js";
 import { isBlindDelete } from "./command-check.js";
 import type { WriteParts } from "./collaborators.js";
+import { extensionOf, hasExtension } from "./extensions.js";
 import { recallFromOwners } from "./first-attempt.js";
 import type { ReadDone, ReadOrder, ReadResult } from "./get-driver.js";
 import { PutDriver, type PutOrder } from "./put-driver.js";
@@ -157,23 +157,13 @@ export class Writes {
     if (fastWrites === undefined || !placements.isOwner(request.key.partition)) return undefined;
     const expiry = this.#expiryOf(order);
     if (!expiry.ok) return undefined;
-    const write = fastWrites.write(request.key, command, context, plan.mode, expiry.value, this.#extensionOf(order));
+    const extend = hasExtension(this.node, order) ? extensionOf.bind(undefined, this.node, order) : undefined;
+    const write = fastWrites.write(request.key, command, context, plan.mode, expiry.value, extend);
     if (write === undefined) return undefined;
     return {
       write,
       isLive: command.value !== undefined && (expiry.value === undefined || expiry.value > clock.wallMs()),
     };
-  }
-
-  /** The change record and the touch of the new version. */
-  #extensionOf({ command, plan, context }: WriteOrder): Pick<Sibling, "changes" | "touch"> | undefined {
-    const { changes } = plan;
-    if (changes === undefined && command.touch === undefined) return undefined;
-    if (command.value === undefined || !this.node.stateFormat.isKnownToAll) return undefined;
-    if (command.touch === undefined) return { changes };
-    const { repeats, stamp } = parseTouch(command.touch);
-    // Only the context is signed. A stamp beyond it would let the value win over all later writes.
-    return { changes, touch: { repeats, stamp: Math.min(stamp, context.stamp) as Stamp } };
   }
 
   #written({ request }: WriteOrder, context: CausalContext, siblings: number): Written {
@@ -242,7 +232,7 @@ export class Writes {
       contentType: command.contentType,
       value: command.value ?? new Uint8Array(),
       ...(expiresAtMs !== undefined && { expiresAtMs }),
-      ...this.#extensionOf(order),
+      ...(hasExtension(this.node, order) && extensionOf(this.node, order, () => state)),
       origin: originOf(self, command, !this.node.placements.isOwner(order.request.key.partition)),
       isFresh: this.node.replica.operations.isFresh,
       ...(command.operation && { operation: { id: command.operation.id, check: command.operation.check } }),

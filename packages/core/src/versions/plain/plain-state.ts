@@ -14,7 +14,7 @@ import { limits } from "../../base/limits.js";
 import { COUNTER_MAX, type Lifetime } from "../actor.js";
 import { OPERATION_CLIENT_BYTES, OPERATION_ID_BYTES, type Operation } from "../operation.js";
 import { PlainVector } from "./plain-vector.js";
-import type { Touch } from "../sibling.js";
+import type { Extension } from "../sibling.js";
 import { stateLayout } from "../state-codec.js";
 import type { VersionVector } from "../version-vector.js";
 
@@ -27,7 +27,7 @@ const HEADER_FLAGS = flag.DELETED | flag.WITH_EXPIRY;
 const NOTHING = new Uint8Array();
 
 /** A write that replaces everything that its coordinator has, or creates the key. */
-export interface ReplacingWrite {
+export interface ReplacingWrite extends Extension {
   readonly instance: number;
   readonly lifetime: Lifetime;
   readonly stamp: Stamp;
@@ -41,8 +41,6 @@ export interface ReplacingWrite {
   readonly value: Uint8Array | undefined;
   readonly expiresAtMs: number | undefined;
   readonly operation: Operation | undefined;
-  readonly changes?: Uint8Array | undefined;
-  readonly touch?: Touch | undefined;
 }
 
 /** A decoded plain state. The object is used again for each state that is read. */

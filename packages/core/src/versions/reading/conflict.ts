@@ -105,13 +105,25 @@ export function contentKindOf(versions: readonly Sibling[], text: TextCodec): Co
 
 /** Content types that clients send for anything. */
 const UNSPECIFIC = /^(|application\/octet-stream|application\/x-www-form-urlencoded|binary\/octet-stream)$/;
+const JSON_TYPES = /^(application|text)\/json$|\+json$/;
 const TEXTUAL = /^text\/|^application\/(xml|yaml|toml|javascript|sql|graphql)$|\+(xml|yaml)$/;
 const SNIFFED_BYTES = 512;
 
+/** Whether the content type says that a value is JSON or text. */
+export function isJsonOrText(contentType: string): boolean {
+  if (contentType === "application/octet-stream") return false;
+  const type = mediaTypeOf(contentType);
+  return JSON_TYPES.test(type) || TEXTUAL.test(type);
+}
+
+function mediaTypeOf(contentType: string): string {
+  return contentType.replace(/;.*$/s, "").trim().toLowerCase();
+}
+
 /** By the content type; where that says nothing, by the value's first bytes. */
 function kindOf({ contentType, value }: Sibling, text: TextCodec): ContentKind {
-  const type = contentType.replace(/;.*$/s, "").trim().toLowerCase();
-  if (/^(application|text)\/json$|\+json$/.test(type)) return "json";
+  const type = mediaTypeOf(contentType);
+  if (JSON_TYPES.test(type)) return "json";
   if (type.startsWith("image/")) return "image";
   const isText = TEXTUAL.test(type) || (UNSPECIFIC.test(type) && looksLikeText(value, text));
   if (!isText) return "binary";

@@ -1,0 +1,65 @@
+/** Gives a new version its change record, and marks it as a touch (decision 63). */
+import type { Stamp } from "../../base/hlc.js";
+import { limits } from "../../base/limits.js";
+import { recordChanges } from "../../merging/recording.js";
+import type { CausalContext } from "../../versions/context.js";
+import type { KeyState } from "../../versions/key-state.js";
+import { seenVersions } from "../../versions/reading/seen-versions.js";
+import { isExpired, type Extension, type Touch } from "../../versions/sibling.js";
+import { parseTouch } from "../../versions/touch.js";
+import type { PutCommand } from "../../wire/messages.js";
+import type { Request } from "../api/request.js";
+import type { ExtensionParts } from "./collaborators.js";
+import type { WritePlan } from "./write-plan.js";
+
+interface Extended {
+  readonly request: Request;
+  readonly command: PutCommand;
+  readonly context: CausalContext;
+  readonly plan: WritePlan;
+}
+
+const NO_RULES = {};
+
+export function hasExtension({ stateFormat }: ExtensionParts, { command, plan }: Extended): boolean {
+  const isWanted = plan.changes !== undefined || (command.touch !== undefined && command.value !== undefined);
+  return isWanted && stateFormat.isKnownToAll;
+}
+
+/** Only for a write that {@link hasExtension}. `held` returns this node's state of the key before the write. */
+export function extensionOf(node: ExtensionParts, write: Extended, held: () => KeyState): Extension {
+  const { changes } = write.plan;
+  return { changes: changes === "compare" ? compared(node, write, held()) : changes, touch: touchOf(node, write) };
+}
+
+function touchOf({ injectedBugs }: ExtensionParts, { command, context }: Extended): Touch | undefined {
+  if (command.touch === undefined || injectedBugs.has("touch-is-a-write")) return undefined;
+  const { repeats, stamp } = parseTouch(command.touch);
+  // Only the context is signed. With a stamp beyond it, the value would win over later writes.
+  return { repeats, stamp: Math.min(stamp, context.stamp) as Stamp };
+}
+
+/** Compares the new value with what its writer had read. Without those versions there is no record, and never a guess. */
+function compared(node: ExtensionParts, write: Extended, held: KeyState): Uint8Array | undefined {
+  const { request, command, context } = write;
+  const { value, contentType } = command;
+  const read = seenVersions(context.vector, knownStates(node, request.key.hash, held));
+  if (read === undefined || value === undefined) return undefined;
+  // Nothing tells whether a value that has expired by now was still shown to the writer.
+  const nowMs = node.clock.wallMs();
+  if (read.some((version) => isExpired(version, nowMs))) return undefined;
+  if (read.reduce((bytes, version) => bytes + version.value.length, 0) > limits.recordedReadBytesMax) return undefined;
+  const { merge = NO_RULES, changes } = node.buckets.configOf(command.id);
+  const { text } = node.states.primitives;
+  return recordChanges(read, { value, contentType }, merge, { text, changes });
+}
+
+/** The held state, and then as many earlier ones as one write may spend time on. */
+function* knownStates({ replica, states }: ExtensionParts, hash: bigint, held: KeyState): Iterable<KeyState> {
+  yield held;
+  let bytesLeft = limits.recordedReadBytesMax;
+  for (const body of replica.recent.of(hash)) {
+    yield states.decode(body);
+    if ((bytesLeft -= body.length) < 0) return;
+  }
+}
