@@ -43,7 +43,7 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests at {{ $labels.instance }} fail"
       - alert: KvorumRequestsSlow
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(kvorum_request_seconds_bucket{op=~"get|put|delete"}[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(kvorum_request_seconds_bucket{op=~"get|put|patch|delete"}[5m]))) > 0.5
         for: 10m
         labels: { severity: ticket }
         annotations:

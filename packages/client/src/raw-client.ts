@@ -193,7 +193,7 @@ export class RawClient implements Transport {
 
   #send({ id, hash, partition }: KeyId, write: Write, options: PutOptions): Promise<WriteResult> {
     const operation = operationOf(this.session.primitives, id, write, options);
-    const { w, sloppy = true, ifAbsent = false, explain, own, changes, touch } = options;
+    const { w, sloppy = true, ifAbsent = false, explain, own, changes, touch, patch } = options;
     const { writer } = this.session;
     const context = own ?? write.context;
     const replacesOwn = own !== undefined;
@@ -214,12 +214,14 @@ export class RawClient implements Transport {
       writer,
       changes,
       touch,
+      patch,
       hops: 0,
       explain,
     };
     const isRepeatable = operation !== undefined;
     const writtenKey = writtenKeyOf(hash);
-    return this.session.ask({ message, partition, writtenKey, isRepeatable, accept: writeResultOf }, options);
+    const asked = this.session.ask({ message, partition, writtenKey, isRepeatable, accept: writeResultOf }, options);
+    return patch === undefined ? asked : asked.catch(refusePatchOfEarlierRelease);
   }
 
   /** Applies the members' limit here, because a member closes the connection of a client that exceeds it. */
@@ -261,15 +263,23 @@ function readResultOf(answer: Message): ReadResult | undefined {
   return answer.kind === "got" ? new ReadResult(nodeText, answer) : undefined;
 }
 
+/** A patch has no context. Only a member that does not know patches finds a bad one in it. */
+function refusePatchOfEarlierRelease(error: unknown): never {
+  if (!(error instanceof ValidationError) || error.code !== "bad-context") throw error;
+  throw new ValidationError("bad-parameter", "patches need every member to run release 0.2 or later");
+}
+
 function writeResultOf(answer: Message): WriteResult | undefined {
   if (answer.kind !== "put-done") return undefined;
   return writeResult(answer);
 }
 
-export function writeResult({ context, siblings, needed, received, fallbacks, trace }: PutDone): WriteResult {
+export function writeResult(done: PutDone): WriteResult {
+  const { context, siblings, value, expiresAtMs, needed, received, fallbacks, trace } = done;
   // Copied, because a slice would keep the whole receive buffer in memory.
   const result = { context: context.slice(), siblings, quorum: { needed, received, fallbacks } };
-  return trace === undefined ? result : { ...result, trace };
+  const patched = value === undefined ? result : { ...result, value: value.slice(), expires: expiresAtMs };
+  return trace === undefined ? patched : { ...patched, trace };
 }
 
 /** @throws ValidationError for an invalid `ttl` or `expires`, and for both together. */

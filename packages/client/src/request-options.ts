@@ -44,6 +44,8 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
   readonly changes?: Uint8Array | undefined;
   /** Marks the write as a touch; made by `touchOf`. */
   readonly touch?: Uint8Array | undefined;
+  /** Set if the bytes are a patch of the media type `contentType`, which an owner applies to what `r` replicas have. */
+  readonly patch?: { readonly r: buckets.ReadOptions["r"] } | undefined;
   /** The put may share a message with others of this group. */
   readonly group?: PutGroup | undefined;
 }
@@ -59,6 +61,9 @@ export interface WriteResult {
   readonly context: Uint8Array;
   /** The number of values that the coordinator holds after the write. */
   readonly siblings: number;
+  /** After a patch: the new value, and when it expires. */
+  readonly value?: Uint8Array | undefined;
+  readonly expires?: number | undefined;
   readonly quorum: QuorumReport;
   /** Only if the request was to be explained. */
   readonly trace?: Trace | undefined;

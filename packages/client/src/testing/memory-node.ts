@@ -12,6 +12,7 @@ import {
   type Primitives,
 } from "@kvorum/core";
 import { NodeTransport } from "../transports/node-transport.js";
+import { mergeText } from "../merging/text.js";
 import { createPrimitives } from "../primitives.js";
 import { systemClock } from "../system-clock.js";
 
@@ -29,7 +30,7 @@ export async function memoryNode(clock: Clock = systemClock): Promise<{
   readonly primitives: Primitives;
   readonly close: () => Promise<void>;
 }> {
-  const primitives = await createPrimitives();
+  const primitives = { ...(await createPrimitives()), mergeText };
   const storage = new MemoryStorage((run) => void setImmediate(run));
   const node = await new Promise<Node>((resolve, reject) => {
     const starter = new Starter({

@@ -146,7 +146,7 @@ export class NodeTransport implements Transport {
   ): Promise<WriteResult> {
     const { api } = this.#options;
     const id = this.#idOf(bucket, key);
-    const { w, sloppy = true, ifAbsent = false, explain = false, own, changes, touch } = options;
+    const { w, sloppy = true, ifAbsent = false, explain = false, own, changes, touch, patch } = options;
     const what = { value, contentType, ...expiryOf(options), context: options.context ?? NO_CONTEXT };
     const operation = operationOf(this.#options.primitives, id, what, options);
     const context = own ?? what.context;
@@ -162,6 +162,7 @@ export class NodeTransport implements Transport {
       operation,
       changes,
       touch,
+      patch,
       hops: 0,
       explain,
     } as const;

@@ -45,7 +45,7 @@ export class OwnWritesTransport extends TransportAround {
 
   override put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     const name = `${bucket}/${key}`;
-    const isAlone = options.context === undefined && options.ifAbsent !== true;
+    const isAlone = options.context === undefined && options.ifAbsent !== true && options.patch === undefined;
     if (this.#read?.delete(bucket, key) === true && isAlone) this.#warn(name);
     const each = isAlone ? { ...options, own: this.#writes.get(name)?.context ?? NO_CONTEXT } : options;
     return this.#noteWrite(name, this.inner.put(bucket, key, value, each));

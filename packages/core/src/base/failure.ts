@@ -26,6 +26,8 @@ export const failureCodes = [
   "member-alive",
   "unauthorized",
   "forbidden",
+  "siblings",
+  "unpatchable",
 ] as const;
 
 export type FailureCode = (typeof failureCodes)[number];

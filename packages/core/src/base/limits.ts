@@ -142,6 +142,17 @@ export const limits = /* @__PURE__ */ (() =>
      */
     operationMemoryMs: 10 * 60_000,
     operationsRememberedMax: 512 * 1024,
+    /** How many patches of one key share a read and a write, and after how many bytes of values no further one joins them. */
+    patchesSharedMax: 128,
+    patchRoundBytesMax: 1024 * 1024,
+    /**
+     * The receipts of increments in one version (decision 64), about 13 bytes each. Above the first size, a patch drops
+     * those that all owners have. While an owner is away they grow up to the second.
+     */
+    receiptsBytesUsual: 8 * 1024,
+    receiptsBytesMax: 144 * 1024,
+    /** After an owner has failed to show its state, patches do not ask all owners for this long. */
+    receiptsPauseMs: 2_000,
     /** For how long after its start a node makes up for the operations that it has forgotten (operation-memory.ts). */
     operationMemoryFreshMs: 2_000,
     /** How many idempotency keys a node remembers, in order to refuse the reuse of one for another write. */

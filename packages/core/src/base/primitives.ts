@@ -7,4 +7,6 @@ export interface Primitives {
   hash64(bytes: Uint8Array, seed?: bigint): bigint;
   /** A keyed hash of 16 bytes, which can't be computed without the key. */
   keyedHash(key: Uint8Array, bytes: Uint8Array): Uint8Array;
+  /** Merges changes of a text by lines; undefined if they overlap. Without it, a node takes such changes for a conflict. */
+  readonly mergeText?: ((ancestor: string, texts: readonly string[]) => string | undefined) | undefined;
 }

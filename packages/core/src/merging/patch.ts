@@ -7,7 +7,8 @@ import { RulesAt, type MergeRules } from "./rules.js";
 
 export const MERGE_PATCH_TYPE = "application/merge-patch+json";
 export const KVORUM_PATCH_TYPE = "application/vnd.kvorum.patch+json";
-export type PatchType = typeof MERGE_PATCH_TYPE | typeof KVORUM_PATCH_TYPE;
+export const patchTypes = [MERGE_PATCH_TYPE, KVORUM_PATCH_TYPE] as const;
+export type PatchType = (typeof patchTypes)[number];
 
 type Operation = { readonly path: string; readonly names: readonly string[] } & (
   | { readonly verb: "increment"; readonly by: Decimal }
@@ -33,6 +34,13 @@ export function parsePatch(type: PatchType, text: string): { readonly ok: true; 
     ok: true,
     patch: type === MERGE_PATCH_TYPE ? { type, value } : { type, operations: operationsOf(value) },
   }));
+}
+
+/** For a patch that comes without a type: Kvorum's own if one of its verbs names an object, and else a merge patch. */
+export function patchTypeFor(text: string): PatchType {
+  const parsed = parseJson(text);
+  const patch = parsed.ok && isJsonObject(parsed.value) ? parsed.value : {};
+  return VERBS.some((verb) => isJsonObject(memberOf(patch, verb))) ? KVORUM_PATCH_TYPE : MERGE_PATCH_TYPE;
 }
 
 /** Which rule the patch needs and the bucket lacks, as a sentence; undefined if it has all. */

@@ -11,6 +11,7 @@ import type { Ring } from "../ring/ring.js";
 import { FOREIGN_CLUSTER, OWN_PROCESS } from "../wire/handshake.js";
 import type { ClientPuts, ClientPutsSaid } from "../wire/client-messages.js";
 import type { GetCommand, Got, Hello, OperationTag, PutCommand, PutDone } from "../wire/messages.js";
+import { writeKindOf } from "../wire/command-messages.js";
 import { operationTag } from "../wire/operation-tag.js";
 import { AdminQuorum } from "./admin/admin-quorum.js";
 import { Admission } from "./admin/admission.js";
@@ -286,7 +287,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   put(request: Request, command: PutCommand, reply: api.Reply<PutDone>): void {
-    request.operation = command.value === undefined ? "delete" : "put";
+    request.operation = writeKindOf(command);
     const bytes = command.value?.length ?? 0;
     this.#intake.takeWrite(request, bytes, reply, (answer) => this.#coordinator.put(request, command, answer));
   }

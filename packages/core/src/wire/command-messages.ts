@@ -87,16 +87,35 @@ export interface PutCommand {
   readonly changes?: Uint8Array | undefined;
   /** Marks the write as a touch, over which a concurrent delete wins; made by `touchOf`. */
   readonly touch?: Uint8Array | undefined;
+  /** Set if `value` is a patch of the media type `contentType`. It has no context, but reads `r` replicas first. */
+  readonly patch?: { readonly r: QuorumArg | undefined } | undefined;
   readonly hops: number;
   /** Whether the answer must include the request's trace. */
   readonly explain?: boolean | undefined;
 }
+
+/** The name of a write in logs and metrics. */
+export function writeKindOf({ value, patch }: PutCommand): "put" | "patch" | "delete" {
+  return patch !== undefined ? "patch" : value === undefined ? "delete" : "put";
+}
+
+/** A patch is answered with the new value, so it needs the right to read that. */
+export function rightsFor({ patch }: PutCommand): "write" | readonly ["read", "write"] {
+  return patch === undefined ? "write" : ["read", "write"];
+}
+
+/** Sent as the context of a patch. Release 0.1 refuses it as malformed; otherwise it would store the patch as the value. */
+const PATCH_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xff);
+const NO_CONTEXT = /* @__PURE__ */ new Uint8Array();
 
 export interface PutDone {
   readonly kind: "put-done";
   readonly context: Uint8Array;
   /** Values that the coordinator now holds of the key. */
   readonly siblings: number;
+  /** After a patch: the new value, and when it expires. */
+  readonly value?: Uint8Array | undefined;
+  readonly expiresAtMs?: number | undefined;
   readonly needed: number;
   readonly received: number;
   readonly fallbacks: number;
@@ -186,7 +205,7 @@ export const commandMessages = {
     carries: "no-state",
     needs: "write",
     write(writer, message) {
-      const { value, operation, writer: name, changes, touch } = message;
+      const { value, operation, writer: name, changes, touch, patch } = message;
       const expiry = expiryOf(message);
       writer.blob(message.id);
       writeFlags(
@@ -204,15 +223,16 @@ export const commandMessages = {
         writer.blob(value);
         writer.string(message.contentType);
       }
-      writer.blob(message.context);
+      writer.blob(patch === undefined ? message.context : PATCH_CONTEXT);
       writeQuorum(writer, message.w);
       if (operation !== undefined) writeOperation(writer, operation);
       if (expiry !== undefined) writer.uvarint(expiry);
       if (name !== undefined) writer.string(name);
       writeCount(writer, message.hops, message.explain === true);
-      writeFlags(writer, changes !== undefined, touch !== undefined);
+      writeFlags(writer, changes !== undefined, touch !== undefined, patch !== undefined);
       if (changes !== undefined) writer.blob(changes);
       if (touch !== undefined) writer.blob(touch);
+      if (patch !== undefined) writeQuorum(writer, patch.r);
     },
     read(reader, protocol) {
       const id = reader.blob();
@@ -225,9 +245,10 @@ export const commandMessages = {
       const { ttlSeconds, expiresAtMs } = hasFlag(bits, 5) ? readExpiry(reader) : NO_EXPIRY;
       const writer = hasFlag(bits, 6) ? reader.string() : undefined;
       const passing = reader.u8();
-      const more = protocol > 1 ? readBits(reader, 2) : 0;
+      const more = protocol > 1 ? readBits(reader, 3) : 0;
       const changes = hasFlag(more, 0) ? reader.blob() : undefined;
       const touch = hasFlag(more, 1) ? reader.blob() : undefined;
+      const patch = hasFlag(more, 2) ? { r: readQuorum(reader) } : undefined;
       // Always the same fields: a command that has some of them only at times is slow to make and to read.
       const put = {
         kind: "put" as const,
@@ -236,7 +257,7 @@ export const commandMessages = {
         contentType,
         ttlSeconds,
         expiresAtMs,
-        context,
+        context: patch === undefined ? context : NO_CONTEXT,
         replacesOwn: hasFlag(bits, 7) ? true : undefined,
         w,
         sloppy: hasFlag(bits, 1),
@@ -245,6 +266,7 @@ export const commandMessages = {
         writer,
         changes,
         touch,
+        patch,
         hops: countOf(passing),
       };
       return isTraced(passing) ? { ...put, explain: true } : put;
@@ -260,15 +282,24 @@ export const commandMessages = {
       writer.u8(message.received);
       writeCount(writer, message.fallbacks, message.trace !== undefined);
       if (message.trace !== undefined) writeTrace(writer, message.trace);
+      const { value, expiresAtMs } = message;
+      writeFlags(writer, value !== undefined, expiresAtMs !== undefined);
+      if (value !== undefined) writer.blob(value);
+      if (expiresAtMs !== undefined) writer.uvarint(expiresAtMs);
     },
-    read(reader) {
+    read(reader, protocol) {
       const context = reader.blob();
       const siblings = reader.uvarint();
       const needed = reader.u8();
       const received = reader.u8();
       const last = reader.u8();
-      const answer = { kind: "put-done" as const, context, siblings, needed, received, fallbacks: countOf(last) };
-      return isTraced(last) ? { ...answer, trace: readTrace(reader) } : answer;
+      const trace = isTraced(last) ? readTrace(reader) : undefined;
+      const more = protocol > 1 ? readBits(reader, 2) : 0;
+      const value = hasFlag(more, 0) ? reader.blob() : undefined;
+      const expiresAtMs = hasFlag(more, 1) ? reader.uvarint() : undefined;
+      const fallbacks = countOf(last);
+      const answer = { kind: "put-done" as const, context, siblings, value, expiresAtMs, needed, received, fallbacks };
+      return trace === undefined ? answer : { ...answer, trace };
     },
   }),
   failed: reply<Failed>({

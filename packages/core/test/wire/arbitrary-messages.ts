@@ -188,14 +188,24 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
         writer: fc.option(text, { nil: undefined }),
         changes: optional(bytes()),
         touch: optional(bytes()),
+        patch: optional(fc.record({ r: quorum })),
         hops: byte7,
       })
       // A delete has no content type; a write that says nothing of its expiry has no such field.
       .map(({ expiry, own, ...put }) => ({ ...put, ...expiry, ...own }))
       .map(({ writer, ...put }) => (writer === undefined ? put : { ...put, writer }))
+      .map((put) => (put.patch === undefined ? put : { ...put, context: new Uint8Array() }))
       .map((put) => (put.value === undefined ? { ...put, contentType: "" } : put)),
   ),
-  "put-done": told(fc.record({ kind: kind("put-done"), siblings: natural, ...done })),
+  "put-done": told(
+    fc.record({
+      kind: kind("put-done"),
+      siblings: natural,
+      value: optional(bytes()),
+      expiresAtMs: optional(natural),
+      ...done,
+    }),
+  ),
   failed: fc.record({ kind: kind("failed"), failure }),
   gossip: fc
     .record({

@@ -44,6 +44,8 @@ export interface Envelope {
   readonly key: string;
   readonly context: string | null;
   readonly siblings: readonly SiblingView[];
+  /** If a merge was asked for: what it could not decide. */
+  readonly paths?: readonly { readonly path: string; readonly kind: "conflict" | "unknown" }[];
 }
 
 /**
@@ -55,6 +57,12 @@ export interface QuorumOptions {
   readonly w?: string;
   readonly strict?: boolean;
   readonly timeoutMs?: number;
+}
+
+export interface ReadOptions extends QuorumOptions {
+  readonly local?: boolean;
+  /** The node merges the siblings. */
+  readonly merge?: boolean;
 }
 
 export interface WriteOptions extends QuorumOptions {
@@ -94,7 +102,7 @@ export class KvorumApi {
   ) {}
 
   /** The plain GET: 200 with the value, or 300 with the envelope of all siblings. Any other status throws. */
-  async get(bucket: string, key: string, options: QuorumOptions & { local?: boolean } = {}): Promise<HttpReply> {
+  async get(bucket: string, key: string, options: ReadOptions = {}): Promise<HttpReply> {
     const path = keyPath(bucket, key) + readQuery(options);
     return expect(await this.http.send({ method: "GET", path }), 200, 300);
   }
@@ -103,7 +111,7 @@ export class KvorumApi {
   async envelope(
     bucket: string,
     key: string,
-    options: QuorumOptions & { local?: boolean } = {},
+    options: ReadOptions = {},
   ): Promise<{ readonly envelope: Envelope; readonly reply: HttpReply }> {
     const path = keyPath(bucket, key) + readQuery(options);
     const reply = await this.http.send({ method: "GET", path, headers: { accept: envelopeType } });
@@ -131,6 +139,19 @@ export class KvorumApi {
     const path = keyPath(bucket, key) + writeQuery(options);
     const offer = options.offer ?? false;
     return storedOf(expect(await this.http.send({ method: "PUT", path, headers, body, offer }), 204));
+  }
+
+  /** Returns the new value, too. */
+  async patch(
+    bucket: string,
+    key: string,
+    body: Uint8Array,
+    options: WriteOptions,
+  ): Promise<Stored & { value: Buffer }> {
+    const headers = { "content-type": options.contentType ?? "", ...writeHeaders(options, this.writer) };
+    const path = keyPath(bucket, key) + writeQuery(options);
+    const reply = expect(await this.http.send({ method: "PATCH", path, headers, body }), 200);
+    return { ...storedOf(reply), value: reply.body };
   }
 
   async delete(bucket: string, key: string, options: WriteOptions = {}): Promise<Stored> {
@@ -272,12 +293,13 @@ function badParameter(detail: string): CliError {
   return new CliError(exitCodes.usage, problem);
 }
 
-function readQuery({ r, strict, timeoutMs, local }: QuorumOptions & { local?: boolean }): string {
-  return query({ r, sloppy: strict === true ? false : undefined, timeout: timeoutMs, local: local || undefined });
+function readQuery({ r, strict, timeoutMs, local, merge }: ReadOptions): string {
+  const asked = { local: local || undefined, siblings: merge === true ? "merge" : undefined };
+  return query({ r, sloppy: strict === true ? false : undefined, timeout: timeoutMs, ...asked });
 }
 
-function writeQuery({ w, strict, timeoutMs }: QuorumOptions): string {
-  return query({ w, sloppy: strict === true ? false : undefined, timeout: timeoutMs });
+function writeQuery({ r, w, strict, timeoutMs }: QuorumOptions): string {
+  return query({ r, w, sloppy: strict === true ? false : undefined, timeout: timeoutMs });
 }
 
 function writeHeaders(

@@ -11,13 +11,21 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "kvorum put sessions s17 token --ttl 30m",
     "kvorum put images logo --content-type image/png < logo.png",
   ],
-  get: ["kvorum get carts alice", "kvorum get carts alice --json --r all"],
+  patch: [
+    'kvorum patch orders 17 \'{"status":"paid","coupon":null}\'',
+    'kvorum patch shop pen \'{"increment":{"/stock":-3},"add":{"/tags":["sale"]}}\'',
+  ],
+  get: ["kvorum get carts alice", "kvorum get carts alice --merge", "kvorum get carts alice --json --r all"],
   delete: ["kvorum delete carts alice"],
   keys: ["kvorum keys carts --prefix al"],
   conflicts: ["kvorum conflicts carts"],
   entries: ["kvorum entries carts --prefix al"],
   buckets: ["kvorum buckets"],
-  bucket: ["kvorum bucket carts", "kvorum bucket sessions --conflicts lww --ttl 1h"],
+  bucket: [
+    "kvorum bucket carts",
+    "kvorum bucket sessions --conflicts lww --ttl 1h",
+    "kvorum bucket shop --merge /stock=sum --merge /lines=by:sku",
+  ],
   resolve: [
     "kvorum resolve                      # all conflicts, one after the other",
     "kvorum resolve carts alice --merge",

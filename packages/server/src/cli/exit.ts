@@ -46,13 +46,17 @@ export function failedError(name: string, title: string, detail: string, more: R
   return new CliError(exitCodes.failed, { type: `urn:kvorum:${name}`, title, detail, ...more });
 }
 
+const exitsByType: Readonly<Record<string, ExitCode>> = {
+  "urn:kvorum:not-found": exitCodes.notFound,
+  "urn:kvorum:siblings": exitCodes.siblings,
+};
+
 /**
  * The error for a problem that the HTTP API returned. Only a node's own `not-found` is "not found", since any server
- * can say 404. 400 is "wrong usage", and all others are "failed".
+ * can say 404. 400 is "wrong usage", siblings have their own code, and all others are "failed".
  */
 export function problemError(problem: Problem, status: number, retryAfterMs?: number): CliError {
-  const exit =
-    problem.type === "urn:kvorum:not-found" ? exitCodes.notFound : status === 400 ? exitCodes.usage : exitCodes.failed;
+  const exit = exitsByType[problem.type] ?? (status === 400 ? exitCodes.usage : exitCodes.failed);
   return new CliError(exit, problem, retryAfterMs);
 }
 

@@ -19,7 +19,7 @@ export interface LazyBody {
 }
 
 export interface HttpRequest {
-  readonly method: "GET" | "HEAD" | "PUT" | "POST" | "DELETE";
+  readonly method: "GET" | "HEAD" | "PUT" | "PATCH" | "POST" | "DELETE";
   /** Percent-encoded, with the leading slash and the query. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;

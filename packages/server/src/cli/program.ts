@@ -24,7 +24,7 @@ export const groups: readonly Group[] = [
     add: async (to, cli) => (await import("./commands/start.js")).addNodeCommands(to, cli),
   },
   {
-    commands: ["put", "get", "delete"],
+    commands: ["put", "patch", "get", "delete"],
     add: async (to, cli) => (await import("./commands/data.js")).addDataCommands(to, cli),
   },
   {
@@ -86,7 +86,7 @@ export const groups: readonly Group[] = [
 /** Below which heading the help lists each command. All others are below the last one. */
 const headings: Readonly<Record<string, readonly string[]>> = {
   "Nodes:": ["dev", "start", "config"],
-  "Data:": ["put", "get", "delete", "keys", "entries", "buckets", "bucket", "history", "import", "export"],
+  "Data:": ["put", "patch", "get", "delete", "keys", "entries", "buckets", "bucket", "history", "import", "export"],
   "Conflicts:": ["conflicts", "resolve", "explain"],
   "Cluster:": ["status", "health", "members", "ring", "hot", "risk", "repair", "plan", "leave", "remove"],
   "Access:": ["login", "token", "join-token", "certs"],

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createPrimitives, systemClock, type EmbeddedApi } from "@kvorum/client/internal";
+import { createPrimitives, mergeText, systemClock, type EmbeddedApi } from "@kvorum/client/internal";
 import {
   Faults,
   limits,
@@ -102,7 +102,7 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
   const folder = { ...opened, release };
   if (folder.warning !== undefined) log("warn", folder.warning);
   try {
-    const primitives = await createPrimitives();
+    const primitives = { ...(await createPrimitives()), mergeText };
     const { storage, stats } = await openMigrated(folder, openStorage, primitives, log).catch(asStorageError);
     const snapshots = config.engine === "log" ? await FolderSnapshots.open(folder.path) : undefined;
     return await startOn(config, folder, primitives, { storage, stats, snapshots, certificates }, log);

@@ -102,9 +102,8 @@ test.each([
 });
 
 test.each([
-  ["POST", "/v1/kv/b/k", "DELETE, GET, HEAD, PUT"],
-  ["PATCH", "/v1/kv/b/k", "DELETE, GET, HEAD, PUT"],
-  ["PROPFIND", "/v1/kv/b/k", "DELETE, GET, HEAD, PUT"],
+  ["POST", "/v1/kv/b/k", "DELETE, GET, HEAD, PATCH, PUT"],
+  ["PROPFIND", "/v1/kv/b/k", "DELETE, GET, HEAD, PATCH, PUT"],
   ["OPTIONS", "/v1/buckets/b", "DELETE, GET, HEAD, PUT"],
   ["DELETE", "/v1/cluster", "GET, HEAD"],
   ["POST", "/", "GET, HEAD"],

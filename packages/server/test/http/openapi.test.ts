@@ -42,7 +42,7 @@ const document = z.strictObject({
   tags: z.array(z.strictObject({ name: z.string(), description: z.string() })),
   paths: z.record(
     z.string().startsWith("/"),
-    z.partialRecord(z.enum(["get", "head", "put", "delete", "post"]), operation),
+    z.partialRecord(z.enum(["get", "head", "put", "patch", "delete", "post"]), operation),
   ),
   security: z.array(z.record(z.string(), z.array(z.string()))).min(1),
   components: z.strictObject({
@@ -129,8 +129,10 @@ test("described parameters are accepted, and others are refused", async () => {
         path
       ];
       const pair = required ?? `${name}=${value}`;
-      expect((await door.ask(method.toUpperCase(), `${at}?${pair}`, { body: "{}" })).status).toBeLessThan(405);
-      expect([400, 405]).not.toContain((await door.ask(method.toUpperCase(), `${at}?${pair}`, { body: "{}" })).status);
+      const headers = method === "patch" ? { "content-type": "application/merge-patch+json" } : {};
+      const { status } = await door.ask(method.toUpperCase(), `${at}?${pair}`, { body: "{}", headers });
+      expect(status).toBeLessThan(405);
+      expect(status).not.toBe(400);
     }
     if (!at.startsWith("/v1/") || at.endsWith(".json")) continue;
     expect((await door.ask(method.toUpperCase(), `${at}?nonsense=1`, { body: "{}" })).status).toBe(400);

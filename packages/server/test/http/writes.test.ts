@@ -228,6 +228,8 @@ const statuses: Readonly<Record<FailureCode, number>> = {
   "member-alive": 409,
   unauthorized: 401,
   forbidden: 403,
+  siblings: 409,
+  unpatchable: 422,
 };
 
 test.each(failureCodes)("the node's failure is returned with its name, status and effect: %s", async (code) => {

@@ -42,7 +42,7 @@ export interface SlowRequest {
   readonly node: string;
   readonly id: string;
   readonly at: number;
-  readonly operation: "get" | "put" | "delete";
+  readonly operation: "get" | "put" | "patch" | "delete";
   readonly bucket: string;
   readonly key: string;
   readonly door: string;

@@ -5,6 +5,7 @@ import { fail, type Outcome } from "../../base/failure.js";
 import { BucketNames, SLASH } from "../../base/key-id.js";
 import type { Log } from "../../ports/log.js";
 import type { Link } from "../../ports/network.js";
+import { rightsFor } from "../../wire/command-messages.js";
 import { descriptors, type Hello, type Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import { credentialOf } from "./access.js";
@@ -42,7 +43,7 @@ export class ClientGate {
         : { ...message, bucket: scope.bucket ?? "" };
     }
     const bucket = this.#bucketOf(message);
-    const refusal = refusalOf(caller, needs, bucket);
+    const refusal = refusalOf(caller, message.kind === "put" ? rightsFor(message) : needs, bucket);
     if (refusal !== undefined) return this.#refuse(refusal, message, from);
     if (message.kind === "client-set-bucket" || message.kind === "client-delete-bucket")
       this.#log("info", "audit", { door: "peer", by: caller?.name, name: from.name, message: message.kind, bucket });

@@ -50,7 +50,7 @@ export class Request {
   /** All calls to members, in their order. */
   readonly calls: CallRecord[] = [];
   /** Set when the request is passed to the node. */
-  operation: "get" | "put" | "delete" = "get";
+  operation: "get" | "put" | "patch" | "delete" = "get";
   /** When the answer was known, on the monotonic clock; 0 before. */
   answeredAtMs = 0;
   failure: FailureCode | undefined;

@@ -95,6 +95,8 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService): Coordina
     states,
     actors,
   };
+  const { primitives } = environment;
+  const patching = { settings, clock, primitives, putting, deadlines, peers, membership, buckets, replica, states };
   return new Coordinator({
     self,
     identity,
@@ -103,9 +105,10 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService): Coordina
     injectedBugs,
     reading,
     writing,
+    patching,
     forwarding,
     fastPath,
-    primitives: environment.primitives,
+    primitives,
     placements,
     membership,
     deadlines,

@@ -95,6 +95,17 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly actors: Actors;
 }
 
+/** Patches, which read a key before they write it. */
+export interface PatchParts extends Pick<Environment, "settings" | "clock" | "primitives"> {
+  readonly putting: PutParts;
+  readonly deadlines: Deadlines;
+  readonly peers: Pick<Peers, "gather">;
+  readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
+  readonly buckets: Pick<Buckets, "modeOf" | "configOf">;
+  readonly replica: Pick<Replica, "operations" | "read">;
+  readonly states: States;
+}
+
 /** Passing a request on to an owner. */
 export interface ForwardingParts extends Pick<Environment, "self" | "clock" | "rng"> {
   readonly deadlines: Deadlines;
@@ -113,6 +124,7 @@ export interface CoordinatorParts
   extends BatchParts, Pick<Environment, "self" | "identity" | "settings" | "clock" | "injectedBugs"> {
   readonly reading: ReadParts;
   readonly writing: WriteParts;
+  readonly patching: PatchParts;
   readonly membership: Pick<Membership, "clockDoubt">;
   readonly forwarding: ForwardingParts;
   readonly fastPath: FastReadsOptions;

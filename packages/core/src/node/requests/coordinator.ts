@@ -1,5 +1,5 @@
 /**
- * Executes a client's GET, PUT or DELETE with the key's owners (Dynamo §4.5). Any node accepts any request. If it does
+ * Executes a client's GET, PUT, PATCH or DELETE with the key's owners (Dynamo §4.5). Any node accepts any request. If it does
  * not own the key, it forwards the request once, to an owner. If no owner answers, it coordinates a sloppy request
  * itself, as a fallback (§4.6).
  */
@@ -20,15 +20,23 @@ import { readQuorum, writeQuorum } from "./quorum-plan.js";
 import { recordOf } from "../replica/held.js";
 import type { Copy } from "../replica/states.js";
 import { putBatch } from "./batch.js";
+import { Patches } from "./patches.js";
 import { planWrite, type RefusedWrite, type WritePlan } from "./write-plan.js";
 import { Writes } from "./writes.js";
 
 const NOTHING = new Uint8Array();
 
+const NOT_UPGRADED: RefusedWrite = {
+  path: "refuse",
+  failure: fail("quorum-not-met", "patches need every member to run release 0.2 or later, and not all are known to")
+    .failure,
+};
+
 type Counted = Pick<Got, "needed" | "received" | "fallbacks">;
 
 export class Coordinator {
   readonly #writes: Writes;
+  readonly #patches: Patches;
   readonly #fastReads: FastReads<ReadOrder>;
   readonly #forwarding: Forwarding;
   readonly #memory = new IdempotencyMemory(limits.operationMemoryMs, limits.idempotencyMemoryMax);
@@ -36,6 +44,7 @@ export class Coordinator {
   constructor(readonly node: CoordinatorParts) {
     this.#forwarding = new Forwarding(node.forwarding);
     this.#writes = new Writes(node.writing, (order, done) => this.#read(order, done));
+    this.#patches = new Patches(node.patching, this.#writes);
     this.#fastReads = new FastReads<ReadOrder>(node.fastPath, {
       read: (order, done) => readKey(node.reading, order, done),
       repair: (key) => repairOwners(node.reading, key),
@@ -78,8 +87,9 @@ export class Coordinator {
     if (!isFast) readKey(this.node.reading, order, done);
   }
 
-  /** Whether this node may coordinate a request for a key that it does not own if no owner answers. */
+  /** Whether this node may coordinate a request for a key that it does not own if no owner answers. A patch needs an owner's copy. */
   #mayCoordinateAsFallback(command: GetCommand | PutCommand): boolean {
+    if (command.kind === "put" && command.patch !== undefined) return false;
     return command.sloppy && command.hops === 0 && this.node.settings.hints;
   }
 
@@ -102,7 +112,9 @@ export class Coordinator {
       const quorum = writeQuorum(request.placement, now.w, this.node.identity.replicas);
       if (!quorum.ok) return answer(quorum);
       const copies = quorum.value.sets[0]?.needed ?? 1;
-      this.#writes.start({ request, command: named, context, plan: now, copies }, answer);
+      const order = { request, command: named, context, plan: now, copies };
+      if (named.patch === undefined) this.#writes.start(order, answer);
+      else this.#patches.start(order, answer);
     };
     if (this.#isOwner(request)) return write(command, done);
     this.#forwarding.put(request, command, done, this.#mayCoordinateAsFallback(command) ? write : undefined);
@@ -189,7 +201,8 @@ export class Coordinator {
   }
 
   #plan(command: PutCommand): WritePlan | RefusedWrite {
-    const { buckets, settings } = this.node;
+    const { buckets, settings, writing } = this.node;
+    if (command.patch !== undefined && !writing.stateFormat.isKnownToAll) return NOT_UPGRADED;
     return planWrite(command, buckets.configOf(command.id), settings.valueBytesMax);
   }
 }

@@ -11,12 +11,18 @@ import type { Gathered } from "../rpc/peers.js";
 import type { RetryParts } from "./collaborators.js";
 
 /**
- * Asks every owner for the operation, and stores the answers in this node's own memory. It stops waiting for a silent
+ * Asks the owners for the operation, and stores the answers in this node's own memory. It stops waiting for a silent
  * owner after `fallbackAfterMs`.
  */
-export function recallFromOwners(node: RetryParts, request: Request, operationId: Uint8Array, done: () => void): void {
+export function recallFromOwners(
+  node: RetryParts,
+  request: Request,
+  operationId: Uint8Array,
+  done: () => void,
+  owners = request.placement.all,
+): void {
   const { clock, peers, replica } = node;
-  const { key, placement, deadlineAtMs } = request;
+  const { key, deadlineAtMs } = request;
   const untilMs = Math.min(deadlineAtMs, clock.monotonicMs() + limits.fallbackAfterMs);
   const own = (answer: (reply: Message) => void): void =>
     answer({ kind: "recalled", operations: encodePast(replica.operations.find(key.hash, operationId)) });
@@ -27,5 +33,5 @@ export function recallFromOwners(node: RetryParts, request: Request, operationId
     }
     done();
   };
-  peers.gather(placement.all, { kind: "recall", id: key.id, operationId }, untilMs, own, take);
+  peers.gather(owners, { kind: "recall", id: key.id, operationId }, untilMs, own, take);
 }

@@ -16,6 +16,8 @@ import { isBlindDelete } from "./command-check.js";
 type Deciding = "id" | "value" | "context" | "ifAbsent" | "operation" | "w" | "ttlSeconds" | "expiresAtMs" | "changes";
 /** The fields that mean the same on every path. Both ways to compute a state, in writes.ts and fast-writes.ts, must honour each. */
 type Carried = "kind" | "contentType" | "writer" | "touch" | "replacesOwn" | "sloppy" | "hops" | "explain";
+/** A patch has its own path (patches.ts), which takes the quorum, the mode and the TTL from the plan. */
+type Patching = "patch";
 
 export interface WritePlan {
   /**
@@ -40,7 +42,7 @@ export interface RefusedWrite {
 
 /** It does not compile if a command or a bucket has a field, or a bucket a mode, that is not named here. */
 export function planWrite(
-  command: Handled<PutCommand, Deciding | Carried>,
+  command: Handled<PutCommand, Deciding | Carried | Patching>,
   bucket: Handled<BucketConfig, "n" | "r" | "w" | "conflicts" | "ttl" | "merge" | "changes">,
   valueBytesMax: number,
 ): WritePlan | RefusedWrite {

@@ -21,7 +21,7 @@ import {
 } from "../../versions/retries.js";
 import type { Origin, Sibling } from "../../versions/sibling.js";
 import { UnheldOperations } from "../../versions/unheld-operations.js";
-import { isUnused, stampFloor, write } from "../../versions/write.js";
+import { isUnused, stampFloor, write, type WriteResult } from "../../versions/write.js";
 import type { PutCommand, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
@@ -57,7 +57,12 @@ interface Written {
   readonly siblings: number;
 }
 
-type Decision = Outcome<{ readonly change: Change; readonly value: Written }>;
+interface Decided {
+  readonly change: Change;
+  readonly value: Written;
+}
+
+type Decision = Outcome<Decided>;
 
 export class Writes {
   siblingWarnings = 0;
@@ -178,7 +183,7 @@ export class Writes {
     if (earlier !== undefined) {
       // The first attempt was found, so no new version is created. Its state is merged and sent again, until W disks
       // have it.
-      const change = this.#join(order.request.key, states.parse(earlier.body), held);
+      const change = this.join(order.request.key, states.parse(earlier.body), held);
       const merged = states.decode(change.body);
       // This node may have a write that has replaced the first attempt since.
       const adopted = this.#adopted(order, merged) ?? this.#adopted(order, states.decode(earlier.body));
@@ -191,11 +196,11 @@ export class Writes {
       const change = { body: record.body, incomplete, lifetime };
       return ok({ change, value: this.#written(order, adopted.value, this.#liveCount(state)) });
     }
-    return this.#mint(order, state, { incomplete, lifetime });
+    return this.mint(order, state, { incomplete, lifetime });
   }
 
   /** Merges a state that was written before with this node's copy. */
-  #join(key: KeyId, earlier: Parsed, held: Held): Change {
+  join(key: KeyId, earlier: Parsed, held: Held): Change {
     const { actors, replica, states } = this.node;
     const record = recordOf(held);
     const mine = record && states.parse(record.body);
@@ -204,7 +209,12 @@ export class Writes {
     return { body: merged.body, incomplete: held.kind === "unknown" && held.damaged, lifetime };
   }
 
-  #mint(order: WriteOrder, state: KeyState, local: Omit<Change, "body">): Decision {
+  /** Creates the new version in `state`, this node's copy. */
+  mint(
+    order: WriteOrder,
+    state: KeyState,
+    local: Omit<Change, "body">,
+  ): Outcome<Decided & Pick<WriteResult, "state" | "dot">> {
     const { actors, clock, identity, states, self, injectedBugs } = this.node;
     const { command } = order;
     const { hash } = order.request.key;
@@ -253,7 +263,7 @@ export class Writes {
     this.retiredActors += written.retired;
     const change = { body, incomplete: local.incomplete, lifetime: written.lifetime };
     const told = injectedBugs.has("context-covers-unseen") ? contextOf(written.state) : written.context;
-    return ok({ change, value: this.#written(order, told, shown.length) });
+    return ok({ change, value: this.#written(order, told, shown.length), state: written.state, dot: written.dot });
   }
 
   /** When the new version expires, or why this node's time is not good enough for the write. */
@@ -285,7 +295,7 @@ export class Writes {
     return live(state, this.node.clock.wallMs()).length;
   }
 
-  #tooManySiblings(stateBefore: KeyState, after: readonly Sibling[], stateBytes: number): Decision | undefined {
+  #tooManySiblings(stateBefore: KeyState, after: readonly Sibling[], stateBytes: number): Outcome<never> | undefined {
     const { settings, states, clock } = this.node;
     const before = live(stateBefore, clock.wallMs());
     if (after.length > limits.siblingsWarn) this.siblingWarnings++;

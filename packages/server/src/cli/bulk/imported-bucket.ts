@@ -1,4 +1,5 @@
 /** The settings of the bucket that an import fills. They are only asked for if the input has settings or siblings: a token may lack the right. */
+import { isDeepStrictEqual } from "node:util";
 import type { BucketChange, BucketConfig } from "@kvorum/core";
 import type { KvorumApi } from "../api.js";
 import { messageOf } from "../exit.js";
@@ -22,7 +23,9 @@ export class ImportedBucket {
     if (!this.takesSettings) return;
     try {
       const now = new Map<string, unknown>(Object.entries(await this.api.bucket(this.name)));
-      const changes = Object.entries(settings).filter(([name, value]) => (now.get(name) ?? null) !== value);
+      const changes = Object.entries(settings).filter(
+        ([name, value]) => !isDeepStrictEqual(now.get(name) ?? null, value),
+      );
       if (changes.length === 0) return;
       const change = Object.fromEntries(changes);
       this.#config = this.api.submit<BucketConfig>("PUT", `/v1/buckets/${encodeURIComponent(this.name)}`, change);

@@ -93,8 +93,10 @@ export function settingsOf(fields: Fields): BucketChange | undefined {
 }
 
 /** Without `n`, which belongs to the cluster. */
-export function settingsLine({ conflicts, r, w, ttl }: BucketConfig): { readonly settings: BucketChange } {
-  return { settings: { conflicts, r, w, ttl: ttl ?? null } };
+export function settingsLine({ conflicts, r, w, ttl, merge, changes }: BucketConfig): {
+  readonly settings: BucketChange;
+} {
+  return { settings: { conflicts, r, w, ttl: ttl ?? null, ...(merge && { merge }), ...(changes && { changes }) } };
 }
 
 export interface LineStyle {

@@ -1,7 +1,7 @@
 /** `buckets`, `bucket` and `entries`: which buckets there are, how one is configured, and what it contains. */
-import type { BucketChange, BucketConfig } from "@kvorum/core";
-import { limits } from "@kvorum/core/checks";
-import { Option, type Command } from "commander";
+import type { BucketChange, BucketConfig, MergeRule, MergeRules } from "@kvorum/core";
+import { changesSettings, limits, mergeRuleNames } from "@kvorum/core/checks";
+import { InvalidArgumentError, Option, type Command } from "commander";
 import { formatDuration } from "../../config/duration.js";
 import { secondsOf, type Envelope, type KvorumApi } from "../api.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
@@ -13,8 +13,13 @@ interface BucketOptions extends ClientOptions {
   readonly ttl?: string;
   readonly r?: string;
   readonly w?: string;
+  readonly merge?: readonly RuleChange[];
+  readonly changes?: BucketConfig["changes"];
   readonly delete?: boolean;
 }
+
+/** A path and its new rule; undefined removes the rule. */
+type RuleChange = readonly [path: string, rule: MergeRule | undefined];
 
 interface EntriesOptions extends ClientOptions {
   readonly prefix?: string;
@@ -54,8 +59,23 @@ export function addBucketCommands(program: Command, cli: Cli): void {
     .option("--ttl <duration>", "after how long values expire unless a write says otherwise, such as 1h; none: never")
     .option("--r <replies>", "how many replicas a read asks by default: 1…n, one, quorum or all")
     .option("--w <replies>", "how many disks a write must be on by default")
+    .option(
+      "--merge <path=rule>",
+      `the merge rule at a path, beside the others: ${mergeRuleNames.join(", ")}, by:FIELD for a list, or none; can be repeated`,
+      (text, earlier: readonly RuleChange[] = []) => [...earlier, ruleChangeOf(text)],
+    )
     .addOption(
-      new Option("--delete", "delete its keys and its settings, for good").conflicts(["conflicts", "ttl", "r", "w"]),
+      new Option("--changes <what>", "what a version keeps of the values that it replaced").choices(changesSettings),
+    )
+    .addOption(
+      new Option("--delete", "delete its keys and its settings, for good").conflicts([
+        "conflicts",
+        "ttl",
+        "r",
+        "w",
+        "merge",
+        "changes",
+      ]),
     )
     .action((bucket: string, options: BucketOptions) =>
       cli.client(options, (api) => (options.delete === true ? deleteBucket : showBucket)(cli, api, bucket, options)),
@@ -69,19 +89,41 @@ async function deleteBucket(cli: Cli, api: KvorumApi, bucket: string, options: B
 }
 
 async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: BucketOptions): Promise<void> {
-  const change = changeOf(options);
+  const rules = options.merge && changedRules((await api.bucket(bucket)).merge, options.merge);
+  const change = { ...changeOf(options), ...(rules !== undefined && { merge: rules }) };
   const config = Object.keys(change).length > 0 ? await api.setBucket(bucket, change) : await api.bucket(bucket);
   if (options.json === true) return await cli.printJson(config);
-  const { conflicts, ttl, r, w, n } = config;
-  const rows = Object.entries({ conflicts, ttl: ttl === undefined ? "none" : formatDuration(ttl * 1_000), r, w, n });
+  const { conflicts, ttl, r, w, n, changes = changesSettings[0], merge = {} } = config;
+  const rows = [
+    ...Object.entries({ conflicts, ttl: ttl === undefined ? "none" : formatDuration(ttl * 1_000), r, w, n, changes }),
+    ...Object.entries(merge).map(
+      ([path, rule]) => ["merge", printable(`${path}=${typeof rule === "string" ? rule : `by:${rule.by}`}`)] as const,
+    ),
+  ];
   await cli.print(columns(cli.colours, ["setting", "value"], rows));
 }
 
-function changeOf({ conflicts, ttl, r, w }: BucketOptions): BucketChange {
+function ruleChangeOf(text: string): RuleChange {
+  const [, path = "", by, name] = /^(.*?)=(?:by[:=](.+)|(\w+))$/s.exec(text) ?? [];
+  const rule = by === undefined ? mergeRuleNames.find((each) => each === name) : { by };
+  if (rule !== undefined || name === "none") return [path, rule];
+  throw new InvalidArgumentError(
+    `It is PATH=RULE, such as /stock=sum. The rules are ${mergeRuleNames.join(", ")}, by:FIELD and none.`,
+  );
+}
+
+/** A bucket's rules are one setting, so those that the command does not name are sent again. */
+function changedRules(rules: MergeRules = {}, changes: readonly RuleChange[]): MergeRules {
+  const all = [...new Map([...Object.entries(rules), ...changes])];
+  return Object.fromEntries(all.filter((entry): entry is [string, MergeRule] => entry[1] !== undefined));
+}
+
+function changeOf({ conflicts, ttl, r, w, changes }: BucketOptions): BucketChange {
   const quorum = (text: string): number | string => (/^\d+$/.test(text) ? Number(text) : text);
   const seconds = ttl === undefined ? undefined : secondsOf(ttl);
   return {
     ...(conflicts !== undefined && { conflicts }),
+    ...(changes !== undefined && { changes }),
     ...(seconds !== undefined && { ttl: seconds === "none" ? null : Number(seconds) }),
     ...(r !== undefined && { r: quorum(r) as BucketConfig["r"] }),
     ...(w !== undefined && { w: quorum(w) as BucketConfig["w"] }),

@@ -1,12 +1,15 @@
-/** `put`, `get`, `delete`: one key. Values pass through unchanged on stdin and stdout; messages go to stderr. */
+/** `put`, `patch`, `get`, `delete`: one key. Values pass through unchanged on stdin and stdout; messages go to stderr. */
 import { isUtf8 } from "node:buffer";
+import { randomUUID } from "node:crypto";
+import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE, patchTypeFor, quoted } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
-import { envelopeOf, contextHeader, type Envelope, type KvorumApi, type QuorumOptions, type Stored } from "../api.js";
+import { envelopeOf, contextHeader } from "../api.js";
+import type { Envelope, KvorumApi, QuorumOptions, ReadOptions, Stored } from "../api.js";
 import { addClientCommand, addQuorumOptions, ofOneNode, type Cli, type ClientOptions } from "../cli.js";
-import { exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
+import { CliError, exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
 import type { HttpReply } from "../http-client.js";
 import { readAll } from "../io.js";
-import { formatBytes, plural, printableLines } from "../output.js";
+import { formatBytes, plural, printable, printableLines } from "../output.js";
 import { resolveCommand } from "../resolve-command.js";
 
 interface DataOptions extends ClientOptions {
@@ -21,7 +24,13 @@ interface DataOptions extends ClientOptions {
   readonly local?: boolean;
   readonly sibling?: string;
   readonly raw?: boolean;
+  readonly merge?: boolean;
+  readonly onlyContext?: boolean;
+  readonly type?: keyof typeof patchTypes;
+  readonly idempotencyKey?: string;
 }
+
+const patchTypes = { merge: MERGE_PATCH_TYPE, kvorum: KVORUM_PATCH_TYPE };
 
 export function addDataCommands(program: Command, cli: Cli): void {
   const put = addClientCommand(
@@ -46,15 +55,42 @@ export function addDataCommands(program: Command, cli: Cli): void {
     cli.client(options, (api) => putValue(cli, api, bucket, key, value, options)),
   );
 
+  const patch = addClientCommand(
+    program,
+    "patch",
+    "change a part of a JSON value, and print the new one; exits 4 when its siblings cannot be merged",
+  )
+    .argument("<bucket>")
+    .argument("<key>")
+    .argument("[patch]", "a JSON Merge Patch, or increment, add and remove by path; stdin when none is given")
+    .addOption(
+      new Option("--type <type>", "which of the two it is (default: what it looks like)").choices(
+        Object.keys(patchTypes),
+      ),
+    )
+    .option("--ttl <duration>", "hide the value after this time, such as 30m; none: keep it (default: as it is)")
+    .option("--idempotency-key <key>", "names this patch: with the same key it takes effect once");
+  addQuorumOptions(patch, ["r", "w"]).action(
+    (bucket: string, key: string, text: string | undefined, options: DataOptions) =>
+      cli.client(options, (api) => patchValue(cli, api, bucket, key, text, options)),
+  );
+
   const get = addClientCommand(program, "get", "read a value: its exact bytes; exits 4 when siblings stand there")
     .argument("<bucket>")
     .argument("<key>")
     .option("--local", "what this node alone holds: no quorum, no repair")
+    .option("--merge", "merge siblings three ways, without writing; exits 4 only when paths stay open")
     .addOption(
       new Option(
         "--sibling <version>",
         "the bytes of one sibling alone: its dot, or its number as get lists them now",
-      ).conflicts("json"),
+      ).conflicts(["json", "merge"]),
+    )
+    .addOption(
+      new Option("--only-context", "print the context for a write that follows, and no value").conflicts([
+        "json",
+        "sibling",
+      ]),
     )
     .option("--raw", "write the value's bytes also to a terminal, which may act on them");
   addQuorumOptions(get, ["r"]).action((bucket: string, key: string, options: DataOptions) =>
@@ -134,9 +170,7 @@ async function putValue(
   value: string | undefined,
   options: DataOptions,
 ): Promise<void> {
-  if (value === undefined && cli.io.stdin.isTTY === true)
-    cli.say("reading the value from the terminal; end it with Ctrl-D");
-  const body = value === undefined ? await readAll(cli.io.stdin) : Buffer.from(value);
+  const body = await givenOrRead(cli, value, "value");
   const { ifAbsent, blind = false } = options;
   const { context = blind || ifAbsent === true ? undefined : "current", ttl, contentType = typeOf(body) } = options;
   await told(
@@ -147,6 +181,37 @@ async function putValue(
   );
 }
 
+async function givenOrRead(cli: Cli, given: string | undefined, what: string): Promise<Buffer> {
+  if (given !== undefined) return Buffer.from(given);
+  if (cli.io.stdin.isTTY === true) cli.say(`reading the ${what} from the terminal; end it with Ctrl-D`);
+  return await readAll(cli.io.stdin);
+}
+
+async function patchValue(
+  cli: Cli,
+  api: KvorumApi,
+  bucket: string,
+  key: string,
+  text: string | undefined,
+  options: DataOptions,
+): Promise<void> {
+  const body = await givenOrRead(cli, text, "patch");
+  const contentType = options.type === undefined ? patchTypeFor(body.toString()) : patchTypes[options.type];
+  const { ttl, idempotencyKey = randomUUID() } = options;
+  if (!/^[\x20-\x7e]+$/.test(idempotencyKey)) throw usageError("--idempotency-key takes printable ASCII characters");
+  const named = { idempotencyKey, ...(options.idempotencyKey === undefined && { attempt: 1 }) };
+  try {
+    const { value } = await api.patch(bucket, key, body, { ...quorumOf(options), contentType, ttl, ...named });
+    await printValue(cli, value.at(-1) === 0x0a ? value : Buffer.concat([value, Buffer.from("\n")]), options);
+  } catch (error) {
+    if (!(error instanceof CliError) || error.problem["effect"] !== "unknown") throw error;
+    // Without its key, the same command would increment again.
+    const advice = `; run the command again with --idempotency-key ${quoted(idempotencyKey)}`;
+    const detail = error.problem.detail.replace(/(; run the command again)?$/, () => advice);
+    throw new CliError(error.exit, { ...error.problem, detail, idempotencyKey });
+  }
+}
+
 async function getValue(
   cli: Cli,
   api: KvorumApi,
@@ -154,13 +219,22 @@ async function getValue(
   key: string,
   options: DataOptions,
 ): Promise<ExitCode> {
-  const read = { ...quorumOf(options), local: options.local ?? false };
+  const read = { ...quorumOf(options), local: options.local ?? false, merge: options.merge ?? false };
+  if (options.onlyContext === true) return await getContext(cli, api, bucket, key, read);
   if (options.json === true) return await getEnvelope(cli, api, bucket, key, read);
   if (options.sibling !== undefined) return await getSibling(cli, api, { bucket, key }, options.sibling, options);
   const reply = await api.get(bucket, key, read);
   if (reply.status === 300) return await showSiblings(cli, envelopeOf(reply), options);
   await printValue(cli, reply.body, options);
   if (cli.io.stdout.isTTY === true) tellOfValue(cli, reply);
+  return exitCodes.done;
+}
+
+/** A key that was deleted has a context, too. */
+async function getContext(cli: Cli, api: KvorumApi, bucket: string, key: string, read: ReadOptions): Promise<ExitCode> {
+  const { context } = (await api.envelope(bucket, key, read)).envelope;
+  if (context === null) throw notFoundError(bucket, key);
+  await cli.print(`${context}\n`);
   return exitCodes.done;
 }
 
@@ -200,12 +274,13 @@ async function getEnvelope(
   api: KvorumApi,
   bucket: string,
   key: string,
-  read: QuorumOptions & { local: boolean },
+  read: ReadOptions,
 ): Promise<ExitCode> {
   const { envelope, reply } = await api.envelope(bucket, key, read);
   if (envelope.siblings.length > 0) {
     await cli.print(`${reply.body.toString("utf8")}\n`);
-    return envelope.siblings.length > 1 ? exitCodes.siblings : exitCodes.done;
+    const isOpen = envelope.paths === undefined ? envelope.siblings.length > 1 : envelope.paths.length > 0;
+    return isOpen ? exitCodes.siblings : exitCodes.done;
   }
   // A 404 answer contains either an empty envelope with a context, or a problem document. `--json` prints the same
   // document for both.
@@ -215,10 +290,17 @@ async function getEnvelope(
   return exitCodes.notFound;
 }
 
+const openWords = {
+  conflict: "conflict, several versions changed it",
+  unknown: "unknown, the versions differ and do not tell which changed it",
+};
+
 async function showSiblings(cli: Cli, envelope: Envelope, options: ClientOptions): Promise<ExitCode> {
-  const { siblings, context } = envelope;
+  const { siblings, context, paths = [] } = envelope;
   const { siblingTables } = await import("../sibling-view.js");
   await cli.print(siblingTables(siblings, cli.width, cli.colours));
+  for (const { path, kind } of paths)
+    cli.say(`${path === "" ? "the whole value" : printable(path)}: ${openWords[kind]}`);
   cli.say(
     `${plural(siblings.length, "sibling")}, whose writers had not seen each other's value. Choose one of these; later writes stay ` +
       `(--pick N, --value V or --merge):\n${resolveCommand(cli, envelope, "--pick 1", options)}\ncontext ${context ?? "none"}`,

@@ -6,11 +6,12 @@ import {
   fail,
   refusalOf,
   refusalTexts,
+  rightsFor,
   SLASH,
   type Authorizer,
+  type Needs,
   type Primitives,
   type Reply,
-  type Right,
 } from "@kvorum/core";
 
 /**
@@ -23,9 +24,9 @@ export function guardedApi(
 ): EmbeddedApi {
   if (token === undefined) return api;
   /** Calls `run`, or answers with a refusal. */
-  const guard = <T>(right: Right, bucket: string, reply: Reply<T>, run: () => void): void => {
+  const guard = <T>(needs: Needs, bucket: string, reply: Reply<T>, run: () => void): void => {
     const caller = access.identify({ token });
-    const refusal = caller === everyone ? undefined : refusalOf(caller, right, bucket);
+    const refusal = caller === everyone ? undefined : refusalOf(caller, needs, bucket);
     if (refusal === undefined) run();
     else reply(fail(refusal, refusalTexts[refusal]));
   };
@@ -39,7 +40,7 @@ export function guardedApi(
       guard("read", bucketOf(command.id), reply, () => api.get(request, command, reply));
     },
     put: (request, command, reply) => {
-      guard("write", bucketOf(command.id), reply, () => api.put(request, command, reply));
+      guard(rightsFor(command), bucketOf(command.id), reply, () => api.put(request, command, reply));
     },
     listKeys: (query, timeoutMs, reply) => {
       guard("list", query.bucket, reply, () => api.listKeys(query, timeoutMs, reply));
@@ -51,7 +52,7 @@ export function guardedApi(
       guard("configure", bucket, reply, () => api.setBucketConfig(bucket, change, reply));
     },
     deleteBucket: (bucket, reply) => {
-      guard("configure", bucket, reply, () => guard("write", bucket, reply, () => api.deleteBucket(bucket, reply)));
+      guard(["configure", "write"], bucket, reply, () => api.deleteBucket(bucket, reply));
     },
   };
 }

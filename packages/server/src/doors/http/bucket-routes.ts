@@ -1,5 +1,5 @@
 /** Buckets over HTTP: lists their names, reads and changes their settings, and deletes them. */
-import type { BucketChange, BucketConfig } from "@kvorum/core";
+import { mergeRulesProblem, type BucketChange, type BucketConfig } from "@kvorum/core";
 import { parseLifetime } from "@kvorum/core/checks";
 import { emptyPage } from "../conflicts/empty-bucket.js";
 import { readBody } from "./body.js";
@@ -71,7 +71,9 @@ function empty(exchange: Exchange, target: Target): void {
 }
 
 function changeOf(body: Uint8Array, n: number): BucketChange {
-  const { r, w, conflicts, ttl, n: wanted } = readDocument(bucketChange, body, EXAMPLE);
+  const { r, w, conflicts, ttl, merge, changes, n: wanted } = readDocument(bucketChange, body, EXAMPLE);
+  const problem = mergeRulesProblem(merge ?? {});
+  if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
   if (wanted !== undefined && wanted !== n) {
     throw new ProblemError(
       "n-fixed",
@@ -83,6 +85,8 @@ function changeOf(body: Uint8Array, n: number): BucketChange {
     ...(w !== undefined && { w: checkedQuorum("w", w, n) }),
     ...(conflicts !== undefined && { conflicts }),
     ...(ttl !== undefined && { ttl: (typeof ttl === "string" ? secondsOf(ttl) : ttl) || null }),
+    ...(merge !== undefined && { merge }),
+    ...(changes !== undefined && { changes }),
   };
 }
 

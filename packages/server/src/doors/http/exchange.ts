@@ -110,7 +110,8 @@ export class Exchange {
   }
 
   get #isForKey(): boolean {
-    return this.operation === "get" || this.operation === "put" || this.operation === "delete";
+    const { operation } = this;
+    return operation === "get" || operation === "put" || operation === "patch" || operation === "delete";
   }
 
   /** Whether the request is not answered yet. */

@@ -1,10 +1,14 @@
-/** One key over HTTP: GET, HEAD, PUT and DELETE on `/v1/kv/:bucket/:key` (Dynamo §4.3). */
+/** One key over HTTP: GET, HEAD, PUT, PATCH and DELETE on `/v1/kv/:bucket/:key` (Dynamo §4.3). */
 import type { OutgoingHttpHeaders } from "node:http";
-import { stampMs, type Got, type PutCommand, type PutDone, type Sibling } from "@kvorum/core";
+import { mergeText } from "@kvorum/client/internal";
+import { mergeVersions, patchTypes, stampMs } from "@kvorum/core";
+import type { Got, Merge, PutCommand, PutDone, Sibling } from "@kvorum/core";
+import { lastExpiry } from "@kvorum/core/checks";
 import { readBody } from "./body.js";
 import { ownKey } from "./credentials.js";
-import { ENVELOPE_TYPE, contextText, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
+import { ENVELOPE_TYPE, asBuffer, contextText, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
 import type { Exchange } from "./exchange.js";
+import { mergedEnvelope } from "./merge-document.js";
 import { keyNamesOf, quorumParametersOf } from "./parameters.js";
 import type { KeyNames, QuorumParameters, SiblingsAnswer } from "./parameters.js";
 import { PROBLEM_TYPE, ProblemError, problemDocument } from "./problem.js";
@@ -17,6 +21,8 @@ import {
   guessedType,
   ifAbsentOf,
   isContentType,
+  patchTypeOf,
+  refuseContext,
   refuseIfNoneMatch,
   refuseExpiry,
   writeHeadersOf,
@@ -28,6 +34,8 @@ const PATH = "/v1/kv/:bucket/:key";
 export const kvRoutes: readonly Route[] = [
   { method: "GET", path: PATH, needs: "read", operation: "get", handle: get },
   { method: "PUT", path: PATH, needs: "write", operation: "put", handle: put },
+  // A patch answers with the new value, so it needs the right to read it.
+  { method: "PATCH", path: PATH, needs: ["read", "write"], operation: "patch", handle: patch },
   { method: "DELETE", path: PATH, needs: "write", operation: "delete", handle: remove },
 ];
 
@@ -51,7 +59,7 @@ function get(exchange: Exchange, target: Target): void {
       });
       door.node.get(asked, { kind: "get", id, r, sloppy, local, hops: 0, explain }, reply);
     },
-    (got) => answerRead(exchange, names, got, asEnvelope ? "envelope" : siblings),
+    (got) => answerRead(exchange, names, got, siblings, asEnvelope),
   );
 }
 
@@ -64,6 +72,23 @@ function put(exchange: Exchange, target: Target): void {
   const expiry = expiryOf(headers);
   readBody(exchange, limits.valueBytesMax, (value) =>
     submit(exchange, write, { value, contentType: contentType ?? guessedType(value), ifAbsent, ...expiry }),
+  );
+}
+
+function patch(exchange: Exchange, target: Target): void {
+  const { headers } = exchange.request;
+  const write = writeOf(exchange, target);
+  refuseIfNoneMatch(headers);
+  refuseContext(headers);
+  const expiry = expiryOf(headers);
+  const contentType = patchTypeOf(headers);
+  if (contentType === undefined) {
+    const detail = `the Content-Type of a PATCH is ${patchTypes.join(" or ")}`;
+    const problem = { code: "unsupported-media-type", detail, effect: "none" } as const;
+    return exchange.fail(problem, { "Accept-Patch": patchTypes.join(", ") });
+  }
+  readBody(exchange, exchange.door.limits.valueBytesMax, (value) =>
+    submit(exchange, write, { value, contentType, ifAbsent: false, patch: { r: write.quorum.r }, ...expiry }),
   );
 }
 
@@ -99,14 +124,9 @@ function writeOf(exchange: Exchange, target: Target): Write {
 function submit(
   exchange: Exchange,
   { id, headers, quorum }: Write,
-  {
-    value,
-    contentType,
-    ifAbsent,
-    ttlSeconds,
-    expiresAtMs,
-  }: Pick<PutCommand, "value" | "contentType" | "ifAbsent" | "ttlSeconds" | "expiresAtMs">,
+  what: Pick<PutCommand, "value" | "contentType" | "ifAbsent" | "patch" | "ttlSeconds" | "expiresAtMs">,
 ): void {
+  const { value, contentType, ifAbsent, ttlSeconds, expiresAtMs } = what;
   const { node, metrics } = exchange.door;
   metrics.hotKeys.saw(id, true);
   const { context, idempotencyKey, attempt, writer } = headers;
@@ -120,6 +140,7 @@ function submit(
     ttlSeconds,
     expiresAtMs,
     context,
+    patch: what.patch,
     writer,
     w,
     sloppy,
@@ -140,9 +161,14 @@ function submit(
       });
       node.put(asked, operation === undefined ? write : { ...write, operation }, reply);
     },
-    (done) =>
-      done.trace === undefined ? exchange.send(204, writtenHeaders(done), undefined) : answerTrace(exchange, done),
+    (done) => answerWrite(exchange, done),
   );
+}
+
+function answerWrite(exchange: Exchange, done: PutDone): void {
+  if (done.trace !== undefined) return answerTrace(exchange, done);
+  if (done.value === undefined) return exchange.send(204, writtenHeaders(done), undefined);
+  answerValue(exchange, { value: done.value, contentType: "application/json" }, writtenHeaders(done));
 }
 
 /** Writes are answered with 204, which has no body. An explained write has a document, so its status is 200. */
@@ -151,37 +177,50 @@ function answerTrace(exchange: Exchange, done: PutDone): void {
   const headers = writtenHeaders(done);
   headers["Content-Type"] = "application/json";
   const document = { context: contextText(context) ?? null, quorum: { needed, received, fallbacks }, trace };
-  exchange.send(200, headers, Buffer.from(JSON.stringify(document)));
+  const value = done.value && asBuffer(done.value).toString();
+  exchange.send(200, headers, Buffer.from(JSON.stringify({ value, ...document })));
 }
 
-function answerRead(exchange: Exchange, names: KeyNames, got: Got, form: SiblingsAnswer | "envelope"): void {
-  const asEnvelope = form === "envelope";
+function answerRead(exchange: Exchange, names: KeyNames, got: Got, form: SiblingsAnswer, asEnvelope: boolean): void {
   const siblings = siblingsOf(exchange.door.primitives, got);
   const headers = causalHeaders(got);
   if (siblings.length === 0) return answerNothing(exchange, names, got, { headers, asEnvelope });
 
   exchange.door.metrics.observeSiblings(siblings.length);
   headers["Kvorum-Siblings"] = String(siblings.length);
-  const expiresAtMs = siblings.length === 1 ? siblings[0]?.expiresAtMs : undefined;
-  if (expiresAtMs !== undefined) headers["Kvorum-Expires"] = String(expiresAtMs);
-  if (siblings.length > 1 && form === "refuse") {
-    const detail = `${names.bucket}/${names.key} has ${siblings.length} versions, and one was asked for; resolve them, or ask with siblings=newest`;
+  const merge =
+    form === "merge" && (asEnvelope || siblings.length > 1) ? mergeOf(exchange, names, siblings) : undefined;
+  if (siblings.length === 1 || merge?.bytes !== undefined) {
+    const expires = lastExpiry(siblings.map(({ expiresAtMs }) => ({ expires: expiresAtMs })));
+    if (expires !== undefined) headers["Kvorum-Expires"] = String(expires);
+  }
+  if (!asEnvelope && siblings.length === 1) return answerValue(exchange, siblings[0] as Sibling, headers);
+  if (!asEnvelope && form === "refuse") {
+    const detail = `${names.bucket}/${names.key} has ${siblings.length} versions, and one was asked for; resolve them, or ask with siblings=merge or siblings=newest`;
     throw new ProblemError("siblings", detail);
   }
-  if (form === "newest" && siblings.length > 1) return answerValue(exchange, newestOf(siblings), headers);
-  if (asEnvelope || siblings.length > 1) {
-    headers["Content-Type"] = ENVELOPE_TYPE;
-    const body = Buffer.from(JSON.stringify(envelopeOf(names, got, siblings)));
-    return exchange.send(asEnvelope ? 200 : 300, headers, body);
-  }
-  answerValue(exchange, siblings[0] as Sibling, headers);
+  if (!asEnvelope && form === "newest") return answerValue(exchange, newestOf(siblings), headers);
+  if (!asEnvelope && merge?.bytes !== undefined)
+    return answerValue(exchange, { value: merge.bytes, contentType: merge.contentType }, headers);
+  headers["Content-Type"] = ENVELOPE_TYPE;
+  const envelope = envelopeOf(names, got, siblings);
+  const body = merge === undefined ? JSON.stringify(envelope) : mergedEnvelope(envelope, merge);
+  exchange.send(asEnvelope ? 200 : 300, headers, Buffer.from(body));
+}
+
+function mergeOf({ door }: Exchange, { bucket }: KeyNames, siblings: readonly Sibling[]): Merge {
+  return mergeVersions(siblings, door.node.bucketConfig(bucket).merge ?? {}, { text: door.primitives.text, mergeText });
 }
 
 function newestOf(siblings: readonly Sibling[]): Sibling {
   return siblings.reduce((newest, each) => (stampMs(each.stamp) > stampMs(newest.stamp) ? each : newest));
 }
 
-function answerValue(exchange: Exchange, { value, contentType }: Sibling, headers: OutgoingHttpHeaders): void {
+function answerValue(
+  exchange: Exchange,
+  { value, contentType }: Pick<Sibling, "value" | "contentType">,
+  headers: OutgoingHttpHeaders,
+): void {
   headers["Content-Type"] = isContentType(contentType) ? contentType : DEFAULT_CONTENT_TYPE;
   // Any client can store HTML. These headers prevent a browser from running it as a page of this node.
   headers["X-Content-Type-Options"] = "nosniff";
@@ -207,6 +246,7 @@ function answerNothing(
 function writtenHeaders(done: PutDone): OutgoingHttpHeaders {
   const headers = causalHeaders(done);
   headers["Kvorum-Siblings"] = String(done.siblings);
+  if (done.expiresAtMs !== undefined) headers["Kvorum-Expires"] = String(done.expiresAtMs);
   return headers;
 }
 

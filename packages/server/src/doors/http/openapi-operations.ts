@@ -1,4 +1,5 @@
 /** The operations of the API in the OpenAPI document. A test compares this list with the actual routes. */
+import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE } from "@kvorum/core";
 import { BACKUP_TYPE } from "./backup-routes.js";
 import { ENVELOPE_TYPE } from "./envelope.js";
 import * as parameters from "./openapi-parameters.js";
@@ -30,7 +31,7 @@ interface Response {
 }
 
 export interface OperationDescription {
-  readonly method: "get" | "head" | "post" | "put" | "delete";
+  readonly method: "get" | "head" | "post" | "put" | "patch" | "delete";
   readonly path: string;
   readonly operationId: string;
   readonly tags: readonly string[];
@@ -42,7 +43,7 @@ export interface OperationDescription {
 
 const KEY = "/v1/kv/{bucket}/{key}";
 const anyBytes = { "*/*": { schema: {} } };
-const keyInPath = [parameters.bucketInPath, parameters.keyInPath];
+const keyInPath = [parameters.bucketInPath, parameters.keyInPath, parameters.sentPath];
 const causal = { "Kvorum-Context": parameters.contextHeader, "Kvorum-Fallbacks": parameters.fallbacksHeader };
 const written = { ...causal, "Kvorum-Siblings": parameters.writtenSiblingsHeader };
 const found = {
@@ -87,6 +88,31 @@ export const operations: readonly OperationDescription[] = [
       "200": json("ExplainedWrite", "On w disks; the answer with explain=true"),
       "204": { description: "On w disks", headers: written },
       ...problems(...write, "exists", "too-large"),
+    },
+  },
+  {
+    method: "patch",
+    path: KEY,
+    operationId: "patchValue",
+    tags: ["keys"],
+    summary: "Change a part of a JSON value: the node reads it, merges its siblings, applies the patch and writes",
+    parameters: [...keyInPath, ...parameters.quorumParameters, ...parameters.patchHeaders, parameters.expires],
+    requestBody: {
+      description: "A JSON Merge Patch (RFC 7396), or changes of counters and sets. A missing key counts as {}",
+      required: true,
+      content: { [MERGE_PATCH_TYPE]: { schema: {} }, ...jsonContent("KvorumPatch", KVORUM_PATCH_TYPE) },
+    },
+    responses: {
+      "200": {
+        description: "On w disks: the new value, or for a retry the value now. With explain=true an ExplainedWrite",
+        headers: { ...written, "Kvorum-Expires": parameters.expiresHeader },
+        content: { "application/json": { schema: {} } },
+      },
+      ...problems(
+        ...read,
+        ...(["siblings", "unpatchable", "idempotency-mismatch", "unsupported-media-type"] as const),
+        ...(["too-large", "clock-skew", "storage-full"] as const),
+      ),
     },
   },
   {
@@ -363,7 +389,8 @@ function readOperation(method: "get" | "head"): OperationDescription {
     ],
     responses: {
       "200": {
-        description: "The key has one value: its bytes with its own Content-Type, or the envelope if asked for",
+        description:
+          "The key has one value, or its siblings were merged: the bytes with their Content-Type, or the envelope if asked for",
         headers: found,
         ...body({ ...jsonContent("Envelope", ENVELOPE_TYPE), ...anyBytes }),
       },

@@ -1,6 +1,7 @@
 /** The parameters and headers of the API in the OpenAPI document. */
 import { limits } from "@kvorum/core";
 import { LIFETIME } from "../../config/duration.js";
+import { siblingsAnswers } from "./parameters.js";
 
 export interface Parameter {
   readonly name: string;
@@ -32,6 +33,14 @@ export const keyInPath: Parameter = {
   required: true,
   description: `1-${limits.keyBytesMax} bytes of UTF-8, percent-encoded; a / inside a key is %2F`,
   schema: { ...text, minLength: 1, maxLength: limits.keyBytesMax },
+};
+
+export const sentPath: Parameter = {
+  name: "Kvorum-Path",
+  in: "header",
+  description:
+    "The path as the client has sent it. If a proxy has changed it, the answer is 400, and no other key is read or written",
+  schema: text,
 };
 
 export const fileInPath: Parameter = {
@@ -126,8 +135,8 @@ export const local = query(
 
 export const siblings = query(
   "siblings",
-  "What is answered if several versions stand: all with 300, only the newest with 200, or the problem `siblings` with 409",
-  { enum: ["all", "newest", "refuse"], default: "all" },
+  "What is answered if several versions stand: all with 300; their three-way merge with 200, or with 300 if paths stay open; only the newest with 200; or the problem `siblings` with 409",
+  { enum: siblingsAnswers, default: "all" },
 );
 
 export const prefix = query("prefix", "Only keys that start so", { ...text, maxLength: limits.keyBytesMax });
@@ -203,6 +212,11 @@ export const ttl: Parameter = {
   },
 };
 
+export const patchHeaders: readonly Parameter[] = [
+  ...writeHeaders.filter(({ name }) => name !== "Kvorum-Context"),
+  { ...ttl, description: "As for PUT. Without it the value keeps its expiry, and a new one gets the bucket's ttl" },
+];
+
 export const expires: Parameter = {
   name: "Kvorum-Expires",
   in: "header",
@@ -237,7 +251,8 @@ export const writtenSiblingsHeader: Header = {
 };
 
 export const expiresHeader: Header = {
-  description: "When the value expires, in milliseconds since the epoch; absent if it never expires, and with siblings",
+  description:
+    "When the value expires, in milliseconds since the epoch; absent if it never expires, and with siblings that were not merged",
   schema: { type: "integer", minimum: 1 },
 };
 

@@ -21,7 +21,7 @@ export interface QuorumParameters {
   readonly local: boolean;
   /** Return the path of the request through the cluster with the answer. */
   readonly explain: boolean;
-  /** What a read answers if there are several versions: all of them, only the newest, or a problem. */
+  /** What a read answers if there are several versions: all of them, their merge, only the newest, or a problem. */
   readonly siblings: SiblingsAnswer;
   readonly timeoutMs: number;
 }
@@ -29,7 +29,7 @@ export interface QuorumParameters {
 const PLACE_OF_BUCKET = 3;
 const WRITE_PARAMETERS = ["r", "w", "sloppy", "timeout", "explain"] as const;
 const READ_PARAMETERS = [...WRITE_PARAMETERS, "local", "siblings"] as const;
-export const siblingsAnswers = ["all", "newest", "refuse"] as const;
+export const siblingsAnswers = ["all", "merge", "newest", "refuse"] as const;
 export type SiblingsAnswer = (typeof siblingsAnswers)[number];
 
 export function bucketOf({ path }: Target): string {
@@ -54,7 +54,7 @@ export function checkedKey(key: string): string {
 }
 
 /**
- * Reads accept `w` and writes accept `r` without using them, so that a client can send both with every request. `local`
+ * Reads accept `w`, and PUT and DELETE accept `r`, without using them, so that a client can send both with every request. `local`
  * is only for reads.
  */
 export function quorumParametersOf(

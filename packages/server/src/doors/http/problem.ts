@@ -16,7 +16,7 @@ export type ProblemName =
   | "not-ready"
   | "not-supported"
   | "request-timeout"
-  | "siblings";
+  | "unsupported-media-type";
 
 interface ProblemKind {
   readonly status: number;
@@ -52,6 +52,8 @@ export const problemKinds: Readonly<Record<ProblemName, ProblemKind>> = {
   "not-ready": { status: 503, title: "The node does not take requests yet" },
   "not-supported": { status: 501, title: "This node can't do that" },
   siblings: { status: 409, title: "The key has several versions" },
+  unpatchable: { status: 422, title: "The patch does not fit the key's value" },
+  "unsupported-media-type": { status: 415, title: "The Content-Type is not that of a patch" },
   "request-timeout": { status: 408, title: "The request did not arrive in time" },
 };
 
@@ -84,9 +86,10 @@ const advice: Partial<Record<ProblemName, string>> = {
 };
 const SAME_WRITE = "with the same Idempotency-Key another attempt is the same write";
 
-function detailOf({ code, detail: said, effect }: Problem, isChange: boolean): string {
-  // A write reads what it replaces with the quorum of its bucket.
-  const detail = isChange ? said.replace(", or ask for fewer with r", "") : said;
+function detailOf({ code, detail: said, effect }: Problem, method: string | undefined): string {
+  const isChange = changesSomething(method);
+  // A PUT or a DELETE reads what it replaces with the quorum of its bucket.
+  const detail = isChange && method !== "PATCH" ? said.replace(", or ask for fewer with r", "") : said;
   const isUnsure = code === "quorum-not-met" && isChange && effect === "unknown";
   // These have no idempotency key, and say themselves what to do.
   if (said.startsWith("an administrative change")) return said;
@@ -100,14 +103,13 @@ function detailOf({ code, detail: said, effect }: Problem, isChange: boolean): s
  */
 export function problemDocument(problem: Problem, method: string | undefined): Record<string, unknown> {
   const { status, title } = problemKinds[problem.code];
-  const isChange = changesSomething(method);
   const document: Record<string, unknown> = {
     type: `urn:kvorum:${problem.code}`,
     title,
     status,
-    detail: detailOf(problem, isChange),
+    detail: detailOf(problem, method),
   };
-  if (isChange) document["effect"] = problem.effect;
+  if (changesSomething(method)) document["effect"] = problem.effect;
   if (problem.needed !== undefined) document["needed"] = problem.needed;
   if (problem.received !== undefined) document["received"] = problem.received;
   if (problem.members !== undefined) document["members"] = problem.members;

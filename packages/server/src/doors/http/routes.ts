@@ -4,7 +4,7 @@ import type { Exchange } from "./exchange.js";
 import type { Operation } from "../metrics/node-metrics.js";
 import type { Target } from "./target.js";
 
-export type Method = "GET" | "PUT" | "DELETE" | "POST";
+export type Method = "GET" | "PUT" | "PATCH" | "DELETE" | "POST";
 
 export interface Route {
   /** A route for GET also handles HEAD. */

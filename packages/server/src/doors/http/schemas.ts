@@ -2,7 +2,15 @@
  * Zod schemas of all JSON documents of the HTTP API. They check requests, and describe requests and answers in the
  * OpenAPI document.
  */
-import { faultKinds, limits, TTL_WORDS, tracedAnswers, tracedQuestions } from "@kvorum/core";
+import {
+  changesSettings,
+  faultKinds,
+  limits,
+  mergeRuleNames,
+  TTL_WORDS,
+  tracedAnswers,
+  tracedQuestions,
+} from "@kvorum/core";
 import type {
   BucketConfig,
   ChangeView,
@@ -43,6 +51,16 @@ const conflicts = z.enum(["siblings", "lww"]).meta({
 
 const ttl = z.int().min(1).max(limits.ttlSecondsMax);
 
+const mergeRule = z.union(
+  [z.enum(mergeRuleNames), z.strictObject({ by: z.string().min(1) })],
+  `expected one of ${mergeRuleNames.join(", ")}, or {"by":"FIELD"} for a list`,
+);
+
+const merge = z.record(z.string(), mergeRule).meta({
+  description:
+    "What decides if several versions changed a path, or by which field a list's elements are matched. Paths are JSON Pointers; * stands for every element or member",
+});
+
 export const bucketConfig = z.strictObject({
   n: count.meta({ description: "Replicas of a key: the cluster's, fixed when it was founded" }),
   r: quorumArg,
@@ -51,6 +69,11 @@ export const bucketConfig = z.strictObject({
   ttl: ttl
     .optional()
     .meta({ description: "Seconds after which a value expires, unless its PUT says otherwise; left out: never" }),
+  merge: merge.optional(),
+  changes: z
+    .enum(changesSettings)
+    .optional()
+    .meta({ description: `What a version keeps of the values that it replaced; left out: ${changesSettings[0]}` }),
 }) satisfies z.ZodType<BucketConfig>;
 
 export const bucketChange = bucketConfig
@@ -59,11 +82,12 @@ export const bucketChange = bucketConfig
       [z.int().min(0).max(limits.ttlSecondsMax), z.string().regex(LIFETIME), z.null()],
       `expected ${TTL_WORDS}, or a duration such as "30m"`,
     ),
+    merge: merge.nullable(),
   })
   .partial()
   .meta({
     description:
-      'What is left out stays. n may only be what it is; with a ttl of 0, null or "none", values do not expire by default',
+      'What is left out stays. n may only be what it is; with a ttl of 0, null or "none", values do not expire by default. merge replaces all rules, and null removes them',
   });
 
 export const emptyOrder = z.strictObject({ cursor: cursor.optional() });
@@ -117,6 +141,17 @@ const trace = z.object({
   }),
 }) satisfies z.ZodType<Trace>;
 
+const held = z.object({ value: z.unknown().optional().meta({ description: "Left out if nothing stands there" }) });
+
+const openPath = z.object({
+  path: z.string().meta({ description: "Such as /lines/sku=pen/qty; empty for the whole value" }),
+  kind: z.enum(["conflict", "unknown"]).meta({
+    description: "conflict: several versions changed it. unknown: they differ, and it is not known which changed it",
+  }),
+  ancestor: held.optional().meta({ description: "What the writers had read there; left out if it is not known" }),
+  candidates: z.array(held.extend({ siblings: z.array(count).meta({ description: "Their indexes, from 0" }) })),
+});
+
 export const envelope = z.object({
   bucket: name,
   key: z.string(),
@@ -150,14 +185,37 @@ export const envelope = z.object({
             description: "Who wrote, as the writer said: a program's or a person's name",
           }),
       }),
+      changed: z
+        .array(z.string())
+        .optional()
+        .meta({ description: "With siblings=merge: the paths that this version is known to have changed" }),
     }),
   ),
+  merged: z.unknown().optional().meta({
+    description: "With siblings=merge: the merged value without its open paths; null if the whole value is open",
+  }),
+  paths: z.array(openPath).optional().meta({ description: "With siblings=merge: what the merge could not decide" }),
+  ancestor: held.optional().meta({ description: "With siblings=merge: what all writers had read, if it is known" }),
   quorum,
   trace: trace.optional(),
 }) satisfies z.ZodType<EnvelopeDocument>;
 
-/** The answer to an explained PUT or DELETE. */
-export const explainedWrite = z.object({ context: z.string().nullable(), quorum, trace });
+/** The answer to an explained PUT, PATCH or DELETE. */
+export const explainedWrite = z.object({
+  value: z.string().optional().meta({ description: "After a PATCH: the new value" }),
+  context: z.string().nullable(),
+  quorum,
+  trace,
+});
+
+const elements = z.record(z.string(), z.array(z.unknown()));
+
+/** Only for the OpenAPI document: the node reads patches itself, so that numbers keep their digits. */
+const kvorumPatch = z.strictObject({
+  increment: z.record(z.string(), z.number()).optional().meta({ description: "By path; each needs the rule sum" }),
+  add: elements.optional().meta({ description: "By path, the elements to add; each path needs the rule set" }),
+  remove: elements.optional().meta({ description: "By path, the elements to remove; each path needs the rule set" }),
+});
 
 export const cluster = z.object({
   cluster: z.string().meta({ description: "The cluster's id: 16 hex digits" }),
@@ -374,6 +432,7 @@ export const documents = {
   Explanation: explanation,
   Health: health,
   KeyPage: keyPage,
+  KvorumPatch: kvorumPatch,
   Digests: digests,
   Place: place,
   Problem: problem,

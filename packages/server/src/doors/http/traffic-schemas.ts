@@ -40,7 +40,7 @@ export const memberSlowRequests = z.array(
   z.object({
     id: z.string(),
     at: timestamp,
-    operation: z.enum(["get", "put", "delete"]),
+    operation: z.enum(["get", "put", "patch", "delete"]),
     bucket: z.string(),
     key: z.string(),
     door: z.string().meta({ description: "How it came: http, client, embedded, member" }),

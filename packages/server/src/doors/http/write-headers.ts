@@ -1,7 +1,8 @@
-/** Reads the headers of a PUT or DELETE: the context, the idempotency key, conditions, and the expiry. */
+/** Reads the headers of a PUT, PATCH or DELETE: the context, the idempotency key, conditions, and the expiry. */
 import { isUtf8 } from "node:buffer";
 import type { IncomingHttpHeaders } from "node:http";
-import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, writerProblem, type PutCommand } from "@kvorum/core";
+import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, patchTypes, writerProblem } from "@kvorum/core";
+import type { PatchType, PutCommand } from "@kvorum/core";
 import { parseLifetime } from "@kvorum/core/checks";
 import type { DoorLimits } from "./exchange.js";
 import { ProblemError } from "./problem.js";
@@ -62,6 +63,18 @@ export function contentTypeOf(headers: IncomingHttpHeaders, limits: DoorLimits):
   throw new ProblemError("bad-parameter", detail);
 }
 
+/** Undefined if the Content-Type is not that of a patch. Its parameters are ignored: JSON is UTF-8. */
+export function patchTypeOf(headers: IncomingHttpHeaders): PatchType | undefined {
+  const named = headers["content-type"]?.split(";")[0]?.trim().toLowerCase();
+  return patchTypes.find((type) => type === named);
+}
+
+/** Refuses a context on a PATCH, whose client might take it for a condition. */
+export function refuseContext(headers: IncomingHttpHeaders): void {
+  if (headers["kvorum-context"] === undefined || headers["kvorum-context"] === "current") return;
+  throw new ProblemError("bad-parameter", "a PATCH changes the value that stands now, and takes no Kvorum-Context");
+}
+
 /** For a value whose writer gave no type: JSON objects and lists, text, or bytes. */
 export function guessedType(value: Uint8Array): string {
   if (!isUtf8(value)) return DEFAULT_CONTENT_TYPE;
@@ -116,10 +129,10 @@ export function ifAbsentOf(headers: IncomingHttpHeaders): boolean {
   throw new ProblemError("bad-parameter", "of If-None-Match only * is taken: there are no entity tags here");
 }
 
-/** Refuses this condition on a DELETE, which cannot observe it. */
+/** Refuses this condition on a DELETE or a PATCH, which cannot observe it. */
 export function refuseIfNoneMatch(headers: IncomingHttpHeaders): void {
   if (headers["if-none-match"] === undefined) return;
-  throw new ProblemError("bad-parameter", "If-None-Match is for PUT; a DELETE removes what its Kvorum-Context covers");
+  throw new ProblemError("bad-parameter", "If-None-Match is for PUT: only that creates a key on this condition");
 }
 
 function contextOf(text: string | readonly string[] | undefined, limits: DoorLimits): Uint8Array {

@@ -12,6 +12,7 @@ import { version } from "../../version.js";
 export type Operation =
   | "get"
   | "put"
+  | "patch"
   | "delete"
   | "list"
   | "explain"

@@ -7,6 +7,7 @@ import type { EmbeddedApi } from "@kvorum/client/internal";
 import {
   peekLive,
   Reader,
+  writeKindOf,
   type Clock,
   type Envelope,
   type Failure,
@@ -72,7 +73,7 @@ export class RequestMeter {
       },
       put: (request, command, reply) => {
         this.metrics.hotKeys.saw(command.id, true);
-        api.put(request, command, counted(command.value === undefined ? "delete" : "put", reply));
+        api.put(request, command, counted(writeKindOf(command), reply));
       },
       listKeys: (query, timeoutMs, reply) => api.listKeys(query, timeoutMs, counted("list", reply)),
       listConflicts: (query, timeoutMs, reply) => api.listConflicts(query, timeoutMs, counted("conflicts", reply)),
@@ -99,7 +100,7 @@ function operationOf(request: Message): Operation | undefined {
     case "get":
       return "get";
     case "put":
-      return request.value === undefined ? "delete" : "put";
+      return writeKindOf(request);
     case "client-puts":
       return "put";
     case "client-list":

@@ -49,7 +49,7 @@ export interface TrafficReport extends SampleColumns {
 }
 
 const reads: readonly Operation[] = ["get"];
-const writes: readonly Operation[] = ["put", "delete"];
+const writes: readonly Operation[] = ["put", "patch", "delete"];
 const BLANK = Object.fromEntries(sampleFields.map((field) => [field, null])) as Sample;
 
 export class TrafficSamples {

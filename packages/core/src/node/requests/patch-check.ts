@@ -1,0 +1,28 @@
+/** Reads the patch of a command, and refuses one that its bucket could not merge rightly. */
+import { isUtf8 } from "../../base/bytes.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
+import type { Primitives } from "../../base/primitives.js";
+import { KVORUM_PATCH_TYPE, parsePatch, patchRulesProblem, patchTypes, type Patch } from "../../merging/patch.js";
+import type { PutCommand } from "../../wire/messages.js";
+import type { BucketConfig } from "../api/api.js";
+
+export function checkedPatch({ text }: Primitives, command: PutCommand, bucket: BucketConfig): Outcome<Patch> {
+  const type = patchTypes.find((each) => each === command.contentType);
+  if (type === undefined || command.value === undefined || command.ifAbsent || command.touch !== undefined)
+    return fail("bad-parameter", `a patch is ${patchTypes.join(" or ")}, without a condition`);
+  if (!isUtf8(text, command.value)) return fail("bad-parameter", "the patch is not UTF-8");
+  const parsed = parsePatch(type, text.decode(command.value, 0, command.value.length));
+  if (!parsed.ok) return fail("bad-parameter", parsed.reason);
+  const problem =
+    (type === KVORUM_PATCH_TYPE ? bucketProblem(bucket) : undefined) ??
+    patchRulesProblem(parsed.patch, bucket.merge ?? {});
+  return problem === undefined ? ok(parsed.patch) : fail("bad-parameter", problem);
+}
+
+function bucketProblem({ conflicts, changes }: BucketConfig): string | undefined {
+  if (conflicts === "lww")
+    return 'this bucket keeps only the newest of concurrent writes, so counters and sets would lose changes: give it the setting {"conflicts":"siblings"}';
+  if (changes === "off")
+    return 'the versions of this bucket do not record their changes, so counters and sets cannot be merged: give it the setting {"changes":"paths"}';
+  return undefined;
+}

@@ -1,0 +1,197 @@
+/**
+ * Runs PATCHes at an owner of their key (decision 64). Patches of one key take turns in rounds: those that wait share
+ * one read from a quorum and one write, and each becomes a version of its own (patch-round.ts).
+ */
+import { equalBytes } from "../../base/bytes.js";
+import { fail, ok, type Effect, type Failure, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
+import type { Patch } from "../../merging/patch.js";
+import { areReceiptsMany } from "../../merging/receipts.js";
+import type { Message, PutDone } from "../../wire/messages.js";
+import type { Reply } from "../api/api.js";
+import type { Request } from "../api/request.js";
+import type { Parsed } from "../replica/states.js";
+import type { Deadline } from "../rpc/deadlines.js";
+import type { Gathered } from "../rpc/peers.js";
+import type { PatchParts } from "./collaborators.js";
+import { recallFromOwners } from "./first-attempt.js";
+import { checkedPatch } from "./patch-check.js";
+import { PatchRound, type Patched } from "./patch-round.js";
+import { PutDriver, type WriteResult } from "./put-driver.js";
+import type { WriteOrder, Writes } from "./writes.js";
+
+interface Waiting {
+  readonly order: WriteOrder;
+  readonly patch: Patch;
+  readonly reply: Reply<PutDone>;
+  deadline: Deadline | undefined;
+  /** Set when a round has applied or refused the patch. */
+  result: Outcome<Patched> | undefined;
+  isAnswered: boolean;
+}
+
+export class Patches {
+  /** By the hash of each key that has a round running: the patches that wait for a later one. */
+  readonly #lines = new Map<bigint, Waiting[]>();
+  /** On the monotonic clock. An owner that is silent, but not yet taken for down, must not delay every round. */
+  #asksAllFromMs = 0;
+
+  constructor(
+    readonly node: PatchParts,
+    readonly writes: Writes,
+  ) {}
+
+  start(order: WriteOrder, reply: Reply<PutDone>): void {
+    const { key } = order.request;
+    const patch = checkedPatch(this.node.primitives, order.command, this.node.buckets.configOf(key.id));
+    if (!patch.ok) return reply(patch);
+    const waiting: Waiting = {
+      order,
+      patch: patch.value,
+      reply,
+      deadline: undefined,
+      result: undefined,
+      isAnswered: false,
+    };
+    this.#watchDeadline(waiting);
+    const line = this.#lines.get(key.hash);
+    if (line !== undefined) return void line.push(waiting);
+    this.#next(key.hash, [waiting]);
+  }
+
+  #next(hash: bigint, waiting: readonly Waiting[]): void {
+    const line = waiting.filter(({ isAnswered }) => !isAnswered);
+    const [first] = line;
+    if (first === undefined) return void this.#lines.delete(hash);
+    const end = line.findIndex((each, at) => at === limits.patchesSharedMax || (at > 0 && !mayShare(first, each)));
+    const round = line.splice(0, end < 0 ? line.length : end);
+    this.#lines.set(hash, line);
+    const next = (): void => this.#next(hash, [...round, ...line]);
+    // A round can fail at once, and a long line of such rounds would overflow the stack.
+    let isAtOnce = true;
+    this.#run(round, () => (isAtOnce ? void this.node.clock.after(0, next) : next()));
+    isAtOnce = false;
+  }
+
+  /** Patches that the round has left out remain unanswered. */
+  #run(round: readonly Waiting[], done: () => void): void {
+    // The request with the most time left reads and writes for all, and those steps observe its deadline.
+    const lead = round.reduce((a, b) => (b.order.request.deadlineAtMs > a.order.request.deadlineAtMs ? b : a));
+    lead.deadline?.cancel();
+    const { request, command, plan } = lead.order;
+    const r = command.patch?.r ?? this.node.buckets.configOf(request.key.id).r;
+    const end = (outcome: Outcome<WriteResult<unknown>>): void => {
+      const hasBegun = round.some(({ result }) => result !== undefined);
+      for (const each of round) {
+        if (each.result !== undefined || !hasBegun) answer(each, outcomeFor(each, outcome));
+      }
+      if (!lead.isAnswered) this.#watchDeadline(lead);
+      done();
+    };
+    this.writes.read({ request, r, sloppy: command.sloppy }, (read) => {
+      if (!read.ok) return end(read);
+      const { merged } = read.value;
+      const found = merged === undefined ? [] : [this.node.states.parse(merged.body)];
+      this.#askOwners(request, round, found, (ofAll) => {
+        const order = { request, w: plan.w, sloppy: command.sloppy, notHeld: () => {} };
+        new PutDriver(this.node.putting, order, end).start((held) => {
+          const applying = new PatchRound(this.node, this.writes, request.key, held, found, ofAll);
+          for (const each of round) {
+            if (!each.isAnswered && !applying.isFull) each.result = applying.apply(each.order, each.patch);
+          }
+          return applying.decision();
+        });
+      });
+    });
+  }
+
+  #watchDeadline(waiting: Waiting): void {
+    waiting.deadline = this.node.deadlines.at(waiting.order.request.deadlineAtMs, () =>
+      answer(waiting, tooLate(waiting)),
+    );
+  }
+
+  /**
+   * Asks the owners for the first attempts of possible retries and, if the key has many receipts, for their states.
+   * `ofAll` has the state of every owner, or none.
+   */
+  #askOwners(
+    request: Request,
+    round: readonly Waiting[],
+    found: readonly Parsed[],
+    done: (ofAll: readonly Parsed[]) => void,
+  ): void {
+    const { clock, membership, peers, replica } = this.node;
+    const { key, placement } = request;
+    const alive = placement.all.filter((owner) => membership.seemsAlive(owner));
+    let ofAll: readonly Parsed[] = [];
+    let open = 1;
+    const answered = (): void => (--open === 0 ? done(ofAll) : undefined);
+    for (const { operation } of round.map(({ order }) => order.command)) {
+      if (operation?.maybeRetry !== true) continue;
+      open++;
+      recallFromOwners(this.node, request, operation.id, answered, alive);
+    }
+    const nowMs = clock.monotonicMs();
+    const hasMany = found.some(({ state }) => state.siblings.some(({ changes }) => areReceiptsMany(changes)));
+    if (hasMany && alive.length === placement.all.length && nowMs >= this.#asksAllFromMs) {
+      open++;
+      const own = (reply: (message: Message) => void): void =>
+        replica.read(key, (held) =>
+          reply({ kind: "fetched", status: held.kind, body: held.kind === "state" ? held.record.body : undefined }),
+        );
+      const untilMs = nowMs + (request.deadlineAtMs - nowMs) / 4;
+      peers.gather(alive, { kind: "peek", id: key.id }, untilMs, own, (replies) => {
+        ofAll = this.#statesIn(replies);
+        if (ofAll.length === 0) this.#asksAllFromMs = clock.monotonicMs() + limits.receiptsPauseMs;
+        answered();
+      });
+    }
+    answered();
+  }
+
+  #statesIn(replies: Gathered): readonly Parsed[] {
+    const found = [...replies.values()].map((reply) =>
+      reply.kind === "fetched" && reply.status === "state"
+        ? reply.body && this.node.states.receive(reply.body)
+        : undefined,
+    );
+    return found.every((each) => each !== undefined) ? found : [];
+  }
+}
+
+/** A trace tells of one request's calls, so an explained patch has a round of its own. */
+function mayShare({ order: a }: Waiting, { order: b }: Waiting): boolean {
+  const isSameQuorum =
+    a.command.patch?.r === b.command.patch?.r && a.plan.w === b.plan.w && a.command.sloppy === b.command.sloppy;
+  return isSameQuorum && !a.request.isExplained && !b.request.isExplained && equalBytes(a.command.id, b.command.id);
+}
+
+function answer(waiting: Waiting, outcome: Outcome<PutDone>): void {
+  if (waiting.isAnswered) return;
+  waiting.isAnswered = true;
+  waiting.deadline?.cancel();
+  waiting.reply(outcome);
+}
+
+function outcomeFor(waiting: Waiting, written: Outcome<WriteResult<unknown>>): Outcome<PutDone> {
+  const { result } = waiting;
+  if (result?.ok === false) return result;
+  if (!written.ok) return failedWith(waiting, written.failure);
+  const { needed, received, fallbacks } = written.value;
+  return ok({ kind: "put-done", ...(result as { value: Patched }).value, needed, received, fallbacks });
+}
+
+function tooLate(waiting: Waiting): Outcome<never> {
+  const detail = "the replicas did not confirm this patch, or those before it, in time; try again";
+  return failedWith(
+    waiting,
+    fail("quorum-not-met", detail, "none", { needed: waiting.order.copies, received: 0 }).failure,
+  );
+}
+
+/** A retry that was not applied here may have taken effect with its first attempt. */
+function failedWith({ order, result }: Waiting, failure: Failure): Outcome<never> {
+  const effect: Effect = result?.ok === true || order.command.operation?.maybeRetry === true ? "unknown" : "none";
+  return { ok: false, failure: { ...failure, effect } };
+}
