@@ -17,6 +17,7 @@ import { testPrimitives } from "../primitives.js";
 import {
   EXPIRY_MAX,
   Replica,
+  touching,
   bytes,
   canon,
   decoded,
@@ -88,6 +89,17 @@ describe("the encoding of a state", () => {
     a.put({ value: "tea", expiresAtMs: 1_800_000_060_000 });
     expect(written).toHaveLength(18);
     expect(canon(a.state).slice(0, 18)).toBe(written);
+  });
+
+  it("ends as that page says for a touch with a change record", () => {
+    const page = readFileSync(new URL("../../../../docs/formats/key-state.md", import.meta.url), "utf8");
+    const block = [...page.matchAll(/```hex\n([^`]*)```/g)][2]?.[1] ?? "";
+    const a = new Replica(0x2a);
+    a.put({ value: "tea", stampedAt: stampAt(1_800_000_000_000) });
+    a.put({ value: "tea", context: a.read(), touch: touching(a.state), changes: Uint8Array.of(0xaa, 0xbb) });
+    const written = block.replaceAll(/\|.*$/gm, "").replaceAll(/\s/g, "");
+    expect(canon(a.state)).toMatch(new RegExp(`^030100.*${written}$`));
+    expect(decoded(encoded(a.state))).toEqual(a.state);
   });
 
   it("adds a writer's name and its length, and nothing where there is none", () => {

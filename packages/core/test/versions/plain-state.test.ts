@@ -9,10 +9,22 @@ import { isEarlierOfClient } from "../../src/versions/operation.js";
 import { encodePast } from "../../src/versions/past-operation.js";
 import { operationsGone } from "../../src/versions/retries.js";
 import { PlainState } from "../../src/versions/plain/plain-state.js";
+import { VersionVector } from "../../src/versions/version-vector.js";
 import { lifetimeAfterMerge, stampFloor, write } from "../../src/versions/write.js";
 import { count } from "../counts.js";
 import { testPrimitives } from "../primitives.js";
-import { bytes, canon, decoded, encoded, play, Replica, stepsArbitrary, type Step } from "./support.js";
+import {
+  bytes,
+  canon,
+  decoded,
+  dotAt,
+  encoded,
+  play,
+  Replica,
+  stepsArbitrary,
+  touching,
+  type Step,
+} from "./support.js";
 
 const runs = { numRuns: count(60, 20_000) };
 const modes: ConflictMode[] = ["siblings", "lww"];
@@ -51,7 +63,11 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
       const replica = replicas[at] as Replica;
       const operation = { id: new Uint8Array(16).fill(100 + i), check: BigInt(i) };
       const kind = i % 5 === 3 ? { deleted: true } : i % 5 === 4 ? { expiresAtMs: 5_000 + i } : {};
-      replica.put({ context: replica.read(), ...kind, ...(i % 4 > 0 && { operation }) });
+      const more =
+        i % 5 === 3
+          ? {}
+          : { changes: i % 2 ? bytes("record") : undefined, touch: i % 3 ? undefined : touching(replica.state) };
+      replica.put({ context: replica.read(), ...kind, ...more, ...(i % 4 > 0 && { operation }) });
       states.push(replica.state);
       if (i % 3 > 0) (replicas[(at + 1) % 3] as Replica).receive(replica.state);
     }
@@ -95,17 +111,18 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
         fc.boolean(),
         fc.boolean(),
         fc.constantFrom("stays", "expires", "deleted"),
-        (history, isNamed, isLate, kind) => {
+        fc.nat(3),
+        (history, isNamed, isLate, kind, extended) => {
           const { replicas, states } = played(history);
           // With last-write-wins, an older context gives the same.
           const writes = replicas.flatMap((replica) => {
-            const older = mode === "lww" ? states.map(contextOf) : [];
-            return [replica.read(), ...older].map((context) => ({ replica, context }));
+            const older = mode === "lww" ? states : [];
+            return [replica.state, ...older].map((read) => ({ replica, read, context: contextOf(read) }));
           });
-          for (const { replica, context } of writes) {
+          for (const { replica, read, context } of writes) {
             const held = mode === "lww" ? toReplace(replica.state) : plain(replica.state);
             if (held === undefined && replica.state !== EMPTY_STATE) continue;
-            if (held !== undefined && context === replica.read()) expect(held.hasVector(context.vector)).toBe(true);
+            if (held !== undefined && read === replica.state) expect(held.hasVector(context.vector)).toBe(true);
             const isSeen = (held ?? new PlainState()).hasSeen(context.vector);
             expect(isSeen).toBe(replica.state.vector.dominates(context.vector));
             if (!isSeen) continue;
@@ -118,6 +135,8 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
               stamp,
               contentType: "text/plain",
               value: bytes(deleted ? "" : "new"),
+              changes: !deleted && extended & 1 ? bytes("record") : undefined,
+              touch: !deleted && extended & 2 ? touching(read) : undefined,
             };
             const operation = isNamed ? { id: new Uint8Array(16).fill(9), check: 9n } : undefined;
             const writer = isLate === isNamed ? "shop" : undefined;
@@ -173,7 +192,8 @@ it("recognises an earlier write of the same client", () => {
   );
 });
 
-it.each([{}, { expiresAtMs: 5_000 }, { deleted: true }])(
+const touch = { repeats: VersionVector.of(dotAt(1, 1)), stamp: 5 as Stamp };
+it.each([{}, { expiresAtMs: 5_000 }, { deleted: true }, { changes: bytes("r") }, { touch, expiresAtMs: 5_000 }])(
   "refuses changed bytes that the decoder of states refuses: %o",
   (kind) => {
     const replica = new Replica(1);

@@ -6,14 +6,16 @@ import type { Dot, Lifetime } from "../../src/versions/actor.js";
 import { formatDot } from "../../src/versions/actor.js";
 import type { CausalContext } from "../../src/versions/context.js";
 import { EMPTY_CONTEXT, contextOf } from "../../src/versions/context.js";
-import { EMPTY_STATE } from "../../src/versions/key-state.js";
+import { EMPTY_STATE, valued } from "../../src/versions/key-state.js";
 import type { ConflictMode, KeyState } from "../../src/versions/key-state.js";
 import { merge, normalize } from "../../src/versions/merge.js";
 import type { Operation } from "../../src/versions/operation.js";
 import { OperationMemory } from "../../src/versions/operation-memory.js";
 import { encodePast } from "../../src/versions/past-operation.js";
 import { findOperation, operationsGone, operationsOf, type KnownOperation } from "../../src/versions/retries.js";
+import type { Extension } from "../../src/versions/sibling.js";
 import { decodeState, encodeState } from "../../src/versions/state-codec.js";
+import { parseTouch, touchOf } from "../../src/versions/touch.js";
 import { lifetimeAfterMerge, stampFloor, write } from "../../src/versions/write.js";
 import type { WriteResult } from "../../src/versions/write.js";
 import { testPrimitives } from "../primitives.js";
@@ -42,9 +44,14 @@ export function decoded(source: Uint8Array): KeyState {
 /** A state as text; equal states give equal texts. */
 export const canon = (state: KeyState): string => Buffer.from(encoded(state)).toString("hex");
 
+/** What makes a write a touch of this state; undefined if it has no value. */
+export function touching(state: KeyState): Extension["touch"] {
+  return valued(state).length === 0 ? undefined : parseTouch(touchOf(valued(state)));
+}
+
 export const dotsOf = (state: KeyState): string[] => state.siblings.map((sibling) => formatDot(sibling.dot)).sort();
 
-export interface PutOptions {
+export interface PutOptions extends Extension {
   readonly context?: CausalContext;
   readonly value?: string;
   readonly deleted?: boolean;
@@ -92,6 +99,8 @@ export class Replica {
       deleted: options.deleted ?? false,
       contentType: options.contentType ?? "text/plain",
       value: bytes(options.value ?? `${this.instance}-${now}`),
+      changes: options.changes,
+      touch: options.touch,
       origin: {
         ...{ node: `n${this.instance}`, fallback: options.isFallback ?? false, context: !context.vector.isEmpty },
         ...(options.writer !== undefined && { writer: options.writer }),

@@ -9,6 +9,7 @@ import { repair } from "./repair.js";
 import { rings } from "./rings.js";
 import type { Scenario } from "./scenario.js";
 import { settings } from "./settings.js";
+import { touches } from "./touches.js";
 
 export const scenarios: readonly Scenario[] = [
   ...acknowledgements,
@@ -20,4 +21,5 @@ export const scenarios: readonly Scenario[] = [
   ...repair,
   ...rings,
   ...settings,
+  ...touches,
 ];

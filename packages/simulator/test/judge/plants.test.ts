@@ -23,6 +23,8 @@ const directedOnly: readonly InjectedBug[] = [
   "old-copy-believed",
   "unproven-time-believed",
   "removed-owners-forgotten",
+  "touch-is-a-write",
+  "expired-winner-forgotten",
 ];
 const others = (Object.keys(injectedBugs) as InjectedBug[]).filter(
   (plant) => ![...common, ...directedOnly].includes(plant),

@@ -82,7 +82,11 @@ export class Writes {
     const order = forgets ? { ...asked, command: { ...asked.command, operation: undefined } } : asked;
     switch (order.plan.path) {
       case "fast":
-        return this.#write(order, undefined, reply);
+        if (order.command.touch === undefined) return this.#write(order, undefined, reply);
+        // If this node has nothing of a touched key, the key may be deleted, and its tombstone reaped already.
+        return this.node.replica.read(order.request.key, (held) =>
+          recordOf(held) === undefined ? this.#readFirst(order, reply) : this.#write(order, undefined, reply),
+        );
       case "quorum":
         return this.#readFirst(order, reply);
       default:
@@ -118,7 +122,7 @@ export class Writes {
 
   /**
    * Continues after a quorum read. A retry looks for its first attempt, a write with If-None-Match for an existing
-   * value, and a delete for the versions to remove.
+   * value, a delete for the versions to remove, and a touch for any trace of the key.
    */
   #writeAfterRead(order: WriteOrder, read: ReadResult, reply: Reply<PutDone>): void {
     const seen = read.merged;
@@ -133,7 +137,8 @@ export class Writes {
     if (order.command.ifAbsent && isLive) {
       return reply(fail("exists", "the key has a value already"));
     }
-    if (isBlindDelete(order.command) && !isLive) {
+    const touchesNothing = order.command.touch !== undefined && seen === undefined && read.fallbacks === 0;
+    if (touchesNothing || (isBlindDelete(order.command) && !isLive)) {
       return reply(ok(doneOf(this.#written(order, contextOf(state), 0), read)));
     }
     if (!order.plan.replacesFound) return this.#write(order, undefined, reply);
