@@ -1,5 +1,6 @@
 /** The pure core of Kvorum: the six steps of Dynamo as six rooms, the ports around them, and the node that introduces them. */
 export { CERTIFICATE_TOPIC, CERTIFICATE_WARNING_MS, type CertificateReport } from "./replication/certificate-risk.js";
+export { verdictLevels, type Verdict } from "./replication/verdict.js";
 export * from "./access/access-control.js";
 export * from "./access/rights.js";
 export * from "./access/token.js";

@@ -87,6 +87,9 @@ export const sharedLimits = {
   /** How many keys a page of a list has by default, and at most. */
   listLimitDefault: 1_000,
   listLimitMax: 10_000,
+  /** How many keys one request for previews may name, and how much of each value it shows. */
+  previewKeysMax: 100,
+  previewBytesMax: 240,
 } as const;
 
 /** All limits. They are the result of a marked call so that bundlers leave them out where they are not used. */

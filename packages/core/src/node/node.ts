@@ -106,6 +106,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       environment,
       peers,
       membership,
+      placements,
       replicaService,
       configured: () => buckets.configured(),
     });
@@ -306,7 +307,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#intake.takePage(timeoutMs, reply, (leftMs, answer) => this.#overview.listConflicts(query, leftMs, answer));
   }
 
-  listBuckets(timeoutMs: number, reply: api.Reply<readonly { readonly name: string; readonly keys: number }[]>): void {
+  listBuckets(timeoutMs: number, reply: api.Reply<readonly api.BucketCount[]>): void {
     this.#intake.takePage(timeoutMs, reply, (leftMs, answer) => this.#overview.listBuckets(leftMs, answer));
   }
 

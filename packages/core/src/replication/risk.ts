@@ -5,6 +5,7 @@
 import { clockErrorText, durationText } from "../base/duration-text.js";
 import type { Fault } from "../base/failure.js";
 import { certificateLines, type MemberCertificate } from "./certificate-risk.js";
+import { verdictOf, type Verdict } from "./verdict.js";
 
 /** What one member reports of itself. Ages are in milliseconds rather than times, because clocks may differ. */
 export interface MemberRisk {
@@ -34,6 +35,10 @@ export interface OldestDead {
 export interface RiskFacts {
   /** N. */
   readonly replicas: number;
+  /** How many members a read or write with the default settings needs. */
+  readonly quorum: number;
+  /** Whether other members stand in for owners that are down. */
+  readonly hasFallbacks: boolean;
   readonly members: readonly { readonly name: string; readonly status: string; readonly clockAheadMs: number }[];
   /** By partition, its owners. */
   readonly owners: readonly (readonly string[])[];
@@ -51,6 +56,8 @@ export interface RiskFacts {
 export interface RiskView {
   /** Whether nothing is at risk. Conflicts are none: all their versions are kept until a person or a program decides. */
   readonly ok: boolean;
+  /** Whether reads and writes go on, and what to do. Earlier releases do not tell. */
+  readonly verdict?: Verdict | undefined;
   /** One line for each risk, or a line saying that nothing is at risk. If there are conflicts, the last line tells how many. */
   readonly lines: readonly string[];
   /** Members that did not answer. */
@@ -104,7 +111,12 @@ export function assessRisk(facts: RiskFacts): RiskView {
   };
   const risks = linesOf(facts, view);
   const ok = risks.length === 0;
-  return { ok, lines: [...(ok ? [allIsWell(facts, view)] : risks), ...conflictLine(view)], ...view };
+  const verdict = verdictOf({
+    ...{ isAtRisk: !ok, replicas: facts.replicas, quorum: facts.quorum, hasFallbacks: facts.hasFallbacks },
+    ...{ up: [...said.keys()], down: membersDown, fewest: underReplicated.fewest ?? facts.replicas },
+    full: view.faults.filter(({ kind, isLasting }) => kind === "disk-full" && isLasting).map(({ on }) => on),
+  });
+  return { ok, verdict, lines: [...(ok ? [allIsWell(facts, view)] : risks), ...conflictLine(view)], ...view };
 }
 
 /** A replica counts when its member answers and is not syncing the partition. */

@@ -18,7 +18,7 @@ const all: Readonly<Record<string, MemberRisk>> = {
 
 function assess(said: Readonly<Record<string, MemberRisk>> = all, more: Partial<RiskFacts> = {}): RiskView {
   return assessRisk({
-    replicas: 3,
+    ...{ replicas: 3, quorum: 2, hasFallbacks: true },
     members: names.map((name) => ({ name, status: "up", clockAheadMs: 0 })),
     owners: [names, names],
     said: new Map(Object.entries(said)),
@@ -98,5 +98,35 @@ describe("risk", () => {
     expect(lines[0]).toContain("nothing is at risk");
     expect(assess(all, { conflicts: undefined })).toMatchObject({ ok: false, conflicts: null });
     expect(assess({ ...all, n3: { ...healthy, damaged: 2 } })).toMatchObject({ ok: false, damaged: 2 });
+  });
+});
+
+describe("the verdict (I301)", () => {
+  const four = ["n1", "n2", "n3", "n4"];
+  const members = four.map((name) => ({ name, status: "up", clockAheadMs: 0 }));
+  const fresh = { ...healthy, upMs: 1_000 };
+  const verdict = (up: readonly string[], more: Partial<RiskFacts> = {}, member = fresh) =>
+    assess(Object.fromEntries(up.map((name) => [name, member])), { members, ...more }).verdict;
+
+  it.each([
+    [four, {}, "fine", "Nothing is at risk"],
+    [names, { owners: [four.slice(1)] }, "degraded", "Reads and writes go on, with only 2 of 3 copies of some keys"],
+    [["n1", "n4"], {}, "degraded", "Reads and writes go on, with only 1 of 3 copies of some keys"],
+    [["n1", "n4"], { hasFallbacks: false }, "failing", "Reads and writes of some keys fail"],
+    [["n4", "n5"], {}, "failing", "Writes go on, and some keys can't be read"],
+    [["n1"], {}, "failing", "Reads and writes fail: they need 2 members, and reach only 1"],
+  ])("with %j up and %j is %s", (up, more, level, summary) => {
+    expect(verdict(up, more)).toMatchObject({ level, summary: expect.stringContaining(summary) });
+  });
+
+  it("says what to do", () => {
+    expect(verdict(names)?.advice).toMatch(/^Start n4 again/);
+    expect(verdict(["n1", "n4"])?.advice).toMatch(/may miss recent writes.* Start n2 and n3 again/);
+    const faults = [{ kind: "disk-full", count: 1, agoMs: 0, id: "f", isLasting: true }] as const;
+    expect(verdict(four, {}, { ...fresh, faults })).toEqual({
+      level: "failing",
+      summary: "Reads go on, and writes fail: too few members have room on their disks",
+      advice: "Make room on the disks of n1, n2, n3 and n4.",
+    });
   });
 });

@@ -51,6 +51,7 @@ import { endProcessOnBrokenInvariant } from "./broken-invariant.js";
 import { requireTokens } from "./first-tokens.js";
 import { StorageError } from "./storage-error.js";
 import { watchDescriptors } from "./watch-descriptors.js";
+import { watchUsage } from "./watch-usage.js";
 
 /** The configuration of a node. Without `listen` it runs alone, without `http` it serves no HTTP. */
 export interface RunConfig extends Omit<NodeConfig, "http" | "listen"> {
@@ -165,7 +166,8 @@ async function startOn(
     fatal.send(new StorageError(detail));
   };
   const folderWatch = watchFolder(folder, onGone);
-  const watches = [folderWatch.end, watchDescriptors(faults)];
+  const usage = watchUsage(folder.path, stats && (() => stats().diskBytes));
+  const watches = [folderWatch.end, watchDescriptors(faults), usage.end];
   const starter = new Starter({
     ...{ primitives, storage, network, log, faults, clock: systemClock, name: config.name },
     rng: new Rng(randomInt(2 ** 32)),
@@ -233,6 +235,7 @@ async function startOn(
       logsRequests: config.logLevel === "debug",
       secure: certificates && ((server) => secureServer(server, certificates, new Obstacles(log, systemClock))),
       certificate: certificates && (() => certificates.report),
+      usage: usage.now,
       origins: {
         hosts: hostsOf(config),
         corsOrigins: config.corsOrigins,

@@ -90,7 +90,7 @@ test("the right token opens its bucket", async () => {
 });
 
 test("lists over all buckets show only those of the token", async () => {
-  expect((await ask("GET", "/v1/buckets", "carts")).json()).toEqual({ buckets: [{ name: "carts", keys: 2 }] });
+  expect((await ask("GET", "/v1/buckets", "carts")).json()).toMatchObject({ buckets: [{ name: "carts", keys: 2 }] });
   expect((await ask("GET", "/v1/buckets", "mine")).json()).toEqual({ buckets: [] });
   await ask("GET", "/v1/conflicts", "mine");
   expect(door.node.lists.at(-1)?.bucket).toBe("mine");

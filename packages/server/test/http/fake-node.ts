@@ -2,6 +2,7 @@
 import type {
   BucketChange,
   BucketConfig,
+  BucketCount,
   ChangeView,
   ClientPuts,
   ClusterView,
@@ -183,8 +184,8 @@ export class FakeNode implements NodeApi {
     reply(this.conflictPage);
   }
 
-  listBuckets(_timeoutMs: number, reply: Reply<readonly { readonly name: string; readonly keys: number }[]>): void {
-    reply(ok([{ name: "carts", keys: 2 }]));
+  listBuckets(_timeoutMs: number, reply: Reply<readonly BucketCount[]>): void {
+    reply(ok([{ name: "carts", keys: 2, total: 2, estimated: false }]));
   }
 
   bucketConfig(): BucketConfig {

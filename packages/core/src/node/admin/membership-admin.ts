@@ -7,7 +7,7 @@ import { limits } from "../../base/limits.js";
 import { memberProblem } from "../../base/names.js";
 import { majority } from "../../quorum/needed.js";
 import type { MembershipEvent } from "../../ring/membership-log.js";
-import { movesTo, type PartitionWeight } from "../../ring/moves.js";
+import { movesTo, type Moves, type PartitionWeight } from "../../ring/moves.js";
 import { foldRing, type Ring } from "../../ring/ring.js";
 import type { Message } from "../../wire/messages.js";
 import type { ChangeView, MemberChange, RemovalView, Reply } from "../api/api.js";
@@ -119,7 +119,27 @@ export class MembershipAdmin {
     const moves = movesTo(this.#ringAfter(change), (partition) => placements.of(partition).reads, weights, lost);
     const most = Math.max(0, ...moves.arrivals.map(({ bytes }) => bytes));
     const expectedMs = PHASES_MS + Math.ceil((most / limits.backgroundBytesPerSecondMax) * 1_000);
-    return { ...change, ...moves, expectedMs, unreached: unknown };
+    return { ...change, ...moves, expectedMs, unreached: unknown, warnings: this.#warnings(change, moves) };
+  }
+
+  #warnings({ change, name }: MemberChange, { fewestReplicas, fewestAfter }: Moves): string[] {
+    const { environment, membership } = this.#options;
+    const { replicas } = environment.identity;
+    const warnings: string[] = [];
+    if (change !== "join" && fewestAfter < replicas)
+      warnings.push(
+        `Afterwards each key has only ${fewestAfter} of ${replicas} copies. Let another member join first.`,
+      );
+    if (change === "remove" && fewestReplicas < fewestAfter)
+      warnings.push(
+        `Until its data is copied from the others, some keys have only ${fewestReplicas} of ${replicas} copies.`,
+      );
+    for (const member of membership.memberTable.members()) {
+      // A partition changes owners only when every member has heard of it (ring/assignment-step.ts).
+      if (membership.seemsOf(member.name) === "down" && (change !== "remove" || member.name !== name))
+        warnings.push(`The change waits for ${member.name}, which is down. Start it again, or remove it.`);
+    }
+    return warnings;
   }
 
   #removal(name: string, weights: Weights, unknown: readonly string[]): RemovalView {

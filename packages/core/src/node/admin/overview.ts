@@ -2,9 +2,10 @@
 import { fail, ok } from "../../base/failure.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { Message } from "../../wire/messages.js";
-import type { ConflictQuery, ConflictViews, Reply } from "../api/api.js";
+import type { BucketCount, ConflictQuery, ConflictViews, Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
+import type { Placements } from "../membership/placements.js";
 import type { ReplicaService, ReplicaRequest } from "../requests/replica-service.js";
 import type { Gathered, Peers } from "../rpc/peers.js";
 import { conflictRequest, mergeConflicts } from "./conflict-list.js";
@@ -13,6 +14,7 @@ export interface OverviewOptions {
   readonly environment: Environment;
   readonly peers: Peers;
   readonly membership: Membership;
+  readonly placements: Placements;
   readonly replicaService: ReplicaService;
   /** Names of the configured buckets. */
   readonly configured: () => readonly string[];
@@ -26,18 +28,32 @@ export class Overview {
   }
 
   /**
-   * All buckets by name. `keys` is the largest number of live keys that one member has. It is exact if every member
-   * owns all partitions, and otherwise less than the real number.
+   * All buckets by name. Each member counts the copies that it holds, so their sum is divided by the number of copies
+   * that the answering members have of a partition on average.
    */
-  listBuckets(timeoutMs: number, reply: Reply<readonly { readonly name: string; readonly keys: number }[]>): void {
+  listBuckets(timeoutMs: number, reply: Reply<readonly BucketCount[]>): void {
+    const { configured, membership, placements } = this.#options;
     this.#askAll({ kind: "inventory" }, timeoutMs, (replies) => {
-      const buckets = new Map(this.#options.configured().map((name) => [name, 0]));
-      for (const inventory of replies.values()) {
+      const counts = new Map<string, number[]>(configured().map((name) => [name, []]));
+      const answered = new Set<string>();
+      for (const [member, inventory] of replies) {
         if (inventory.kind !== "inventoried") continue;
-        for (const { name, keys } of inventory.buckets) buckets.set(name, Math.max(keys, buckets.get(name) ?? 0));
+        answered.add(member);
+        for (const { name, keys } of inventory.buckets) counts.set(name, [...(counts.get(name) ?? []), keys]);
       }
-      buckets.delete(SYSTEM_BUCKET);
-      const named = [...buckets].map(([name, keys]) => ({ name, keys }));
+      counts.delete(SYSTEM_BUCKET);
+      const copies = Array.from(
+        { length: placements.ring.partitions },
+        (_, partition) => placements.of(partition).reads.filter((owner) => answered.has(owner)).length,
+      );
+      const average = sum(copies) / copies.length || 1;
+      const hasEachAll = average === answered.size;
+      const estimated = !membership.settled() || copies.some((count) => count !== average);
+      const named = [...counts].map(([name, each]) => {
+        const keys = Math.max(0, ...each);
+        const total = hasEachAll ? keys : Math.max(keys, Math.round(sum(each) / average));
+        return { name, keys, total, estimated: estimated && !hasEachAll };
+      });
       reply(ok(named.sort((a, b) => (a.name < b.name ? -1 : 1))));
     });
   }
@@ -64,4 +80,8 @@ export class Overview {
     const answerSelf = (answer: (reply: Message) => void): void => replicaService.handle(message, answer);
     peers.gather(alive, message, clock.monotonicMs() + timeoutMs, answerSelf, done);
   }
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, each) => total + each, 0);
 }

@@ -4,6 +4,7 @@
  */
 import { ok } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import { majority } from "../../quorum/needed.js";
 import { CERTIFICATE_TOPIC, certificatesOf, type MemberCertificate } from "../../replication/certificate-risk.js";
 import { assessRisk, type MemberRisk, type RiskView } from "../../replication/risk.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
@@ -92,9 +93,12 @@ export class RiskReport {
     const { identity, settings, clock } = environment;
     const said = new Map<string, MemberRisk>();
     for (const [name, answer] of replies) if (answer.kind === "risk-said") said.set(name, answer);
+    const members = membership.memberTable.members();
     return assessRisk({
       replicas: identity.replicas,
-      members: membership.memberTable.members().map(({ name }) => ({
+      quorum: majority(Math.min(identity.replicas, members.length)),
+      hasFallbacks: settings.hints,
+      members: members.map(({ name }) => ({
         name,
         status: membership.status(name),
         clockAheadMs: membership.clockAheadMs(name),

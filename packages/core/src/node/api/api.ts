@@ -161,6 +161,16 @@ export interface Explanation {
   readonly agree: boolean;
 }
 
+export interface BucketCount {
+  readonly name: string;
+  /** The live keys of the member that has most of them. */
+  readonly keys: number;
+  /** The live keys in the whole cluster. */
+  readonly total: number;
+  /** Whether `total` is worked out from a part of the copies, because members did not answer or data is moving. */
+  readonly estimated: boolean;
+}
+
 export interface KeyPage {
   readonly keys: readonly string[];
   /** The state of each key, if the query asks for states. Empty for a key that must be read alone. */
@@ -256,6 +266,8 @@ export interface ChangeView extends Moves {
   readonly expectedMs: number;
   /** Members that did not report how much data they have. Partitions that only they have count as empty. */
   readonly unreached: readonly string[];
+  /** What to know before making the change, a sentence each. Earlier releases do not tell. */
+  readonly warnings?: readonly string[] | undefined;
 }
 
 export interface RemovalView extends ChangeView {
@@ -378,7 +390,7 @@ export interface NodeApi {
   ): void;
   listConflicts(query: ConflictQuery, timeoutMs: number, reply: Reply<ConflictViews>): void;
   /** Names of all buckets that are configured or hold a key. */
-  listBuckets(timeoutMs: number, reply: Reply<readonly { readonly name: string; readonly keys: number }[]>): void;
+  listBuckets(timeoutMs: number, reply: Reply<readonly BucketCount[]>): void;
   bucketConfig(bucket: string): BucketConfig;
   /** Answers when the change is on this node's disk. Gossip then tells the other members. */
   setBucketConfig(bucket: string, config: BucketChange, reply: Reply<BucketConfig>): void;

@@ -38,4 +38,22 @@ describe("the risk report", () => {
     expect(view.tombstones).toMatchObject({ count: 2, oldest: { bucket: "b", key: "gone" } });
     expect(view.tombstones.oldest?.why).toContain("n3");
   });
+
+  it("says that reads and writes go on exactly as long as they do, while one member after the other dies (I301)", () => {
+    const cluster = TestCluster.of(5);
+    const keys = Array.from({ length: 40 }, (_, at) => `k${at}`);
+    for (const key of keys) cluster.put("n1", key, "v", { w: "all" });
+    const levels = ["n5", "n4", "n3", "n2"].map((name) => {
+      cluster.kill(name);
+      cluster.timeline.run(20_000);
+      const doAllWork = keys.every((key) => cluster.get("n1", key).ok && cluster.put("n1", `${key}${name}`, "v").ok);
+      return [risk(cluster, "n1").verdict?.level, doAllWork];
+    });
+    expect(levels).toEqual([
+      ["degraded", true],
+      ["degraded", true],
+      ["failing", false],
+      ["failing", false],
+    ]);
+  });
 });

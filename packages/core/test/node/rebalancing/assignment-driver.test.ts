@@ -223,6 +223,17 @@ describe("planning a membership change", () => {
     cluster.node("n1").planChange({ change: "leave", name: "n3" }, (view) => views.push(view));
     cluster.timeline.run(1_000);
     expect(views).toMatchObject([{ ok: true, value: { fewestReplicas: 3, fewestAfter: 2 } }]);
+    expect(views).toMatchObject([{ value: { warnings: [expect.stringContaining("only 2 of 3 copies")] } }]);
+  });
+
+  it("warns of a member that is down, unless that one is removed", () => {
+    const cluster = TestCluster.of(4);
+    cluster.kill("n4");
+    cluster.timeline.run(20_000);
+    const plan = (change: "leave" | "remove") =>
+      cluster.wait((done) => cluster.node("n1").planChange({ change, name: "n4" }, done));
+    expect(plan("leave")).toMatchObject({ value: { warnings: [expect.stringContaining("waits for n4")] } });
+    expect(plan("remove")).toMatchObject({ value: { warnings: [expect.stringContaining("only 2 of 3 copies")] } });
   });
 
   it("says how much data a join, leave or removal would move, and changes nothing", () => {

@@ -37,7 +37,7 @@ describe("counting keys after a start", () => {
     expect(readsOfRestart(cluster, 190)).toBe(3);
     expect(cluster.node("n1").stats()).toMatchObject({ liveKeys: 190, conflicts: 3 });
     const buckets = cluster.wait((done) => cluster.node("n1").listBuckets(1_000, done));
-    expect(buckets).toEqual({ ok: true, value: [{ name: "b", keys: 190 }] });
+    expect(buckets).toMatchObject({ ok: true, value: [{ name: "b", keys: 190 }] });
   });
 
   it("reads all records of a bucket whose number is damaged", () => {
@@ -49,7 +49,20 @@ describe("counting keys after a start", () => {
     // The damaged number is not given to another bucket.
     expect([...cluster.member("n1").storage.disk.meta.keys()]).toContain("bucket-tag/2");
     const buckets = cluster.wait((done) => cluster.node("n1").listBuckets(1_000, done));
-    expect(buckets).toEqual({ ok: true, value: [{ name: "b", keys: 21 }] });
+    expect(buckets).toMatchObject({ ok: true, value: [{ name: "b", keys: 21 }] });
+  });
+});
+
+describe("the keys of a bucket in the whole cluster", () => {
+  it("are counted once each, although no member has all, and are called an estimate while one is down", () => {
+    const cluster = TestCluster.of(4);
+    for (const key of named(200)) cluster.put("n1", key, "v", { w: "all" });
+    const counts = (name: string) => cluster.wait((done) => cluster.node(name).listBuckets(1_000, done));
+    for (const name of ["n1", "n4"]) expect(counts(name)).toMatchObject({ value: [{ total: 200, estimated: false }] });
+    cluster.kill("n4");
+    cluster.timeline.run(20_000);
+    const about = expect.toSatisfy((total: number) => Math.abs(total - 200) < 10);
+    expect(counts("n1")).toMatchObject({ value: [{ total: about, estimated: true }] });
   });
 });
 

@@ -114,6 +114,7 @@ function movesText(cli: Cli, view: ChangeView): string {
   if (view.unreached.length > 0) {
     lines.push(`without what these hold, who did not answer: ${view.unreached.map(printable).join(" ")}`);
   }
+  lines.push(...(view.warnings ?? []).map((warning) => cli.colours.yellow(printable(warning))));
   const rows = view.arrivals.map(({ to, partitions, keys, bytes }) => [
     printable(to),
     partitions,

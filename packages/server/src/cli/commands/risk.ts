@@ -17,9 +17,13 @@ export function addRiskCommand(program: Command, cli: Cli): void {
         const risk = await api.risk();
         const exit = options.check === true && !risk.ok ? exitCodes.failed : exitCodes.done;
         const colour = risk.ok ? cli.colours.green : cli.colours.yellow;
+        const verdict =
+          risk.ok || risk.verdict === undefined ? [] : [`${risk.verdict.summary}. ${risk.verdict.advice}`.trim()];
         if (options.json === true) await cli.printJson(risk);
         else
-          await cli.print(risk.lines.map((line) => `${colour(asTyped(printable(line), cli.invocation))}\n`).join(""));
+          await cli.print(
+            [...risk.lines, ...verdict].map((line) => `${colour(asTyped(printable(line), cli.invocation))}\n`).join(""),
+          );
         return exit;
       }),
     );

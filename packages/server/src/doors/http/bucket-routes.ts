@@ -1,5 +1,5 @@
 /** Buckets over HTTP: lists their names, reads and changes their settings, and deletes them. */
-import { mergeRulesProblem, type BucketChange, type BucketConfig } from "@kvorum/core";
+import { mergeRulesProblem, type BucketChange, type BucketConfig, type BucketCount } from "@kvorum/core";
 import { parseLifetime } from "@kvorum/core/checks";
 import { emptyPage } from "../conflicts/empty-bucket.js";
 import { readBody } from "./body.js";
@@ -27,7 +27,7 @@ export const bucketRoutes: readonly Route[] = [
 function list(exchange: Exchange, { query }: Target): void {
   const { door } = exchange;
   const timeoutMs = timeoutOf(door, parseQuery(query, ["timeout"]));
-  exchange.ask<readonly { readonly name: string; readonly keys: number }[]>(
+  exchange.ask<readonly BucketCount[]>(
     (reply) => door.node.listBuckets(timeoutMs, reply),
     (buckets) => exchange.json(200, { buckets: buckets.filter(({ name }) => exchange.caller.may("list", name)) }),
   );

@@ -3,6 +3,7 @@ import { conflictReasons, contentKinds, limits, writerProblem } from "@kvorum/co
 import { z } from "zod";
 import { rules } from "../conflicts/history.js";
 import { envelope, type SchemaName } from "./schemas.js";
+import type { overviewDocuments } from "./overview-schemas.js";
 import type { tokenDocuments } from "./token-schemas.js";
 import type { trafficDocuments } from "./traffic-schemas.js";
 
@@ -207,5 +208,6 @@ export const conflictDocuments = {
 export type DocumentName =
   | SchemaName
   | keyof typeof conflictDocuments
+  | keyof typeof overviewDocuments
   | keyof typeof tokenDocuments
   | keyof typeof trafficDocuments;

@@ -32,6 +32,7 @@ import type { SlowRequests } from "../traffic/slow-requests.js";
 import { Traffic } from "../traffic/traffic.js";
 import { refuseMangledKey } from "./mangled-paths.js";
 import { nodeRoutes } from "./node-routes.js";
+import { USAGE_TOPIC, type Usage } from "./overview-schemas.js";
 import { Origins, type OriginOptions } from "./origins.js";
 import { ProblemError } from "./problem.js";
 import { RequestGroups } from "./request-groups.js";
@@ -61,6 +62,8 @@ export interface HttpDoorOptions {
   readonly secure?: ((server: Server) => void) | undefined;
   /** What the risk report says of this node's certificate; undefined without TLS. */
   readonly certificate?: (() => CertificateReport) | undefined;
+  /** What this node takes of its machine. */
+  readonly usage?: () => Usage;
   /**
    * Which host names and web pages are allowed. By default only the node's own web pages, and clients that address it
    * by an IP address or a name without a dot.
@@ -113,8 +116,12 @@ export function createHttpDoor(options: HttpDoorOptions): HttpDoor {
     limits.httpEventStreamsMax,
   );
   const traffic = new Traffic(metrics, options.slowRequests, clock);
-  node.doorReports.source = (topic) =>
-    topic === CERTIFICATE_TOPIC ? options.certificate && JSON.stringify(options.certificate()) : traffic.report(topic);
+  node.doorReports.source = (topic) => {
+    const { certificate, usage } = options;
+    if (topic === CERTIFICATE_TOPIC) return certificate && JSON.stringify(certificate());
+    if (topic === USAGE_TOPIC) return usage && JSON.stringify({ ...usage(), keys: node.stats().liveKeys });
+    return traffic.report(topic);
+  };
   traffic.start();
   node.afterDeletion = (bucket, done) => {
     const keys = new NodeKeys({ node, primitives, clock, log, timeoutMs: FORGET_MS });

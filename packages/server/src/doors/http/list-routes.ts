@@ -1,8 +1,11 @@
-/** The keys of a bucket over the whole cluster, a page at a time. */
+/** The keys of a bucket over the whole cluster, a page at a time, and previews of their values. */
 import { keyProblem } from "@kvorum/core";
 import type { KeyPage } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
-import { bucketOf, pageOf, timeoutOf, wholeNumber } from "./parameters.js";
+import { order, SMALL } from "./key-work.js";
+import { previewOrder } from "./overview-schemas.js";
+import { bucketOf, checkedKey, pageOf, timeoutOf, wholeNumber } from "./parameters.js";
+import { previewsOf } from "./previews.js";
 import { ProblemError } from "./problem.js";
 import type { Route } from "./routes.js";
 import { parseQuery } from "./target.js";
@@ -10,6 +13,7 @@ import type { Query, Target } from "./target.js";
 
 export const listRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/kv/:bucket", needs: "list", operation: "list", handle: keys },
+  { method: "POST", path: "/v1/buckets/:bucket/previews", needs: "read", operation: "list", handle: previews },
 ];
 
 function keys(exchange: Exchange, target: Target): void {
@@ -24,6 +28,15 @@ function keys(exchange: Exchange, target: Target): void {
     (reply) => door.node.listKeys(page, timeoutMs, reply),
     ({ keys, cursor }) => exchange.json(200, { keys, cursor }),
   );
+}
+
+/** A POST, because the names of many keys do not fit into an address. */
+function previews(exchange: Exchange, target: Target): void {
+  const bucket = bucketOf(target);
+  order(exchange, target, previewOrder, 4 * SMALL, (reader, asked) => {
+    const names = asked.keys.map(checkedKey);
+    return previewsOf(reader, bucket, names).then((found) => ({ previews: found }));
+  });
 }
 
 function prefixOf(query: Query): string {

@@ -218,6 +218,16 @@ export const operations: readonly OperationDescription[] = [
     responses: { "200": json("Emptied", "So many keys are gone"), ...problems(...write, "too-large") },
   },
   {
+    method: "post",
+    path: "/v1/buckets/{bucket}/previews",
+    operationId: "previewKeys",
+    tags: ["buckets"],
+    summary: "For each of some keys the beginning of its value, its size, age and expiry; nothing is changed",
+    parameters: [parameters.bucketInPath, parameters.timeout],
+    requestBody: { required: true, content: jsonContent("PreviewOrder") },
+    responses: { "200": json("Previews", "A preview of each key"), ...problems(...read, "too-large") },
+  },
+  {
     method: "get",
     path: "/v1/cluster",
     operationId: "getCluster",

@@ -38,4 +38,13 @@ export const trafficOperations: readonly OperationDescription[] = [
     parameters: [parameters.timeout],
     responses: { "200": json("SlowRequests", "The newest first"), ...problems(...read) },
   },
+  {
+    method: "get",
+    path: "/v1/usage",
+    operationId: "getUsage",
+    tags: ["cluster"],
+    summary: "The keys, disk, processor time and uptime of each member",
+    parameters: [parameters.timeout],
+    responses: { "200": json("Usage", "The members that answered"), ...problems(...read) },
+  },
 ];

@@ -8,6 +8,7 @@ import { operations } from "./openapi-operations.js";
 import { trafficOperations } from "./openapi-traffic.js";
 import { conflictDocuments } from "./conflict-schemas.js";
 import { tokenOperations } from "./openapi-tokens.js";
+import { overviewDocuments } from "./overview-schemas.js";
 import { documents } from "./schemas.js";
 import { tokenDocuments } from "./token-schemas.js";
 import { trafficDocuments } from "./traffic-schemas.js";
@@ -60,7 +61,7 @@ function pathsOf(): Json {
 
 function componentSchemas(): Json {
   const registry = z.registry<{ id: string }>();
-  const all = { ...documents, ...conflictDocuments, ...trafficDocuments, ...tokenDocuments };
+  const all = { ...documents, ...conflictDocuments, ...overviewDocuments, ...trafficDocuments, ...tokenDocuments };
   for (const [id, schema] of Object.entries(all)) registry.add(schema, { id });
   const made = z.toJSONSchema(registry, { uri: (id) => `#/components/schemas/${id}`, io: "input" }).schemas;
   return Object.fromEntries(Object.entries(made).map(([id, schema]) => [id, withoutIdentity(schema)]));

@@ -10,6 +10,7 @@ import {
   TTL_WORDS,
   tracedAnswers,
   tracedQuestions,
+  verdictLevels,
 } from "@kvorum/core";
 import type {
   BucketConfig,
@@ -104,7 +105,14 @@ export const backupOrder = z.strictObject({
 });
 
 export const bucketList = z.object({
-  buckets: z.array(z.object({ name, keys: count.meta({ description: "Live keys" }) })),
+  buckets: z.array(
+    z.object({
+      name,
+      keys: count.meta({ description: "Live keys of the member that has most of them" }),
+      total: count.meta({ description: "Live keys in the whole cluster" }),
+      estimated: z.boolean().meta({ description: "Members did not answer or data is moving, so total is an estimate" }),
+    }),
+  ),
 });
 
 export const keyPage = z.object({ keys: z.array(z.string()), cursor }) satisfies z.ZodType<KeyPage>;
@@ -279,6 +287,13 @@ const oldestTombstone = z.object({ bucket: name, key: z.string(), since: timesta
 
 export const risk = z.object({
   ok: z.boolean().meta({ description: "Everything below is as it should be" }),
+  verdict: z
+    .object({
+      level: z.enum(verdictLevels).meta({ description: "degraded: requests go on; failing: some fail" }),
+      summary: z.string().meta({ description: "Whether reads and writes with the default quorums go on" }),
+      advice: z.string().meta({ description: "What to do; may be empty" }),
+    })
+    .optional(),
   lines: z
     .array(z.string())
     .meta({ description: "A line for each thing that is not; the one that says so when all is well" }),
@@ -365,6 +380,10 @@ export const change = z.object({
   fewestAfter: count.meta({ description: "The fewest that hold some partition from then on" }),
   expectedMs: count.meta({ description: "As long as clients leave the time for it" }),
   unreached: z.array(name).meta({ description: "Members that did not say how much they hold" }),
+  warnings: z
+    .array(z.string())
+    .optional()
+    .meta({ description: "What to know before making the change, such as that fewer copies remain" }),
 }) satisfies z.ZodType<ChangeView>;
 
 export const removal = change.extend({

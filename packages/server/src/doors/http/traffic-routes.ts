@@ -1,8 +1,9 @@
-/** Clients' requests of the last hour, over all members: rates and latencies, hot keys, and slow requests with their traces. */
+/** What all members report: their clients' requests of the last hour, hot keys, slow requests with their traces, and what they use of their machines. */
 import type { z } from "zod";
 import type { TrafficTopic } from "../traffic/traffic.js";
 import { requireAll } from "./credentials.js";
 import type { Exchange } from "./exchange.js";
+import { memberUsage, USAGE_TOPIC } from "./overview-schemas.js";
 import { timeoutOf, wholeNumber } from "./parameters.js";
 import type { Route } from "./routes.js";
 import { parseQuery, type Query, type Target } from "./target.js";
@@ -12,15 +13,21 @@ export const trafficRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/traffic", needs: "observe", operation: "traffic", handle: traffic },
   { method: "GET", path: "/v1/hot-keys", needs: ["observe", "list"], operation: "traffic", handle: hotKeys },
   { method: "GET", path: "/v1/slow-requests", needs: ["observe", "list"], operation: "traffic", handle: slowRequests },
+  { method: "GET", path: "/v1/usage", needs: "observe", operation: "traffic", handle: usage },
 ];
 
 const LIMIT = { least: 1, most: 50, unless: 20 };
 
 function traffic(exchange: Exchange, { query }: Target): void {
-  gather(exchange, parseQuery(query, ["timeout"]), "traffic", memberTraffic, (reports, unreached) => ({
-    members: reports.map(([node, report]) => ({ node, ...report })),
-    unreached,
-  }));
+  gather(exchange, parseQuery(query, ["timeout"]), "traffic", memberTraffic, byMember);
+}
+
+function usage(exchange: Exchange, { query }: Target): void {
+  gather(exchange, parseQuery(query, ["timeout"]), USAGE_TOPIC, memberUsage, byMember);
+}
+
+function byMember(reports: readonly (readonly [string, object])[], unreached: readonly string[]): object {
+  return { members: reports.map(([node, report]) => ({ node, ...report })), unreached };
 }
 
 function hotKeys(exchange: Exchange, target: Target): void {
@@ -47,7 +54,7 @@ function slowRequests(exchange: Exchange, { query }: Target): void {
 function gather<S extends z.ZodType>(
   exchange: Exchange,
   query: Query,
-  topic: TrafficTopic,
+  topic: TrafficTopic | typeof USAGE_TOPIC,
   schema: S,
   documentOf: (reports: readonly (readonly [string, z.infer<S>])[], unreached: readonly string[]) => object,
 ): void {

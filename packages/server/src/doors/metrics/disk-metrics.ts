@@ -10,10 +10,16 @@ export function addDiskMetrics(registry: Registry, folder: string): void {
     registers: [registry],
     async collect() {
       // Without an answer, as from a file system that is gone, the last values remain.
-      const disk = await statfs(folder).catch(() => undefined);
+      const disk = await diskSpace(folder);
       if (disk === undefined) return;
-      this.set({ space: "size" }, disk.blocks * disk.bsize);
-      this.set({ space: "free" }, disk.bavail * disk.bsize);
+      this.set({ space: "size" }, disk.size);
+      this.set({ space: "free" }, disk.free);
     },
   });
+}
+
+/** Bytes of the folder's file system: its size, and what is free for this process. Undefined if it does not answer. */
+export async function diskSpace(folder: string): Promise<{ size: number; free: number } | undefined> {
+  const disk = await statfs(folder).catch(() => undefined);
+  return disk && { size: disk.blocks * disk.bsize, free: disk.bavail * disk.bsize };
 }

@@ -1,0 +1,68 @@
+/**
+ * The risk report in one sentence: whether reads and writes go on, and what to do (I301). It speaks of requests with
+ * the default quorums, which fallbacks may serve (Dynamo §4.6).
+ */
+
+/** `degraded`: something is at risk, and requests go on. `failing`: some requests fail. */
+export const verdictLevels = ["fine", "degraded", "failing"] as const;
+
+export interface Verdict {
+  readonly level: (typeof verdictLevels)[number];
+  readonly summary: string;
+  /** What to do, in whole sentences; empty if the lines of the report say it, or nothing is to do. */
+  readonly advice: string;
+}
+
+export interface VerdictFacts {
+  readonly isAtRisk: boolean;
+  /** N. */
+  readonly replicas: number;
+  /** How many members a read or write needs. */
+  readonly quorum: number;
+  readonly hasFallbacks: boolean;
+  readonly up: readonly string[];
+  readonly down: readonly string[];
+  /** Members that are up, and whose disk is full. */
+  readonly full: readonly string[];
+  /** The lowest number of live and synced replicas that a partition has. */
+  readonly fewest: number;
+}
+
+export function verdictOf(facts: VerdictFacts): Verdict {
+  if (!facts.isAtRisk) return { level: "fine", summary: "Nothing is at risk", advice: "" };
+  const failure = failureOf(facts);
+  const advice = adviceOf(facts).join(" ");
+  if (failure !== undefined) return { level: "failing", summary: failure, advice };
+  const { fewest, replicas } = facts;
+  const copies = fewest < replicas ? `, with only ${fewest} of ${replicas} copies of some keys` : "";
+  return { level: "degraded", summary: `Reads and writes go on${copies}`, advice };
+}
+
+function failureOf({ quorum, hasFallbacks, up, full, fewest }: VerdictFacts): string | undefined {
+  if (up.length < quorum) return `Reads and writes fail: they need ${quorum} members, and reach only ${up.length}`;
+  if (fewest < quorum && !hasFallbacks) return "Reads and writes of some keys fail: too few of their copies are live";
+  const canWrite = up.length - full.length >= quorum;
+  if (fewest === 0)
+    return `Writes ${canWrite ? "go on" : "fail"}, and some keys can't be read: no copy of them is live`;
+  return canWrite ? undefined : "Reads go on, and writes fail: too few members have room on their disks";
+}
+
+function adviceOf({ replicas, quorum, up, down, full, fewest }: VerdictFacts): string[] {
+  const advice: string[] = [];
+  if (fewest > 0 && fewest < quorum && up.length >= quorum)
+    advice.push("A read of these keys may miss recent writes, and strict requests fail.");
+  if (down.length === 1) {
+    advice.push(`Start ${listed(down)} again, and it catches up by itself.`);
+    advice.push("If its disk is lost, start it with an empty folder; if it does not come back, remove it.");
+  } else if (down.length > 1) {
+    advice.push(`Start ${listed(down)} again, and they catch up by themselves.`);
+    advice.push("If they are running, mend the network to them. Remove one only if it does not come back.");
+  }
+  if (full.length > 0) advice.push(`Make room on the ${full.length === 1 ? "disk" : "disks"} of ${listed(full)}.`);
+  if (up.length + down.length < replicas) advice.push(`Add members until there are ${replicas}.`);
+  return advice;
+}
+
+function listed(names: readonly string[]): string {
+  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+}
