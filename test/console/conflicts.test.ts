@@ -1,4 +1,4 @@
-/** A person resolves a conflict in a real browser: field by field, undone, and resolved again; a write that comes meanwhile survives; a lost node is seen. */
+/** A person resolves a conflict in a real browser: field by field, undone, and resolved again; a write that comes meanwhile survives. */
 import { beforeAll, expect, test } from "vitest";
 import { openConsole, useBrowser, type ConsolePage } from "../support/browser.js";
 import { useCluster } from "../support/cluster.js";
@@ -240,13 +240,4 @@ test("undo of a postponement leaves the conflict assigned", async () => {
   const { body } = await http.get("/v1/conflicts/chosen/json");
   expect(JSON.parse(body.toString())).toMatchObject({ postponed: null, assigned });
   await opened.check();
-});
-
-test("a killed node shows in ring and health", async () => {
-  const { page } = opened;
-  await page.getByRole("link", { name: "Cluster", exact: true }).click();
-  await page.getByRole("img", { name: "3 of 3 copies can be reached" }).waitFor();
-  await cluster().node(2).kill();
-  await page.getByText("n3 is down").waitFor();
-  await page.getByRole("img", { name: /2 of 3 copies can be reached in 256 partitions/ }).waitFor();
 });

@@ -5,9 +5,10 @@
 import { beforeAll, expect, test } from "vitest";
 import { looks, openConsole, useBrowser, type ConsolePage, type Look } from "../support/browser.js";
 import { useCluster } from "../support/cluster.js";
+import { fillShop } from "./shop.js";
 
 /** Every request is slow, so that there are traces to show. */
-const cluster = useCluster({ flags: ["--slow-request", "1ms"] });
+const cluster = useCluster({ count: 4, flags: ["--slow-request", "1ms"] });
 useBrowser();
 
 interface Scene {
@@ -16,16 +17,25 @@ interface Scene {
   /** The address after the `#`. */
   readonly at: string;
   /** Appears when the page has its data. */
-  readonly shows: string;
+  readonly shows: string | RegExp;
   /** Done on the page before it is checked. */
   readonly first?: (page: ConsolePage["page"]) => Promise<void>;
+  /** Made of parts that other scenes show, so that it has its other looks only for the pictures. */
+  readonly isExtra?: boolean;
 }
 
 const scenes: readonly Scene[] = [
-  { name: "cluster", at: "/cluster", shows: "n3" },
+  { name: "cluster", at: "/cluster", shows: /B free/ },
   { name: "conflict-json", at: "/conflicts/carts/customer-8812", shows: "Both changed the same version" },
   { name: "conflict-text", at: "/conflicts/pages/returns-policy", shows: "without reading" },
-  { name: "data-bucket", at: "/data/carts", shows: "customer-8812" },
+  { name: "data-bucket", at: "/data/carts", shows: "customer-8812", first: previewed },
+  { name: "data-start", at: "/data", shows: "12 keys", isExtra: true },
+  { name: "data-json", at: "/data/carts/alice", shows: "all hold the same", isExtra: true },
+  { name: "data-find", at: "/data?find=ali", shows: "image/svg+xml", isExtra: true },
+  {
+    ...{ name: "data-settings", at: "/data/carts", shows: "/lines/*/qty", isExtra: true },
+    first: (page) => page.getByRole("button", { name: "Settings…" }).click(),
+  },
   {
     name: "data-key",
     at: "/data/prices/2026-winter",
@@ -52,6 +62,7 @@ const scenes: readonly Scene[] = [
 ];
 
 beforeAll(async () => {
+  await fillShop(cluster().node(0));
   const { http } = cluster().node(0);
   const put = async (key: string, value: string, type: string, writer: string, context?: string): Promise<string> => {
     const headers = {
@@ -96,21 +107,104 @@ beforeAll(async () => {
   await put("prices/2026-winter", '{\n  "bulb-e27": 4.5,\n  "lamp-brass": 119\n}\n', "application/json", "Mara Huber");
   await put("prices/2026-winter", '{\n  "bulb-e27": 0,\n  "lamp-brass": 0\n}\n', "application/json", "price-import");
   await put("prices/2026-winter", '{\n  "bulb-e27": 4.9,\n  "lamp-brass": 129\n}\n', "application/json", "Mara Huber");
-  for (let index = 0; index < 60; index++) {
-    const { http: any } = cluster().node(index % 3);
-    await any.get(index % 3 === 0 ? "/v1/kv/carts/customer-8812" : "/v1/kv/prices/2026-winter");
-  }
   for (const colour of ["#0a6871", "#c18a12"])
     await put("media/logo.svg", drawing(colour), "image/svg+xml", "designer");
 });
 
-const all = scenes.flatMap((scene) => (Object.keys(looks) as Look[]).map((look) => ({ ...scene, look })));
+/** Keys are hot for a minute at most, so each scene that shows them asks for them itself. */
+async function browse(): Promise<void> {
+  for (let index = 0; index < 24; index++)
+    await cluster()
+      .node(index % 4)
+      .http.get(index % 3 === 0 ? "/v1/kv/carts/alice" : "/v1/kv/prices/2026-winter");
+}
+
+/** Waits until the twelve carts of the shop have their previews. */
+async function previewed(page: ConsolePage["page"]): Promise<void> {
+  await page.locator(".keys-list code").nth(11).waitFor({ state: "attached" });
+  await page.getByRole("row", { name: /^hiro .*lamp-brass.* 205 B .* in 7 d$/ }).waitFor();
+}
+
+const allLooks = Object.keys(looks) as Look[];
+const extraLooks: readonly Look[] = process.env["KVORUM_SCREENSHOTS"] === undefined ? ["light"] : allLooks;
+const all = scenes.flatMap((scene) =>
+  (scene.isExtra === true ? extraLooks : allLooks).map((look) => ({ ...scene, look })),
+);
 
 test.each(all)("$name, $look", async ({ name, at, shows, look, first }) => {
+  if (at === "/traffic") await browse();
   const opened = await openConsole(cluster().node(0), at, look);
   await opened.page.getByText(shows).first().waitFor();
   await first?.(opened.page);
   await opened.picture(`${name}-${look}`);
   await opened.check();
   await opened.page.context().close();
+});
+
+test("Find opens the one key of a name, and lists the keys that have a text in theirs", async () => {
+  const { page } = await openConsole(cluster().node(1), "/cluster");
+  const find = async (text: string): Promise<void> => {
+    await page.getByRole("textbox", { name: "Find a key" }).fill(text);
+    await page.keyboard.press("Enter");
+  };
+  await find("alice");
+  await page.getByRole("heading", { name: "carts/alice" }).waitFor();
+  expect(await page.getByRole("textbox", { name: "Value" }).inputValue()).toMatch(/^{\n {2}"status": "open",\n/);
+  await find("avatars/bruno.svg");
+  await page.getByRole("heading", { name: "media/avatars/bruno.svg" }).waitFor();
+  await find("Chiara");
+  await page.getByText("3 keys.").waitFor();
+  const found = await page.locator(".keys-list tbody th").allTextContents();
+  expect(found.toSorted()).toEqual(["carts/chiara", "media/avatars/chiara.svg", "profiles/chiara@example.org"]);
+  await find("carts/nobody");
+  await page.getByRole("link", { name: "Write the first value of carts/nobody" }).waitFor();
+  await page.context().close();
+});
+
+test("merge rules are edited in the settings, and bad ones are refused by name", async () => {
+  const { page } = await openConsole(cluster().node(0), "/data/profiles");
+  await page.getByRole("button", { name: "Settings…" }).click();
+  await page.getByRole("button", { name: "Add a rule" }).click();
+  await page.getByRole("textbox", { name: "Path 1" }).fill("addresses");
+  await page.getByRole("combobox", { name: "Rule 1" }).selectOption("by");
+  await page.getByRole("textbox", { name: "Field 1" }).fill("kind");
+  await page.getByLabel("a version keeps").selectOption("paths");
+  await page.getByRole("button", { name: "Change it" }).click();
+  await page.getByText('"addresses" is not a JSON Pointer').waitFor();
+  await page.getByRole("textbox", { name: "Path 1" }).fill("/addresses");
+  await page.getByRole("button", { name: "Change it" }).click();
+  await page.getByText("Merges /addresses by kind.").waitFor();
+  const settings = await cluster().node(0).http.json("/v1/buckets/profiles");
+  expect(settings).toMatchObject({ merge: { "/addresses": { by: "kind" } }, changes: "paths" });
+  await page.context().close();
+});
+
+// The last test, because it kills members.
+test("the verdict follows a member that dies, and is withdrawn when the console's own node does (I301)", async () => {
+  const opened = await Promise.all(extraLooks.map((look) => openConsole(cluster().node(0), "/cluster", look)));
+  const inEach = async (name: string, act: (page: ConsolePage["page"]) => Promise<unknown>): Promise<void> => {
+    for (const [at, each] of opened.entries()) {
+      await act(each.page);
+      await each.picture(`${name}-${extraLooks[at]}`);
+      await each.check();
+    }
+  };
+  await cluster().node(3).kill();
+  await cluster().sees("n4", "down");
+  await inEach("cluster-down", async (page) => {
+    await page.getByRole("heading", { name: "Reads and writes go on, with only 2 of 3 copies" }).waitFor();
+    await page.getByText(/^n4 has not answered for/).waitFor();
+    await page.getByRole("img", { name: /2 of 3 copies can be reached in 192 partitions/ }).waitFor();
+  });
+  await inEach("cluster-plan", async (page) => {
+    await page.getByRole("button", { name: "Plan a change…" }).click();
+    await page.getByText(`kvorum remove --url ${cluster().node(0).http.url} n4`).waitFor();
+    await page.getByText("some keys have only 2 of 3 copies").waitFor();
+  });
+  await cluster().node(0).kill();
+  await inEach("cluster-lost", async (page) => {
+    await page.keyboard.press("Escape");
+    await page.getByRole("link", { name: "Open n2" }).waitFor();
+    expect(await page.locator(".stale .verdict h2").textContent()).toBe("The state of the cluster is not known");
+  });
 });

@@ -1,6 +1,7 @@
 /** How the console adds up the members' traffic, and the texts that it shows. */
 import type { Trace, TracedCall } from "@kvorum/core";
 import { expect, test } from "vitest";
+import { marks, roundUp } from "../src/pages/traffic/axis.js";
 import { hotKeysOf, hourOf, totalOf } from "../src/pages/traffic/hour.js";
 import { storyOf } from "../src/pages/traffic/trace-story.js";
 import type { MemberTraffic } from "../src/pages/traffic/types.js";
@@ -34,6 +35,11 @@ test("of a member that remembers more than an hour, only the last hour is shown"
   const hour = hourOf([member("n1", 0, Array<number>(250).fill(1))]);
   expect(hour?.of.reads).toHaveLength(240);
   expect(hour?.sinceMs).toBe(10 * EVERY_MS);
+});
+
+test("an axis ends at a round number, and has its marks at round places", () => {
+  expect([0, 0.03, 0.3, 1, 1.2, 20, 51, 4_100].map(roundUp)).toEqual([1, 0.05, 0.5, 1, 2, 20, 100, 5_000]);
+  expect(marks(7, 22, 5)).toEqual([10, 15, 20]);
 });
 
 test("a key that is hot on two members is listed once, with its share of all requests", () => {

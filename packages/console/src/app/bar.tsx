@@ -1,5 +1,5 @@
 /** The bar: where the user is, whether a member is down, and which node answers. */
-import { cluster } from "../data/live.js";
+import { cluster, isStale } from "../data/live.js";
 import { pages, type Page } from "../pages/index.js";
 import { Icon } from "../parts/icon.js";
 import { names, number } from "../parts/text.js";
@@ -38,7 +38,8 @@ function Count({ page }: { readonly page: Page }) {
 
 /** The only messages that are shown on every page. */
 function Alarm() {
-  const members = cluster.value?.members ?? [];
+  // What a lost node said last may have changed since.
+  const members = isStale.value ? [] : (cluster.value?.members ?? []);
   const down = members.filter(({ status }) => status === "down").map(({ name }) => name);
   const exposed = members.filter((member) => member.exposed).map(({ name }) => name);
   if (down.length === 0 && exposed.length > 0) return <Insecure members={exposed} />;

@@ -1,8 +1,8 @@
-/** Opens a key from anywhere: `bucket/key`, or a key of the bucket that is open. */
+/** Finds a key from anywhere: by its name, a part of it, or as `bucket/key`. */
 import { useRef } from "preact/hooks";
 import { typed } from "../parts/dialog.js";
 import { useKeys } from "./keys.js";
-import { go, link, route } from "./router.js";
+import { go, link } from "./router.js";
 
 export function FindKey() {
   const field = useRef<HTMLInputElement>(null);
@@ -10,19 +10,15 @@ export function FindKey() {
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
-    const text = typed(new FormData(form), "key");
-    if (text === "") return;
-    const { page, parts } = route.value;
-    // A name without a slash is a key of the bucket that is open, or else a bucket.
-    const open = page === "data" && !text.includes("/") ? parts.slice(0, 1) : [];
-    const [bucket = "", key = ""] = text.split(/\/(.*)/s);
-    go(link("data", [...open, bucket, ...(key === "" ? [] : [key])]));
+    const find = typed(new FormData(form), "key");
+    if (find === "") return;
+    go(link("data", [], { find }));
     form.reset();
     field.current?.blur();
   };
   return (
     <form class="find" role="search" onSubmit={submit}>
-      <input ref={field} name="key" aria-label="Find a key" placeholder="Find bucket/key" autocomplete="off" />
+      <input ref={field} name="key" aria-label="Find a key" placeholder="Find a key" autocomplete="off" />
     </form>
   );
 }

@@ -1,6 +1,5 @@
 /** The foot of each page: the last action with its undo button, the age of the data, and the available keys. */
-import { Fragment } from "preact";
-import { cluster, connection } from "../data/live.js";
+import { cluster, connection, isStale } from "../data/live.js";
 import { KeyCaps } from "../parts/key-caps.js";
 import { Icon } from "../parts/icon.js";
 import { Ago, clockTime } from "../parts/time.js";
@@ -46,21 +45,16 @@ function LastDone() {
   );
 }
 
-/** Says when the data is old, and names other members, each of which has a console too. */
+/** Says where the data comes from, and when it is old. */
 function Freshness() {
   const { state, heardAtMs, why = "" } = connection.value;
   if (state === "connecting") return <span>Connecting to {location.host}</span>;
   const node = cluster.value?.node ?? location.host;
   if (state === "live") return <span>Live from {node}</span>;
-  const others = cluster.value?.members.filter(({ name, http, status }) => name !== node && http && status === "up");
+  if (isStale.value) return <span>As of {clockTime(heardAtMs)}</span>;
   return (
     <span class="lost" role="status">
-      <Icon shape="bad" /> {sentence(why)} {heardAtMs > 0 && `As of ${clockTime(heardAtMs)}. `}
-      {others?.slice(0, 2).map(({ name, http }) => (
-        <Fragment key={name}>
-          <a href={`${location.protocol}//${http}/${location.hash}`}>Open {name}</a>{" "}
-        </Fragment>
-      ))}
+      <Icon shape="bad" /> {sentence(why)}
     </span>
   );
 }

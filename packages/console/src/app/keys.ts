@@ -50,8 +50,9 @@ let first: { readonly key: string; readonly atMs: number } | undefined;
 
 addEventListener("keydown", (event) => {
   const key = nameOf(event);
-  if (key === undefined) return;
-  const isTyping = takesText(event.target);
+  // The page behind a dialog must not act, and Esc is the dialog's.
+  if (key === undefined || document.querySelector("dialog[open]") !== null) return;
+  const isTyping = takesKey(event.target, key);
   const pair = first !== undefined && event.timeStamp - first.atMs < PAIR_MS ? `${first.key} ${key}` : undefined;
   first = undefined;
   const usable = commands.value.filter(
@@ -80,6 +81,9 @@ function isLetter(keys: string): boolean {
   return keys.split(" ").some((key) => key.length === 1);
 }
 
-function takesText(target: EventTarget | null): boolean {
-  return target instanceof Element && target.closest("input, textarea, select, [contenteditable]") !== null;
+/** Whether the control that has the focus needs this key itself. */
+function takesKey(target: EventTarget | null, key: string): boolean {
+  if (!(target instanceof Element)) return false;
+  if (target.matches("[type=radio], [type=checkbox]")) return key === " " || key.startsWith("Arrow");
+  return target.closest("input, textarea, select, [contenteditable]") !== null;
 }

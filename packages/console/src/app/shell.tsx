@@ -3,11 +3,13 @@
  */
 import { useEffect } from "preact/hooks";
 import { needsToken } from "../data/api.js";
+import { isStale } from "../data/live.js";
 import { pages, type Page } from "../pages/index.js";
 import { Bar } from "./bar.js";
 import { Foot } from "./foot.js";
 import { KeyList, keyListOpen } from "./key-list.js";
 import { useKeys } from "./keys.js";
+import { LostNode } from "./lost-node.js";
 import { go, link, route } from "./router.js";
 import { SignIn } from "./sign-in.js";
 import { undoLast } from "./undo.js";
@@ -19,7 +21,7 @@ export function Shell() {
       ...{ keys: `g ${letter}`, label: title.toLowerCase(), run: () => go(link(name)) },
     })),
     { keys: "z", label: "undo", run: () => void undoLast() },
-    { keys: "?", label: "all keys", shown: true, run: () => (keyListOpen.value = !keyListOpen.value) },
+    { keys: "?", label: "all keys", shown: true, run: () => (keyListOpen.value = true) },
   ]);
   useEffect(() => {
     document.title = `${page.title} · Kvorum`;
@@ -31,7 +33,8 @@ export function Shell() {
         Skip to the content
       </a>
       <Bar current={page} />
-      <main id="main" tabIndex={-1}>
+      <main id="main" tabIndex={-1} class={isStale.value ? "stale" : undefined}>
+        {isStale.value && <LostNode />}
         {needsToken.value ? <SignIn /> : <Content key={page.name} />}
       </main>
       <Foot />

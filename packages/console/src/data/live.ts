@@ -4,7 +4,7 @@
  */
 import { computed, effect, signal, type Signal } from "@preact/signals";
 import type { LiveCluster, LiveCounts, LiveRing } from "./types.js";
-import { ApiError, send } from "./api.js";
+import { ApiError, needsToken, send } from "./api.js";
 import { eventsIn } from "./event-stream.js";
 
 export const cluster = signal<LiveCluster | undefined>(undefined);
@@ -31,8 +31,10 @@ export interface Connection {
 }
 
 export const connection = signal<Connection>({ state: "connecting", heardAtMs: 0 });
-/** Whether the shown data may be out of date. */
-export const isStale = computed(() => connection.value.state === "lost");
+/** Whether the node has answered before and does not now, so that the shown data may be out of date. */
+export const isStale = computed(
+  () => connection.value.state === "lost" && connection.value.heardAtMs > 0 && !needsToken.value,
+);
 
 /** The node sends something at least every two seconds. */
 const SILENCE_MS = 6_000;

@@ -1,5 +1,6 @@
 /** A stored value, shown by its type: never as HTML of this page. */
 import { useEffect, useMemo } from "preact/hooks";
+import { readable } from "./readable.js";
 import { bytes } from "./text.js";
 
 export interface StoredValue {
@@ -29,10 +30,14 @@ export function Content(props: { readonly of: StoredValue; readonly name: string
   const { of, name, hidesText = false } = props;
   const url = useObjectUrl(of);
   const size = useMemo(() => bytesOf(of).length, [of.dot]);
+  const beginning = useMemo(() => {
+    const text = hidesText ? "" : readable(of.value);
+    return text.length > TEXT_CHARS_MAX ? `${text.slice(0, TEXT_CHARS_MAX)}…` : text;
+  }, [of.dot]);
   return (
     <>
       {isImage(of) && <img src={url} alt="" />}
-      {!isImage(of) && !hidesText && of.encoding === "utf8" && <pre>{of.value.slice(0, TEXT_CHARS_MAX)}</pre>}
+      {!isImage(of) && !hidesText && of.encoding === "utf8" && <pre>{beginning}</pre>}
       <p class="dim">
         {of.contentType || "no type"}, {bytes(size)}{" "}
         <a href={url} download={name.split("/").at(-1)}>

@@ -4,6 +4,7 @@
  */
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { isStale } from "../data/live.js";
 import type { Resource } from "../data/resource.js";
 import { Icon } from "./icon.js";
 
@@ -57,9 +58,11 @@ export function Loaded<T>(props: {
   readonly children: (value: T) => ComponentChildren;
 }) {
   const { value, error, again } = props.of;
+  // That the node is lost is said once, above the page.
+  const isExplained = isStale.value && value !== undefined;
   return (
     <>
-      {error !== undefined && <Trouble error={error} again={again} />}
+      {error !== undefined && !isExplained && <Trouble error={error} again={again} />}
       {value !== undefined && props.children(value)}
       {value === undefined && error === undefined && <Loading what={props.what} rows={props.rows ?? 6} />}
     </>

@@ -30,3 +30,10 @@ export function milliseconds(ms: number): string {
   if (ms >= 1_000) return `${(ms / 1_000).toFixed(1)} s`;
   return `${ms >= 10 ? Math.round(ms) : Number(ms.toFixed(ms >= 1 ? 1 : 2))} ms`;
 }
+
+/** A measured figure. A dash for what is not known: it is not 0. */
+export function figure(value: number | null | undefined): string {
+  if (value === null || value === undefined) return "–";
+  if (value >= 100 || value === 0) return Math.round(value).toLocaleString("en");
+  return value >= 1 ? value.toFixed(1) : value.toFixed(2);
+}

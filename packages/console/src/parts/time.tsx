@@ -28,6 +28,7 @@ const timeFormat = new Intl.DateTimeFormat(undefined, {
   second: "2-digit",
   hourCycle: "h23",
 });
+const minuteFormat = new Intl.DateTimeFormat(undefined, { hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
 const dateFormat = new Intl.DateTimeFormat(undefined, { day: "numeric", month: "short", year: "numeric" });
 
 /** The time of day, and the date too where it was another day. */
@@ -35,6 +36,17 @@ export function clockTime(atMs: number): string {
   const at = new Date(atMs);
   const time = timeFormat.format(at);
   return at.toDateString() === today.value ? time : `${dateFormat.format(at)}, ${time}`;
+}
+
+/** `14:05`. */
+export function minuteTime(atMs: number): string {
+  return minuteFormat.format(atMs);
+}
+
+/** How long it is until something expires. Pointing at it shows the exact time. */
+export function Until({ at }: { readonly at: number }) {
+  const words = useMemo(() => computed(() => (at > now.value ? `in ${duration(at - now.value)}` : "expired")), [at]);
+  return <span title={clockTime(at)}>{words}</span>;
 }
 
 /**

@@ -1,81 +1,82 @@
-/** The overview of the cluster: its risks and its members. */
-import { get } from "../../data/api.js";
+/** The overview of the cluster: whether it works and what to do, then its members, and where the copies are. */
 import { useState } from "preact/hooks";
-import { cluster, ring } from "../../data/live.js";
 import { link } from "../../app/router.js";
-import { useResource } from "../../data/resource.js";
+import { get } from "../../data/api.js";
+import { cluster, ring } from "../../data/live.js";
+import { useResource, type Resource } from "../../data/resource.js";
 import type { RiskView } from "../../data/types.js";
-import { Icon } from "../../parts/icon.js";
-import { Loaded, Loading, sentence } from "../../parts/states.js";
+import { Loading } from "../../parts/states.js";
 import { count } from "../../parts/text.js";
-import { Members } from "./members.js";
+import { Chart } from "../traffic/chart.js";
+import { hourOf } from "../traffic/hour.js";
+import type { TrafficDocument } from "../traffic/types.js";
+import { Members, type UsageDocument } from "./members.js";
 import { PlanChange } from "./plan.js";
 import { Ring } from "./ring.js";
+import { Verdict } from "./verdict.js";
 
-const RISK_EVERY_MS = 5_000;
+const EVERY_MS = 5_000;
 
 export function ClusterPage() {
   const view = cluster.value;
-  // The members' states are part of the resource's key, so that the report is loaded again when one changes.
-  const states = view?.members.map(({ name, status }) => `${name} ${status}`).join() ?? "";
-  const risk = useResource((signal) => get<RiskView>("v1/risk", { signal }), [], {
-    everyMs: RISK_EVERY_MS,
-    now: states,
-  });
+  const risk = useReport<RiskView>("v1/risk");
+  const usage = useReport<UsageDocument>("v1/usage");
+  const traffic = useReport<TrafficDocument>("v1/traffic").value?.members ?? [];
+  const hour = hourOf(traffic);
   const [isPlanning, setPlanning] = useState(false);
   return (
     <div class="page">
       <header class="head">
         <h1>Cluster</h1>
         {view !== undefined && (
-          <p class="dim">
-            {count(view.members.length, "member")}, {count(view.partitions, "partition")}, {view.replicas} copies of
-            each
-          </p>
-        )}
-        {view !== undefined && (
-          <div class="acts">
-            <button type="button" class="btn" onClick={() => setPlanning(true)}>
-              Plan a change…
-            </button>
-          </div>
+          <>
+            <p class="dim">
+              {count(view.members.length, "member")}, {count(view.partitions, "partition")},{" "}
+              {count(view.replicas, "copy", "copies")} of each
+            </p>
+            <div class="acts">
+              <button type="button" class="btn" onClick={() => setPlanning(true)}>
+                Plan a change…
+              </button>
+            </div>
+            {isPlanning && <PlanChange cluster={view} close={() => setPlanning(false)} />}
+          </>
         )}
       </header>
-      {isPlanning && view !== undefined && <PlanChange cluster={view} close={() => setPlanning(false)} />}
+      <Verdict of={risk} />
+      <section aria-labelledby="members">
+        <h2 id="members">Members</h2>
+        {view === undefined ? (
+          <Loading what="members" rows={3} />
+        ) : (
+          <Members of={view} usage={usage.value} traffic={traffic} />
+        )}
+      </section>
       <div class="beside">
-        {view !== undefined && ring.value !== undefined && <Ring cluster={view} ring={ring.value} />}
-        <div>
-          <section aria-labelledby="health">
-            <h2 id="health">Health</h2>
-            <Loaded of={risk} what="health" rows={2}>
-              {({ ok, lines }) => (
-                <ul class="lines">
-                  {lines.map((line, index) => (
-                    <li key={line}>
-                      <Icon shape={ok && index === 0 ? "fine" : "open"} />
-                      <Risk of={line} />
-                    </li>
-                  ))}
-                </ul>
-              )}
-            </Loaded>
-          </section>
-          <section aria-labelledby="members">
-            <h2 id="members">Members</h2>
-            {view === undefined ? <Loading what="members" rows={3} /> : <Members of={view} />}
-          </section>
-        </div>
+        <section aria-labelledby="copies">
+          <h2 id="copies">Copies</h2>
+          {view !== undefined && ring.value !== undefined && <Ring cluster={view} ring={ring.value} />}
+        </section>
+        <section aria-labelledby="requests">
+          <h2 id="requests">
+            Requests <a href={link("traffic")}>More</a>
+          </h2>
+          {hour !== undefined && (
+            <div class="charts">
+              <Chart hour={hour} figure="reads" />
+              <Chart hour={hour} figure="writes" />
+              <Chart hour={hour} figure="readP99" />
+              <Chart hour={hour} figure="writeP99" />
+            </div>
+          )}
+        </section>
       </div>
     </div>
   );
 }
 
-/** A line of the risk report. Where it names the command that lists conflicts, this page has a link. */
-function Risk({ of: line }: { readonly of: string }) {
-  const words = line.replace(/; see kvorum conflicts$/, "");
-  return (
-    <span>
-      {sentence(words)} {words !== line && <a href={link("conflicts")}>Compare them</a>}
-    </span>
-  );
+/** A document that all members are asked for. It is loaded again at once when the state of one changes. */
+function useReport<T>(at: string): Resource<T> {
+  const now = cluster.value?.members.map(({ name, status }) => `${name} ${status}`).join() ?? "";
+  return useResource((signal) => get<T>(at, { signal }), [], { everyMs: EVERY_MS, now });
 }

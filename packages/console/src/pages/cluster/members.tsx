@@ -1,39 +1,107 @@
-/** The members as a table. */
-import type { LiveCluster } from "../../data/types.js";
+/** The members as a table: what each is, what it holds, and how much it has to do. */
+import type { LiveCluster, LiveMember } from "../../data/types.js";
 import { Icon, type Shape } from "../../parts/icon.js";
-import { number } from "../../parts/text.js";
+import { bytes, figure, number } from "../../parts/text.js";
+import { duration } from "../../parts/time.js";
+import type { MemberTraffic } from "../traffic/types.js";
+
+interface Usage {
+  readonly node: string;
+  readonly keys: number;
+  readonly upMs: number;
+  readonly storedBytes: number | null;
+  readonly disk: { readonly size: number; readonly free: number } | null;
+  /** 1 is one whole core. */
+  readonly processor: number | null;
+}
+
+export interface UsageDocument {
+  readonly members: readonly Usage[];
+}
+
+interface Props {
+  readonly of: LiveCluster;
+  readonly usage: UsageDocument | undefined;
+  readonly traffic: readonly MemberTraffic[];
+}
 
 const shapes: Readonly<Record<string, Shape>> = { down: "bad", suspect: "open", joining: "moving", leaving: "moving" };
+/** A disk with less than this share free is marked. */
+const FREE_SHARE_MIN = 0.1;
 
-export function Members({ of: { members, partitions, replicas } }: { readonly of: LiveCluster }) {
+export function Members({ of: { members }, usage, traffic }: Props) {
   return (
     <div class="scroll" tabIndex={0} role="region" aria-label="Table of members">
-      <table class="grid">
+      <table class="grid members">
         <thead>
           <tr>
             <th>Member</th>
-            <th>Zone</th>
             <th>State</th>
-            <th class="num">Copies</th>
+            <th class="num">Keys</th>
+            <th class="num">Data</th>
+            <th>Disk</th>
+            <th class="num">Requests/s</th>
+            <th class="num">Processor</th>
             <th class="num">Kept for others</th>
+            <th class="num">Uptime</th>
+            <th>Version</th>
+            <th>Zone</th>
             <th>Address</th>
           </tr>
         </thead>
         <tbody>
-          {members.map(({ name, zone, status, ownership, hints, http }) => (
-            <tr key={name}>
-              <th scope="row">{name}</th>
-              <td>{zone}</td>
-              <td class={`is-${status}`}>
-                {shapes[status] !== undefined && <Icon shape={shapes[status]} />} {status}
-              </td>
-              <td class="num">{number(ownership * partitions * Math.min(replicas, members.length))}</td>
-              <td class="num">{number(hints)}</td>
-              <td>{http}</td>
-            </tr>
-          ))}
+          {members.map((member) => {
+            const isIts = ({ node }: { readonly node: string }): boolean =>
+              node === member.name && member.status !== "down";
+            return (
+              <Row key={member.name} member={member} usage={usage?.members.find(isIts)} traffic={traffic.find(isIts)} />
+            );
+          })}
         </tbody>
       </table>
     </div>
   );
+}
+
+function Row(props: {
+  readonly member: LiveMember;
+  readonly usage: Usage | undefined;
+  readonly traffic: MemberTraffic | undefined;
+}) {
+  const { member, usage, traffic } = props;
+  const { name, status, zone, hints, version, http } = member;
+  const shape = shapes[status];
+  const reads = traffic?.reads.at(-1);
+  return (
+    <tr>
+      <th scope="row">{name}</th>
+      <td class={`is-${status}`}>
+        {shape !== undefined && <Icon shape={shape} />} {status}
+      </td>
+      <td class="num">{known(usage?.keys, number)}</td>
+      <td class="num">{known(usage?.storedBytes, bytes)}</td>
+      <td>{usage?.disk ? <Disk name={name} {...usage.disk} /> : "–"}</td>
+      <td class="num">{known(reads, (rate) => figure(rate + (traffic?.writes.at(-1) ?? 0)))}</td>
+      <td class="num">{known(usage?.processor, (share) => `${Math.round(100 * share)} %`)}</td>
+      <td class="num">{status === "down" ? "–" : number(hints)}</td>
+      <td class="num">{known(usage?.upMs, duration)}</td>
+      <td>{version ?? "–"}</td>
+      <td>{zone}</td>
+      <td>{http}</td>
+    </tr>
+  );
+}
+
+function Disk({ name, size, free }: { readonly name: string; readonly size: number; readonly free: number }) {
+  return (
+    <>
+      <meter value={size - free} max={size} aria-label={`Used share of the disk of ${name}`} /> {bytes(free)} free{" "}
+      {free < FREE_SHARE_MIN * size && <Icon shape="open" />}
+    </>
+  );
+}
+
+/** A member that is down tells nothing, and one of an earlier release tells less. */
+function known(value: number | null | undefined, inWords: (value: number) => string): string {
+  return value === null || value === undefined ? "–" : inWords(value);
 }

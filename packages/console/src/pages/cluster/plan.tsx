@@ -1,89 +1,126 @@
 /**
  * Shows what a change of the members would move, how long it takes and how few copies there are in the meantime. Then
- * the person makes the change or cancels it.
+ * the person makes the change, copies its command, or cancels it.
  */
+import type { ChangeView } from "@kvorum/core";
+import { operands, quoted } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { tell } from "../../app/undo.js";
 import { get, path, send } from "../../data/api.js";
 import { useResource } from "../../data/resource.js";
 import type { LiveCluster } from "../../data/types.js";
-import { Dialog } from "../../parts/dialog.js";
-import { Loaded, Trouble } from "../../parts/states.js";
+import { Command } from "../../parts/command.js";
+import { FormDialog } from "../../parts/form-dialog.js";
+import { Icon } from "../../parts/icon.js";
+import { Loaded } from "../../parts/states.js";
 import { bytes, count } from "../../parts/text.js";
 import { duration } from "../../parts/time.js";
 
-interface Plan {
-  readonly keys: number;
-  readonly bytes: number;
-  readonly replicas: number;
-  readonly fewestReplicas: number;
-  readonly fewestAfter: number;
-  readonly expectedMs: number;
-}
+type Change = ChangeView["change"];
 
 const changes = [
-  ["leave", "Leaves: its data is moved first, then it stops"],
-  ["remove", "Is removed: it is lost and does not come back"],
-  ["join", "Joins: start it with --seeds of this cluster"],
+  ["leave", "A member leaves: its data is moved first, then it stops"],
+  ["remove", "A member is removed: it is lost and does not come back"],
+  ["join", "A new member joins"],
 ] as const;
 
 export function PlanChange({ cluster, close }: { readonly cluster: LiveCluster; readonly close: () => void }) {
-  const last = cluster.members.find(({ status }) => status === "down") ?? cluster.members.at(-1);
-  const [change, setChange] = useState<string>(last?.status === "down" ? "remove" : "leave");
+  const { members } = cluster;
+  const last = members.find(({ status }) => status === "down") ?? members.at(-1);
+  const [change, setChange] = useState<Change>(
+    members.length === 1 ? "join" : last?.status === "down" ? "remove" : "leave",
+  );
   const [member, setMember] = useState(last?.name ?? "");
-  const [error, setError] = useState<Error>();
-  const name = change === "join" ? "new" : member;
+  const [newName, setNewName] = useState(() => freeName(cluster));
+  const name = change === "join" ? newName : member;
   const plan = useResource(
-    (signal) => get<Plan>("v1/cluster/plan", { signal, query: { change, name } }),
+    (signal) => get<ChangeView>("v1/cluster/plan", { signal, query: { change, name } }),
     [change, name],
   );
+  const isRefused = change === "remove" && members.find((each) => each.name === member)?.status !== "down";
   const commit = async (): Promise<void> => {
-    try {
-      const at = path("v1", "cluster", "members", member);
-      await (change === "leave" ? send("POST", `${at}/leave`) : send("DELETE", at));
-      tell({ done: change === "leave" ? `${member} is leaving.` : `${member} is removed.` });
-      close();
-    } catch (failure) {
-      setError(failure as Error);
-    }
+    const at = path("v1", "cluster", "members", member);
+    await (change === "leave" ? send("POST", `${at}/leave`) : send("DELETE", at));
+    tell({ done: change === "leave" ? `${member} is leaving.` : `${member} is removed.` });
   };
+  const action = { leave: `Let ${member} leave`, remove: `Remove ${member}`, join: undefined }[change];
   return (
-    <Dialog title="Plan a change" close={close} isWide>
+    <FormDialog
+      title="Plan a change"
+      action={action}
+      isDanger
+      isWide
+      isDisabled={plan.value === undefined || isRefused}
+      run={commit}
+      close={close}
+    >
+      <fieldset aria-label="Change">
+        {changes.map(([value, words]) => (
+          <label key={value} class="check">
+            <input type="radio" name="change" checked={change === value} onChange={() => setChange(value)} />
+            {words}
+          </label>
+        ))}
+      </fieldset>
       <label>
         Member
-        <select value={member} disabled={change === "join"} onChange={(event) => setMember(event.currentTarget.value)}>
-          {cluster.members.map((each) => (
-            <option key={each.name} value={each.name}>
-              {each.name}, {each.status}
-            </option>
-          ))}
-        </select>
+        {change === "join" ? (
+          <input value={newName} maxLength={64} onInput={(event) => setNewName(event.currentTarget.value)} />
+        ) : (
+          <select value={member} onChange={(event) => setMember(event.currentTarget.value)}>
+            {members.map((each) => (
+              <option key={each.name} value={each.name}>
+                {each.name}, {each.status}
+              </option>
+            ))}
+          </select>
+        )}
       </label>
-      {changes.map(([value, words]) => (
-        <label key={value} class="check">
-          <input type="radio" name="change" checked={change === value} onChange={() => setChange(value)} />
-          {words}
-        </label>
-      ))}
-      <Loaded of={plan} what="the plan" rows={2}>
-        {(would) => (
-          <p>
-            {count(would.keys, "key")} ({bytes(would.bytes)}) would move, in about {duration(would.expectedMs)}. The
-            fewest copies of a partition: {would.fewestReplicas} meanwhile, {would.fewestAfter} afterwards.
-          </p>
-        )}
-      </Loaded>
-      {error !== undefined && <Trouble error={error} />}
-      <div class="acts">
-        <button type="button" class="btn" onClick={close}>
-          Cancel
-        </button>
-        {change !== "join" && (
-          <button type="button" class="btn danger" disabled={plan.value === undefined} onClick={() => void commit()}>
-            {change === "leave" ? `Let ${member} leave` : `Remove ${member}`}
-          </button>
-        )}
+      <div class="form plan">
+        <Loaded of={plan} what="the plan" rows={2}>
+          {(would) => (
+            <>
+              <p>
+                {count(would.keys, "key")} ({bytes(would.bytes)}) would be copied, in about {duration(would.expectedMs)}
+                . Each key has at least {count(would.fewestReplicas, "copy", "copies")} meanwhile, and{" "}
+                {would.fewestAfter} afterwards.
+              </p>
+              {[
+                ...(isRefused ? [`${member} still answers. Let it leave, so that no copy is lost.`] : []),
+                ...(would.warnings ?? []),
+              ].map((warning) => (
+                <p key={warning} class="news">
+                  <Icon shape="open" /> <span>{warning}</span>
+                </p>
+              ))}
+              <Command text={commandOf(would, cluster)} />
+              {change === "join" && (
+                <p class="dim">
+                  Run it on the new machine, with its address for HOST, and with the options for tokens and TLS that the
+                  other members have.
+                </p>
+              )}
+            </>
+          )}
+        </Loaded>
       </div>
-    </Dialog>
+    </FormDialog>
   );
+}
+
+function commandOf({ change, name }: ChangeView, { members }: LiveCluster): string {
+  const url = new URL(".", document.baseURI).href.replace(/\/$/, "");
+  if (change !== "join") return `kvorum ${change} --url ${quoted(url)} ${operands(name)}`;
+  const seeds = members
+    .filter(({ status, address }) => status === "up" && address !== "")
+    .map(({ address }) => address);
+  return `kvorum start --name ${quoted(name)} --data ${quoted(`./${name}`)} --http HOST:7400 --listen HOST:7401 --seeds ${quoted(seeds.slice(0, 3).join())}`;
+}
+
+/** After `n1` to `n4` comes `n5`. */
+function freeName({ members }: LiveCluster): string {
+  const stem = members.at(-1)?.name.replace(/\d+$/, "") ?? "n";
+  let place = members.length + 1;
+  while (members.some(({ name }) => name === `${stem}${place}`)) place++;
+  return `${stem}${place}`;
 }

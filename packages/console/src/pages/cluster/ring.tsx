@@ -53,6 +53,16 @@ export function Ring({ cluster, ring }: { readonly cluster: LiveCluster; readonl
                   stroke-width={width}
                 />
               ))}
+              {group.tracks
+                .filter((track) => tracks[track]?.isDown)
+                .map((track) => (
+                  <path
+                    key={track}
+                    class="hollow"
+                    d={arc(radiusOf(track), from + 0.4, Math.max(from + 0.4, to - 0.4))}
+                    stroke-width={width - 2.5}
+                  />
+                ))}
               {group.live < wanted && <path class="rim" d={arc(OUTER + 8, from, Math.max(from + 0.2, to))} />}
             </g>
           );

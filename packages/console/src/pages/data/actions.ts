@@ -1,17 +1,37 @@
-/** Changes of keys and buckets, as requests. A change of a key can be taken back while nothing follows it. */
+/** Reads and changes of keys and buckets, as requests. A change of a key can be taken back while nothing follows it. */
 import type { WrittenValue } from "@kvorum/core/checks";
 import { tellDecided } from "../../app/undo.js";
-import { ask, path, send } from "../../data/api.js";
+import { ask, get, path, send } from "../../data/api.js";
 import { decide, post, type KeyName, type Resolved } from "../../data/decisions.js";
-import type { BucketConfig, StoredKey, Version } from "./types.js";
+import type { BucketChange, KeyPage, Preview, StoredKey, Version } from "./types.js";
 
 const ENVELOPE = "application/vnd.kvorum+json";
 const JSON_TYPE = { "Content-Type": "application/json" };
+/** The node answers after this time with the keys that it has found so far. */
+const LIST_WITHIN_MS = 100;
 
 /** All versions of a key; none if it has no value. */
 export async function readKey({ bucket, key }: KeyName, signal?: AbortSignal): Promise<StoredKey> {
   const options = { headers: { Accept: ENVELOPE }, signal, statuses: [404] };
   return (await (await send("GET", path("v1", "kv", bucket, key), options)).json()) as StoredKey;
+}
+
+/** `cursor`: that of the page before. */
+export function listKeys(
+  bucket: string,
+  query: { readonly prefix: string; readonly limit: number; readonly cursor: string | undefined },
+  signal: AbortSignal,
+): Promise<KeyPage> {
+  return get(path("v1", "kv", bucket), { query: { ...query, within: LIST_WITHIN_MS }, signal });
+}
+
+export async function readPreviews(
+  bucket: string,
+  keys: readonly string[],
+  signal?: AbortSignal,
+): Promise<readonly Preview[]> {
+  const options = { headers: JSON_TYPE, body: JSON.stringify({ keys }), signal };
+  return (await ask<{ previews: Preview[] }>("POST", path("v1", "buckets", bucket, "previews"), options)).previews;
 }
 
 /** Writes a value in the place of what was shown. */
@@ -37,7 +57,7 @@ function tellOf(name: KeyName, what: string, resolved: Resolved): void {
   tellDecided(overwritten > 0 ? `${done}, over a newer value. Undo brings that back.` : `${done}.`, resolution);
 }
 
-export async function setBucket(name: string, config: Partial<Omit<BucketConfig, "ttl"> & { ttl: number | null }>) {
+export async function setBucket(name: string, config: BucketChange): Promise<void> {
   await send("PUT", path("v1", "buckets", name), { headers: JSON_TYPE, body: JSON.stringify(config) });
 }
 
@@ -45,8 +65,8 @@ export async function deleteBucket(name: string): Promise<void> {
   await send("DELETE", path("v1", "buckets", name));
 }
 
-/** Deletes all keys, a page at a time. `told`: how many are gone so far. */
-export async function emptyBucket(name: string, told: (deleted: number) => void): Promise<void> {
+/** Deletes all keys, a page at a time, and returns how many. `told`: how many are gone so far. */
+export async function emptyBucket(name: string, told: (deleted: number) => void): Promise<number> {
   let cursor: string | null = null;
   let [deleted, failed] = [0, 0];
   do {
@@ -61,4 +81,5 @@ export async function emptyBucket(name: string, told: (deleted: number) => void)
     told(deleted);
   } while (cursor !== null);
   if (failed > 0) throw new Error(`${failed} keys are still there, because too few replicas answered`);
+  return deleted;
 }

@@ -1,12 +1,15 @@
-/** How a bucket is read and written: makes a new one, or changes one. */
-import { bucketProblem, parseLifetime } from "@kvorum/core/checks";
+/** How a bucket is read, written and merged: makes a new one, or changes one. */
+import { bucketProblem, changesSettings, parseLifetime } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { go, link } from "../../app/router.js";
 import { tell } from "../../app/undo.js";
-import { Dialog, typed } from "../../parts/dialog.js";
-import { Trouble } from "../../parts/states.js";
+import { typed } from "../../parts/dialog.js";
+import { FormDialog, refuse } from "../../parts/form-dialog.js";
 import { setBucket } from "./actions.js";
-import type { BucketConfig, Quorum } from "./types.js";
+import { MergeFields, mergeSettingsIn } from "./merge-settings.js";
+import type { BucketChange, BucketConfig } from "./types.js";
+
+type Quorum = BucketConfig["r"];
 
 interface Props {
   /** Undefined for a new bucket. */
@@ -15,42 +18,31 @@ interface Props {
   readonly changed: () => void;
 }
 
-const DEFAULT = { r: "quorum", w: "quorum", conflicts: "siblings", ttl: undefined } as const;
-
 export function BucketSettings({ bucket, close, changed }: Props) {
-  const [error, setError] = useState<Error>();
   // The settings that the dialog has shown. Only those that differ from them are sent, so that changes of others stay.
-  const [{ r, w, conflicts, ttl }] = useState(bucket?.config ?? DEFAULT);
-  const submit = async (form: FormData): Promise<void> => {
+  const [shown] = useState(() => withDefaults(bucket?.config ?? {}));
+  const [conflicts, setConflicts] = useState(shown.conflicts);
+  const save = async (form: FormData): Promise<void> => {
     const name = bucket?.name ?? typed(form, "name");
-    const life = typed(form, "ttl");
-    const seconds = life === "" ? null : parseLifetime(life);
-    if (typeof seconds === "string") return setError(new Error(`the time ${seconds}`));
-    const problem = bucketProblem(name);
-    if (problem !== undefined) return setError(new Error(problem));
-    const kind = typed(form, "conflicts") === "lww" ? "lww" : "siblings";
-    try {
-      const quorums = { r: quorumOf(typed(form, "r")), w: quorumOf(typed(form, "w")) };
-      await setBucket(name, {
-        ...(quorums.r !== r && { r: quorums.r }),
-        ...(quorums.w !== w && { w: quorums.w }),
-        ...(kind !== conflicts && { conflicts: kind }),
-        ...((seconds || undefined) !== ttl && { ttl: seconds || null }),
-      });
-      tell({ done: bucket === undefined ? `Made the bucket ${name}.` : `Changed the bucket ${name}.` });
-      changed();
-      close();
-      go(link("data", [name]));
-    } catch (failure) {
-      setError(failure as Error);
-    }
+    refuse(bucketProblem(name));
+    const seconds = parseLifetime(typed(form, "ttl") || "0");
+    if (typeof seconds === "string") throw new Error(`the time ${seconds}`);
+    const entered: BucketChange = {
+      ...{ r: quorumOf(typed(form, "r")), w: quorumOf(typed(form, "w")), conflicts, ttl: seconds || null },
+      ...(conflicts === "siblings" && mergeSettingsIn(form)),
+    };
+    const edited = Object.entries(entered).filter(
+      ([setting, value]) => JSON.stringify(value) !== JSON.stringify(shown[setting as keyof typeof shown]),
+    );
+    await setBucket(name, Object.fromEntries(edited));
+    tell({ done: bucket === undefined ? `Made the bucket ${name}.` : `Changed the bucket ${name}.` });
+    changed();
+    go(link("data", [name]));
   };
+  const [title, action] =
+    bucket === undefined ? ["New bucket", "Make it"] : [`Settings of ${bucket.name}`, "Change it"];
   return (
-    <Dialog
-      title={bucket === undefined ? "New bucket" : `Settings of ${bucket.name}`}
-      close={close}
-      submit={(form) => void submit(form)}
-    >
+    <FormDialog title={title} action={action} isWide run={save} close={close}>
       {bucket === undefined && (
         <label>
           Name
@@ -60,31 +52,42 @@ export function BucketSettings({ bucket, close, changed }: Props) {
       <fieldset>
         <legend>When two programs change a key at the same time</legend>
         <label class="check">
-          <input type="radio" name="conflicts" value="siblings" defaultChecked={conflicts === "siblings"} />
-          Keep both versions until a person or program decides
+          <input
+            type="radio"
+            name="conflicts"
+            checked={conflicts === "siblings"}
+            onChange={() => setConflicts("siblings")}
+          />
+          Keep both versions until a program merges them or a person decides
         </label>
         <label class="check">
-          <input type="radio" name="conflicts" value="lww" defaultChecked={conflicts === "lww"} />
+          <input type="radio" name="conflicts" checked={conflicts === "lww"} onChange={() => setConflicts("lww")} />
           Keep the newest, and lose the other
         </label>
       </fieldset>
-      <QuorumField name="r" label="A read waits for" value={r} />
-      <QuorumField name="w" label="A write is on the disks of" value={w} />
+      {conflicts === "siblings" && <MergeFields merge={shown.merge} changes={shown.changes} />}
+      <div class="fields-row">
+        <QuorumField name="r" label="A read waits for" value={shown.r} />
+        <QuorumField name="w" label="A write is on the disks of" value={shown.w} />
+      </div>
       <label>
         Seconds until a value expires, or a time such as 30m; empty: it stays
-        <input name="ttl" defaultValue={ttl === undefined ? "" : String(ttl)} />
+        <input name="ttl" defaultValue={String(shown.ttl ?? "")} />
       </label>
-      {error !== undefined && <Trouble error={error} />}
-      <div class="acts">
-        <button type="button" class="btn" onClick={close}>
-          Cancel
-        </button>
-        <button type="submit" class="btn main">
-          {bucket === undefined ? "Make it" : "Change it"}
-        </button>
-      </div>
-    </Dialog>
+    </FormDialog>
   );
+}
+
+function withDefaults(config: Partial<BucketConfig>) {
+  const {
+    r = "quorum",
+    w = "quorum",
+    conflicts = "siblings",
+    ttl = null,
+    merge = {},
+    changes = changesSettings[0],
+  } = config;
+  return { r, w, conflicts, ttl, merge, changes };
 }
 
 function QuorumField({
@@ -121,5 +124,5 @@ function QuorumField({
 }
 
 function quorumOf(text: string): Quorum {
-  return /^\d+$/.test(text) ? Number(text) : text;
+  return /^\d+$/.test(text) ? Number(text) : (text as Quorum);
 }

@@ -4,15 +4,24 @@ import { go, link, route } from "../../app/router.js";
 import { get, path } from "../../data/api.js";
 import { useResource } from "../../data/resource.js";
 import { Empty, Loading, Trouble } from "../../parts/states.js";
+import { count } from "../../parts/text.js";
 import { duration } from "../../parts/time.js";
 import { BucketSettings } from "./bucket-settings.js";
-import { DeleteBucket } from "./delete-bucket.js";
-import { EmptyBucket } from "./empty-bucket.js";
+import { DeleteBucket, EmptyBucket } from "./destroy-bucket.js";
 import { useKeySearch, type KeySearch } from "./key-search.js";
+import { KeyTable } from "./key-table.js";
+import { MergeSummary } from "./merge-settings.js";
 import { NewKey } from "./new-key.js";
-import type { BucketConfig } from "./types.js";
+import type { Bucket, BucketConfig } from "./types.js";
 
-export function BucketView({ bucket, changed }: { readonly bucket: string; readonly changed: () => void }) {
+interface Props {
+  readonly bucket: string;
+  /** Undefined for a bucket without keys and settings. */
+  readonly counted: Bucket | undefined;
+  readonly changed: () => void;
+}
+
+export function BucketView({ bucket, counted, changed }: Props) {
   const prefix = route.value.query.get("prefix") ?? "";
   const [open, setOpen] = useState<"settings" | "empty" | "delete" | "key">();
   const config = useResource((signal) => get<BucketConfig>(path("v1", "buckets", bucket), { signal }), [bucket]);
@@ -27,7 +36,7 @@ export function BucketView({ bucket, changed }: { readonly bucket: string; reado
     <article>
       <header class="head">
         <h1 class="mono">{bucket}</h1>
-        {config.value !== undefined && <p class="dim">{inWords(config.value)}</p>}
+        {counted !== undefined && <p class="dim">{keysIn(counted)}</p>}
         <div class="acts">
           <button type="button" class="btn" onClick={() => setOpen("key")}>
             New key…
@@ -35,10 +44,10 @@ export function BucketView({ bucket, changed }: { readonly bucket: string; reado
           <button type="button" class="btn" disabled={config.value === undefined} onClick={() => setOpen("settings")}>
             Settings…
           </button>
-          <button type="button" class="btn danger" onClick={() => setOpen("empty")}>
+          <button type="button" class="btn" onClick={() => setOpen("empty")}>
             Empty it…
           </button>
-          <button type="button" class="btn danger" onClick={() => setOpen("delete")}>
+          <button type="button" class="btn" onClick={() => setOpen("delete")}>
             Delete it…
           </button>
         </div>
@@ -49,6 +58,7 @@ export function BucketView({ bucket, changed }: { readonly bucket: string; reado
       {open === "empty" && <EmptyBucket bucket={bucket} close={close} changed={isChanged} />}
       {open === "delete" && <DeleteBucket bucket={bucket} close={close} changed={changed} />}
       {open === "key" && <NewKey bucket={bucket} close={close} />}
+      <Settings of={config.value} />
       <label class="prefix">
         <span class="dim">Keys that begin with</span>
         <input
@@ -73,15 +83,7 @@ function Keys({ bucket, prefix, search: { keys, isSearching, hasMore, error, mor
     return <Empty title={prefix === "" ? "This bucket has no keys" : "No key begins so"} />;
   return (
     <>
-      <ul class="keys-list">
-        {keys.map((key) => (
-          <li key={key}>
-            <a class="mono" href={link("data", [bucket, key])}>
-              {key}
-            </a>
-          </li>
-        ))}
-      </ul>
+      <KeyTable names={keys.map((key) => ({ bucket, key }))} />
       {error !== undefined && <Trouble error={error} again={more} />}
       {isSearching && (
         <p class="dim" role="status">
@@ -97,9 +99,27 @@ function Keys({ bucket, prefix, search: { keys, isSearching, hasMore, error, mor
   );
 }
 
+export function keysIn({ total, estimated }: Bucket): string {
+  return `${estimated ? "about " : ""}${count(total, "key")}`;
+}
+
+/** It has its height before the settings arrive, so that the table does not move. */
+function Settings({ of: config }: { readonly of: BucketConfig | undefined }) {
+  return (
+    <p class="settings">
+      {config !== undefined && inWords(config)}
+      {config?.conflicts === "siblings" && <MergeSummary merge={config.merge} changes={config.changes} />}
+    </p>
+  );
+}
+
 function inWords({ conflicts, r, w, ttl }: BucketConfig): string {
-  const kept =
-    conflicts === "siblings" ? "Keeps all versions until a person or program decides" : "Keeps the newest version";
+  const kept = conflicts === "siblings" ? "Keeps all versions until they are merged" : "Keeps the newest version";
   const life = ttl === undefined ? "" : `, each for ${duration(1_000 * ttl)}`;
-  return `${kept}${life}. Reads wait for ${r}, writes for ${w}.`;
+  return `${kept}${life}. Reads wait for ${copies(r)}, writes for ${copies(w)}.`;
+}
+
+function copies(quorum: BucketConfig["r"]): string {
+  if (typeof quorum === "number") return count(quorum, "copy", "copies");
+  return { one: "one copy", quorum: "most copies", all: "all copies" }[quorum];
 }

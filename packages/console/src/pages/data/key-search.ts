@@ -3,16 +3,11 @@
  * in all of them: what was found is shown at once, and the search goes on.
  */
 import { useLayoutEffect, useState } from "preact/hooks";
-import { get, path } from "../../data/api.js";
+import { listKeys } from "./actions.js";
 
 const PAGE = 200;
-/** The node answers after this time with what it has found so far. */
-const WITHIN_MS = 100;
-
-interface KeyPage {
-  readonly keys: readonly string[];
-  readonly cursor: string | null;
-}
+/** `cart-9` comes before `cart-10`. */
+const byName = new Intl.Collator("en", { numeric: true }).compare;
 
 interface Found {
   readonly prefix: string;
@@ -58,8 +53,7 @@ export function useKeySearch(bucket: string, prefix: string): KeySearch {
       let { keys, cursor } = found;
       let count = cursor === undefined ? 0 : keys.size;
       while (cursor !== null && count < wanted) {
-        const query = { prefix, limit: PAGE, within: WITHIN_MS, cursor };
-        const page: KeyPage = await get(path("v1", "kv", bucket), { query, signal: stop.signal });
+        const page = await listKeys(bucket, { prefix, limit: PAGE, cursor }, stop.signal);
         if (stop.signal.aborted) return;
         keys = new Set([...keys, ...page.keys]);
         cursor = page.cursor;
@@ -84,5 +78,5 @@ export function useKeySearch(bucket: string, prefix: string): KeySearch {
     setState({ prefix, keys: new Set(), cursor: undefined });
     setRound(round + 1);
   };
-  return { keys: [...keys].toSorted(), isSearching, hasMore: cursor !== null, error, more, again };
+  return { keys: [...keys].toSorted(byName), isSearching, hasMore: cursor !== null, error, more, again };
 }

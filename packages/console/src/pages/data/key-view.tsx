@@ -4,6 +4,7 @@ import { link } from "../../app/router.js";
 import { notice } from "../../app/undo.js";
 import { useResource } from "../../data/resource.js";
 import { Icon } from "../../parts/icon.js";
+import { KeyTitle } from "../../parts/key-name.js";
 import { Loaded, Trouble } from "../../parts/states.js";
 import { clockTime } from "../../parts/time.js";
 import { deleteKey, readKey } from "./actions.js";
@@ -44,12 +45,7 @@ export function KeyView({ bucket, name }: { readonly bucket: string; readonly na
   return (
     <article class="key">
       <header class="head">
-        <h1 class="mono">
-          <a class="dim" href={link("data", [bucket])}>
-            {bucket}
-          </a>
-          /{name}
-        </h1>
+        <KeyTitle bucket={bucket} name={name} />
         {shown !== undefined && shown.siblings.length > 0 && (
           <div class="acts">
             <button type="button" class="btn danger" onClick={() => void remove(shown)}>

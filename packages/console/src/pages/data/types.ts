@@ -1,21 +1,24 @@
 /** The documents about buckets and keys. */
+import type { ContentKind } from "@kvorum/core";
 
-export interface Bucket {
-  readonly name: string;
-  /** Live keys. */
-  readonly keys: number;
+export type { BucketChange, BucketConfig, BucketCount as Bucket } from "@kvorum/core";
+
+export interface KeyPage {
+  readonly keys: readonly string[];
+  readonly cursor: string | null;
 }
 
-/** A number of replicas, or `one`, `quorum`, `all`. */
-export type Quorum = number | string;
-
-export interface BucketConfig {
-  readonly n: number;
-  readonly r: Quorum;
-  readonly w: Quorum;
-  readonly conflicts: "siblings" | "lww";
-  /** Seconds; undefined: values stay. */
-  readonly ttl?: number;
+export interface Preview {
+  readonly key: string;
+  /** Versions with a value. */
+  readonly siblings: number;
+  readonly newest?: Pick<Version, "contentType" | "timestamp" | "expires"> & {
+    readonly kind: ContentKind;
+    readonly text: string;
+    readonly bytes: number;
+  };
+  /** Why the key could not be read. */
+  readonly problem?: string;
 }
 
 export interface Version {

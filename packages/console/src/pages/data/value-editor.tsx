@@ -1,11 +1,12 @@
 /** Shows a value by its type, and writes another one in its place: as text, or from a file. */
-import { withPlainLineEnds, writeBack, type WrittenValue } from "@kvorum/core/checks";
+import { writeBack, type WrittenValue } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
 import { get, path } from "../../data/api.js";
 import { useResource } from "../../data/resource.js";
 import { base64Of, Content, isImage } from "../../parts/content.js";
 import { typed } from "../../parts/dialog.js";
+import { asStored, isJson, readable } from "../../parts/readable.js";
 import { Trouble } from "../../parts/states.js";
 import { duration } from "../../parts/time.js";
 import { writeKey } from "./actions.js";
@@ -30,7 +31,7 @@ export function ValueEditor({ shown, newest, hold, changed }: EditorProps) {
   const [version] = shown.siblings;
   const isText = version === undefined || (version.encoding === "utf8" && !isImage(version));
   const isEdited = isText && (version?.value.length ?? 0) <= EDITED_CHARS_MAX;
-  const [text, setText] = useState(() => (isEdited ? withPlainLineEnds(version?.value ?? "") : ""));
+  const [text, setText] = useState(() => (isEdited ? readable(version?.value ?? "") : ""));
   const [error, setError] = useState<Error>();
   const [isSaving, setSaving] = useState(false);
   const { bucket } = shown;
@@ -44,7 +45,8 @@ export function ValueEditor({ shown, newest, hold, changed }: EditorProps) {
     const isFile = file instanceof File && file.name !== "";
     const bytes = isFile ? ({ value: await base64Of(file), encoding: "base64" } as const) : version;
     const isTyped = bytes === undefined || (isEdited && !isFile);
-    const kept = writeBack(shown.siblings, isTyped ? { kind: "edit", from: 0, text } : { ...bytes, kind: "value" });
+    const edit = { kind: "edit", from: 0, text: asStored(text, version?.value ?? "") } as const;
+    const kept = writeBack(shown.siblings, isTyped ? edit : { ...bytes, kind: "value" });
     const type = typed(form, "type");
     if (isTyped && isJsonType(type) && !isJson(text)) throw new Error("this is not JSON, as its type says");
     // The field has no seconds: while it is not changed, the value's own end stays.
@@ -141,15 +143,6 @@ function dotsOf({ siblings }: StoredKey): string {
 /** Not the types of JSON Lines and of JSON sequences, whose values hold many documents. */
 function isJsonType(contentType: string): boolean {
   return /[/+]json\s*(;|$)/i.test(contentType);
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(withPlainLineEnds(text));
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /** As a field for date and time takes it: in the user's own zone, without one. */

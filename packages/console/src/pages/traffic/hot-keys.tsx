@@ -1,8 +1,7 @@
 /** The keys that clients ask for most. */
 import { link } from "../../app/router.js";
 import { Empty } from "../../parts/states.js";
-import { names } from "../../parts/text.js";
-import { figure } from "./chart.js";
+import { figure, names } from "../../parts/text.js";
 import type { HotKey } from "./hour.js";
 
 export function HotKeys({ keys }: { readonly keys: readonly HotKey[] }) {

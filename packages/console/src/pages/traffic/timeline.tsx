@@ -1,6 +1,7 @@
 /** The trace of a request: a line for each member that was asked, and when it answered. */
 import type { Trace, TracedCall } from "@kvorum/core";
 import { milliseconds } from "../../parts/text.js";
+import { marks, roundUp } from "./axis.js";
 import { endOf, outcomeOf } from "./trace-story.js";
 
 /** The last part of the line stays free, so that the latest answer is seen to end. */
@@ -10,6 +11,7 @@ export function Timeline({ of: trace }: { readonly of: Trace }) {
   const { replicas, answeredMs } = trace;
   const lastMs = Math.max(answeredMs, ...replicas.map(endOf)) * ROOM || 1;
   const place = (ms: number): string => `${((100 * ms) / lastMs).toFixed(2)}%`;
+  const times = marks(0, lastMs / ROOM, roundUp(lastMs / 5));
   return (
     <div class="scroll" tabIndex={0} role="region" aria-label="Timeline of the request">
       <table class="timeline">
@@ -17,9 +19,11 @@ export function Timeline({ of: trace }: { readonly of: Trace }) {
           <tr>
             <th scope="col">Member</th>
             <th scope="col" class="lane">
-              <span class="answered" style={{ left: place(answeredMs) }}>
-                answered
-              </span>
+              {times.map((ms) => (
+                <span key={ms} class="tick" style={{ left: place(ms) }} aria-hidden="true">
+                  {ms === 0 ? "0" : milliseconds(ms)}
+                </span>
+              ))}
               <span class="sr">Time</span>
             </th>
             <th scope="col">Outcome</th>
@@ -37,7 +41,7 @@ export function Timeline({ of: trace }: { readonly of: Trace }) {
               </th>
               <td class="lane">
                 <span
-                  class={`bar ${call.answeredMs === null ? "silent" : endOf(call) > answeredMs ? "late" : ""}`}
+                  class={`call ${call.answeredMs === null ? "silent" : endOf(call) > answeredMs ? "late" : ""}`}
                   style={{
                     left: place(call.askedMs),
                     width: place(Math.max(lastMs / 200, endOf(call) - call.askedMs)),
@@ -51,9 +55,7 @@ export function Timeline({ of: trace }: { readonly of: Trace }) {
           ))}
         </tbody>
       </table>
-      <p class="dim scale">
-        0 to {milliseconds(lastMs)}. The line marks when the quorum was complete, after {milliseconds(answeredMs)}.
-      </p>
+      <p class="dim scale">The line marks when the quorum was complete, after {milliseconds(answeredMs)}.</p>
     </div>
   );
 }

@@ -6,8 +6,7 @@ import { get } from "../../data/api.js";
 import { useResource } from "../../data/resource.js";
 import { Icon } from "../../parts/icon.js";
 import { Empty, Loaded } from "../../parts/states.js";
-import { count, names } from "../../parts/text.js";
-import { clockTime } from "../../parts/time.js";
+import { count, names, number } from "../../parts/text.js";
 import { Chart } from "./chart.js";
 import { HotKeys } from "./hot-keys.js";
 import { hotKeysOf, hourOf, totalOf, type Hour } from "./hour.js";
@@ -106,46 +105,48 @@ function Overview({ children }: { readonly children: ComponentChildren }) {
           );
         }}
       </Loaded>
-      <section aria-labelledby="hot">
-        <h2 id="hot">Hot keys</h2>
-        <Loaded of={hot} what="hot keys" rows={3}>
-          {(found) => <HotKeys keys={hotKeysOf({ members: found.members.filter(isShown) }, HOT_KEYS_SHOWN)} />}
-        </Loaded>
-      </section>
-      <section aria-labelledby="slow">
-        <h2 id="slow">Slow requests</h2>
-        {children}
-      </section>
+      <div class="halves">
+        <section aria-labelledby="hot">
+          <h2 id="hot">Hot keys</h2>
+          <Loaded of={hot} what="hot keys" rows={3}>
+            {(found) => <HotKeys keys={hotKeysOf({ members: found.members.filter(isShown) }, HOT_KEYS_SHOWN)} />}
+          </Loaded>
+        </section>
+        <section aria-labelledby="slow">
+          <h2 id="slow">Slow requests</h2>
+          {children}
+        </section>
+      </div>
     </div>
   );
 }
 
 function Charts({ hour }: { readonly hour: Hour }) {
-  const { of } = hour;
+  const conflicts = Math.round(totalOf(hour, "conflicts"));
   const failed = Math.round(totalOf(hour, "failed"));
   const refused = Math.round(totalOf(hour, "refused"));
   const all = Math.round(totalOf(hour, "reads") + totalOf(hour, "writes"));
   return (
     <>
       <p class="summary">
-        <strong>{failed === 0 ? "No request failed" : `${count(failed, "request")} failed`}</strong>
-        {` of ${count(all, "request")}.`}
+        <strong>
+          {all === 0 ? "No requests." : `${failed === 0 ? "None" : number(failed)} of ${count(all, "request")} failed.`}
+        </strong>
+        {conflicts > 0 && ` ${count(conflicts, "read")} found a conflict.`}
         {refused > 0 && ` ${count(refused, "more was", "more were")} refused, because a member had too much to do.`}
       </p>
       <div class="charts">
-        <Chart title="Reads" unit="/s" hour={hour} values={of.reads} />
-        <Chart title="Writes" unit="/s" hour={hour} values={of.writes} />
-        <Chart title="Failed" unit="/s" hour={hour} values={of.failed} isBad />
-        <Chart title="Refused by load" unit="/s" hour={hour} values={of.refused} isBad />
-        <Chart title="Read, median" unit="ms" hour={hour} values={of.readP50} />
-        <Chart title="Read, p99" unit="ms" hour={hour} values={of.readP99} />
-        <Chart title="Write, p99" unit="ms" hour={hour} values={of.writeP99} />
-        <Chart title="Reads that found a conflict" unit="/s" hour={hour} values={of.conflicts} />
+        <Chart hour={hour} figure="reads" />
+        <Chart hour={hour} figure="readP50" />
+        <Chart hour={hour} figure="readP99" />
+        <Chart hour={hour} figure="failed" isBad />
+        <Chart hour={hour} figure="writes" />
+        <Chart hour={hour} figure="writeP50" />
+        <Chart hour={hour} figure="writeP99" />
+        <Chart hour={hour} figure="refused" isBad />
+        {conflicts > 0 && <Chart hour={hour} figure="conflicts" />}
       </div>
-      <p class="dim scale">
-        From {clockTime(hour.sinceMs)} to {clockTime(hour.sinceMs + of.reads.length * hour.everyMs)}. Times are those of
-        the slowest member.
-      </p>
+      <p class="dim scale">Times are those of the slowest member; without requests there are none.</p>
     </>
   );
 }

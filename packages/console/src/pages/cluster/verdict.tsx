@@ -1,0 +1,120 @@
+/** The risk report: first whether reads and writes go on and what to do, then each thing that is wrong. */
+import { link } from "../../app/router.js";
+import { cluster, counts, isStale } from "../../data/live.js";
+import type { Resource } from "../../data/resource.js";
+import type { RiskView } from "../../data/types.js";
+import { Icon, type Shape } from "../../parts/icon.js";
+import { Loading, sentence } from "../../parts/states.js";
+import { count, names } from "../../parts/text.js";
+import { Ago } from "../../parts/time.js";
+
+const shapes = { fine: "fine", degraded: "open", failing: "bad" } as const satisfies Record<string, Shape>;
+
+export function Verdict({ of: { value: risk, error } }: { readonly of: Resource<RiskView> }) {
+  // An old verdict is worse than none: the silence may be just what is wrong.
+  if (isStale.value || error !== undefined) {
+    const why = isStale.value ? "The other members may be working: ask one of them" : (error?.message ?? "");
+    return <Headline shape="open" summary="The state of the cluster is not known" advice={sentence(why)} />;
+  }
+  if (risk?.verdict === undefined)
+    return (
+      <div class="verdict">
+        <Loading what="the verdict" rows={1} />
+      </div>
+    );
+  const { level, summary, advice } = risk.verdict;
+  // The report's line about conflicts is for a terminal. Here it is a link, with the number that the bar has.
+  const [first = "", ...others] = risk.lines.filter((line) => !line.endsWith("see kvorum conflicts")).map(inPlainWords);
+  const hasDown = risk.membersDown.length > 0;
+  const conflicts = counts.value?.conflicts ?? 0;
+  return (
+    <>
+      <Headline
+        shape={shapes[level]}
+        summary={summary}
+        advice={risk.ok ? sentence(first.replace(/^.*?: /, "")) : advice}
+      />
+      <ul class="lines">
+        {risk.membersDown.map((name) => (
+          <Silent key={name} name={name} />
+        ))}
+        <Moving />
+        {(risk.ok || hasDown ? others : [first, ...others]).map((line) => (
+          <li key={line}>
+            <Icon shape="open" /> <span>{sentence(line)}</span>
+          </li>
+        ))}
+        {conflicts > 0 && (
+          <li>
+            <Icon shape="open" />
+            <span>
+              {count(conflicts, "conflict waits", "conflicts wait")} for a decision.{" "}
+              <a href={link("conflicts")}>Open conflicts</a>
+            </span>
+          </li>
+        )}
+      </ul>
+    </>
+  );
+}
+
+function Headline({
+  shape,
+  summary,
+  advice,
+}: {
+  readonly shape: Shape;
+  readonly summary: string;
+  readonly advice: string;
+}) {
+  return (
+    <div class={`verdict is-${shape}`} role="status">
+      <Icon shape={shape} />
+      <h2>{summary}</h2>
+      <p>{advice}</p>
+    </div>
+  );
+}
+
+function Silent({ name }: { readonly name: string }) {
+  const since = cluster.value?.members.find((member) => member.name === name)?.silentSince;
+  return (
+    <li>
+      <Icon shape="bad" />
+      <strong>
+        {name} has not answered
+        {since !== undefined && (
+          <>
+            {" "}
+            for <Ago at={since} />
+          </>
+        )}
+        .
+      </strong>
+    </li>
+  );
+}
+
+/** Moving data is no risk, so the report does not name it. */
+function Moving() {
+  const { members = [], settled = true, isolated = false } = cluster.value ?? {};
+  if (settled || isolated) return null;
+  const who = (["joining", "leaving"] as const).map((wanted) => {
+    const all = members.filter(({ status }) => status === wanted).map(({ name }) => name);
+    return all.length === 0 ? "" : `${names(all)} ${all.length === 1 ? "is" : "are"} ${wanted}. `;
+  });
+  return (
+    <li>
+      <Icon shape="moving" /> <span>{who}Partitions are getting new owners.</span>
+    </li>
+  );
+}
+
+/** The console says "copy" for a replica, and "write that waits" for a hint. */
+function inPlainWords(line: string): string {
+  return line
+    .replace("live replicas", "live copies")
+    .replace(", no hints", ", no writes waiting")
+    .replace(", no conflicts", "")
+    .replace(/^(\d+) hint(s? waits?) to be handed over/, "$1 write$2 for a member that was away");
+}

@@ -1,0 +1,65 @@
+/** What "Find" has found. A name that only one key or bucket has is opened at once. */
+import { useEffect, useState } from "preact/hooks";
+import { go, link } from "../../app/router.js";
+import type { KeyName } from "../../data/decisions.js";
+import { Empty, Trouble } from "../../parts/states.js";
+import { count, number } from "../../parts/text.js";
+import { asWholeName, keysLike, keysNamed, SMALL_BUCKET_KEYS } from "./find.js";
+import { KeyTable } from "./key-table.js";
+import { idOf } from "./previews.js";
+import type { Bucket } from "./types.js";
+
+const SHOWN_MAX = 200;
+
+export function FindView({ text, buckets }: { readonly text: string; readonly buckets: readonly Bucket[] }) {
+  const [names, setNames] = useState<readonly KeyName[]>([]);
+  const [end, setEnd] = useState<true | Error>();
+  const bucket = buckets.find(({ name }) => name === text || `${name}/` === text)?.name;
+  useEffect(() => {
+    const stop = new AbortController();
+    const search = async (): Promise<void> => {
+      const named = await keysNamed(text, buckets, stop.signal);
+      if (stop.signal.aborted) return;
+      const places = [...named.map((name) => [name.bucket, name.key]), ...(bucket === undefined ? [] : [[bucket]])];
+      if (places.length === 1) return go(link("data", places[0]), true);
+      setNames(named);
+      const found = new Map(named.map((name) => [idOf(name), name]));
+      for await (const more of keysLike(text, buckets, stop.signal)) {
+        for (const name of more) found.set(idOf(name), name);
+        setNames([...found.values()].slice(0, SHOWN_MAX));
+        if (found.size >= SHOWN_MAX) return;
+      }
+    };
+    search().then(() => setEnd(true), setEnd);
+    return () => stop.abort();
+  }, []);
+  const whole = asWholeName(text);
+  const hasLarge = buckets.some(({ total }) => total > SMALL_BUCKET_KEYS);
+  return (
+    <article>
+      <header class="head">
+        <h1>
+          <span class="dim">Keys like</span> {text}
+        </h1>
+        <p class="dim" role="status">
+          {end === undefined
+            ? "Searching…"
+            : `${names.length === SHOWN_MAX ? "The first " : ""}${count(names.length, "key")}.`}
+          {hasLarge && ` In buckets with more than ${number(SMALL_BUCKET_KEYS)} keys, only those that begin so.`}
+        </p>
+      </header>
+      {bucket !== undefined && (
+        <p class="about">
+          There is also a bucket <a href={link("data", [bucket])}>{bucket}</a>.
+        </p>
+      )}
+      {end instanceof Error && <Trouble error={end} />}
+      {names.length > 0 && <KeyTable names={names} withBuckets />}
+      {names.length === 0 && end === true && (
+        <Empty title={`No key in ${count(buckets.length, "bucket")} has this name`}>
+          {whole !== undefined && <a href={link("data", [whole.bucket, whole.key])}>Write the first value of {text}</a>}
+        </Empty>
+      )}
+    </article>
+  );
+}

@@ -1,0 +1,153 @@
+/** The fields for a bucket's settings `merge` and `changes`, and what was entered in them. */
+import { changesSettings, mergeRuleNames, mergeRulesProblem } from "@kvorum/core/checks";
+import type { ChangesSetting, MergeRule, MergeRules } from "@kvorum/core/checks";
+import { useState } from "preact/hooks";
+import { typed } from "../../parts/dialog.js";
+import { refuse } from "../../parts/form-dialog.js";
+
+type RuleName = (typeof mergeRuleNames)[number] | "by";
+
+const ruleWords: Readonly<Record<RuleName, string>> = {
+  ask: "a person decides",
+  newest: "the later change",
+  max: "the larger value",
+  min: "the smaller value",
+  union: "all elements",
+  set: "adds and removes",
+  sum: "adds up the changes",
+  text: "merges by lines",
+  by: "a list, matched by…",
+};
+
+const changesWords: Readonly<Record<ChangesSetting, string>> = {
+  digests: "short values, others only for merging",
+  values: "the values that it replaced",
+  paths: "only which paths changed",
+  off: "nothing, so merges ask more often",
+};
+
+interface Row {
+  readonly id: number;
+  readonly path: string;
+  readonly rule: RuleName;
+  readonly by: string;
+}
+
+export function MergeFields({ merge, changes }: { readonly merge: MergeRules; readonly changes: ChangesSetting }) {
+  const [rows, setRows] = useState<readonly Row[]>(() =>
+    Object.entries(merge).map(([path, rule], id) =>
+      typeof rule === "string" ? { id, path, rule, by: "" } : { id, path, rule: "by", by: rule.by },
+    ),
+  );
+  const add = (): void => setRows([...rows, { id: (rows.at(-1)?.id ?? 0) + 1, path: "/", rule: "newest", by: "" }]);
+  const choose = (row: Row, rule: RuleName): void =>
+    setRows(rows.map((each) => (each === row ? { ...row, rule } : each)));
+  return (
+    <>
+      <fieldset>
+        <legend>Rules for paths that both have changed</legend>
+        {rows.map((row, at) => (
+          <div key={row.id} class="merge-rule">
+            <input
+              name="path"
+              class="mono"
+              aria-label={`Path ${at + 1}`}
+              defaultValue={row.path}
+              placeholder="the whole value"
+              autocomplete="off"
+            />
+            <select
+              name="rule"
+              aria-label={`Rule ${at + 1}`}
+              value={row.rule}
+              onChange={(event) => choose(row, event.currentTarget.value as RuleName)}
+            >
+              <Options names={[...mergeRuleNames, "by"]} words={ruleWords} chosen={row.rule} />
+            </select>
+            <input
+              name="by"
+              class="mono"
+              aria-label={`Field ${at + 1}`}
+              defaultValue={row.by}
+              placeholder="field"
+              hidden={row.rule !== "by"}
+              required={row.rule === "by"}
+            />
+            <button
+              type="button"
+              class="link"
+              aria-label={`Remove rule ${at + 1}`}
+              onClick={() => setRows(rows.filter((each) => each !== row))}
+            >
+              Remove
+            </button>
+          </div>
+        ))}
+        <p class="dim">
+          <button type="button" class="btn small" onClick={add}>
+            Add a rule
+          </button>{" "}
+          A path is like <code>/stock</code> or <code>/lines/*/qty</code>. Without a rule, a person decides.
+        </p>
+      </fieldset>
+      <label>
+        Of what it changed, a version keeps
+        <select name="changes">
+          <Options names={changesSettings} words={changesWords} chosen={changes} />
+        </select>
+      </label>
+    </>
+  );
+}
+
+function Options<Name extends string>(props: {
+  readonly names: readonly Name[];
+  readonly words: Readonly<Record<Name, string>>;
+  readonly chosen: Name;
+}) {
+  return (
+    <>
+      {props.names.map((name) => (
+        <option key={name} value={name} selected={name === props.chosen}>
+          {name}: {props.words[name]}
+        </option>
+      ))}
+    </>
+  );
+}
+
+/** @throws Error that says what is wrong with the rules */
+export function mergeSettingsIn(form: FormData): { readonly merge: MergeRules; readonly changes: ChangesSetting } {
+  const [paths = [], rules = [], fields = []] = ["path", "rule", "by"].map((name) => form.getAll(name) as string[]);
+  const twice = paths.find((path, at) => paths.indexOf(path) < at);
+  if (twice !== undefined) refuse(`there are two rules for ${JSON.stringify(twice)}; remove one`);
+  const ruleAt = (at: number): MergeRule => (rules[at] === "by" ? { by: fields[at] ?? "" } : (rules[at] as MergeRule));
+  const merge = Object.fromEntries(paths.map((path, at) => [path, ruleAt(at)]));
+  refuse(mergeRulesProblem(merge));
+  return { merge, changes: typed(form, "changes") as ChangesSetting };
+}
+
+/** The settings in a line; nothing for the defaults. */
+export function MergeSummary({
+  merge = {},
+  changes,
+}: {
+  readonly merge?: MergeRules | undefined;
+  readonly changes?: ChangesSetting | undefined;
+}) {
+  const rules = Object.entries(merge);
+  return (
+    <>
+      {rules.length > 0 && " Merges "}
+      {rules.map(([path, rule], at) => (
+        <span key={path}>
+          <code>{path || "the whole value"}</code> by {typeof rule === "string" ? rule : <code>{rule.by}</code>}
+          {at === rules.length - 1 ? "." : ", "}
+        </span>
+      ))}
+      {changes !== undefined &&
+        changes !== changesSettings[0] &&
+        ` Of what it changed, a version keeps ${changesWords[changes]}.`}
+    </>
+  );
+}
