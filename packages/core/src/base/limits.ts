@@ -112,6 +112,9 @@ export const limits = /* @__PURE__ */ (() =>
     recordedReadBytesMax: 256 * 1024,
     /** By how much a write's change record may be larger than its value. Only the totals of counters come near it. */
     changesBytesBeyondValue: 256 * 1024,
+    /** A change record takes this, or a quarter of its value. Counters and the elements of sets have the second beside it. */
+    changesBytes: 512,
+    changesCountedBytesMax: 128 * 1024,
     /** The memory in which a node keeps replaced versions for that purpose. */
     recentStatesBytesMax: 8 * 1024 * 1024,
     /**

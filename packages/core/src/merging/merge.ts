@@ -1,8 +1,131 @@
 /** The three-way merge of a key's versions (decision 62). */
-import type { MergeRules } from "./rules.js";
+import { assert } from "../base/assert.js";
+import { compareBytes, equalBytes, type TextCodec } from "../base/bytes.js";
+import { compareDots } from "../versions/actor.js";
+import { Ancestors } from "./ancestors.js";
+import { changedPaths } from "./changed.js";
+import { printJson, sameJson, type Json } from "./json.js";
+import { Cursor } from "./record/cursor.js";
+import { Trail } from "./record/trail.js";
+import { RulesAt, type MergeRules } from "./rules.js";
+import { Site } from "./site.js";
 import type { Merge, MergeOptions, MergeVersion } from "./types.js";
+import { contentOf, isFirst, recordOf } from "./values.js";
+import { Walk, type Outcome } from "./walk.js";
+
+/** A version that has a value, and its place in the caller's list. */
+interface Placed {
+  readonly version: MergeVersion;
+  readonly index: number;
+}
+
+/** Versions of one kind, ready to be merged. */
+interface Prepared {
+  readonly kind: "json" | "text";
+  readonly root: Site;
+  readonly ancestors: Ancestors;
+  /** The newest version as text. */
+  readonly like: string;
+}
 
 /** Merges the versions of one read, of which at least one has a value. Their order makes no difference. */
-export function mergeVersions(_versions: readonly MergeVersion[], _rules: MergeRules, _options: MergeOptions): Merge {
-  throw new Error("mergeVersions is being written");
+export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRules, options: MergeOptions): Merge {
+  const placed = oldestFirst(versions);
+  const prepared = prepare(placed, rules, options.text);
+  if (typeof prepared === "string") return unmerged(placed, versions.length, prepared, rules);
+
+  const { kind, root, ancestors, like } = prepared;
+  const { mergeText, decide } = options;
+  const walk = new Walk({ ancestors, mergeText, decide, isText: kind === "text", isRecorded: false });
+  const { value, draft } = walk.merge(root, root.sides);
+  const isComplete = walk.open.length === 0 && value !== undefined;
+  const same = isComplete ? root.sides.findLast(({ at }) => sameJson(at.value, value))?.version : undefined;
+  const print = (merged: Json): string =>
+    kind === "text" && typeof merged === "string" ? merged : printJson(merged, like);
+  return {
+    kind,
+    open: walk.open,
+    value,
+    draft,
+    bytes: same?.value ?? (isComplete ? encoded(print(value), options.text) : undefined),
+    contentType: contentTypeOf(placed, kind),
+    ancestor: () => ancestors.common(root, root.sides),
+    changed: () => changedPaths(root, ancestors, versions.length),
+  };
+}
+
+/** The merged value with its record, for the write that follows. Undefined if the versions are not all of this kind. */
+export function mergeForWrite(
+  versions: readonly MergeVersion[],
+  kind: "json" | "text",
+  rules: MergeRules,
+  { text, mergeText }: MergeOptions,
+): Outcome | undefined {
+  const prepared = prepare(oldestFirst(versions), rules, text);
+  if (typeof prepared === "string" || prepared.kind !== kind) return undefined;
+  const { root, ancestors } = prepared;
+  return new Walk({ ancestors, mergeText, isText: kind === "text", isRecorded: true }).merge(root, root.sides);
+}
+
+function oldestFirst(versions: readonly MergeVersion[]): Placed[] {
+  const placed = versions
+    .map((version, index) => ({ version, index }))
+    .filter(({ version }) => version.deleted !== true);
+  assert(placed.length > 0, "a merge has a version with a value");
+  return placed.sort(
+    ({ version: a }, { version: b }) =>
+      a.stamp - b.stamp || compareDots(a.dot, b.dot) || compareBytes(a.value, b.value),
+  );
+}
+
+/** Returns the reason if the versions can't be merged. */
+function prepare(placed: readonly Placed[], rules: MergeRules, text: TextCodec): Prepared | string {
+  const sides = [];
+  let newest;
+  for (const { version, index } of placed) {
+    const content = contentOf(version, text);
+    if (content.kind === "bytes") return `a version ${content.reason}`;
+    if (content.kind !== (newest ?? content).kind) return "some versions are JSON and others are text";
+    newest = content;
+    sides.push({ version, index, at: Cursor.root(content.value, recordOf(version, text)) });
+  }
+  const { kind, source } = newest as NonNullable<typeof newest>;
+  const root = new Site(Trail.root(RulesAt.root(rules), text), sides);
+  return { kind, root, ancestors: new Ancestors(placed.map(({ version }) => version)), like: source };
+}
+
+/** Versions that can only be compared as bytes. Only the rule `newest` for the whole value can choose among them. */
+function unmerged(placed: readonly Placed[], count: number, reason: string, rules: MergeRules): Merge {
+  const { value, contentType } = (placed.at(-1) as Placed).version;
+  const isDecided =
+    RulesAt.root(rules).rule === "newest" || placed.every(({ version }) => equalBytes(version.value, value));
+  const isCreated = placed.every(({ version }) => isFirst(version));
+  const ancestor = isCreated ? { value: undefined } : undefined;
+  const candidates = placed.map(({ version, index }) => ({
+    value: undefined,
+    versions: [index],
+    stamp: version.stamp,
+  }));
+  return {
+    kind: "bytes",
+    reason,
+    open: isDecided ? [] : [{ path: "", steps: [], kind: isCreated ? "conflict" : "unknown", ancestor, candidates }],
+    value: undefined,
+    draft: undefined,
+    bytes: isDecided ? value : undefined,
+    contentType,
+    ancestor: () => ancestor,
+    changed: () => Array.from({ length: count }, () => []),
+  };
+}
+
+function contentTypeOf(placed: readonly Placed[], kind: "json" | "text"): string {
+  const { contentType } = (placed.at(-1) as Placed).version;
+  const isShared = placed.every(({ version }) => version.contentType === contentType);
+  return isShared || kind === "text" ? contentType : "application/json";
+}
+
+function encoded(source: string, text: TextCodec): Uint8Array {
+  const room = new Uint8Array(source.length * 3);
+  return room.slice(0, text.encodeInto(source, room, 0));
 }

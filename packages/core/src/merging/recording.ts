@@ -1,16 +1,178 @@
-/** Makes the change record of a write. */
-import type { MergeRules } from "./rules.js";
+/** Makes the change record of a write: the record of what its writer had read, and an entry for each path that differs. */
+import { equalBytes } from "../base/bytes.js";
+import { addDecimals } from "./decimal.js";
+import { printJson, sameJson, type Json } from "./json.js";
+import { mergeForWrite } from "./merge.js";
+import { checksumOf } from "./record/codec.js";
+import { Cursor, isCountable } from "./record/cursor.js";
+import { fitted, recordBytesMax } from "./record/fitting.js";
+import { NO_MARKS, OWN, OWN_PAST, OWN_STAMP, unionOf } from "./record/marks.js";
+import { ABSENT, NO_EARLIER, creationOf, leafOf } from "./record/record.js";
+import type { ChangeNode, Copy, Earlier, Kept, KeptValue, Tally } from "./record/record.js";
+import { seal } from "./record/sealing.js";
+import { bounded } from "./record/tally.js";
+import { ORDER, Trail } from "./record/trail.js";
+import { RulesAt, type ChangesSetting, type MergeRules } from "./rules.js";
+import { inSameOrder, isKeyed, stepTo, takeApart, type Parts, type Shape } from "./shapes.js";
+import { identitiesIn } from "./site.js";
 import type { MergeVersion, RecordOptions } from "./types.js";
+import { contentOf, linesOf, recordOf } from "./values.js";
+
+type Written = Pick<MergeVersion, "value" | "contentType">;
 
 /**
  * The record for a write of `written` with the context of a read that returned `read`: all its versions, with or without
  * the tombstones. Undefined if the write gets none. The record is right only for a write with exactly that context.
  */
 export function recordChanges(
-  _read: readonly MergeVersion[],
-  _written: Pick<MergeVersion, "value" | "contentType">,
-  _rules: MergeRules,
-  _options: RecordOptions,
+  read: readonly MergeVersion[],
+  written: Written,
+  rules: MergeRules,
+  options: RecordOptions,
 ): Uint8Array | undefined {
-  return undefined;
+  const { text, changes = "digests" } = options;
+  if (changes === "off") return undefined;
+  const versions = read.filter(({ deleted }) => deleted !== true);
+  const root = changedRecord(versions, written, rules, options);
+  if (root === undefined) return undefined;
+  if (changes === "paths") forgetValues(root);
+  const newest = versions.reduce((stamp, version) => Math.max(stamp, version.stamp), 0);
+  return fitted(root, {
+    read: unionOf(versions.map(({ dot }) => [dot])),
+    newest,
+    valueBytes: written.value.length,
+    text,
+  });
+}
+
+function changedRecord(
+  versions: readonly MergeVersion[],
+  written: Written,
+  rules: MergeRules,
+  options: RecordOptions,
+): ChangeNode | undefined {
+  const { text, changes = "digests" } = options;
+  const only = versions.length === 1 ? versions[0] : undefined;
+  if (only?.contentType === written.contentType && equalBytes(only.value, written.value)) return recordOf(only, text);
+  const next = contentOf(written, text);
+  if (next.kind === "bytes") return undefined;
+  if (versions.length === 0) return creationOf(OWN, OWN_STAMP, OWN_PAST);
+
+  let base: Cursor | undefined;
+  if (only === undefined) {
+    const merged = mergeForWrite(versions, next.kind, rules, options);
+    base = merged?.node && Cursor.root(merged.draft, merged.node);
+  } else {
+    const content = contentOf(only, text);
+    base = content.kind === next.kind ? Cursor.root(content.value, recordOf(only, text)) : undefined;
+  }
+  const recorder = new Recorder(written, changes, next.kind === "text");
+  return base && recorder.changed(Trail.root(RulesAt.root(rules), text), base, next.value);
+}
+
+/** Also those that earlier writes kept under another setting. */
+function forgetValues(node: ChangeNode): void {
+  if (node.entry?.earlier.some(({ kept }) => kept.kind !== "absent" && kept.kind !== "open") === true) {
+    node.entry = { ...node.entry, earlier: NO_EARLIER };
+  }
+  node.children?.forEach(forgetValues);
+}
+
+class Recorder {
+  #point: number | undefined;
+
+  constructor(
+    private readonly written: Written,
+    private readonly setting: ChangesSetting,
+    private readonly isText: boolean,
+  ) {}
+
+  /** The node for a path at which `next` follows `old`. `index`: the place that `old` has among the parts of its parent. */
+  changed(trail: Trail, old: Cursor, next: Json | undefined, index?: number): ChangeNode | undefined {
+    const open = old.node?.open;
+    const apart = open === "here" || old.isWhole ? undefined : takeApart([old.value, next], trail.rules.rule);
+    if (apart !== undefined && (open === undefined || old.node?.shape === apart.shape)) {
+      return this.#changedParts(trail, old.shaped(apart.shape), apart.shape, apart.parts as [Parts, Parts]);
+    }
+    return open === undefined && sameJson(old.value, next) ? old.node : this.#replaced(trail, old, next, index);
+  }
+
+  #changedParts(trail: Trail, old: Cursor, shape: Shape, [before, after]: [Parts, Parts]): ChangeNode | undefined {
+    const children = old.node?.children ?? new Map<string, ChangeNode>();
+    const above = old.forParts;
+    const hasOpen = old.node?.open !== undefined;
+    const compare = (key: string, was: Json | undefined, is: Json | undefined, index?: number): void => {
+      if (!hasOpen && sameJson(was, is)) return;
+      const below = trail.below(stepTo(shape, key, was === undefined ? (is as Json) : was));
+      const child = this.changed(below, new Cursor(was, children.get(below.token), above, shape === "[]"), is, index);
+      if (child !== undefined) children.set(below.token, child);
+    };
+    let index = 0;
+    for (const [key, was] of before) compare(key, was, after.get(key), index++);
+    for (const [key, is] of after) if (!before.has(key)) compare(key, undefined, is);
+
+    const order = children.get(ORDER);
+    if (isKeyed(shape) && (order?.open !== undefined || !inSameOrder([...before.keys()], [...after.keys()]))) {
+      const was = new Cursor(identitiesIn(before, shape), order, above, true);
+      children.set(ORDER, this.#replaced(trail.belowToken(ORDER), was, identitiesIn(after, shape)));
+    }
+    return children.size === 0 ? old.node : { entry: old.node?.entry, shape, children };
+  }
+
+  #replaced(trail: Trail, old: Cursor, next: Json | undefined, index?: number): ChangeNode {
+    const isAbsent = next === undefined;
+    const isOpen = old.node?.open !== undefined;
+    const own = old.node?.entry;
+    const kept = isOpen ? ({ kind: "open" } as const) : this.#kept(trail, old, next);
+    const earlier: Earlier[] = kept === undefined ? [] : [{ since: old.marks, kept, at: isAbsent ? index : undefined }];
+    // The value before that is known only if nothing changed below the path in between.
+    const [older] = own?.earlier ?? NO_EARLIER;
+    if (kept !== undefined && older !== undefined && old.node?.children === undefined) earlier.push(older);
+
+    const hadParts = typeof old.value === "object" && !old.isWhole;
+    const removals = isAbsent || hadParts ? OWN : (own?.removals ?? NO_MARKS);
+    const tally = trail.rules.rule === "sum" && !isOpen ? counted(old, next) : undefined;
+    return leafOf({ marks: OWN, removals, isExact: true, isAbsent, stamp: OWN_STAMP, earlier, tally });
+  }
+
+  #kept(trail: Trail, { value, marks }: Cursor, next: Json | undefined): Kept | undefined {
+    if (value === undefined) return ABSENT;
+    if (this.setting === "paths") return undefined;
+    const { rule } = trail.rules;
+    const isReadable = this.setting === "values" || (rule === "sum" && isCountable(value)) || trail.isOrdinary(value);
+    const isByLines = (this.isText || rule === "text") && typeof value === "string" && typeof next === "string";
+    const salt = isReadable ? "" : trail.salt(marks);
+    const keep = (part: Json): KeptValue =>
+      isReadable
+        ? { kind: "plain", json: printJson(part) }
+        : seal(part, salt, trail.text, () => this.#sharePoint(), recordBytesMax(this.written.value.length));
+    return isByLines ? { kind: "lines", lines: keptLines(value, next, keep) } : keep(value);
+  }
+
+  /** Differs between writers that write different values. Those that write the same one need no ancestor. */
+  #sharePoint(): number {
+    const { value } = this.written;
+    return (this.#point ??= checksumOf(value, value.length, 0) || 1);
+  }
+}
+
+function counted(old: Cursor, next: Json | undefined): Tally | undefined {
+  const before = old.value === undefined ? 0 : old.value;
+  if (!isCountable(before) || !isCountable(next)) return undefined;
+  const { base, totals } = bounded(old.tally);
+  return { base, totals, own: addDecimals(next, before, -1) };
+}
+
+/** The old text as runs of lines of the new one, and the lines that only the old one has. */
+function keptLines(old: string, next: string, keep: (line: string) => KeptValue): (KeptValue | Copy)[] {
+  const lines = linesOf(next);
+  const places = new Map(lines.map((line, at) => [line, at] as const).reverse());
+  const kept: (KeptValue | { kind: "copy"; from: number; count: number })[] = [];
+  for (const line of linesOf(old)) {
+    const last = kept.at(-1);
+    const from = places.get(line);
+    if (last?.kind === "copy" && lines[last.from + last.count] === line) last.count++;
+    else kept.push(from === undefined ? keep(line) : { kind: "copy", from, count: 1 });
+  }
+  return kept;
 }

@@ -7,7 +7,10 @@ export const mergeRuleNames = ["ask", "newest", "max", "min", "union", "set", "s
 /** What happens where several versions changed a path. `{ by }` names the field that identifies the elements of a list. */
 export type MergeRule = (typeof mergeRuleNames)[number] | { readonly by: string };
 
-/** Rules by JSON Pointer. `*` stands for every element of a list or member of an object; a name goes before `*`. */
+/**
+ * Rules by JSON Pointer. `*` stands for every element of a list or member of an object; a name goes before `*`. `newest`,
+ * `max` and `min` also hold for the paths below theirs that have no rule.
+ */
 export type MergeRules = Readonly<Record<string, MergeRule>>;
 
 /**
@@ -52,17 +55,17 @@ interface Pattern {
 
 /** The rules at and below one path. */
 export class RulesAt {
-  static readonly #NONE = new RulesAt([], 0);
   static readonly #known = new WeakMap<MergeRules, RulesAt>();
 
-  /** Undefined if none was declared for this path. */
+  /** Undefined if the path has none. */
   readonly rule: MergeRule | undefined;
 
   private constructor(
     private readonly patterns: readonly Pattern[],
     private readonly depth: number,
+    inherited: MergeRule | undefined,
   ) {
-    this.rule = patterns.find(({ names }) => names.length === depth)?.rule;
+    this.rule = patterns.find(({ names }) => names.length === depth)?.rule ?? inherited;
   }
 
   static root(rules: MergeRules): RulesAt {
@@ -72,24 +75,20 @@ export class RulesAt {
       const patterns = Object.entries(rules)
         .flatMap(([path, rule]) => [namesOfPointer(path)].flatMap((names) => (names ? [{ names, rule }] : [])))
         .sort((a, b) => Number(stars(a) > stars(b)) - Number(stars(a) < stars(b)));
-      RulesAt.#known.set(rules, (root = new RulesAt(patterns, 0)));
+      RulesAt.#known.set(rules, (root = new RulesAt(patterns, 0, undefined)));
     }
     return root;
   }
 
-  /** Whether no rule applies here or below. */
-  get isEmpty(): boolean {
-    return this.patterns.length === 0;
-  }
-
-  /** Whether this rule applies here or somewhere below. */
+  /** Whether this rule is declared for this path or for one below it. */
   has(rule: MergeRule): boolean {
     return this.patterns.some((pattern) => pattern.rule === rule);
   }
 
   below(step: Step): RulesAt {
-    if (this.isEmpty) return this;
+    if (this.patterns.length === 0) return this;
     const matching = this.patterns.filter(({ names }) => names[this.depth] === "*" || names[this.depth] === step);
-    return matching.length === 0 ? RulesAt.#NONE : new RulesAt(matching, this.depth + 1);
+    const inherited = this.rule === "newest" || this.rule === "max" || this.rule === "min" ? this.rule : undefined;
+    return new RulesAt(matching, this.depth + 1, inherited);
   }
 }

@@ -87,6 +87,16 @@ export function unionRuns(a: ChainRuns, b: ChainRuns): ChainRuns {
   return union;
 }
 
+/** The smaller counter of each chain. */
+export function commonRuns(a: ChainRuns, b: ChainRuns): ChainRuns {
+  const common: number[] = [];
+  walk(a, b, (length, x, y) => {
+    append(common, length, Math.min(x, y));
+    return true;
+  });
+  return trimmed(common);
+}
+
 /** `runs` without the chains that have no events in `mask`. */
 export function maskRuns(runs: ChainRuns, mask: ChainRuns): ChainRuns {
   const masked: number[] = [];

@@ -5,7 +5,16 @@
  */
 import type { Actor, Dot, Lifetime } from "./actor.js";
 import { compareLifetimes, formatActor } from "./actor.js";
-import { NO_CHAINS, counterAt, maskRuns, runsDominate, setBack, singleChain, unionRuns } from "./chain-runs.js";
+import {
+  NO_CHAINS,
+  commonRuns,
+  counterAt,
+  maskRuns,
+  runsDominate,
+  setBack,
+  singleChain,
+  unionRuns,
+} from "./chain-runs.js";
 import type { ChainRuns } from "./chain-runs.js";
 import { compareNumbers } from "./order.js";
 
@@ -124,6 +133,14 @@ export class VersionVector {
       if (order >= 0) j++;
     }
     return new VersionVector(union);
+  }
+
+  /** The events that both vectors have. */
+  intersection(other: VersionVector): VersionVector {
+    const common = this.lifetimes.map((events) =>
+      withRuns(events, commonRuns(events.runs, other.runsOf(events.instance, events))),
+    );
+    return VersionVector.ofLifetimes(common.filter(({ runs }) => runs.length > 0));
   }
 
   with(dot: Dot): VersionVector {

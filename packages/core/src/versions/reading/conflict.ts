@@ -98,7 +98,7 @@ function reasonOf(
 }
 
 export function contentKindOf(versions: readonly Sibling[], text: TextCodec): ContentKind {
-  const kinds = new Set(versions.filter(({ deleted }) => !deleted).map((version) => kindOf(version, text)));
+  const kinds = new Set(versions.filter(({ deleted }) => !deleted).map((version) => kindOfValue(version, text)));
   const [only] = kinds;
   return kinds.size === 1 && only !== undefined ? only : "mixed";
 }
@@ -121,7 +121,10 @@ function mediaTypeOf(contentType: string): string {
 }
 
 /** By the content type; where that says nothing, by the value's first bytes. */
-function kindOf({ contentType, value }: Sibling, text: TextCodec): ContentKind {
+export function kindOfValue(
+  { contentType, value }: Pick<Sibling, "contentType" | "value">,
+  text: TextCodec,
+): ContentKind {
   const type = mediaTypeOf(contentType);
   if (JSON_TYPES.test(type)) return "json";
   if (type.startsWith("image/")) return "image";

@@ -1,0 +1,83 @@
+/** The rules: what becomes of a path that several versions have changed. */
+import type { VersionVector } from "../versions/version-vector.js";
+import type { Ancestors } from "./ancestors.js";
+import { addDecimals, compareDecimals, type Decimal } from "./decimal.js";
+import { canonicalJson, isJsonList, isJsonNumber, type Json } from "./json.js";
+import { isCountable } from "./record/cursor.js";
+import { addUnseen, joinTallies, type Counter } from "./record/tally.js";
+import type { MergeRule } from "./rules.js";
+import type { Side, Site } from "./site.js";
+import type { Held, MergeText } from "./types.js";
+
+export interface Combining {
+  readonly ancestors: Ancestors;
+  readonly mergeText: MergeText | undefined;
+}
+
+/** The result of a rule for sides that are in conflict; undefined if it does not apply to their values. */
+export function combined(
+  rule: MergeRule | undefined,
+  site: Site,
+  sides: readonly Side[],
+  how: Combining,
+): Held | undefined {
+  const values = sides.map(({ at }) => at.value);
+  if (rule === "newest") return { value: sides.reduce((a, b) => (b.at.stamp >= a.at.stamp ? b : a)).at.value };
+  if (rule === "max" || rule === "min") return extreme(values, rule === "max" ? 1 : -1);
+  if (rule === "text") return mergedText(site, sides, how);
+  if (rule !== "union" || !values.every(isJsonList)) return undefined;
+  return { value: [...new Map(values.flat().map((element) => [canonicalJson(element), element])).values()] };
+}
+
+/** Of numbers, or of texts such as dates. */
+function extreme(values: readonly (Json | undefined)[], sign: number): Held | undefined {
+  if (values.every(isJsonNumber)) return { value: values.reduce((a, b) => (compareDecimals(b, a) * sign > 0 ? b : a)) };
+  if (!values.every((value) => typeof value === "string")) return undefined;
+  return { value: values.toSorted().at(sign > 0 ? -1 : 0) };
+}
+
+function mergedText(site: Site, sides: readonly Side[], { ancestors, mergeText }: Combining): Held | undefined {
+  const texts = sides.map(({ at: { value }, version: { clock } }) => ({ value, clock }));
+  const merged = folded(texts, (a, b) => {
+    const old = ancestors.between(site, a.clock, b.clock);
+    const base = typeof old === "object" ? old.value : undefined;
+    if (typeof a.value !== "string" || typeof b.value !== "string") return undefined;
+    if (typeof base !== "string" && a.value !== b.value) return undefined;
+    const value = a.value === b.value ? a.value : mergeText?.(base as string, [a.value, b.value]);
+    return value === undefined ? undefined : { value, clock: a.clock.union(b.clock) };
+  });
+  return merged && { value: merged.value };
+}
+
+/** Every change of the sides once. Undefined if they are not all numbers, or if a side's changes are not known. */
+export function summed(site: Site, sides: readonly Side[], ancestors: Ancestors): Counter | undefined {
+  if (!sides.every(({ at }) => isCountable(at.value))) return undefined;
+  const counters = sides.map(({ at, version }) => ({
+    value: at.value as Decimal,
+    tally: at.tally,
+    clock: version.clock,
+  }));
+  const byAncestor = (a: Counter, b: Counter): Decimal | undefined => {
+    const old = ancestors.between(site, a.clock, b.clock);
+    const base = typeof old === "object" ? (old.value === undefined ? 0 : old.value) : undefined;
+    return isCountable(base) ? addDecimals(a.value, addDecimals(b.value, base, -1)) : undefined;
+  };
+  return folded(counters, (a, b) => {
+    const value = addUnseen(a, b) ?? addUnseen(b, a) ?? byAncestor(a, b);
+    return value === undefined ? undefined : { value, tally: joinTallies(a, b), clock: a.clock.union(b.clock) };
+  });
+}
+
+/** Merges two at a time. One that can't be merged yet may become so when the result has seen more. */
+function folded<T extends { readonly clock: VersionVector }>(
+  [first, ...others]: readonly T[],
+  merge: (a: T, b: T) => T | undefined,
+): T | undefined {
+  let result = first as T;
+  for (let waiting = others; waiting.length > 0;) {
+    const before = result;
+    waiting = waiting.filter((other) => result === (result = merge(result, other) ?? result));
+    if (result === before) return undefined;
+  }
+  return result;
+}

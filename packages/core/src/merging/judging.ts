@@ -1,0 +1,56 @@
+/** Tells which versions have changed a path. */
+import type { Ancestors } from "./ancestors.js";
+import type { Json } from "./json.js";
+import { hasSeen, hasUnseenEntry, type Side, type Site } from "./site.js";
+
+export type Same = (a: Json | undefined, b: Json | undefined) => boolean;
+
+/** Without the sides whose changes another side has seen, and has gone on from. */
+export function withoutSuperseded(sides: readonly Side[]): readonly Side[] {
+  const left = sides.filter((side) => !sides.some((other) => hasSeen(other, side) && !hasSeen(side, other)));
+  // Upper bounds can form a circle.
+  return left.length === 0 ? sides : left;
+}
+
+/** Compares the values of sides with their ancestors, for what their entries don't say. */
+export class Judge {
+  constructor(
+    private readonly ancestors: Ancestors,
+    private readonly site: Site,
+    private readonly same: Same,
+  ) {}
+
+  /**
+   * Without the sides that still have the value that they had in common with every side that differs from them. "With
+   * some side" would lose a removal: the remover has no more than a side that never saw the value.
+   */
+  withoutUnchanged(sides: readonly Side[]): readonly Side[] {
+    const left = sides.filter((side) => !this.#isAgainstAll(side, sides, "unchanged"));
+    return left.length === sides.length || left.length === 0 ? sides : this.withoutUnchanged(left);
+  }
+
+  /** Whether each side is known to have a change that no side with another value has seen. */
+  isConflict(sides: readonly Side[]): boolean {
+    return sides.every((side) => this.#isAgainstAll(side, sides, "changed"));
+  }
+
+  #isAgainstAll(side: Side, sides: readonly Side[], verdict: "changed" | "unchanged"): boolean {
+    let isFound = false;
+    for (const other of sides) {
+      if (other === side || this.same(side.at.value, other.at.value)) continue;
+      if (this.#verdict(side, other) !== verdict) return false;
+      isFound = true;
+    }
+    return isFound;
+  }
+
+  #verdict(side: Side, other: Side): "changed" | "unchanged" | undefined {
+    if (hasUnseenEntry(side, other.version.clock)) return "changed";
+    // Both have seen the same changes and still differ, so they were merged with different rules.
+    if (hasSeen(side, other) && hasSeen(other, side)) return undefined;
+    const old = this.ancestors.between(this.site, side.version.clock, other.version.clock);
+    if (typeof old === "object") return this.same(side.at.value, old.value) ? "unchanged" : "changed";
+    // A list of identities differs already when an element is added.
+    return old === "open" || (old === "other" && this.site.way?.isOrder !== true) ? "changed" : undefined;
+  }
+}

@@ -1,0 +1,95 @@
+/** One path in one value, with what the value's record says about it. */
+import { isJsonList, isJsonNumber, isJsonObject, parseJson, type Json } from "../json.js";
+import { addDecimals, isAddable, type Decimal } from "../decimal.js";
+import type { Shape } from "../shapes.js";
+import { NO_MARKS, unionOf, type Marks } from "./marks.js";
+import { boundOf, eachEntry, leafOf, type ChangeNode, type Entry, type Tally } from "./record.js";
+
+/** What the entries above a path say about it. */
+export interface Above {
+  /** The nearest of them. */
+  readonly entry: Entry;
+  readonly removals: Marks;
+}
+
+export class Cursor {
+  #marks: Marks | undefined;
+
+  /** `isWhole`: the value has no parts, even if it is a list or an object. Elements of sets are such values. */
+  constructor(
+    readonly value: Json | undefined,
+    readonly node: ChangeNode | undefined,
+    readonly above: Above,
+    readonly isWhole = false,
+  ) {}
+
+  static root(value: Json | undefined, node: ChangeNode): Cursor {
+    return new Cursor(value, node, { entry: node.entry as Entry, removals: NO_MARKS });
+  }
+
+  /** The path's own entry, or else the nearest above it. */
+  get entry(): Entry {
+    return this.node?.entry ?? this.above.entry;
+  }
+
+  /** Covers the changes of this path and of the paths below it that have no entries. */
+  get ownMarks(): Marks {
+    const { value, above } = this;
+    const own = this.node?.entry;
+    if (value === undefined) return own?.marks ?? above.removals;
+    if (this.isWhole || own?.isExact === true || (!isJsonObject(value) && !isJsonList(value))) return this.entry.marks;
+    return unionOf([this.entry.marks, own?.removals ?? NO_MARKS, above.removals]);
+  }
+
+  /** Covers all changes at and below this path. */
+  get marks(): Marks {
+    if (this.#marks !== undefined) return this.#marks;
+    const all = [this.ownMarks];
+    this.node?.children?.forEach((child) => eachEntry(child, ({ marks, removals }) => all.push(marks, removals)));
+    return (this.#marks = unionOf(all));
+  }
+
+  /** The stamp of the last change at or below this path. */
+  get stamp(): number {
+    let { stamp } = this.entry;
+    eachEntry(this.node, (entry) => (stamp = Math.max(stamp, entry.stamp)));
+    return stamp;
+  }
+
+  /** What this path says about its parts. */
+  get forParts(): Above {
+    const own = this.node?.entry;
+    return own === undefined ? this.above : { entry: own, removals: unionOf([this.above.removals, own.removals]) };
+  }
+
+  /** The cursor for taking the value apart in this shape. Entries of another shape count as one bound. */
+  shaped(shape: Shape): Cursor {
+    return this.node?.children === undefined || this.node.shape === shape ? this : this.bounded(this.marks);
+  }
+
+  /** The same value, of whose parts it is known only that they were not changed after `marks`. */
+  bounded(marks: Marks): Cursor {
+    return new Cursor(this.value, leafOf(boundOf(marks, marks, this.stamp)), this.above);
+  }
+
+  /** For the rule `sum`. Without a stored tally, the last change is counted if the value before it is known. */
+  get tally(): Tally {
+    const { value, entry } = this;
+    const own = this.node?.entry;
+    if (own?.tally !== undefined) return own.tally;
+    const [[dot], [earlier]] = [entry.marks, entry.earlier];
+    const parsed = own !== undefined && earlier?.kept.kind === "plain" ? parseJson(earlier.kept.json) : undefined;
+    const before = earlier?.kept.kind === "absent" ? 0 : parsed?.ok === true ? parsed.value : undefined;
+    if (dot === undefined || earlier === undefined || !isCountable(value) || !isCountable(before)) {
+      return { base: this.marks, totals: [] };
+    }
+    return {
+      base: earlier.since,
+      totals: [{ dot, from: dot.n, sum: addDecimals(value, before, -1), stamp: entry.stamp }],
+    };
+  }
+}
+
+export function isCountable(value: Json | undefined): value is Decimal {
+  return isJsonNumber(value) && isAddable(value);
+}

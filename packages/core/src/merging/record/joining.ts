@@ -1,0 +1,87 @@
+/** The record of a merged value, from the records of its versions. A merge is no change, so it adds no dots. */
+import type { VersionVector } from "../../versions/version-vector.js";
+import type { Shape } from "../shapes.js";
+import { Cursor } from "./cursor.js";
+import { NO_MARKS, coversAll, sameMarks, unionOf } from "./marks.js";
+import { NO_EARLIER, boundOf, type ChangeNode, type Entry } from "./record.js";
+import { ORDER } from "./trail.js";
+
+interface Joined {
+  readonly version: { readonly clock: VersionVector };
+  readonly at: Cursor;
+}
+
+/** The entry of a value that was made of all these values as wholes. */
+export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): Entry {
+  const marks = unionOf(cursors.map((at) => at.marks));
+  const isExact = cursors.every(({ node }) => node?.entry?.isExact === true && node.children === undefined);
+  const stamp = Math.max(...cursors.map((at) => at.stamp));
+  // A number or a text has no paths below it, of which one could have been removed.
+  const isLeaf = ({ value, isWhole }: Cursor): boolean => isWhole || (value !== undefined && typeof value !== "object");
+  const own = cursors.map(({ node }) => node?.entry?.removals ?? NO_MARKS);
+  const removals = !isAbsent && cursors.every(isLeaf) ? unionOf(own) : marks;
+  return { marks, removals, isExact, isAbsent, stamp, earlier: NO_EARLIER, tally: undefined };
+}
+
+/**
+ * The record of a value that was merged part by part. `merged` has the records of the parts that differed, by token. The
+ * cursors must be in `shape`.
+ */
+export function joinParts(
+  sides: readonly Joined[],
+  shape: Shape,
+  merged: ReadonlyMap<string, ChangeNode | undefined>,
+): ChangeNode | undefined {
+  const tokens = new Set([...sides.flatMap(({ at }) => [...(at.node?.children?.keys() ?? [])]), ...merged.keys()]);
+  const aboves = sides.map(({ at }) => at.forParts);
+  const children = new Map<string, ChangeNode>();
+  for (const token of tokens) {
+    const child = merged.has(token) ? merged.get(token) : joinEqual(below(token));
+    if (child !== undefined) children.set(token, child);
+  }
+  const entry = joinOwn(sides.map(({ at }) => at));
+  if (children.size === 0) return entry && { entry, shape: undefined, children: undefined };
+  const isOpen = [...children.values()].some(({ open }) => open !== undefined);
+  return isOpen ? { entry, shape, children, open: "below" } : { entry, shape, children };
+
+  /** The values are equal, and only the entries tell whether there is one. An object is the careful guess of its kind. */
+  function below(token: string): Joined[] {
+    const nodes = sides.map(({ at }) => at.node?.children?.get(token));
+    const value = nodes.some((node) => node?.entry?.isAbsent) ? undefined : {};
+    const isWhole = shape === "[]" || token === ORDER;
+    return sides.map(({ version }, place) => ({
+      version,
+      at: new Cursor(value, nodes[place], aboves[place] as Cursor["above"], isWhole),
+    }));
+  }
+}
+
+/** The record of a value that all sides have. */
+export function joinEqual(sides: readonly Joined[]): ChangeNode | undefined {
+  const cursors = sides.map(({ at }) => at);
+  if (cursors.every(({ node }) => node === undefined)) return undefined;
+  const knowing = sides.filter(({ version }) => cursors.every(({ marks }) => coversAll(version.clock, marks)));
+  if (knowing.length > 0) return knowing.find(({ at }) => at.node !== undefined)?.at.node;
+  const shape = cursors.find(({ node }) => node?.children !== undefined)?.node?.shape;
+  if (shape !== undefined) {
+    const shaped = sides.map(({ version, at }) => ({ version, at: at.shaped(shape) }));
+    return joinParts(shaped, shape, new Map());
+  }
+  const isAbsent = cursors[0]?.value === undefined;
+  return { entry: isAbsent ? joinWholes(cursors, true) : joinOwn(cursors), shape, children: undefined };
+}
+
+/** The entry for the paths below that have none. */
+function joinOwn(cursors: readonly Cursor[]): Entry | undefined {
+  const entries = cursors.map(({ node }) => node?.entry);
+  const [first] = entries;
+  if (entries.every((entry) => entry === undefined)) return undefined;
+  const isExact = entries.every((entry) => entry?.isExact === true);
+  if (isExact && entries.every((entry) => sameMarks((entry as Entry).marks, (first as Entry).marks))) return first;
+  const bound = boundOf(
+    unionOf(cursors.map(({ entry }) => entry.marks)),
+    unionOf(entries.map((entry) => entry?.removals ?? NO_MARKS)),
+    Math.max(...cursors.map(({ entry }) => entry.stamp)),
+  );
+  return isExact ? { ...bound, isExact } : bound;
+}

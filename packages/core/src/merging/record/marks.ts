@@ -1,0 +1,35 @@
+/** Marks: a few dots that stand for changes. A clock that covers them has seen these changes. */
+import { compareActors, compareDots, type Dot } from "../../versions/actor.js";
+import type { VersionVector } from "../../versions/version-vector.js";
+
+/** Sorted, with one dot of each actor. */
+export type Marks = readonly Dot[];
+
+export const NO_MARKS: Marks = [];
+
+const placeholder = (n: number): Marks => [{ actor: { instance: -1, boot: 0, birth: 0, chain: 0 }, n }];
+/** The write that is being recorded, which has no dot yet. Readers put in the dot of its version. */
+export const OWN = /* @__PURE__ */ placeholder(2);
+/** Everything that this write has seen. */
+export const OWN_PAST = /* @__PURE__ */ placeholder(1);
+/** The stamp of that write. */
+export const OWN_STAMP = Infinity;
+
+export function coversAll(clock: VersionVector, marks: Marks): boolean {
+  for (const dot of marks) if (!clock.covers(dot)) return false;
+  return true;
+}
+
+export function sameMarks(a: Marks, b: Marks): boolean {
+  return a === b || (a.length === b.length && a.every((dot, at) => compareDots(dot, b[at] as Dot) === 0));
+}
+
+export function unionOf(all: readonly Marks[]): Marks {
+  const distinct = all.filter((marks, at) => marks.length > 0 && marks !== all[at - 1]);
+  if (distinct.length < 2) return distinct[0] ?? NO_MARKS;
+  if (distinct.includes(OWN)) return OWN;
+  const dots = [...new Set(distinct.flat())].sort(compareDots);
+  return dots.filter(
+    ({ actor }, at) => at === dots.length - 1 || compareActors(actor, (dots[at + 1] as Dot).actor) !== 0,
+  );
+}

@@ -1,0 +1,104 @@
+/** A version's change record: a tree of the paths that were changed, by whom, and what stood there before (decision 62). */
+import type { Dot } from "../../versions/actor.js";
+import type { Decimal } from "../decimal.js";
+import type { Shape } from "../shapes.js";
+import { NO_MARKS, type Marks } from "./marks.js";
+
+/** One path. The root always has an entry. */
+export interface ChangeNode {
+  /** Covers the paths below, too, unless they have entries of their own. */
+  entry: Entry | undefined;
+  /** How the value was taken apart for `children`. */
+  shape: Shape | undefined;
+  /** By token (trail.ts). */
+  children: Map<string, ChangeNode> | undefined;
+  /** Only between a merge and the write that follows it: this path, or one below it, has no merged value. */
+  open?: "here" | "below";
+}
+
+export interface Entry {
+  /** The last changes of the paths that have a value. */
+  readonly marks: Marks;
+  /** The last changes of those that have none, together with the `removals` of the entries above. */
+  readonly removals: Marks;
+  /** Whether the writes in `marks` did change this path. Otherwise they are an upper bound. */
+  readonly isExact: boolean;
+  /** Whether the path was removed. */
+  readonly isAbsent: boolean;
+  readonly stamp: number;
+  /** The newest first. Only an exact entry of one write has them. */
+  readonly earlier: readonly Earlier[];
+  readonly tally: Tally | undefined;
+}
+
+/** What stood at a path after the changes `since`, and until the next one. */
+export interface Earlier {
+  readonly since: Marks;
+  readonly kept: Kept;
+  /** The index that a removed element had in its list. */
+  readonly at: number | undefined;
+}
+
+export type Kept =
+  | { readonly kind: "absent" }
+  /** The path was in conflict, so whatever follows is a decision. */
+  | { readonly kind: "open" }
+  | KeptValue
+  /** A text, by its lines: `copy` repeats lines of the text that followed it. */
+  | { readonly kind: "lines"; readonly lines: readonly (KeptValue | Copy)[] };
+
+export type KeptValue = { readonly kind: "plain"; readonly json: string } | Sealed;
+
+export interface Sealed {
+  readonly kind: "sealed";
+  readonly digest: Uint8Array;
+  readonly share: Uint8Array | undefined;
+}
+
+export interface Copy {
+  readonly kind: "copy";
+  readonly from: number;
+  readonly count: number;
+}
+
+/** What the writes of each chain have added to a number with the rule `sum`. */
+export interface Tally {
+  /** Covers every change that no total counts. */
+  readonly base: Marks;
+  /** Sorted by actor. */
+  readonly totals: readonly Total[];
+  /** What the write that is being recorded adds. */
+  readonly own?: Decimal;
+}
+
+/** The sum of a chain's changes from its event `from` up to `dot`. */
+export interface Total {
+  readonly dot: Dot;
+  readonly from: number;
+  readonly sum: Decimal;
+  readonly stamp: number;
+}
+
+export const ABSENT: Kept = { kind: "absent" };
+export const NO_EARLIER: readonly Earlier[] = [];
+
+export function leafOf(entry: Entry): ChangeNode {
+  return { entry, shape: undefined, children: undefined };
+}
+
+/** An entry that says only that nothing changed later than this. */
+export function boundOf(marks: Marks, removals: Marks, stamp: number): Entry {
+  return { marks, removals, isExact: false, isAbsent: false, stamp, earlier: NO_EARLIER, tally: undefined };
+}
+
+/** The record of a write that created the value, after the changes `since`. */
+export function creationOf(marks: Marks, stamp: number, since: Marks = NO_MARKS): ChangeNode {
+  const earlier = [{ since, kept: ABSENT, at: undefined }];
+  return leafOf({ marks, removals: since, isExact: true, isAbsent: false, stamp, earlier, tally: undefined });
+}
+
+/** Calls `visit` for the entries at and below a node. */
+export function eachEntry(node: ChangeNode | undefined, visit: (entry: Entry) => void): void {
+  if (node?.entry !== undefined) visit(node.entry);
+  node?.children?.forEach((child) => eachEntry(child, visit));
+}

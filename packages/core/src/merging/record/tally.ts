@@ -1,0 +1,77 @@
+/** Counts the changes of a number with the rule `sum`: one total for each chain of writes, however many processes write. */
+import { compareActors, compareDots, formatActor, type Dot } from "../../versions/actor.js";
+import type { VersionVector } from "../../versions/version-vector.js";
+import { addDecimals, type Decimal } from "../decimal.js";
+import { coversAll, unionOf } from "./marks.js";
+import type { Tally, Total } from "./record.js";
+
+/** Twice the siblings that a key may have, so that the chains that are dropped are not in use. */
+const TOTALS_MAX = 512;
+
+/** A number with its tally, as a reader with this clock knows it. */
+export interface Counter {
+  readonly value: Decimal;
+  readonly tally: Tally;
+  readonly clock: VersionVector;
+}
+
+/** Adds the change of a write, now that its dot is known, to the total of its chain. */
+export function withOwnCounted(
+  { base, totals }: Tally,
+  own: Decimal,
+  { dot, stamp }: { dot: Dot; stamp: number },
+): Tally {
+  const old = totals.find((total) => compareActors(total.dot.actor, dot.actor) === 0);
+  const total = { dot, from: old?.from ?? dot.n, sum: addDecimals(old?.sum ?? 0, own), stamp };
+  return { base, totals: sorted([...totals.filter((other) => other !== old), total]) };
+}
+
+/** Without the totals of the chains that have been idle longest. */
+export function bounded(tally: Tally): Tally {
+  if (tally.totals.length <= TOTALS_MAX) return tally;
+  const byAge = tally.totals.toSorted((a, b) => b.stamp - a.stamp);
+  const base = unionOf([tally.base, ...byAge.slice(TOTALS_MAX).map(({ dot }) => [dot])]);
+  return { base, totals: sorted(byAge.slice(0, TOTALS_MAX)) };
+}
+
+/** The value of `to` with the changes that only `from` has seen. Undefined if `from` has not counted all of these. */
+export function addUnseen(to: Counter, from: Counter): Decimal | undefined {
+  if (!coversAll(to.clock, from.tally.base)) return undefined;
+  const known = byActor(to.tally);
+  let { value } = to;
+  for (const total of from.tally.totals) {
+    const mine = known.get(formatActor(total.dot.actor));
+    const seen = seenOf(to, total.dot, mine);
+    if (seen >= total.dot.n) continue;
+    if (seen >= total.from) {
+      if (mine?.from !== total.from) return undefined;
+      value = addDecimals(value, mine.sum, -1);
+    }
+    value = addDecimals(value, total.sum);
+  }
+  return value;
+}
+
+/** The tally of a merge: each chain's total comes from the side that has seen more of the chain. */
+export function joinTallies(a: Counter, b: Counter): Tally {
+  const [ofA, ofB] = [byActor(a.tally), byActor(b.tally)];
+  const totals = [...new Map([...ofA, ...ofB])].flatMap(([actor, { dot }]) => {
+    const [x, y] = [ofA.get(actor), ofB.get(actor)];
+    const lead = seenOf(a, dot, x) - seenOf(b, dot, y);
+    return (lead > 0 ? x : lead < 0 ? y : (x ?? y)) ?? [];
+  });
+  return { base: unionOf([a.tally.base, b.tally.base]), totals: sorted(totals) };
+}
+
+/** How many events of the dot's chain a counter has seen. Its total still knows that when its clock was shortened. */
+function seenOf({ clock }: Counter, { actor }: Dot, total: Total | undefined): number {
+  return Math.max(clock.get(actor), total?.dot.n ?? 0);
+}
+
+function byActor({ totals }: Tally): Map<string, Total> {
+  return new Map(totals.map((total) => [formatActor(total.dot.actor), total]));
+}
+
+function sorted(totals: Total[]): Total[] {
+  return totals.sort((a, b) => compareDots(a.dot, b.dot));
+}

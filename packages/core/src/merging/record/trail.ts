@@ -1,0 +1,99 @@
+/** A path as records know it: its rules, its token, and what may stay readable there (decision 62). */
+import { encodeBase64url } from "../../base/base64url.js";
+import type { TextCodec } from "../../base/bytes.js";
+import { formatDot } from "../../versions/actor.js";
+import { JsonNumber } from "../decimal.js";
+import { canonicalJson, isJsonList, type Json } from "../json.js";
+import type { Step } from "../paths.js";
+import type { RulesAt } from "../rules.js";
+import type { Marks } from "./marks.js";
+import { DIGEST_BYTES, hashOf } from "./sealing.js";
+
+/** The token of a list's order. */
+export const ORDER = "#";
+
+// Tokens depend on these patterns, so changing one needs a new version of the record's format.
+const SECRET_NAME =
+  /pass|pwd|secret|token|key|auth(?!or)|credential|session|cookie|salt|hash|seed|pin(?!g)|otp|code|cv[cv]|card|ssn|iban|private|answer|phrase/i;
+const ORDINARY_NAME = /^[A-Za-z_$@-]{0,24}\d{0,3}$/;
+const ORDINARY_WORDS = /^[A-Za-z\u00c0-\u024f ]{0,16}$/;
+const ORDINARY_NUMBER = /^-?(?:\d\.?){1,9}$/;
+
+export class Trail {
+  #token: string | undefined;
+
+  /** `step` is missing at the root, for the order of a list, and where only the token is known. */
+  private constructor(
+    readonly text: TextCodec,
+    readonly rules: RulesAt,
+    readonly parent?: Trail,
+    readonly step?: Step,
+    token?: string,
+  ) {
+    this.#token = token;
+  }
+
+  static root(rules: RulesAt, text: TextCodec): Trail {
+    return new Trail(text, rules, undefined, undefined, "");
+  }
+
+  below(step: Step): Trail {
+    return new Trail(this.text, this.rules.below(step), this, step);
+  }
+
+  belowToken(token: string): Trail {
+    return new Trail(this.text, this.rules, this, undefined, token);
+  }
+
+  get steps(): Step[] {
+    const above = this.parent?.steps ?? [];
+    if (this.step !== undefined) above.push(this.step);
+    return above;
+  }
+
+  /** What a record calls the last step. A name or an identity may be a secret too, and is then replaced by its digest. */
+  get token(): string {
+    if (this.#token !== undefined) return this.#token;
+    const [step, parent] = [this.step as Step, this.parent as Trail];
+    const key = typeof step === "string" ? step : canonicalJson(step.id);
+    const isOrdinary =
+      typeof step === "string"
+        ? ORDINARY_NAME.test(step)
+        : !SECRET_NAME.test(step.by ?? "") && isOrdinaryValue(step.id);
+    if (isOrdinary && !parent.#isSecret) return (this.#token = key);
+    return (this.#token = `#${encodeBase64url(hashOf(JSON.stringify(key), this.text).subarray(0, DIGEST_BYTES))}`);
+  }
+
+  /** Whether a record may keep this earlier value readable by default. Of a whole value, not even the name is known here. */
+  isOrdinary(value: Json): boolean {
+    return this.parent !== undefined && isOrdinaryValue(value) && !this.#isSecret;
+  }
+
+  /** Equal for writers that replace the same value at this path, and different for all others. */
+  salt(since: Marks): string {
+    return `${this.parent?.salt([]) ?? ""}${this.token}/${since.map(formatDot).join()}`;
+  }
+
+  get #isSecret(): boolean {
+    if (this.parent === undefined) return false;
+    return (typeof this.step === "string" && SECRET_NAME.test(this.step)) || this.parent.#isSecret;
+  }
+}
+
+/** The name that a member's token stands for; undefined if it is a digest. */
+export function nameOfToken(token: string): string | undefined {
+  return token.startsWith("#") ? undefined : token;
+}
+
+/** Small numbers and short words: a digest would not hide them, because they can be guessed. */
+function isOrdinaryValue(value: Json): boolean {
+  if (typeof value === "string") return ORDINARY_WORDS.test(value) && !SECRET_NAME.test(value);
+  if (typeof value === "number" || value instanceof JsonNumber) return ORDINARY_NUMBER.test(String(value));
+  if (typeof value === "boolean" || value === null) return true;
+  if (isJsonList(value)) return value.length <= 16 && value.every(isOrdinaryValue);
+  const members = Object.entries(value);
+  return (
+    members.length <= 16 &&
+    members.every(([name, member]) => ORDINARY_NAME.test(name) && !SECRET_NAME.test(name) && isOrdinaryValue(member))
+  );
+}

@@ -1,0 +1,121 @@
+/** How values are taken apart: objects by their members, and lists by the identities of their elements. */
+import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, type Json } from "./json.js";
+import type { Step } from "./paths.js";
+import { RulesAt, type MergeRule, type MergeRules } from "./rules.js";
+
+/** An object, a set, or a list whose elements are identified by the field after the equals sign. */
+export type Shape = "{}" | "[]" | `=${string}`;
+
+/** The parts of a value in their order, by key: the name of a member, or the identity of an element as canonical JSON. */
+export type Parts = ReadonlyMap<string, Json>;
+
+const USUAL_IDENTITIES: readonly Shape[] = ["=id", "=sku", "=key"];
+
+/** The shape that all values have, with their parts. Undefined if they can only be compared as wholes. */
+export function takeApart(
+  values: readonly (Json | undefined)[],
+  rule: MergeRule | undefined,
+): { readonly shape: Shape; readonly parts: readonly Parts[] } | undefined {
+  for (const shape of possibleShapes(values, rule)) {
+    const parts = values.map((value) => partsIn(value, shape));
+    if (parts.every((each) => each !== undefined)) return { shape, parts };
+  }
+  return undefined;
+}
+
+/** The shapes to try, in this order. */
+export function possibleShapes(values: readonly (Json | undefined)[], rule: MergeRule | undefined): readonly Shape[] {
+  if (values.every(isJsonObject)) return ["{}"];
+  if (!values.every(isJsonList)) return [];
+  if (rule === "set") return ["[]"];
+  return typeof rule === "object" ? [`=${rule.by}`] : USUAL_IDENTITIES;
+}
+
+/** Undefined if the value does not have this shape. */
+export function partsIn(value: Json | undefined, shape: Shape): Parts | undefined {
+  if (shape === "{}") return isJsonObject(value) ? new Map(Object.entries(value)) : undefined;
+  if (!isJsonList(value)) return undefined;
+  if (shape === "[]") return new Map(value.map((element) => [canonicalJson(element), element]));
+  const parts = new Map<string, Json>();
+  for (const element of value) {
+    const id = identityIn(element, shape);
+    if (typeof id !== "string" && !isJsonNumber(id)) return undefined;
+    parts.set(canonicalJson(id), element);
+  }
+  return parts.size === value.length ? parts : undefined;
+}
+
+export function identityIn(element: Json, shape: Shape): Json | undefined {
+  if (shape === "[]") return element;
+  return isJsonObject(element) ? memberOf(element, shape.slice(1)) : undefined;
+}
+
+export function isKeyed(shape: Shape): boolean {
+  return shape.startsWith("=");
+}
+
+/** The step to the part `part`, which has the key `key`. */
+export function stepTo(shape: Shape, key: string, part: Json): Step {
+  if (shape === "{}") return key;
+  return shape === "[]" ? { id: part } : { by: shape.slice(1), id: identityIn(part, shape) as Json };
+}
+
+export function putTogether(shape: Shape, parts: readonly (readonly [string, Json])[]): Json {
+  // `fromEntries` defines members instead of assigning them, so that one may be called __proto__.
+  return shape === "{}" ? Object.fromEntries(parts) : parts.map(([, part]) => part);
+}
+
+/** All keys in the order of the first list that has them. A new key follows its predecessor, behind other new ones. */
+export function interleaved(lists: readonly Iterable<string>[]): string[] {
+  let all: string[] = [];
+  for (const list of lists) {
+    const known = new Set(all);
+    const first: string[] = [];
+    const followers = new Map<string, string[]>();
+    let group = first;
+    for (const key of list) {
+      if (known.has(key)) followers.set(key, (group = []));
+      else group.push(key);
+    }
+    const groups: (readonly string[] | string)[] = [];
+    let waiting = first;
+    for (const key of all) {
+      const next = followers.get(key);
+      if (next !== undefined) groups.push(waiting);
+      groups.push(key);
+      waiting = next ?? waiting;
+    }
+    all = [...groups, waiting].flat();
+  }
+  return all;
+}
+
+/** Whether the keys that both lists have are in the same order. */
+export function inSameOrder(a: readonly string[], b: readonly string[]): boolean {
+  const places = new Map(a.map((key, at) => [key, at]));
+  let last = -1;
+  return b.every((key) => {
+    const at = places.get(key);
+    return at === undefined || last < (last = at);
+  });
+}
+
+/**
+ * The parts of the values that stand at `steps`, matched as the merge matches them; a value may be missing. Undefined if
+ * the values can only be compared as wholes.
+ */
+export function partsOf(
+  values: readonly (Json | undefined)[],
+  rules: MergeRules,
+  steps: readonly Step[],
+): { readonly step: Step; readonly values: readonly (Json | undefined)[] }[] | undefined {
+  const present = values.filter((value) => value !== undefined);
+  const { rule } = steps.reduce((at, step) => at.below(step), RulesAt.root(rules));
+  const apart = present.length === 0 ? undefined : takeApart(present, rule);
+  if (apart === undefined) return undefined;
+  const parts = values.map((value) => (value === undefined ? undefined : apart.parts[present.indexOf(value)]));
+  return interleaved(apart.parts.map((each) => each.keys())).map((key) => {
+    const found = parts.map((each) => each?.get(key));
+    return { step: stepTo(apart.shape, key, found.find((part) => part !== undefined) as Json), values: found };
+  });
+}

@@ -1,0 +1,51 @@
+/** Reads the bytes of versions as JSON or as text, with their records. */
+import { isUtf8, type TextCodec } from "../base/bytes.js";
+import { limits } from "../base/limits.js";
+import { kindOfValue } from "../versions/reading/conflict.js";
+import { vectorBytes } from "../versions/vector-codec.js";
+import type { VersionVector } from "../versions/version-vector.js";
+import { parseJson, type Json } from "./json.js";
+import { decodeRecord } from "./record/codec.js";
+import { boundOf, creationOf, leafOf, type ChangeNode } from "./record/record.js";
+import type { MergeVersion } from "./types.js";
+
+/** `reason` continues a sentence that begins with the value's name. */
+export type Content =
+  | { readonly kind: "json" | "text"; readonly value: Json; readonly source: string }
+  | { readonly kind: "bytes"; readonly reason: string };
+
+export function contentOf(version: Pick<MergeVersion, "value" | "contentType">, text: TextCodec): Content {
+  const { value, contentType } = version;
+  const kind = contentType === "application/json" ? "json" : kindOfValue(version, text);
+  if (kind !== "json" && kind !== "text") return { kind: "bytes", reason: "is neither JSON nor text" };
+  const source = text.decode(value, 0, value.length);
+  if (source.includes("\ufffd") && !isUtf8(text, value)) return { kind: "bytes", reason: "is not UTF-8" };
+  const parsed = kind === "json" ? parseJson(source) : undefined;
+  if (parsed?.ok === true) return { kind, value: parsed.value, source };
+  // A text may begin and end with brackets without being JSON.
+  if (parsed === undefined || /^text\/(?!json)/i.test(contentType)) return { kind: "text", value: source, source };
+  return { kind: "bytes", reason: parsed.reason };
+}
+
+/** A version without a record may have changed anything. If its writer had seen nothing, it has created everything. */
+export function recordOf(version: MergeVersion, text: TextCodec): ChangeNode {
+  const stored = decodeRecord(version, text);
+  if (stored !== undefined) return stored;
+  const { dot, stamp } = version;
+  const own = [dot];
+  return isFirst(version) ? creationOf(own, stamp) : leafOf(boundOf(own, own, stamp));
+}
+
+export function isFirst({ dot, clock, origin }: MergeVersion): boolean {
+  return dot.n === 1 && origin?.context !== true && clock.before(dot).isEmpty;
+}
+
+/** Whether the clock may have lost events, because it had grown too large. */
+export function mayBeShortened(clock: VersionVector): boolean {
+  return vectorBytes(clock) > limits.vectorBytesMax / 2;
+}
+
+/** Each with its line end. */
+export function linesOf(text: string): string[] {
+  return text.match(/[^\n]*\n|[^\n]+/g) ?? [];
+}
