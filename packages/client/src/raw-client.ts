@@ -141,10 +141,17 @@ export class RawClient implements Transport {
     const problem = bucketChangeProblem(change);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
     const { r, w, conflicts, ttl, merge, changes } = change;
-    const merging =
-      (merge === undefined ? changes : merge) === undefined ? undefined : JSON.stringify({ merge, changes });
+    const merging = merge === undefined && changes === undefined ? undefined : JSON.stringify({ merge, changes });
     const message = { kind: "client-set-bucket", bucket: checked(bucket), r, w, conflicts, ttl, merging } as const;
-    return this.#askAnyone(message, bucketConfigOf, options);
+    const answer = await this.#askAnyone(
+      message,
+      (said) => (said.kind === "client-bucket-said" ? said : undefined),
+      options,
+    );
+    if (merging === undefined || answer.merging !== undefined) return bucketConfigOf(answer) as BucketConfig;
+    const detail =
+      "a member of kvorum 0.1.0 has ignored merge and changes, and applied only the other settings; upgrade all members";
+    throw new ValidationError("bad-parameter", detail);
   }
 
   async deleteBucket(bucket: string, options: CallOptions = {}): Promise<BucketConfig> {

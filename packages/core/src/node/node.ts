@@ -289,7 +289,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   put(request: Request, command: PutCommand, reply: api.Reply<PutDone>): void {
     request.operation = writeKindOf(command);
-    const bytes = command.value?.length ?? 0;
+    const bytes = (command.value?.length ?? 0) + (command.changes?.length ?? 0);
     this.#intake.takeWrite(request, bytes, reply, (answer) => this.#coordinator.put(request, command, answer));
   }
 

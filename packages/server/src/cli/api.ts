@@ -80,6 +80,8 @@ export interface WriteOptions extends QuorumOptions {
    * exist.
    */
   readonly attempt?: number;
+  /** The value is not an edit of what the context covers, so its version must not record changes. */
+  readonly isUnrelated?: boolean;
   /** Send the headers first, and the body only if the server does not refuse them. */
   readonly offer?: boolean;
 }
@@ -303,7 +305,7 @@ function writeQuery({ r, w, strict, timeoutMs }: QuorumOptions): string {
 }
 
 function writeHeaders(
-  { context, ifAbsent, ttl, expires, idempotencyKey, attempt }: WriteOptions,
+  { context, ifAbsent, ttl, expires, idempotencyKey, attempt, isUnrelated }: WriteOptions,
   writer: string | undefined,
 ): Record<string, string> {
   const headers: Record<string, string> = {};
@@ -311,6 +313,7 @@ function writeHeaders(
   if (context !== undefined) headers[contextHeader] = headerSafe(context);
   if (ttl !== undefined) headers["kvorum-ttl"] = secondsOf(ttl);
   if (expires !== undefined) headers["kvorum-expires"] = String(expires);
+  if (isUnrelated === true) headers["kvorum-changes"] = "unknown";
   if (ifAbsent === true) headers["if-none-match"] = "*";
   if (idempotencyKey !== undefined) headers["idempotency-key"] = idempotencyKey;
   if (attempt !== undefined) headers["kvorum-attempt"] = String(attempt);

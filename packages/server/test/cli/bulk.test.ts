@@ -280,6 +280,7 @@ describe("import", () => {
       ["3", "ctx1"],
       ["4", "ctx1"],
     ]);
+    expect(puts[0]?.["kvorum-changes"]).toBe("unknown");
     expect(fake.value("b", "k")).toBe("new");
   });
 

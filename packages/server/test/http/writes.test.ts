@@ -165,6 +165,13 @@ test.each(["", "not base64!", "AQID=", "AR", "A", "AQ==", "a+b/", "A".repeat(819
   },
 );
 
+test("Kvorum-Changes: unknown keeps the node from making a change record", async () => {
+  await door.ask("PUT", KEY, { body: "x" });
+  expect(lastPut().command.changes).toBeUndefined();
+  await door.ask("PUT", KEY, { body: "x", headers: { "kvorum-changes": "unknown" } });
+  expect(lastPut().command.changes).toHaveLength(0);
+});
+
 test("Idempotency-Key identifies the write, and Kvorum-Attempt: 1 says that it cannot be a retry", async () => {
   const headers = { "idempotency-key": "order 17" };
   await door.ask("PUT", KEY, { body: "x", headers });
@@ -183,6 +190,7 @@ test.each([
   [{ "idempotency-key": "" }, "Idempotency-Key"],
   [{ "idempotency-key": "x".repeat(256) }, "Idempotency-Key"],
   [{ "idempotency-key": "\u00e9" }, "Idempotency-Key"],
+  [{ "kvorum-changes": "all" }, "Kvorum-Changes"],
   [{ "kvorum-attempt": "0" }, "Kvorum-Attempt"],
   [{ "kvorum-attempt": "first" }, "Kvorum-Attempt"],
   [{ "content-type": "x".repeat(256) }, "Content-Type"],

@@ -72,15 +72,29 @@ export function planWrite(
   }
 }
 
-function changesOf({ value, contentType, context, replacesOwn, ifAbsent, changes }: PutCommand): WritePlan["changes"] {
+function changesOf({
+  id,
+  value,
+  contentType,
+  context,
+  replacesOwn,
+  ifAbsent,
+  changes,
+}: PutCommand): WritePlan["changes"] {
   // These writes replace more than their context covers, so no record could describe them.
   if (value === undefined || replacesOwn === true || ifAbsent || isCurrentContext(context)) return undefined;
   if (changes !== undefined) return changes.length > 0 ? changes : undefined;
   const isCheap = context.length > 0 && value.length <= limits.recordedValueBytesMax;
-  return isCheap && isJsonOrText(contentType) ? "compare" : undefined;
+  return isCheap && isJsonOrText(contentType) && !isOfSystem(id) ? "compare" : undefined;
 }
 
 /** A lower limit is meant for clients' values: the records for undo and the history must still fit. */
 function isOwnRecord(id: Uint8Array, value: Uint8Array): boolean {
-  return value.length <= limits.valueBytesMax && String.fromCharCode(...id).startsWith(`${SYSTEM_BUCKET}/`);
+  return value.length <= limits.valueBytesMax && isOfSystem(id);
+}
+
+const SYSTEM_PREFIX = Array.from(`${SYSTEM_BUCKET}/`, (letter) => letter.charCodeAt(0));
+
+function isOfSystem(id: Uint8Array): boolean {
+  return SYSTEM_PREFIX.every((byte, at) => id[at] === byte);
 }

@@ -39,7 +39,7 @@ export class HttpStore implements BulkStore {
     const idempotencyKey = randomUUID();
     const { contentType, expires } = entry;
     const ending = expires === null ? { ttl: "none" } : { expires };
-    const kept = { context, contentType, ...ending, idempotencyKey };
+    const kept = { context, contentType, ...ending, idempotencyKey, isUnrelated: true };
     await this.#persist((attempt) =>
       // If the server cut the connection while it received the body, it may have refused the body. So the next attempt
       // asks before it sends the body.

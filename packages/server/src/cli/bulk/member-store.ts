@@ -12,7 +12,7 @@ import {
   RetryingTransport,
   type ValuePage,
 } from "@kvorum/client/internal";
-import type { ClusterView } from "@kvorum/core";
+import { NO_CHANGES, type ClusterView } from "@kvorum/core";
 import type { KvorumApi, SiblingView } from "../api.js";
 import { readAll } from "../io.js";
 import { allKeys } from "./all-keys.js";
@@ -109,6 +109,8 @@ export class MemberStore implements BulkStore {
     const value = "open" in body ? await readAll(body.open()) : body;
     await this.transport.put(this.bucket, key, value, {
       context,
+      // Compared with the value that it replaces, one of two imported siblings could look unchanged, and lose a merge.
+      changes: context && NO_CHANGES,
       contentType,
       ttl: expires === null ? 0 : undefined,
       expires: expires ?? undefined,

@@ -16,6 +16,7 @@ import type { Route } from "./routes.js";
 import type { Target } from "./target.js";
 import {
   DEFAULT_CONTENT_TYPE,
+  changesOf,
   contentTypeOf,
   expiryOf,
   guessedType,
@@ -69,9 +70,10 @@ function put(exchange: Exchange, target: Target): void {
   const write = writeOf(exchange, target);
   const contentType = contentTypeOf(headers, limits);
   const ifAbsent = ifAbsentOf(headers);
+  const changes = changesOf(headers);
   const expiry = expiryOf(headers);
   readBody(exchange, limits.valueBytesMax, (value) =>
-    submit(exchange, write, { value, contentType: contentType ?? guessedType(value), ifAbsent, ...expiry }),
+    submit(exchange, write, { value, contentType: contentType ?? guessedType(value), ifAbsent, changes, ...expiry }),
   );
 }
 
@@ -124,7 +126,7 @@ function writeOf(exchange: Exchange, target: Target): Write {
 function submit(
   exchange: Exchange,
   { id, headers, quorum }: Write,
-  what: Pick<PutCommand, "value" | "contentType" | "ifAbsent" | "patch" | "ttlSeconds" | "expiresAtMs">,
+  what: Pick<PutCommand, "value" | "contentType" | "ifAbsent" | "changes" | "patch" | "ttlSeconds" | "expiresAtMs">,
 ): void {
   const { value, contentType, ifAbsent, ttlSeconds, expiresAtMs } = what;
   const { node, metrics } = exchange.door;
@@ -140,6 +142,7 @@ function submit(
     ttlSeconds,
     expiresAtMs,
     context,
+    changes: what.changes,
     patch: what.patch,
     writer,
     w,

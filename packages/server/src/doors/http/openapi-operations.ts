@@ -77,6 +77,7 @@ export const operations: readonly OperationDescription[] = [
       ...parameters.writeHeaders,
       parameters.ttl,
       parameters.expires,
+      parameters.changes,
       parameters.ifNoneMatch,
     ],
     requestBody: {

@@ -217,6 +217,14 @@ export const patchHeaders: readonly Parameter[] = [
   { ...ttl, description: "As for PUT. Without it the value keeps its expiry, and a new one gets the bucket's ttl" },
 ];
 
+export const changes: Parameter = {
+  name: "Kvorum-Changes",
+  in: "header",
+  description:
+    "For a value that is no edit of what the context covers, such as a restored one: a merge never takes its fields for unchanged",
+  schema: { type: "string", enum: ["unknown"] },
+};
+
 export const expires: Parameter = {
   name: "Kvorum-Expires",
   in: "header",

@@ -21,7 +21,7 @@ export interface OriginOptions {
 
 const METHODS = "GET, HEAD, PUT, PATCH, POST, DELETE";
 const REQUEST_HEADERS =
-  "Accept, Authorization, Content-Type, Idempotency-Key, If-None-Match, Kvorum-Attempt, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer";
+  "Accept, Authorization, Content-Type, Idempotency-Key, If-None-Match, Kvorum-Attempt, Kvorum-Changes, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer";
 const ANSWER_HEADERS =
   "Accept-Patch, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Siblings, Retry-After, WWW-Authenticate";
 const PREFLIGHT_SECONDS = "600";

@@ -1,7 +1,7 @@
 /** Reads the headers of a PUT, PATCH or DELETE: the context, the idempotency key, conditions, and the expiry. */
 import { isUtf8 } from "node:buffer";
 import type { IncomingHttpHeaders } from "node:http";
-import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, patchTypes, writerProblem } from "@kvorum/core";
+import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, NO_CHANGES, patchTypes, writerProblem } from "@kvorum/core";
 import type { PatchType, PutCommand } from "@kvorum/core";
 import { parseLifetime } from "@kvorum/core/checks";
 import type { DoorLimits } from "./exchange.js";
@@ -107,6 +107,13 @@ function expiresOf(text: string | readonly string[]): number {
   const problem = expiresProblem(Number(text));
   if (problem === undefined) return Number(text);
   throw new ProblemError("bad-parameter", `Kvorum-Expires: ${problem}`);
+}
+
+/** Undefined if the node may record what the value changes. */
+export function changesOf({ "kvorum-changes": text }: IncomingHttpHeaders): PutCommand["changes"] {
+  if (text === undefined) return undefined;
+  if (text === "unknown") return NO_CHANGES;
+  throw new ProblemError("bad-parameter", `Kvorum-Changes can only be "unknown", not ${JSON.stringify(text)}`);
 }
 
 /** Refuses an expiry on a DELETE, which would have no effect. */
