@@ -157,20 +157,21 @@ describe("two clients write one cart from the same old context", () => {
     expect((await cluster().node(2).http.get(kv("carts", "clash"))).status).toBe(200);
   });
 
-  it("resolve without a key goes through all conflicts at a terminal, field by field", async () => {
+  it("resolve without a key goes through all conflicts at a terminal, and asks only about what both changed", async () => {
     await diverge("asked", '{"book":1}', '{"book":2,"pen":1}', '{"book":3}');
     // A pseudo-terminal, as a person has it: without one the command refuses to ask.
     const wrapper = ["sh", "-c", 'exec script -qec "$*" /dev/null', "sh"];
     const walk = spawnKvorum(["resolve", "carts", "--url", url(1)], { wrapper });
     let screen = "";
     walk.stdout.on("data", (chunk: Buffer) => (screen += chunk.toString()));
-    // The fields, the question that follows them, and the end of the walk, where other tests' conflicts may wait.
-    for (const answer of ["m", "B", "A", "", "q"]) walk.stdin.write(`${answer}\n`);
+    // The one question, the result, and the end of the walk, where other tests' conflicts may wait.
+    for (const answer of ["m", "B", "", "q"]) walk.stdin.write(`${answer}\n`);
     await once(walk, "close");
     expect(screen).toContain("Both changed the same version.");
     expect(screen).toContain("Saved carts/asked.");
     const { siblings } = await cluster().node(0).http.envelope(kv("carts", "asked"));
     expect(siblings).toHaveLength(1);
+    expect(JSON.parse(textOf(siblings[0] as Sibling))).toMatchObject({ pen: 1 });
     await everyNodeGives("carts", "asked", textOf(siblings[0] as Sibling));
   });
 

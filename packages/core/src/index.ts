@@ -54,7 +54,7 @@ export { Starter } from "./node/start/starter.js";
 export type { AccessOptions, StartOptions } from "./node/start/start-options.js";
 export { majority } from "./quorum/needed.js";
 export { decodeRecord, type LocalRecord } from "./replication/record.js";
-export { formatDot, type Dot } from "./versions/actor.js";
+export { formatDot, parseDot, type Dot } from "./versions/actor.js";
 export {
   conflictReasons,
   conflictStory,
@@ -69,7 +69,7 @@ export { CURRENT_CONTEXT, peekContext } from "./versions/context-token.js";
 export { EMPTY_STATE, live, versionsOf, valued, type KeyState } from "./versions/key-state.js";
 export { operationsOf } from "./versions/retries.js";
 export { SessionMemory, type Knowledge, type ReadVerdict } from "./versions/reading/session-memory.js";
-export { asRestoring } from "./versions/operation.js";
+export { asRestoring, isRestoring } from "./versions/operation.js";
 export { compareAge, valueStamp } from "./versions/sibling.js";
 export { touchOf } from "./versions/touch.js";
 export type { Origin, Sibling } from "./versions/sibling.js";
@@ -90,8 +90,8 @@ export { mergeVersions } from "./merging/merge.js";
 export * from "./merging/patch.js";
 export * from "./merging/paths.js";
 export * from "./merging/recording.js";
-export { changesSettings, mergeRuleNames, mergeRulesProblem } from "./merging/rules.js";
+export { RulesAt, changesSettings, mergeRuleNames, mergeRulesProblem } from "./merging/rules.js";
 export type { ChangesSetting, MergeRule, MergeRules } from "./merging/rules.js";
 export * from "./merging/settings.js";
-export { partsOf } from "./merging/shapes.js";
+export { inSameOrder, partsOf } from "./merging/shapes.js";
 export type * from "./merging/types.js";

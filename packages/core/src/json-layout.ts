@@ -1,5 +1,4 @@
 /** Changes the white space of JSON, and nothing else. */
-import { withPlainLineEnds } from "./line-ends.js";
 
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\[\s*\]|\{\s*\}|[[\]{},:]|[^\s"[\]{},:]+/g;
 /** Deeper levels are not indented further, or the file would grow with the square of the depth. */
@@ -24,7 +23,10 @@ export function laidOut(json: string, indent: string): string {
 
 /** Well-formed JSON with the indentation and the last line break of `like`. */
 export function layOutLike(json: string, like: string): string {
-  const plain = withPlainLineEnds(like);
-  const indent = /^\s*[{[]\n([ \t]+)/.exec(plain)?.[1] ?? "";
-  return `${laidOut(json, indent)}${plain.endsWith("\n") ? "\n" : ""}`;
+  return `${laidOut(json, indentOf(like) ?? "")}${/[\r\n]$/.test(like) ? "\n" : ""}`;
+}
+
+/** Undefined if the JSON is not indented. */
+export function indentOf(json: string): string | undefined {
+  return /^\s*[{[](?:\r\n|\r|\n)([ \t]+)/.exec(json)?.[1];
 }

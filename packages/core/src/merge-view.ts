@@ -4,6 +4,7 @@
  * no number is rounded on the way.
  */
 import { layOutLike } from "./json-layout.js";
+import { canonicalJson, isJsonList, parseJson } from "./merging/json.js";
 import type { Choice } from "./write-back.js";
 
 /**
@@ -22,8 +23,10 @@ export type PartValue = string | null;
 interface Placed {
   /** Unique in the view. In JSON it is the path, so it stays the same when another version arrives. */
   readonly id: string;
-  /** The name of a field; what identifies an element (`sku pen`); the lines of a text (`lines 3-5`); empty for the root. */
+  /** The name of a field; what identifies an element (`pen`, `id 7`); the lines of a text (`lines 3-5`); empty for the root. */
   readonly name: string;
+  /** For an element of a list: the JSON that identifies it. */
+  readonly identity?: string;
 }
 
 /** A field, an element of a list, or some lines of a text. */
@@ -39,13 +42,17 @@ export interface Part extends Placed {
   readonly result?: PartValue;
   /** The rule that decided a part which is `ruled`. */
   readonly rule?: string;
+  /** For a question about lists whose elements have no identity: the elements of all, each once. */
+  readonly joined?: string | undefined;
+  /** It is the `order` of a group. */
+  readonly isOrder?: true;
 }
 
 /** An object, a list or a text in which the versions differ. Its parts are in the order of the result. */
 export interface Group extends Placed {
   readonly of: "object" | "list" | "text";
   readonly parts: readonly (Part | Group)[];
-  /** For a list whose versions disagree about the order. Its values are JSON lists of the ids of `parts`. */
+  /** For a list whose versions disagree about the order. Its values are JSON lists of the elements' identities. */
   readonly order?: Part;
 }
 
@@ -128,10 +135,10 @@ export function assembled(node: Part | Group, picks: Picks): PartValue {
 
 /** Elements that the picked order does not name follow their predecessors. */
 function ordered({ parts, order }: Group, picks: Picks): readonly (Part | Group)[] {
-  const picked = order !== undefined && picks.has(order.id) ? valueOfPart(order, picks) : undefined;
-  if (picked === undefined || picked === null) return parts;
-  const places = new Map((JSON.parse(picked) as string[]).map((id, at) => [id, at]));
+  const picked = parseJson((order !== undefined && picks.has(order.id) && valueOfPart(order, picks)) || "null");
+  if (!picked.ok || !isJsonList(picked.value)) return parts;
+  const places = new Map(picked.value.map((identity, at) => [canonicalJson(identity), at]));
   let last = -1;
-  const placed = parts.map((part) => ({ part, place: (last = places.get(part.id) ?? last) }));
+  const placed = parts.map((part) => ({ part, place: (last = places.get(part.identity ?? "") ?? last) }));
   return placed.sort((a, b) => a.place - b.place).map(({ part }) => part);
 }

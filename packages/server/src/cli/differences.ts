@@ -3,6 +3,7 @@
  * have their version's colour, or without colours a line of `^` below them.
  */
 import { Comparer, withPlainLineEnds, type Change, type JsonField, type TextPart } from "@kvorum/core/checks";
+import type { MergeView, Part, PartValue } from "@kvorum/core/checks";
 import { diffLines, diffWordsWithSpace } from "diff";
 import { colourOf } from "./inbox/letters.js";
 import { columnsOf, plural, printable, type Colours } from "./output.js";
@@ -27,6 +28,7 @@ const LINES_MAX = 40;
 const WHOLE_LINE_CHARS = 400;
 const CONTEXT_CHARS = 30;
 const LINE_CHARS_MAX = 1_500;
+const CHOICE_INDENT = " ".repeat(8);
 
 export function comparedLines(
   first: string,
@@ -52,16 +54,16 @@ export class Differences {
     const different = fields.filter(({ isSame }) => !isSame);
     const same = fields.filter(({ isSame }) => isSame);
     const rows = different.slice(0, FIELDS_MAX).map((field) => this.field(field));
-    rows.push(...this.#leftOut(different.length - FIELDS_MAX, "more differing field"));
+    rows.push(...this.leftOut(different.length - FIELDS_MAX, "more differing field"));
     if (same.length > 0)
       rows.push(
         this.view.colours.dim(`  ${plural(same.length, "field")} ${same.length === 1 ? "is" : "are"} the same`),
       );
     if (!showsEqual) return rows.join("\n");
     for (const field of same.slice(0, EQUAL_FIELDS_MAX)) {
-      rows.push(this.#line([{ text: `${nameOf(field)}: ${JSON.stringify(field.values[0])}`, differs: false }], "    "));
+      rows.push(this.plain(`${nameOf(field)}: ${JSON.stringify(field.values[0])}`, "    "));
     }
-    return [...rows, ...this.#leftOut(same.length - EQUAL_FIELDS_MAX, "more equal field")].join("\n");
+    return [...rows, ...this.leftOut(same.length - EQUAL_FIELDS_MAX, "more equal field")].join("\n");
   }
 
   /** The name of a field, and below it its value in each version. */
@@ -73,13 +75,13 @@ export class Differences {
         ? `    ${this.marked(at)}  ${dim("not there")}`
         : this.#line(this.#comparer.parts(text, besideOf(texts, at)), "    ", at),
     );
-    return [bold(this.#line([{ text: nameOf(field), differs: false }], "  ")), ...lines].join("\n");
+    return [bold(this.plain(nameOf(field), "  ")), ...lines].join("\n");
   }
 
   /** Says why versions of JSON are compared as text. */
   notByFields({ at, reason }: { readonly at: number; readonly reason: string }): string {
     const text = `${this.view.label(at)} ${reason}. The versions are compared as text, and can't be merged.`;
-    return this.#line([{ text, differs: false }], "  ");
+    return this.plain(text, "  ");
   }
 
   /** Two texts are shown as one, in which lines that only one has begin with its label. */
@@ -103,14 +105,36 @@ export class Differences {
       const [before, next] = [changes[place - 1], changes[place + 1]];
       if (removed) return this.#block(value, next?.added ? next.value : "", 0);
       if (added) return this.#block(value, before?.removed ? before.value : "", 1);
-      return this.#equal(value, before !== undefined, next !== undefined);
+      return this.equal(value, before !== undefined, next !== undefined);
     });
     const left = changes.slice(CHANGES_MAX).filter(({ added, removed }) => added || removed);
-    return [...notes, ...blocks, ...this.#leftOut(left.length, "more difference")].join("\n");
+    return [...notes, ...blocks, ...this.leftOut(left.length, "more difference")].join("\n");
+  }
+
+  /** What a part of a merge was, and below it what the versions at `shown` have made of it. */
+  choices({ ancestor, values }: Part, kind: MergeView["kind"], shown: readonly number[]): string {
+    const { dim } = this.view.colours;
+    const texts = values.map((value) => value ?? undefined);
+    const nothing = dim(kind === "text" ? "no lines" : "not there");
+    const isNothing = (value: PartValue): value is null | "" => value === null || value === "";
+    const lines = shown.map((at) => {
+      const value = values[at] ?? null;
+      if (isNothing(value)) return `${CHOICE_INDENT}${this.marked(at)}  ${nothing}`;
+      return this.#block(value, ancestor ?? besideOf(texts, at), at, CHOICE_INDENT);
+    });
+    if (ancestor === undefined) return lines.join("\n");
+    const margin = `${CHOICE_INDENT}   `;
+    const was = isNothing(ancestor) ? margin + nothing : this.#block(ancestor, ancestor, undefined, margin);
+    return [`${margin.slice(5)}${dim("was")}  ${was.slice(margin.length)}`, ...lines].join("\n");
+  }
+
+  /** A line without marks. */
+  plain(text: string, indent: string): string {
+    return this.#line([{ text, differs: false }], indent);
   }
 
   /** Lines of one version. Of many, those are left out that precede the first difference. */
-  #block(text: string, beside: string, at?: number): string {
+  #block(text: string, beside: string, at?: number, indent = "  "): string {
     const lines: TextPart[][] = [[]];
     for (const { text: part, differs } of this.#comparer.parts(text.replace(/\n$/, ""), beside.replace(/\n$/, ""))) {
       for (const [place, piece] of part.split("\n").entries()) {
@@ -122,18 +146,22 @@ export class Differences {
     const from = lines.length > LINES_MAX ? Math.max(0, firstDifferent - CONTEXT_LINES) : 0;
     return [
       ...this.#gap(from),
-      ...lines.slice(from, from + LINES_MAX).map((line) => this.#line(line, "  ", at)),
-      ...this.#leftOut(lines.length - from - LINES_MAX, "more line"),
+      ...lines.slice(from, from + LINES_MAX).map((line) => this.#line(line, indent, at)),
+      ...this.leftOut(lines.length - from - LINES_MAX, "more line"),
     ].join("\n");
   }
 
   /** Equal lines. Only those next to a difference are shown. */
-  #equal(text: string, followsOne: boolean, precedesOne: boolean): string {
+  equal(
+    text: string,
+    followsOne: boolean,
+    precedesOne: boolean,
+    indent = " ".repeat(4 + this.view.label(0).length),
+  ): string {
     const lines = text.replace(/\n$/, "").split("\n");
     const before = followsOne ? lines.slice(0, CONTEXT_LINES) : [];
     const after = precedesOne ? lines.slice(Math.max(before.length, lines.length - CONTEXT_LINES)) : [];
-    const indent = " ".repeat(4 + this.view.label(0).length);
-    const shown = (line: string): string => this.#line([{ text: line, differs: false }], indent);
+    const shown = (line: string): string => this.plain(line, indent);
     return [...before.map(shown), ...this.#gap(lines.length - before.length - after.length), ...after.map(shown)].join(
       "\n",
     );
@@ -143,7 +171,7 @@ export class Differences {
     return count > 0 ? [this.view.colours.dim(`     ⋮ ${plural(count, "equal line")}`)] : [];
   }
 
-  #leftOut(count: number, what: string): string[] {
+  leftOut(count: number, what: string): string[] {
     return count > 0 ? [this.view.colours.dim(`     ⋮ ${plural(count, what)}: ${this.view.advice}`)] : [];
   }
 

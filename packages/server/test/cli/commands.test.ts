@@ -275,7 +275,6 @@ describe("resolve", () => {
     for (const [way, ends] of [
       [["--pick", "1"], 5_000],
       [["--value", "9"], 9_000],
-      [["--merge"], 9_000],
     ] as const) {
       fake.keys.clear();
       fake.add("b", "k", '{"a":1}', "application/json", 1000, 5_000);
@@ -291,23 +290,6 @@ describe("resolve", () => {
     const { json } = await kvorum(["resolve", "b", "k", "--value", "9", "--context", "ctx2", "--json"]);
     expect(json).toEqual({ context: "ctx3", siblings: 1 });
     expect(fake.value("b", "k")).toBe("9");
-  });
-
-  test("--merge names the fields that differ, exits with 4 and changes nothing", async () => {
-    stock();
-    const plain = await kvorum(["resolve", "b", "k", "--merge"]);
-    expect([plain.exit, plain.out]).toEqual([4, ""]);
-    expect(plain.err).toContain('the siblings differ in field "count"');
-    const json = await kvorum(["resolve", "b", "k", "--merge", "--json"]);
-    expect(json.exit).toBe(4);
-    expect(json.json).toMatchObject({ type: "urn:kvorum:merge-refused", fields: ["count"] });
-    expect(fake.value("b", "k")).toBe('{"count":5}|{"count":7}');
-  });
-
-  test("--merge --prefer newest takes a differing field from the newest sibling", async () => {
-    stock();
-    expect((await kvorum(["resolve", "b", "k", "--merge", "--prefer", "newest"])).exit).toBe(0);
-    expect(fake.value("b", "k")).toBe('{"count":5}');
   });
 
   test("without a terminal and without an option explains what to do, and exits with 2", async () => {

@@ -169,7 +169,7 @@ describe("resolving a conflict", () => {
     [{}, "context"],
     [{ context: "nonsense", value: "1" }, "context"],
     [{ context: "AAAA" }, "value"],
-    [{ context: "AAAA", value: "1", delete: true }, "not both"],
+    [{ context: "AAAA", value: "1", delete: true }, "only one of them"],
   ])("with %j is refused, and changes nothing", async (body, words) => {
     await put("decide/refused", "1");
     const answer = await post("/v1/conflicts/decide/refused/resolve", body);

@@ -48,7 +48,7 @@ test.each(["/assets/none.js", "/assets/..%2Findex.html", "/assets/..%2F..%2F..%2
   },
 );
 
-test("an open page gets each event at once, and again when its content has changed", async () => {
+test("an open page gets each event at once, and again when its content has changed; I295: the count is the cluster's", async () => {
   const socket = door.open();
   let text = "";
   socket.on("data", (chunk: Buffer) => (text += chunk.toString()));
@@ -59,7 +59,7 @@ test("an open page gets each event at once, and again when its content has chang
   await has("event: cluster\ndata: {");
   await has("event: ring\ndata: {");
   await has('event: counts\ndata: {"conflicts":');
-  door.node.nodeStats = { ...door.node.nodeStats, conflicts: 4_711 };
+  door.node.conflictPage = { ok: true, value: { conflicts: [], cursor: null, total: 4_711 } };
   await has('event: counts\ndata: {"conflicts":4711}');
   expect(text.match(/event: ring/g)).toHaveLength(1);
   socket.destroy();

@@ -3,7 +3,6 @@
  * decides, and the summary lists them.
  */
 import type { SiblingView } from "../api.js";
-import { byAge } from "../merge-fields.js";
 import { eachAtOnce } from "./pool.js";
 import type { BulkStore, StoredValue } from "./store.js";
 
@@ -62,4 +61,9 @@ function choose(siblings: readonly SiblingView[], rule: SiblingRule): readonly S
   if (siblings.length <= 1) return siblings;
   const oldestFirst = siblings.toSorted(byAge);
   return rule === "all" ? oldestFirst : rule === "newest" ? oldestFirst.slice(-1) : [];
+}
+
+/** Orders siblings by the time of their write, then by dot, so that the order is the same on every machine. */
+function byAge(a: SiblingView, b: SiblingView): number {
+  return a.timestamp - b.timestamp || (a.dot < b.dot ? -1 : a.dot > b.dot ? 1 : 0);
 }

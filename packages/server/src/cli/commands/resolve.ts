@@ -2,13 +2,12 @@
  * `resolve`: replaces a key's siblings by one value, which a person or a rule chooses (Dynamo §4.4). It replaces only the versions that the person has seen:
  * those that `--context` covers, or those that it shows now. Versions that are written later remain.
  */
-import type { Choice } from "@kvorum/core/checks";
+import { namesOfPointer, type Choice } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
 import type { Envelope, KvorumApi, SiblingView } from "../api.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
 import { CliError, exitCodes, failedError, notFoundError, usageError, type ExitCode } from "../exit.js";
-import { mergeFields } from "../merge-fields.js";
-import { InboxApi, type Name } from "../inbox/inbox-api.js";
+import { InboxApi, type Name, type Unmerged } from "../inbox/inbox-api.js";
 import { plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
 import { told } from "./data.js";
@@ -38,8 +37,8 @@ export function addResolveCommand(program: Command, cli: Cli): void {
     )
     .addOption(new Option("--value <value>", "replace them all by this value").conflicts(["pick", "merge"]))
     .option("--context <context>", "that get gave with the versions to choose among: what was written since stays")
-    .addOption(new Option("--merge", "merge JSON objects field by field; refuses fields that differ"))
-    .addOption(new Option("--prefer <which>", "with --merge: where fields differ, take").choices(["newest"]))
+    .addOption(new Option("--merge", "keep the changes of all siblings, as git does; refuses true conflicts"))
+    .addOption(new Option("--prefer <which>", "with --merge: where changes conflict, take").choices(["newest"]))
     .option("--content-type <type>", "with --value (default: the siblings' own when they share one)")
     .addOption(
       new Option(
@@ -105,8 +104,11 @@ async function resolve(
     else cli.say("the key has one value: nothing to resolve");
     return exitCodes.done;
   }
-  const decision = { shown, context, choice, contentType: options.contentType, how: howOf(shown, options) };
-  const stored = await new InboxApi(api).decide({ bucket, key }, decision);
+  const [inbox, name, { contentType, prefer }] = [new InboxApi(api), { bucket, key }, options];
+  const stored = await (choice === "merge"
+    ? inbox.merge(name, shown, context, prefer)
+    : inbox.decide(name, { shown, context, choice, contentType, how: howOf(shown, options) }));
+  if ("why" in stored) throw mergeRefused(name, stored);
   await told(cli, options, `resolved: ${shown.length} became one`, stored);
   return exitCodes.done;
 }
@@ -117,8 +119,7 @@ function isDialog({ io }: Cli, { pick, value, merge, json }: ResolveOptions): bo
 }
 
 /** For the history. */
-function howOf(shown: readonly SiblingView[], { pick, merge }: ResolveOptions): string {
-  if (merge === true) return "merged the fields";
+function howOf(shown: readonly SiblingView[], { pick }: ResolveOptions): string {
   if (pick === undefined) return "wrote a new value";
   const { writer } = shown[pick - 1]?.origin ?? {};
   return writer === undefined ? `picked version ${pick}` : `took the version of ${writer}`;
@@ -158,7 +159,7 @@ async function shownOf(cli: Cli, envelope: Envelope, options: ResolveOptions): P
 }
 
 /** `stands`: there is only one value and no other was given, so nothing is written. */
-async function chosen(cli: Cli, envelope: Envelope, options: ResolveOptions): Promise<Choice | "stands"> {
+async function chosen(cli: Cli, envelope: Envelope, options: ResolveOptions): Promise<Choice | "merge" | "stands"> {
   const { siblings } = envelope;
   const { pick, value, context } = options;
   const picked = pick === undefined ? undefined : siblings[pick - 1];
@@ -178,7 +179,7 @@ async function chosen(cli: Cli, envelope: Envelope, options: ResolveOptions): Pr
       ? { kind: "value", value: value ?? "", encoding: "utf8" }
       : { kind: "take", from: pick - 1 };
   }
-  if (options.merge === true) return mergeOf(envelope, options.prefer);
+  if (options.merge === true) return "merge";
   throw usageError(`${siblings.length} siblings: say how with --pick N, --value V or --merge, or run it at a terminal`);
 }
 
@@ -186,14 +187,13 @@ function cancelled(): CliError {
   return failedError("cancelled", "Cancelled", "nothing was changed");
 }
 
-function mergeOf({ bucket, key, siblings }: Envelope, prefer: "newest" | undefined): Choice {
-  const merge = mergeFields(siblings, prefer ?? "none");
-  if (merge.ok) return { kind: "merge", from: merge.like, text: merge.value };
-  const way = merge.fields.length > 0 ? "--prefer newest, --pick N or --value V" : "--pick N or --value V";
-  throw new CliError(exitCodes.siblings, {
+function mergeRefused({ bucket, key }: Name, { why, open }: Unmerged): CliError {
+  const ways = `${open.some(({ path }) => path !== "") ? "--prefer newest, " : ""}--pick N or --value V, or at a terminal without --merge`;
+  return new CliError(exitCodes.siblings, {
     type: "urn:kvorum:merge-refused",
     title: "The siblings cannot be merged",
-    detail: `${merge.fields.length > 0 ? "" : `${bucket}/${key}: `}${merge.reason}: resolve with ${way}`,
-    fields: merge.fields,
+    detail: `${bucket}/${key}: ${why}: resolve with ${ways}`,
+    fields: [...new Set(open.flatMap(({ path }) => namesOfPointer(path)?.slice(0, 1) ?? []))].sort(),
+    paths: open.map(({ path, kind }) => ({ path, kind })),
   });
 }

@@ -1,5 +1,4 @@
-/** Shows the versions of a key at a terminal, so that their differences stand out: fields of JSON, lines and words of text, otherwise type and size. */
-import { fieldsOf, parseVersions, type JsonValue } from "@kvorum/core/checks";
+/** Shows the versions of a key at a terminal: who wrote them, and those that cannot be merged with type and size. */
 import { Differences } from "../differences.js";
 import { formatTime, plural, printable, type Colours } from "../output.js";
 import { valuePreview } from "../sibling-view.js";
@@ -10,17 +9,6 @@ const VALUE_CHARS_MAX = 2_000;
 
 export function dialogView(colours: Colours, width: number): Differences {
   return new Differences({ colours, width, label: letterOf, advice: "e opens all of them" });
-}
-
-/** The versions' JSON values; undefined unless all are JSON that can be merged without rounding a number. */
-export function jsonValues({ kind, siblings }: Conflict): readonly JsonValue[] | undefined {
-  if (kind !== "json" || !areTexts(siblings)) return undefined;
-  const parsed = parseVersions(siblings.map(({ value }) => value));
-  return parsed.ok ? parsed.values : undefined;
-}
-
-export function areTexts(siblings: readonly Version[]): boolean {
-  return siblings.every(({ deleted, encoding }) => !deleted && encoding === "utf8");
 }
 
 /** A line for each version with its writer and time. */
@@ -38,12 +26,8 @@ export function writersOf({ siblings }: Conflict, differences: Differences): str
     .join("\n");
 }
 
-export function compared({ kind, siblings }: Conflict, view: Differences): string {
-  if (!areTexts(siblings)) return siblings.map((version, at) => whole(version, at, view)).join("\n");
-  const texts = siblings.map(({ value }) => value);
-  if (kind !== "json") return view.texts(texts);
-  const parsed = parseVersions(texts);
-  return parsed.ok ? view.fields(fieldsOf(parsed.values)) : `${view.notByFields(parsed)}\n${view.texts(texts)}`;
+export function wholeVersions({ siblings }: Conflict, view: Differences): string {
+  return siblings.map((version, at) => whole(version, at, view)).join("\n");
 }
 
 function whole(version: Version, at: number, view: Differences): string {

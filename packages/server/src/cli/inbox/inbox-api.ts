@@ -1,7 +1,8 @@
 /** The conflict inbox over HTTP (docs/guide/inbox.md), as `kvorum resolve` uses it. */
 import type { ContentKind } from "@kvorum/core";
-import { writeBack, type Choice, type ShownVersion } from "@kvorum/core/checks";
+import { writeBack, type Choice, type MergeView, type ShownVersion } from "@kvorum/core/checks";
 import type { KvorumApi, SiblingView } from "../api.js";
+import { CliError } from "../exit.js";
 import { query, segment } from "../http-client.js";
 
 export interface Name {
@@ -21,6 +22,8 @@ export interface Conflict extends Name {
   /** The oldest first. */
   readonly siblings: readonly Version[];
   readonly kind: ContentKind;
+  /** Null if only whole versions can be chosen. Release 0.1 leaves it out. */
+  readonly merge?: MergeView | null;
   readonly reason: { readonly summary: string; readonly detail: string };
   readonly assigned: { readonly to: string; readonly note: string } | null;
   /** The decisions about this key, the newest first. */
@@ -63,6 +66,11 @@ export interface Decided {
   readonly siblings: number;
 }
 
+export interface Unmerged {
+  readonly why: string;
+  readonly open: readonly { readonly path: string; readonly kind: string }[];
+}
+
 /** An undo takes a write for each version, and the node limits the time of each. */
 const UNDO_MS = 300_000;
 
@@ -83,9 +91,35 @@ export class InboxApi {
     const result = writeBack(shown, choice);
     // Release 0.1 refuses an empty type.
     const typed = "delete" in result ? {} : { contentType: contentType ?? (result.contentType || undefined) };
+    return await this.#resolve(name, { context, ...result, ...typed, how });
+  }
+
+  /** Merges the versions that were shown. Returns why, if that leaves questions. */
+  async merge(
+    name: Name,
+    shown: readonly SiblingView[],
+    context: string,
+    prefer?: "newest",
+  ): Promise<Decided | Unmerged> {
+    const how = prefer === undefined ? "merged the changes" : "merged, and preferred the newest changes";
+    try {
+      return await this.#resolve(name, { context, merge: prefer === undefined ? "exact" : "prefer-newest", how });
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      const { type, detail, paths } = error.problem;
+      if (type === "urn:kvorum:siblings") return { why: detail, open: paths as Unmerged["open"] };
+      // Release 0.1 refuses the field.
+      if (type !== "urn:kvorum:bad-parameter" || !detail.startsWith('there is no "merge" here')) throw error;
+    }
+    const { decideHere } = await import("./earlier-node.js");
+    const result = decideHere(prefer === undefined ? "merge" : "prefer-newest", shown);
+    return "why" in result ? result : await this.#resolve(name, { context, ...result, how });
+  }
+
+  async #resolve(name: Name, order: object): Promise<Decided> {
     const { resolution, ...written } = await this.api.submit<
       Omit<Decided, "id"> & { readonly resolution: { readonly id: string } }
-    >("POST", `${pathOf(name)}/resolve`, { context, ...result, ...typed, how });
+    >("POST", `${pathOf(name)}/resolve`, order);
     return { id: resolution.id, ...written };
   }
 

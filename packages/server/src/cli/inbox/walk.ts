@@ -1,8 +1,7 @@
 /**
- * `kvorum resolve` at a terminal: shows one conflict after the other, with its reason and the differences, or that of one key. A decision replaces only the
+ * `kvorum resolve` at a terminal: shows one conflict after the other, with its reason and its merge, or that of one key. A decision replaces only the
  * versions that were shown. It can be undone until the command ends, and afterwards with `--undo` or in the console.
  */
-import { withPlainLineEnds, writeBack, type Choice } from "@kvorum/core/checks";
 import { CliError, problemLine } from "../exit.js";
 import { ConnectionError } from "../http-client.js";
 import type { KvorumApi } from "../api.js";
@@ -10,11 +9,12 @@ import type { Cli } from "../cli.js";
 import { widthOf } from "../io.js";
 import { coloursFor, formatTime, plural, printable, type Colours } from "../output.js";
 import { Answers } from "./answers.js";
-import { areTexts, compared, dialogView, jsonValues, writersOf } from "./compare.js";
-import { draftOf, edited, resultOfDraft } from "./editor.js";
-import { mergedFields } from "./field-merge.js";
+import { dialogView, wholeVersions, writersOf } from "./compare.js";
+import { Deciding, numbersOf, type Chosen } from "./deciding.js";
+import { viewHere } from "./earlier-node.js";
 import { InboxApi, type Conflict, type Name, type PastDecision } from "./inbox-api.js";
 import { letterOf, versionNamed } from "./letters.js";
+import { MergeDisplay } from "./merge-display.js";
 
 const DAY_MS = 24 * 3_600_000;
 
@@ -93,9 +93,9 @@ class Walk {
         this.cli.say(`${titleOf(name)} has one version by now.`);
         return "next";
       }
-      this.#show(conflict);
+      const display = this.#show(conflict);
       try {
-        step = await this.#ask(conflict);
+        step = await this.#ask(conflict, display);
       } catch (error) {
         if (!(error instanceof CliError) || error instanceof ConnectionError) throw error;
         this.cli.say(problemLine(error.problem));
@@ -104,73 +104,51 @@ class Walk {
     return step;
   }
 
-  #show(conflict: Conflict): void {
-    const { reason, assigned } = conflict;
+  /** Returns what shows the merge; undefined if only whole versions can be chosen. */
+  #show(conflict: Conflict): MergeDisplay | undefined {
+    const { reason, assigned, siblings } = conflict;
     const [last] = conflict.history;
     const { bold } = this.#colours;
-    this.cli.say(`\n${bold(titleOf(conflict))}\n${printable(reason.summary)} ${printable(reason.detail)}`);
+    const view = dialogView(this.#colours, widthOf(this.cli.io.stderr));
+    this.cli.say(`\n${bold(titleOf(conflict))}\n${view.plain(`${reason.summary} ${reason.detail}`, "")}`);
     if (last !== undefined) this.cli.say(this.#colours.dim(decidedBefore(last)));
     if (assigned !== null) this.cli.say(`For ${printable(assigned.to)}: ${printable(assigned.note)}`);
-    const view = dialogView(this.#colours, widthOf(this.cli.io.stderr));
-    this.cli.say(`\n${writersOf(conflict, view)}\n\n${compared(conflict, view)}\n`);
+    this.cli.say(`\n${writersOf(conflict, view)}\n`);
+    const merge = conflict.merge === undefined ? viewHere(siblings) : (conflict.merge ?? undefined);
+    const display = merge && new MergeDisplay(merge, siblings, view);
+    this.cli.say(`${display?.overview() ?? wholeVersions(conflict, view)}\n`);
+    if (merge?.questions === 0) this.cli.say(`${display?.result(new Map())}\n`);
+    return display;
   }
 
-  async #ask(conflict: Conflict): Promise<Step> {
+  async #ask(conflict: Conflict, display: MergeDisplay | undefined): Promise<Step> {
     const { siblings } = conflict;
-    const values = jsonValues(conflict);
-    const isText = areTexts(siblings);
+    const deciding = display && new Deciding(display, this.answers);
     const ways = [
+      ...(display === undefined ? [] : waysToMerge(display)),
       `${siblings.map((_, at) => letterOf(at)).join(", ")} take it whole`,
-      ...(values === undefined ? [] : ["m merge the fields"]),
-      ...(isText ? ["e edit"] : []),
-      ...["s skip", "p postpone until tomorrow"],
-      ...(this.#decided.length === 0 ? [] : ["u undo the last"]),
-      "q quit",
     ];
-    const question = `${ways.join(" · ")} > `;
+    const others = ["s skip", "p postpone until tomorrow", ...(this.#decided.length === 0 ? [] : ["u undo the last"])];
     for (;;) {
-      const answer = await this.answers.ask(question);
-      const at = versionNamed(answer ?? "", siblings.length);
-      if (at !== undefined) return await this.#decide(conflict, { kind: "take", from: at });
+      const answer = await this.answers.ask(`${ways.join(" · ")}\n${[...others, "q quit"].join(" · ")} > `);
       if (answer === undefined || answer === "q") return "quit";
+      const from = versionNamed(answer, siblings.length);
+      if (from !== undefined) return await this.#decide(conflict, { choice: { kind: "take", from }, how: "" });
       if (answer === "s") return "next";
       if (answer === "p") return await this.#postpone(conflict);
       if (answer === "u" && this.#decided.length > 0) return await this.#undo(conflict);
-      if (answer === "m" && values !== undefined) return await this.#merge(conflict, values);
-      if (answer === "e" && isText) return await this.#edit(conflict);
+      const change = deciding?.changeNamed(answer);
+      if (deciding === undefined || (change === undefined && answer !== "m" && answer !== "e")) continue;
+      const chosen = await (answer === "e" ? deciding.edit() : deciding.pick(change));
+      return chosen === undefined ? "again" : await this.#decide(conflict, chosen);
     }
   }
 
-  async #merge(conflict: Conflict, values: readonly unknown[]): Promise<Step> {
-    const { answers } = this;
-    const like = withPlainLineEnds(conflict.siblings[0]?.value ?? "");
-    const view = dialogView(this.#colours, widthOf(this.cli.io.stderr));
-    const choice = await mergedFields(values, like, { answers, view });
-    if (choice === undefined) return "again";
-    const result = writeBack(conflict.siblings, choice);
-    const text = withPlainLineEnds("value" in result ? result.value : "");
-    const answer = await answers.ask(
-      `\n${text.split("\n").map(printable).join("\n")}\n\nEnter saves this, q turns back > `,
-    );
-    return answer === "" || answer === "y" ? await this.#decide(conflict, choice) : "again";
-  }
-
-  async #edit(conflict: Conflict): Promise<Step> {
-    let text = draftOf(conflict);
-    const extension = conflict.kind === "json" ? ".json" : ".txt";
-    for (;;) {
-      text = await this.answers.aside(() => edited(text, extension, this.cli.io.env));
-      const result = resultOfDraft(text, conflict);
-      if (result.ok) return await this.#decide(conflict, result.choice);
-      const answer = await this.answers.ask(`${result.why}. Enter opens it again, q turns back > `);
-      if (answer !== "") return "again";
-    }
-  }
-
-  async #decide(conflict: Conflict, choice: Choice): Promise<Step> {
+  async #decide(conflict: Conflict, { choice, how: other }: Chosen): Promise<Step> {
     const { bucket, key, siblings: shown, context } = conflict;
     const name = { bucket, key };
-    const { id, newer } = await this.inbox.decide(name, { shown, context: context ?? "", choice, how: howOf(choice) });
+    const how = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : other;
+    const { id, newer } = await this.inbox.decide(name, { shown, context: context ?? "", choice, how });
     this.#decided.push({ name, id });
     if (newer === 0) {
       this.cli.say(`Saved ${titleOf(name)}.`);
@@ -207,9 +185,13 @@ class Walk {
   }
 }
 
-function howOf(choice: Choice): string {
-  if (choice.kind === "take") return `took version ${letterOf(choice.from)}`;
-  return choice.kind === "merge" ? "picked field by field" : "wrote a new value";
+function waysToMerge(display: MergeDisplay): readonly string[] {
+  const { questions } = display.merge;
+  return [
+    questions === 0 ? "m save this result" : `m answer the ${questions === 1 ? "question" : "questions"}`,
+    ...(display.changes.length > questions ? [`${numbersOf(display)} overrule a change`] : []),
+    "e edit",
+  ];
 }
 
 function decidedBefore({ at, by, how, undone }: PastDecision): string {

@@ -2,23 +2,30 @@
  * Applies a rule to many conflicts, one page of keys at a time, and undoes that. Each key is resolved in the same way
  * as by a person.
  */
-import { randomUUID } from "node:crypto";
-import { compareAge, live, type ConflictViews } from "@kvorum/core";
-import { writeBack, type WriteBack } from "@kvorum/core/checks";
+import { createHash, randomUUID } from "node:crypto";
+import { compareAge, formatDot, live, versionsOf, type ConflictViews, type Sibling } from "@kvorum/core";
+import type { WriteBack } from "@kvorum/core/checks";
 import { z } from "zod";
 import { eachOf } from "./at-once.js";
-import { remember, readHistory, type Resolution, type Rule } from "./history.js";
+import { KEPT_SECONDS, remember, readHistory, storedRule, type Resolution, type Rule } from "./history.js";
+import { mergerOf } from "./merging.js";
 import { NodeFailure, type Name, type NodeKeys } from "./node-keys.js";
 import { readNotes } from "./notes.js";
-import { resolve, shownVersion } from "./resolve.js";
+import { resolve } from "./resolve.js";
 import { decide } from "./rules.js";
-import { ChangedSince, undo, UnknownResolution } from "./undo.js";
+import { asFirstWritten, ChangedSince, undo, UnknownResolution } from "./undo.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
-import { KEPT_SECONDS } from "./key-record.js";
 import { postponedKeys } from "./inbox.js";
+
+/** A key as a dry run has shown it. */
+export interface Previewed extends Name {
+  readonly seen: string;
+}
 
 export interface BulkOrder {
   readonly rule: Rule;
+  /** Exactly these keys, in the place of a page of the list. */
+  readonly previewed: readonly Previewed[] | undefined;
   readonly bucket: string | undefined;
   readonly ageMs: number;
   readonly limit: number;
@@ -35,6 +42,8 @@ export interface BulkResult extends Name {
   /** Set if the key was skipped or failed. */
   readonly why?: string;
   readonly decided?: WriteBack;
+  /** In a dry run: stands for the versions and for `decided`. */
+  readonly seen?: string;
 }
 
 export interface BulkPage {
@@ -54,39 +63,44 @@ const doneKind: DocumentKind<readonly Done[]> = {
 };
 
 export async function applyRule(keys: NodeKeys, order: BulkOrder): Promise<BulkPage> {
-  const { bucket, ageMs, limit, cursor, dryRun, rule, by } = order;
-  const except = postponedKeys(keys, await readNotes(keys));
-  const query = {
-    limit,
-    ageMs,
-    except,
-    ...(bucket !== undefined && { bucket }),
-    ...(cursor !== undefined && { cursor }),
-  };
-  const page = await keys.ask<ConflictViews>((reply) => keys.node.listConflicts(query, keys.leftMs(), reply));
+  const { bucket, dryRun, rule, by, previewed } = order;
+  const page = previewed === undefined ? await pageOf(keys, order) : { conflicts: previewed, cursor: null };
   const batch = { id: order.batch ?? randomUUID(), rule };
   const done: Done[] = [];
-  const results = await eachOf(page.conflicts, (conflict) => one(keys.renewed(), conflict, { ...order, batch, done }));
+  const results = await eachOf<Wanted, BulkResult>(page.conflicts, (conflict) =>
+    one(keys.renewed(), conflict, { ...order, batch, done }),
+  );
   if (!dryRun && done.length > 0)
     await recordPage(keys.renewed(), { ...batch, bucket: bucket ?? null, by: by ?? null }, done);
   return { batch: dryRun ? null : batch.id, results, cursor: page.cursor };
 }
 
+async function pageOf(keys: NodeKeys, { bucket, ageMs, limit, cursor }: BulkOrder): Promise<ConflictViews> {
+  const except = postponedKeys(keys, await readNotes(keys));
+  const scope = { ...(bucket !== undefined && { bucket }), ...(cursor !== undefined && { cursor }) };
+  return await keys.conflicts({ limit, ageMs, except, ...scope });
+}
+
+type Wanted = Name & Partial<Previewed>;
+
 async function one(
   keys: NodeKeys,
-  { bucket, key }: Name,
+  { bucket, key, seen: previewed }: Wanted,
   { rule, dryRun, by, batch, done }: Omit<BulkOrder, "batch"> & { batch: { id: string; rule: Rule }; done: Done[] },
 ): Promise<BulkResult> {
   const name = { bucket, key };
   try {
     const { state, context } = await keys.read(name);
-    const versions = live(state, keys.nowMs()).toSorted(compareAge).map(shownVersion);
+    const versions = live(state, keys.nowMs()).toSorted(compareAge);
     const result = { ...name, versions: versions.length };
     if (versions.length < 2) return { ...result, outcome: "skipped", why: "it has been resolved meanwhile" };
-    const choice = decide(rule, versions);
-    if ("why" in choice) return { ...result, outcome: "skipped", why: choice.why };
-    const decided = writeBack(versions, choice);
-    if (dryRun) return { ...result, outcome: "resolved", decided };
+    const decided = decide(mergerOf(keys, bucket), rule, await asFirstWritten(keys, name, versions));
+    if ("why" in decided) return { ...result, outcome: "skipped", why: decided.why };
+    const seen = fingerprint(versionsOf(state), decided);
+    if (previewed !== undefined && previewed !== seen) {
+      return { ...result, outcome: "skipped", why: "it has changed since the preview" };
+    }
+    if (dryRun) return { ...result, outcome: "resolved", decided, seen };
     const { resolution } = await resolve(keys, name, { context, result: decided, how: `rule "${rule}"`, by, batch });
     done.push([bucket, key, resolution.id]);
     return { ...result, outcome: "resolved", decided };
@@ -94,6 +108,15 @@ async function one(
     if (!(error instanceof NodeFailure)) throw error;
     return { ...name, versions: 0, outcome: "failed", why: error.message };
   }
+}
+
+/** Includes the result, because the bucket's rules may change between a preview and its run (SPEC, I296). */
+function fingerprint(versions: readonly Sibling[], decided: WriteBack): string {
+  const dots = versions.map(({ dot }) => formatDot(dot));
+  return createHash("sha256")
+    .update(JSON.stringify([dots, decided]))
+    .digest("base64url")
+    .slice(0, 22);
 }
 
 /** So many keys fit into one value, even if JSON takes six bytes for each of their bytes. */
@@ -114,7 +137,8 @@ async function recordPage(
     await changeDocument(keys, pageName(id, pages++), doneKind, { ttlSeconds: KEPT_SECONDS, to });
   }
   const entry: Resolution = {
-    ...{ id, rule, bucket, by, key: null, how: `rule "${rule}"`, batch: id, undone: null },
+    ...storedRule(rule),
+    ...{ id, bucket, by, key: null, how: `rule "${rule}"`, batch: id, undone: null },
     at: known?.at ?? keys.nowMs(),
     versions: 0,
     count: (known?.count ?? 0) + done.length,

@@ -1,5 +1,7 @@
 /** What writing a decision and undoing it share. Their writes have names, by which their versions are recognised later. */
 import { conflictStory, peekContext, type KeyState, type Sibling } from "@kvorum/core";
+import type { ShownVersion } from "@kvorum/core/checks";
+import { valueDocument } from "../http/envelope.js";
 import { NodeFailure, type KeyWrite, type Name, type NodeKeys } from "./node-keys.js";
 
 export function decisionWrite(resolution: string): string {
@@ -43,6 +45,10 @@ export function shownIn(keys: NodeKeys, state: KeyState, context: Uint8Array): r
     throw new NodeFailure({ code: "bad-context", detail, effect: "none" });
   }
   return conflictStory({ ...state, siblings: state.siblings.filter(({ dot }) => seen.vector.covers(dot)) }, 0).versions;
+}
+
+export function shownVersion({ value, contentType, expiresAtMs, deleted }: Sibling): ShownVersion {
+  return { ...valueDocument(value), contentType, expires: expiresAtMs, deleted };
 }
 
 /** `expires`: milliseconds since the epoch; null: never; undefined: by the TTL of the bucket. */

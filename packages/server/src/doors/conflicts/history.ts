@@ -6,7 +6,9 @@ import { z } from "zod";
 import type { NodeKeys } from "./node-keys.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
 
-export const rules = ["newest", "union", "higher"] as const;
+/** Release 0.1 discards a history in which `rule` has another value, so later rules are stored as `laterRule`. */
+const firstRules = ["newest", "union", "higher"] as const;
+export const rules = ["merge", ...firstRules] as const;
 /** The rules by which many conflicts can be resolved at once. */
 export type Rule = (typeof rules)[number];
 
@@ -27,7 +29,8 @@ export interface Resolution {
   readonly key: string | null;
   /** In words: `took version B`. */
   readonly how: string;
-  readonly rule: Rule | null;
+  readonly rule: (typeof firstRules)[number] | null;
+  readonly laterRule?: string | undefined;
   /** The id of the rule's entry that this decision belongs to. */
   readonly batch: string | null;
   /** Versions that were replaced. */
@@ -44,10 +47,35 @@ const person = z.string().nullable();
 
 export const storedResolution: z.ZodType<Resolution> = z.looseObject({
   ...{ id: z.string(), at: count, by: person, bucket: z.string().nullable(), key: z.string().nullable() },
-  ...{ how: z.string(), rule: z.enum(rules).nullable(), batch: z.string().nullable() },
+  ...{ how: z.string(), rule: z.enum(firstRules).nullable(), batch: z.string().nullable() },
+  laterRule: z.string().optional(),
   ...{ versions: count, count, pages: count },
   undone: z.looseObject({ at: count, by: person }).nullable(),
 });
+
+export function storedRule(rule: Rule | undefined): Pick<Resolution, "rule" | "laterRule"> {
+  return rule === "merge" ? { rule: null, laterRule: rule } : { rule: rule ?? null };
+}
+
+/** How long a decision can be undone and appears in the key's history. */
+export const KEPT_SECONDS = 30 * 24 * 3600;
+
+export interface HistoryLine extends Resolution {
+  /** Nothing in the history forbids an undo. A write that was no decision may still do so. */
+  readonly undoable: boolean;
+}
+
+/** `entries`: the newest first. */
+export function linesOf(entries: readonly Resolution[], nowMs: number): readonly HistoryLine[] {
+  const decided = new Set<string>();
+  return entries.map((entry) => {
+    const { id, bucket, key, at, undone } = entry;
+    const about = key === null ? id : `${bucket}/${key}`;
+    const undoable = undone === null && !decided.has(about) && nowMs - at < 1_000 * KEPT_SECONDS;
+    decided.add(about);
+    return { ...entry, undoable };
+  });
+}
 
 const NAME = "history";
 const ENTRIES_MAX = 500;

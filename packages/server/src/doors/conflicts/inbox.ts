@@ -11,11 +11,15 @@ import type {
   KeyId,
   Sibling,
 } from "@kvorum/core";
-import type { Resolution } from "./history.js";
+import type { MergeView } from "@kvorum/core/checks";
+import { eachOf } from "./at-once.js";
+import { linesOf, type HistoryLine } from "./history.js";
 import { readRecord } from "./key-record.js";
+import { mergeView } from "./merge-view.js";
+import { mergerOf } from "./merging.js";
 import { NodeFailure, type Name, type NodeKeys } from "./node-keys.js";
 import { nameOf, readNotes, type Note, type Notes } from "./notes.js";
-import { restoredFrom } from "./undo.js";
+import { asFirstWritten, restoredFrom } from "./undo.js";
 
 /** `open`: without conflicts that were postponed. */
 export const inboxStates = ["all", "open", "postponed"] as const;
@@ -23,6 +27,8 @@ export type InboxState = (typeof inboxStates)[number];
 
 export interface InboxEntry extends ConflictView {
   readonly note: Note | undefined;
+  /** Null if the versions cannot be merged, are too large, or were not read. */
+  readonly questions?: number | null;
 }
 
 export interface InboxPage extends ConflictViews {
@@ -33,16 +39,43 @@ export interface InboxPage extends ConflictViews {
 
 export async function listInbox(keys: NodeKeys, query: ConflictQuery, state: InboxState): Promise<InboxPage> {
   const notes = await readNotes(keys);
-  const list = (asked: ConflictQuery): Promise<ConflictViews> =>
-    keys.ask((reply) => keys.node.listConflicts(asked, keys.leftMs(), reply));
   const putOff = postponedKeys(keys, notes);
   const scope = state === "open" ? { except: putOff } : state === "postponed" ? { only: putOff } : {};
-  const page = await list({ ...query, ...scope });
+  const page = await keys.conflicts({ ...query, ...scope });
   // Counts the conflicts themselves, because a program may have resolved some that still have a note.
   const { cursor: _, ...first } = query;
-  const postponed = putOff.length === 0 ? 0 : (await list({ ...first, limit: 1, only: putOff })).total;
+  const postponed = putOff.length === 0 ? 0 : (await keys.conflicts({ ...first, limit: 1, only: putOff })).total;
   const conflicts = page.conflicts.map((conflict) => ({ ...conflict, note: notes[nameOf(conflict)] }));
   return { ...page, conflicts, postponed };
+}
+
+/** A list merges a whole page at each request, so it leaves out conflicts with a larger version. */
+const LISTED_BYTES_MAX = 64 * 1024;
+
+/** Adds to each conflict the number of questions that its merge leaves. */
+export async function withQuestions(
+  keys: NodeKeys,
+  page: InboxPage,
+  mayRead: (bucket: string) => boolean,
+): Promise<InboxPage> {
+  const count = async ({ bucket, key }: Name): Promise<number | null> => {
+    const name = { bucket, key };
+    const { versions } = conflictStory((await keys.read(name)).state, keys.nowMs());
+    if (versions.some(({ value }) => value.length > LISTED_BYTES_MAX)) return null;
+    return mergeView(mergerOf(keys, bucket), await asFirstWritten(keys, name, versions))?.questions ?? null;
+  };
+  const conflicts = await eachOf(page.conflicts, async (entry) => {
+    const { bucket, deleted, kind } = entry;
+    const isMerged = !deleted && (kind === "json" || kind === "text" || kind === "mixed") && mayRead(bucket);
+    return { ...entry, questions: isMerged ? await unless(count(entry), null) : null };
+  });
+  return { ...page, conflicts };
+}
+
+/** The number of conflicts that wait for a person, in the whole cluster (SPEC, I295). */
+export async function countOpen(keys: NodeKeys): Promise<number> {
+  const except = postponedKeys(keys, await unless(readNotes(keys), {}));
+  return (await keys.renewed().conflicts({ limit: 1, deletes: true, except })).total;
 }
 
 export function postponedKeys(keys: NodeKeys, notes: Notes): readonly KeyId[] {
@@ -61,7 +94,9 @@ export interface ShownConflict {
   readonly story: ConflictStory;
   readonly kind: ContentKind;
   readonly note: Note | undefined;
-  readonly resolutions: readonly Resolution[];
+  /** Undefined if only whole versions can be chosen. */
+  readonly merge: MergeView | undefined;
+  readonly resolutions: readonly HistoryLine[];
 }
 
 export async function showConflict(keys: NodeKeys, name: Name): Promise<ShownConflict> {
@@ -72,14 +107,17 @@ export async function showConflict(keys: NodeKeys, name: Name): Promise<ShownCon
   ]);
   const story = conflictStory(state, keys.nowMs());
   const originals = await unless(restoredFrom(keys, name, record, story.versions), undefined);
-  // If an undo has restored all versions, they are shown with their original writers, times and reason.
+  // If an undo has restored all versions, they are shown with their original writers, times, reason and merge.
+  const shown = originals === undefined ? story : storyOf(originals, keys.nowMs());
+  const kind = contentKindOf(live(state, keys.nowMs()), keys.primitives.text);
   return {
     context,
     restored: originals !== undefined,
-    story: originals === undefined ? story : storyOf(originals, keys.nowMs()),
-    kind: contentKindOf(live(state, keys.nowMs()), keys.primitives.text),
+    story: shown,
+    kind,
+    merge: kind === "image" ? undefined : mergeView(mergerOf(keys, name.bucket), shown.versions),
     note: notes[nameOf(name)],
-    resolutions: record?.resolutions ?? [],
+    resolutions: linesOf(record?.resolutions ?? [], keys.nowMs()),
   };
 }
 

@@ -6,12 +6,10 @@
 import { createHash } from "node:crypto";
 import { MalformedError, SYSTEM_BUCKET, live, peekContext, type KeyState } from "@kvorum/core";
 import { z } from "zod";
-import { newest, storedResolution, type Resolution } from "./history.js";
+import { KEPT_SECONDS, newest, storedResolution, type Resolution } from "./history.js";
 import type { Name, NodeKeys } from "./node-keys.js";
 import { parsed } from "./system-documents.js";
 
-/** How long a decision can be undone and appears in the key's history. */
-export const KEPT_SECONDS = 30 * 24 * 3600;
 const STORED = { contentType: "application/octet-stream", ttlSeconds: KEPT_SECONDS };
 const RESOLUTIONS_MAX = 20;
 const LINE_BREAK = 0x0a;

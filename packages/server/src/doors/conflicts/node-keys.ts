@@ -13,7 +13,7 @@ import {
   type NodeApi,
   type Primitives,
 } from "@kvorum/core";
-import type { Got, Outcome, PutDone, Reply } from "@kvorum/core";
+import type { ConflictQuery, ConflictViews, Got, Outcome, PutDone, Reply } from "@kvorum/core";
 
 /** The node refused the request or failed. */
 export class NodeFailure extends Error {
@@ -53,6 +53,8 @@ export interface KeyWrite {
   readonly isFirst?: boolean;
   /** An undo writes a version that the key has held before. Needs `operation`. */
   readonly restores?: boolean;
+  /** The change record. Without one the coordinator makes it, if it can. */
+  readonly changes?: Uint8Array | undefined;
 }
 
 export interface KeysOptions {
@@ -111,6 +113,10 @@ export class NodeKeys {
     return { state: this.stateOf(body), body, context };
   }
 
+  conflicts(query: ConflictQuery): Promise<ConflictViews> {
+    return this.ask((reply) => this.node.listConflicts(query, this.leftMs(), reply));
+  }
+
   stateOf(body: Uint8Array): KeyState {
     return body.length === 0 ? EMPTY_STATE : decodeState(new Reader(this.#options.primitives.text, body));
   }
@@ -137,7 +143,7 @@ export class NodeKeys {
     const tag = named !== undefined && write.restores === true ? asRestoring(named) : named;
     const done = await this.ask<PutDone>((reply) => {
       const request = node.request(id, { door: "http", timeoutMs: this.leftMs() });
-      node.put(request, { kind: "put", ...put, operation: tag }, reply);
+      node.put(request, { kind: "put", ...put, operation: tag, changes: write.changes }, reply);
     });
     return done.context;
   }

@@ -4,8 +4,9 @@
  */
 import { formatDot, live, type Sibling } from "@kvorum/core";
 import { writeBack } from "@kvorum/core/checks";
+import { shownVersion } from "./decision-writes.js";
 import type { Name, NodeKeys } from "./node-keys.js";
-import { resolve, shownVersion, type Resolved } from "./resolve.js";
+import { resolve, type Resolved } from "./resolve.js";
 
 /** The version is not kept any more, or never was. */
 export class UnknownVersion extends Error {

@@ -5,13 +5,15 @@
  */
 import { randomUUID } from "node:crypto";
 import { live, type Sibling } from "@kvorum/core";
-import { expiresProblem, writeBack, type EncodedValue, type ShownVersion } from "@kvorum/core/checks";
-import { valueDocument } from "../http/envelope.js";
-import { decisionWrite, expiring, isWrittenBy, shownIn, unharmed } from "./decision-writes.js";
-import { remember, type Resolution, type Rule } from "./history.js";
+import { expiresProblem, writeBack, type EncodedValue } from "@kvorum/core/checks";
+import { decisionWrite, expiring, isWrittenBy, shownIn, shownVersion, unharmed } from "./decision-writes.js";
+import { remember, storedRule, type Resolution, type Rule } from "./history.js";
 import { changeRecord, dropState, storeState, type KeyRecord } from "./key-record.js";
+import { changesOf, mergerOf } from "./merging.js";
 import { NodeFailure, type KeyWrite, type Name, type NodeKeys } from "./node-keys.js";
 import { setNote } from "./notes.js";
+import { decide, type Undecided, type Way } from "./rules.js";
+import { asFirstWritten } from "./undo.js";
 
 export interface Decision {
   /** The context of the versions that were shown; empty for a key that was never written. */
@@ -19,6 +21,7 @@ export interface Decision {
   /** What `writeBack` gave. If the type or the expiry is left out, it follows from the versions that `context` covers. */
   readonly result:
     | { readonly delete: true }
+    | { readonly merge: Way }
     | (EncodedValue & { readonly contentType?: string | undefined; readonly expires?: number | null | undefined });
   readonly how: string;
   readonly by: string | undefined;
@@ -37,15 +40,23 @@ export interface Resolved {
   readonly overwritten: number;
 }
 
-export function shownVersion({ value, contentType, expiresAtMs, deleted }: Sibling): ShownVersion {
-  return { ...valueDocument(value), contentType, expires: expiresAtMs, deleted };
+/** The merge that a decision asked for leaves questions. */
+export class Unmerged extends Error {
+  override readonly name = "Unmerged";
+
+  constructor(readonly undecided: Undecided) {
+    super(undecided.why);
+  }
 }
 
 export async function resolve(keys: NodeKeys, name: Name, decision: Decision): Promise<Resolved> {
   const { context: seen, how, by, batch } = decision;
   const found = await keys.read(name);
   const shown = shownIn(keys, found.state, seen);
-  const write = writeOf(keys, decision, shown);
+  const { result } = decision;
+  const chosen = "merge" in result ? await merged(keys, name, result.merge, shown) : result;
+  const write = { ...writeOf(keys, chosen, seen, shown), context: seen };
+  const changes = changesOf(keys, name.bucket, found.state, write);
   const replacedAll = keys.keepsLastWrite(name.bucket);
   const unseen = live(found.state, keys.nowMs()).filter((version) => !shown.includes(version)).length;
   const overwritten = replacedAll ? unseen : 0;
@@ -55,7 +66,7 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
     by: by ?? null,
     ...name,
     how,
-    rule: batch?.rule ?? null,
+    ...storedRule(batch?.rule),
     batch: batch?.id ?? null,
     versions: shown.length + overwritten,
     count: 1,
@@ -75,7 +86,7 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   const operation = decisionWrite(resolution.id);
   const context = await keys
     .renewed()
-    .write(name, { ...write, context: seen, writer: by, operation, isFirst: true })
+    .write(name, { ...write, changes, writer: by, operation, isFirst: true })
     .catch(async (error: unknown) => {
       if (error instanceof NodeFailure && error.problem.effect === "none") {
         await keys.afterwards("a refused decision is in its key's history", async (later) => {
@@ -101,9 +112,28 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   return { resolution, context, siblings, newer, overwritten };
 }
 
+type Chosen = Exclude<Decision["result"], { merge: Way }>;
+
+/** @throws Unmerged */
+async function merged(keys: NodeKeys, name: Name, way: Way, shown: readonly Sibling[]): Promise<Chosen> {
+  const values = shown.filter(({ deleted }) => !deleted);
+  if (values.length === 0) throw refusal("the context covers no value that could be merged; read the key again");
+  const decided = decide(mergerOf(keys, name.bucket), way, await asFirstWritten(keys, name, values));
+  if ("why" in decided) throw new Unmerged(decided);
+  return decided;
+}
+
+function refusal(detail: string): NodeFailure {
+  return new NodeFailure({ code: "bad-parameter", detail, effect: "none" });
+}
+
 /** @throws NodeFailure if the write would remove more than the decision says */
-function writeOf(keys: NodeKeys, { result, context }: Decision, shown: readonly Sibling[]): Omit<KeyWrite, "context"> {
-  const refusal = (detail: string): NodeFailure => new NodeFailure({ code: "bad-parameter", detail, effect: "none" });
+function writeOf(
+  keys: NodeKeys,
+  result: Chosen,
+  context: Uint8Array,
+  shown: readonly Sibling[],
+): Omit<KeyWrite, "context"> {
   if ("delete" in result) {
     if (context.length === 0) throw refusal("a delete needs the context of the versions that were shown");
     return { value: undefined };

@@ -1,71 +1,85 @@
 /**
- * Rules that resolve many conflicts at once. A conflict that a rule cannot resolve without losing data remains, and the
- * reason is reported.
+ * Decides a conflict without a person. All rules but `newest` are the three-way merge, and differ in how they answer its
+ * questions. A conflict that a rule cannot resolve without losing data remains, and the reason is reported.
  */
-import { isDeepStrictEqual } from "node:util";
-import { parseExact, stringifyLike, withPlainLineEnds, type Choice, type ShownVersion } from "@kvorum/core/checks";
+import { compareDecimals, canonicalJson, isJsonList, isJsonNumber, parseJson, sameJson } from "@kvorum/core";
+import type { Held, Json, Merge, OpenPath, Sibling } from "@kvorum/core";
+import { writeBack, type WriteBack } from "@kvorum/core/checks";
+import { valueDocument } from "../http/envelope.js";
+import { shownVersion } from "./decision-writes.js";
 import type { Rule } from "./history.js";
+import type { Merger } from "./merging.js";
 
-/** `versions`: two or more values, the oldest first. */
-export function decide(rule: Rule, versions: readonly ShownVersion[]): Choice | { readonly why: string } {
+export type Way = Rule | "prefer-newest";
+
+export interface Undecided {
+  readonly why: string;
+  /** Empty if the versions cannot be compared by their parts. */
+  readonly open: readonly OpenPath[];
+}
+
+/** `values`: those that the versions have at an open path, the oldest first. */
+const answers: Readonly<Partial<Record<Way, (values: readonly Json[]) => Json | undefined>>> = {
+  union: joinedLists,
+  higher: (values) =>
+    values.every(isJsonNumber) ? values.reduce((a, b) => (compareDecimals(a, b) > 0 ? a : b)) : undefined,
+  "prefer-newest": (values) => values.at(-1),
+};
+
+/** `versions`: values, the oldest first. */
+export function decide(merger: Merger, way: Way, versions: readonly Sibling[]): WriteBack | Undecided {
+  const shown = versions.map(shownVersion);
   const last = versions.length - 1;
-  if (rule === "newest") return { kind: "take", from: last };
-  const texts = versions.map(({ value, encoding }) => (encoding === "utf8" ? withPlainLineEnds(value) : undefined));
-  const parsed: unknown[] = [];
-  for (const text of texts) {
-    const found = text === undefined ? { ok: false as const, reason: "is not text" } : parseExact(text);
-    if (!found.ok) return { why: `a version ${found.reason}` };
-    parsed.push(found.value);
+  if (way === "newest") return writeBack(shown, { kind: "take", from: last });
+  const parsed = shown.map(({ value, encoding }) => (encoding === "utf8" ? parseJson(value) : NO_TEXT));
+  let merge = merger.merge(versions);
+  if (merge.bytes === undefined && parsed.every(({ ok }) => ok)) {
+    // Scripts store JSON under other content types too. The records of such versions are about lines.
+    const typed = merge.kind === "json" ? versions : versions.map(asJson);
+    if (typed !== versions || way !== "merge") merge = merger.merge(typed, (open) => answer(way, open));
   }
-  try {
-    const result = parsed.reduce((a, b) => combine(rule, a, b, ""));
-    // If one version has all the higher numbers, the rule has chosen it.
-    const from = rule === "higher" ? parsed.findLastIndex((value) => isDeepStrictEqual(value, result)) : -1;
-    if (from !== -1) return { kind: "take", from };
-    return { kind: "merge", from: last, text: stringifyLike(result, texts[last] ?? "") };
-  } catch (error) {
-    if (error instanceof Differ) return { why: error.message };
-    throw error;
-  }
+  if (merge.bytes === undefined) return undecided(merge, parsed.find((each) => !each.ok)?.reason);
+  const result = valueDocument(merge.bytes);
+  if (merge.kind !== "json") return writeBack(shown, { kind: "value", ...result });
+  // If one version has all the higher numbers, the rule has chosen it.
+  const from = way === "higher" ? parsed.findLastIndex((each) => each.ok && sameJson(each.value, merge.value)) : -1;
+  return writeBack(shown, from === -1 ? { kind: "merge", from: last, text: result.value } : { kind: "take", from });
 }
 
-class Differ extends Error {
-  constructor(path: string) {
-    super(path === "" ? "the values differ" : `the versions differ in ${path}`);
-  }
+const NO_TEXT = { ok: false, reason: "is not text" } as const;
+
+function asJson({ changes: _, ...version }: Sibling): Sibling {
+  return { ...version, contentType: "application/json" };
 }
 
-/**
- * Keeps equal parts, and fields that only one version has: the other version may have removed the field or never had
- * it, which cannot be distinguished.
- */
-function combine(rule: Rule, a: unknown, b: unknown, path: string): unknown {
-  if (isDeepStrictEqual(a, b)) return a;
-  if (rule === "union" && Array.isArray(a) && Array.isArray(b)) return joined(a, b);
-  if (rule === "higher" && typeof a === "number" && typeof b === "number") return Math.max(a, b);
-  if (!isObject(a) || !isObject(b)) throw new Differ(path);
-  const fields = new Map(Object.entries(a));
-  for (const [name, theirs] of Object.entries(b)) {
-    const at = path === "" ? name : `${path}.${name}`;
-    fields.set(name, fields.has(name) ? combine(rule, fields.get(name), theirs, at) : theirs);
-  }
-  // `fromEntries` defines properties instead of assigning them, so that a field may be called __proto__.
-  return Object.fromEntries(fields);
+function answer(way: Way, { kind, candidates, order }: OpenPath): Held | undefined {
+  const choose = answers[way];
+  if (choose === undefined) return undefined;
+  if (order !== undefined || (way === "prefer-newest" && kind === "conflict")) return candidates.at(-1);
+  const values = candidates.flatMap(({ value }) => (value === undefined ? [] : [value]));
+  // Without records, a version that lacks a field may never have had it. So the field stays. A known removal is a change.
+  if (kind === "conflict" && values.length < candidates.length) return undefined;
+  const value = values.length === 1 ? values[0] : choose(values);
+  return value === undefined ? undefined : { value };
 }
 
-/** The older list, followed by the elements that only the newer one has. */
-function joined(a: readonly unknown[], b: readonly unknown[]): unknown[] {
-  const known = new Set(a.map(sorted));
-  return [...a, ...b.filter((element) => !known.has(sorted(element)))];
+/** The first list, followed by the elements that only the later ones have. Undefined unless all are lists. */
+export function joinedLists(values: readonly Json[]): Json | undefined {
+  if (values.length < 2 || !values.every(isJsonList)) return undefined;
+  return values.reduce((joined, list) => {
+    const known = new Set(joined.map(canonicalJson));
+    return [...joined, ...list.filter((element) => !known.has(canonicalJson(element)))];
+  });
 }
 
-/** A text that is equal for equal values, even if their fields have another order. */
-function sorted(value: unknown): string {
-  return JSON.stringify(value, (_name, part: unknown) =>
-    isObject(part) ? Object.fromEntries(Object.entries(part).toSorted(([x], [y]) => (x < y ? -1 : 1))) : part,
-  );
-}
+const NAMED_MAX = 10;
 
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
+function undecided({ kind, open }: Merge, unfit: string | undefined): Undecided {
+  if (kind === "bytes") return { why: `a version ${unfit ?? "is not JSON"}`, open: [] };
+  const named = open.slice(0, NAMED_MAX).map(({ path }) => path);
+  const more = open.length > NAMED_MAX ? ` and ${open.length - NAMED_MAX} more` : "";
+  if (named[0] !== "") return { why: `the versions differ in ${named.join(", ")}${more}`, open };
+  if (kind === "json") return { why: "the values differ", open };
+  const isDeep = unfit?.includes("nested") === true;
+  return { why: isDeep ? `a version ${unfit}` : "the texts differ in the same lines", open };
 }

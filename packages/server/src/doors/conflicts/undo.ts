@@ -3,7 +3,7 @@
  * write may have expired, and a later delete may have left no tombstone. The key must show that the decision was its
  * last write.
  */
-import { clockJson, compareAge, conflictStory, equalBytes, versionsOf } from "@kvorum/core";
+import { NO_CHANGES, clockJson, compareAge, conflictStory, equalBytes, isRestoring, versionsOf } from "@kvorum/core";
 import type { KeyState, Sibling } from "@kvorum/core";
 import { decisionWrite, expiring, isWrittenBy, shownIn, undoWrite, unharmed, writeAmong } from "./decision-writes.js";
 import { remember } from "./history.js";
@@ -60,7 +60,9 @@ export async function undo(keys: NodeKeys, name: Name, id: string, by: string | 
   const standing = new Set(versionsOf(state).map(placeOf));
   for (const write of due) {
     if (standing.has(writes.indexOf(write))) continue;
-    await keys.renewed().write(name, { ...write, restores: true, context: Buffer.from(undoneWith, "base64url") });
+    // Compared with the decision, an old value would look like a change, and a merge might prefer it (SPEC, I297).
+    const restoring = { ...write, restores: true, changes: NO_CHANGES };
+    await keys.renewed().write(name, { ...restoring, context: Buffer.from(undoneWith, "base64url") });
   }
 
   const entry = { ...resolution, undone: resolution.undone ?? { at: keys.nowMs(), by: by ?? null } };
@@ -134,4 +136,14 @@ export async function restoredFrom(
     return original !== undefined && equalBytes(original.value, version.value) ? [original] : [];
   });
   return originals.length > 0 && originals.length === versions.length ? originals : undefined;
+}
+
+/** The versions with the clocks and records that they had before a decision, if an undo has restored them. */
+export async function asFirstWritten(
+  keys: NodeKeys,
+  name: Name,
+  versions: readonly Sibling[],
+): Promise<readonly Sibling[]> {
+  if (!versions.every(({ operation }) => isRestoring(operation))) return versions;
+  return (await restoredFrom(keys, name, await readRecord(keys, name), versions)) ?? versions;
 }

@@ -1,7 +1,7 @@
 /** The JSON documents of the conflict inbox. */
 import { contentKindOf, stampMs, type Primitives } from "@kvorum/core";
 import type { BulkPage } from "../conflicts/bulk.js";
-import type { Resolution } from "../conflicts/history.js";
+import type { HistoryLine } from "../conflicts/history.js";
 import type { InboxPage, ShownConflict } from "../conflicts/inbox.js";
 import type { Name } from "../conflicts/node-keys.js";
 import type { Note } from "../conflicts/notes.js";
@@ -27,7 +27,7 @@ export function noteDocument(note: Note | undefined): Json {
 }
 
 export function conflictDocument(primitives: Primitives, name: Name, shown: ShownConflict): Json {
-  const { story, context, kind, note, resolutions, restored } = shown;
+  const { story, context, kind, note, resolutions, restored, merge } = shown;
   const { versions, bases, reason } = story;
   const second = versions[1];
   return {
@@ -44,6 +44,7 @@ export function conflictDocument(primitives: Primitives, name: Name, shown: Show
     kind,
     reason: { code: reason, ...reasonText(story) },
     bases,
+    merge: merge ?? null,
     restored,
     ...noteDocument(note),
     history: resolutions.map(resolutionDocument),
@@ -51,12 +52,15 @@ export function conflictDocument(primitives: Primitives, name: Name, shown: Show
 }
 
 export function resolvedDocument({ resolution, context, ...counts }: Resolved): Json {
-  return { resolution: resolutionDocument(resolution), context: contextText(context), ...counts };
+  return {
+    resolution: resolutionDocument({ ...resolution, undoable: true }),
+    context: contextText(context),
+    ...counts,
+  };
 }
 
-export function resolutionDocument(resolution: Resolution): Json {
-  const { pages: _pages, ...document } = resolution;
-  return document;
+export function resolutionDocument({ pages: _pages, laterRule, ...line }: HistoryLine): Json {
+  return { ...line, rule: laterRule ?? line.rule };
 }
 
 export function bulkDocument({ batch, results, cursor }: BulkPage): Json {

@@ -5,8 +5,8 @@
 import { conflictOrders, type ConflictQuery, type ConflictViews } from "@kvorum/core";
 import type { z } from "zod";
 import { applyRule, undoRule } from "../conflicts/bulk.js";
-import { readHistory } from "../conflicts/history.js";
-import { inboxStates, listInbox, showConflict } from "../conflicts/inbox.js";
+import { linesOf, readHistory } from "../conflicts/history.js";
+import { inboxStates, listInbox, showConflict, withQuestions } from "../conflicts/inbox.js";
 import { NOTES_MAX, setNote } from "../conflicts/notes.js";
 import { resolve, type Decision } from "../conflicts/resolve.js";
 import { undo } from "../conflicts/undo.js";
@@ -16,7 +16,7 @@ import { bulkOrder, bulkUndoOrder, noteChange, resolveOrder, undoOrder } from ".
 import { valueDocument } from "./envelope.js";
 import type { Exchange } from "./exchange.js";
 import { keysOf, order, SMALL, work } from "./key-work.js";
-import { checkedBucket, flag, keyNamesOf, oneOf, pageOf, timeoutOf, wholeNumber } from "./parameters.js";
+import { checkedBucket, checkedKey, flag, keyNamesOf, oneOf, pageOf, timeoutOf, wholeNumber } from "./parameters.js";
 import { ProblemError } from "./problem.js";
 import type { Route } from "./routes.js";
 import { decodeSegment, parseQuery, type Query, type Target } from "./target.js";
@@ -43,10 +43,12 @@ export const conflictRoutes: readonly Route[] = [
 /** The number of keys that a rule resolves in one request. */
 const BULK_DEFAULT = 100;
 const BULK_MAX = 500;
+/** Holds so many keys of the greatest length, even if JSON takes six bytes for each of their bytes. */
+const BULK_BYTES_MAX = 4 * 1024 * 1024;
 
 function list(exchange: Exchange, target: Target): void {
   const { door } = exchange;
-  const names = ["bucket", "age", "state", "deletes", "order", "limit", "cursor", "timeout"] as const;
+  const names = ["bucket", "age", "state", "deletes", "questions", "order", "limit", "cursor", "timeout"] as const;
   const query = parseQuery(target.query, names);
   const bucket = scoped(exchange, ["list"], bucketIn(query).bucket);
   const asked: ConflictQuery = {
@@ -57,14 +59,18 @@ function list(exchange: Exchange, target: Target): void {
     order: oneOf(query, "order", conflictOrders, "key"),
   };
   const timeoutMs = timeoutOf(door, query);
-  if (query.get("state") === undefined) {
+  const asksQuestions = flag(query, "questions", false);
+  if (query.get("state") === undefined && !asksQuestions) {
     return exchange.ask<ConflictViews>(
       (reply) => door.node.listConflicts(asked, timeoutMs, reply),
       ({ conflicts, cursor, total }) => exchange.json(200, { conflicts, cursor, total }),
     );
   }
   const state = oneOf(query, "state", inboxStates, "all");
-  work(exchange, listInbox(keysOf(exchange, timeoutMs), asked, state), documents.inboxDocument);
+  const keys = keysOf(exchange, timeoutMs);
+  const mayRead = (name: string): boolean => exchange.caller.may("read", name);
+  const page = listInbox(keys, asked, state);
+  work(exchange, asksQuestions ? page.then((all) => withQuestions(keys, all, mayRead)) : page, documents.inboxDocument);
 }
 
 function show(exchange: Exchange, target: Target): void {
@@ -88,9 +94,14 @@ function decide(exchange: Exchange, target: Target): void {
 }
 
 function resultOf(asked: z.infer<typeof resolveOrder>): Decision["result"] {
-  const { value, encoding = "utf8", contentType, delete: isDelete = false, expires } = asked;
+  const { value, encoding = "utf8", contentType, delete: isDelete = false, expires, merge } = asked;
+  if (merge !== undefined) {
+    const other = (["value", "encoding", "contentType", "delete", "expires"] as const).find((each) => each in asked);
+    if (other === undefined) return { merge: merge === "exact" ? "merge" : merge };
+    throw new ProblemError("bad-parameter", `the body has "merge", and so cannot have "${other}"`);
+  }
   if (isDelete === (value !== undefined)) {
-    throw new ProblemError("bad-parameter", 'the body has a "value", or "delete": true, and not both');
+    throw new ProblemError("bad-parameter", 'the body has a "value", "delete": true or "merge", and only one of them');
   }
   if (value === undefined) return { delete: true };
   // Text that was sent in base64 is compared with the versions as text.
@@ -118,22 +129,36 @@ function history(exchange: Exchange, target: Target): void {
   const query = parseQuery(target.query, ["bucket", "limit", "timeout"]);
   const { bucket } = bucketIn(query);
   const limit = wholeNumber(query, "limit", { least: 1, most: 500, unless: 100 });
-  work(exchange, readHistory(keysOf(exchange, timeoutOf(exchange.door, query))), (entries) => {
+  const keys = keysOf(exchange, timeoutOf(exchange.door, query));
+  work(exchange, readHistory(keys), (entries) => {
     const isShown = (name: string | null): boolean =>
       name === null ? hasAll(exchange, "list") : exchange.caller.may("list", name);
-    const found = entries.filter((entry) => (bucket === undefined || entry.bucket === bucket) && isShown(entry.bucket));
+    const found = linesOf(entries, keys.nowMs()).filter(
+      (entry) => (bucket === undefined || entry.bucket === bucket) && isShown(entry.bucket),
+    );
     return { resolutions: found.slice(0, limit).map(documents.resolutionDocument) };
   });
 }
 
 function applyToMany(exchange: Exchange, target: Target): void {
-  order(exchange, target, bulkOrder, SMALL, async (keys, asked, by) => {
+  order(exchange, target, bulkOrder, BULK_BYTES_MAX, async (keys, asked, by) => {
     const { rule, bucket, age = 0, dryRun = false, limit = BULK_DEFAULT, cursor, batch } = asked;
     const ageMs = 1_000 * age;
-    const named = scoped(exchange, ["read", "write"], bucket === undefined ? undefined : checkedBucket(bucket));
+    const allowed = (name: string | undefined): string | undefined =>
+      scoped(exchange, ["read", "write"], name === undefined ? undefined : checkedBucket(name));
+    for (const each of asked.keys ?? []) {
+      allowed(each.bucket);
+      checkedKey(each.key);
+    }
+    const [only, other] = new Set(asked.keys?.map((each) => each.bucket));
+    if (bucket !== undefined && only !== undefined && (only !== bucket || other !== undefined)) {
+      throw new ProblemError("bad-parameter", `"keys" names a key outside of the bucket ${bucket}`);
+    }
+    const named = allowed(other === undefined ? (only ?? bucket) : undefined);
     const most = Math.min(limit, BULK_MAX);
     const page = {
       rule,
+      previewed: asked.keys,
       bucket: named,
       ageMs,
       limit: most,

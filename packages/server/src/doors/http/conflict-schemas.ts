@@ -1,5 +1,6 @@
 /** The JSON documents of the conflict inbox, as schemas.ts has the others. */
 import { conflictReasons, contentKinds, limits, writerProblem } from "@kvorum/core";
+import { partStates } from "@kvorum/core/checks";
 import { z } from "zod";
 import { rules } from "../conflicts/history.js";
 import { envelope, type SchemaName } from "./schemas.js";
@@ -14,7 +15,7 @@ const person = z.string().refine((name) => writerProblem(name) === undefined, "e
 const words = (most: number): z.ZodString => z.string().max(most);
 const rule = z.enum(rules).meta({
   description:
-    "newest: the version that was saved last. union: JSON lists are joined. higher: of two JSON numbers the larger one",
+    "merge: the three-way merge, if it leaves no question. union: also joins the lists that it leaves open. higher: also takes the larger of the numbers that it leaves open. newest: the version that was saved last",
 });
 const kind = z.enum(contentKinds).meta({ description: "mixed: the versions are of different kinds" });
 const reason = z.enum(conflictReasons).meta({
@@ -41,6 +42,10 @@ export const conflictPage = z.object({
       reason,
       postponed: noted.postponed.optional(),
       assigned: noted.assigned.optional(),
+      questions: count.nullable().optional().meta({
+        description:
+          "With `questions=true`: how many its merge leaves. Null if the versions cannot be merged, are larger than 64 KiB, or were not read",
+      }),
     }),
   ),
   cursor,
@@ -60,6 +65,9 @@ const resolution = z.object({
   versions: count,
   count: count.meta({ description: "Keys that were resolved" }),
   undone: z.object({ at: timestamp, by: z.string().nullable() }).nullable(),
+  undoable: z
+    .boolean()
+    .meta({ description: "It is not undone, not too old, and no later decision about the key is listed" }),
 });
 
 export const resolutions = z.object({ resolutions: z.array(resolution) });
@@ -69,6 +77,45 @@ const sibling = envelope.shape.siblings.element.extend({
   kind,
   bytes: count,
   base: z.int().meta({ description: "Its place in `bases`" }),
+});
+
+const partValue = z.string().nullable().meta({ description: "JSON, or lines of a text; null: it is not there" });
+const placed = {
+  id: z.string().meta({ description: "Unique in the merge. In JSON it is the path" }),
+  name: z.string(),
+  identity: z.string().optional().meta({ description: "Of an element of a list, as JSON" }),
+};
+
+const mergePart = z.object({
+  ...placed,
+  state: z.enum(partStates).meta({
+    description:
+      "same: all versions agree. merged: changed without a conflict. ruled: a conflict that a rule decided. conflict: changed in different ways. unknown: the versions do not say who changed it. The last two are questions",
+  }),
+  ancestor: partValue.optional().meta({ description: "Before the versions parted; left out if that is not known" }),
+  values: z.array(partValue).meta({ description: "In the order of `siblings`; empty for `same`" }),
+  changedBy: z.array(count).meta({ description: "Places in `siblings`" }),
+  result: partValue.optional().meta({ description: "Left out for a question" }),
+  rule: z.string().optional(),
+  isOrder: z.literal(true).optional().meta({ description: "Its values are lists of identities" }),
+  joined: z.string().optional().meta({ description: "For a question about lists: their elements, each once" }),
+});
+
+const mergeGroup = z.object({
+  ...placed,
+  of: z.enum(["object", "list", "text"]),
+  get parts(): z.ZodType {
+    return z.array(z.union([mergePart, mergeGroup]));
+  },
+  order: mergePart.optional().meta({ description: "Of a list whose versions disagree about it" }),
+});
+
+const merge = z.object({
+  kind: z.enum(["json", "text"]),
+  ancestor: z.string().nullable().meta({ description: "The value before the versions parted, if it is known" }),
+  root: z.union([mergePart, mergeGroup]),
+  questions: count,
+  like: count.meta({ description: "The place of the version whose layout and line ends the result has" }),
 });
 
 export const conflict = z.object({
@@ -82,6 +129,7 @@ export const conflict = z.object({
   bases: z
     .array(z.object({ versions: z.array(count), after: z.array(count), blind: z.boolean() }))
     .meta({ description: "What the writers had seen. `after`: the bases that this one contains" }),
+  merge: merge.nullable().meta({ description: "Null if only whole versions can be chosen" }),
   restored: z
     .boolean()
     .meta({ description: "An undo put the versions back; they are shown as they were first written" }),
@@ -102,6 +150,10 @@ export const resolveOrder = z.strictObject({
   encoding: z.enum(["utf8", "base64"]).optional(),
   contentType: words(limits.contentTypeBytesMax).optional().meta({ description: "Left out: that of the versions" }),
   delete: z.boolean().optional().meta({ description: "Instead of a value" }),
+  merge: z.enum(["exact", "prefer-newest"]).optional().meta({
+    description:
+      "Instead of a value: the three-way merge of the shown versions. Its questions are a 409, or with prefer-newest get the latest change",
+  }),
   expires: timestamp.min(1).max(limits.expiresAtMsMax).nullable().optional().meta({
     description:
       "When the value expires; null: never. Left out: with the version that has this value, or else with the last of those shown; if none was shown, by the TTL of the bucket",
@@ -145,6 +197,11 @@ export const bulkOrder = z.strictObject({
   bucket: z.string().optional(),
   age: count.optional().meta({ description: "Seconds: only conflicts at least so old" }),
   dryRun: z.boolean().optional().meta({ description: "Shows what would be written, and writes nothing" }),
+  keys: z
+    .array(z.strictObject({ bucket: z.string(), key: z.string(), seen: z.string().max(64) }))
+    .max(500)
+    .optional()
+    .meta({ description: "Results of a dry run. Exactly these keys are decided, unless they have changed since" }),
   limit: z.int().min(1).max(500).optional(),
   cursor: z.string().nullable().optional(),
   batch: z.string().max(64).nullable().optional().meta({ description: "The id that the first page gave" }),
@@ -159,6 +216,7 @@ export const bulkResult = z.object({
       versions: count,
       outcome: z.enum(["resolved", "skipped", "failed"]),
       why: z.string().optional(),
+      seen: z.string().optional().meta({ description: "In a dry run: give it back in `keys`" }),
       value: z.string().optional(),
       encoding: z.enum(["utf8", "base64"]).optional(),
       contentType: z.string().optional(),
@@ -192,6 +250,8 @@ export const conflictDocuments = {
   BulkUndone: bulkUndone,
   Conflict: conflict,
   ConflictPage: conflictPage,
+  MergeGroup: mergeGroup,
+  MergePart: mergePart,
   Note: note,
   NoteChange: noteChange,
   ResolveOrder: resolveOrder,

@@ -110,11 +110,7 @@ export function createHttpDoor(options: HttpDoorOptions): HttpDoor {
   const { faults = new Faults(log, clock, "http") } = options;
   const connections = new Connections(limits, clock);
   const origins = new Origins(options.origins ?? { hosts: [], corsOrigins: [] });
-  const events = new Events(
-    liveDocuments(node, () => clock.wallMs()),
-    clock,
-    limits.httpEventStreamsMax,
-  );
+  const events = new Events(liveDocuments({ node, primitives, clock, log }), clock, limits.httpEventStreamsMax);
   const traffic = new Traffic(metrics, options.slowRequests, clock);
   node.doorReports.source = (topic) => {
     const { certificate, usage } = options;

@@ -8,8 +8,12 @@ import { credentialOf } from "./credentials.js";
 import type { Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 
-/** Makes the document of one kind of event. It is called once a second while a page is open, so it must be cheap. */
-export type EventSource = () => unknown;
+/**
+ * Makes the document of one kind of event. It is called once a second while a page is open, so it must be cheap. A
+ * source that asks other members returns a promise, and is not called again before that has ended. If it gives
+ * undefined, the last document stands.
+ */
+export type EventSource = () => object | Promise<object | undefined>;
 
 /** How often the server checks for changed events. */
 const TICK_MS = 1_000;
@@ -27,6 +31,8 @@ export class Events {
   readonly #listeners = new Set<Listener>();
   /** The newest text of each event. */
   readonly #texts = new Map<string, string>();
+  /** The events whose source has not answered yet. */
+  readonly #awaited = new Set<string>();
   #cancel: (() => void) | undefined;
   #ticks = 0;
 
@@ -66,7 +72,7 @@ export class Events {
   #tick(): void {
     this.#cancel = undefined;
     if (this.#listeners.size === 0) return this.#texts.clear();
-    for (const [name, source] of Object.entries(this.sources)) this.#texts.set(name, JSON.stringify(source()));
+    for (const [name, source] of Object.entries(this.sources)) this.#make(name, source);
     const isSignDue = ++this.#ticks % SIGN_OF_LIFE_TICKS === 0;
     for (const listener of this.#listeners) {
       if (!listener.isAllowed()) {
@@ -75,6 +81,19 @@ export class Events {
       } else if (!listener.tell(this.#texts) && isSignDue) listener.body.push(":\n\n");
     }
     this.#cancel = this.clock.after(TICK_MS, () => this.#tick());
+  }
+
+  #make(name: string, source: EventSource): void {
+    if (this.#awaited.has(name)) return;
+    const made = source();
+    if (!(made instanceof Promise)) return void this.#texts.set(name, JSON.stringify(made));
+    this.#awaited.add(name);
+    void made.then((document: object | undefined) => {
+      this.#awaited.delete(name);
+      if (document === undefined || this.#listeners.size === 0) return;
+      this.#texts.set(name, JSON.stringify(document));
+      for (const listener of this.#listeners) listener.tell(this.#texts);
+    });
   }
 }
 

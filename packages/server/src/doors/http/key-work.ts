@@ -3,6 +3,7 @@ import { ok } from "@kvorum/core";
 import type { z } from "zod";
 import { NodeFailure, NodeKeys } from "../conflicts/node-keys.js";
 import { UnknownVersion } from "../conflicts/overwritten.js";
+import { Unmerged } from "../conflicts/resolve.js";
 import { ChangedSince, UnknownResolution } from "../conflicts/undo.js";
 import { readBody } from "./body.js";
 import type { Exchange } from "./exchange.js";
@@ -52,6 +53,10 @@ export function work<T>(exchange: Exchange, result: Promise<T>, documentOf: (val
 function refuse(exchange: Exchange, error: unknown): void {
   if (error instanceof NodeFailure) return exchange.fail(error.problem);
   if (error instanceof ChangedSince) throw new ProblemError("changed-since", `Can't undo: ${error.message}`);
+  if (error instanceof Unmerged) {
+    const paths = error.undecided.open.map(({ path, kind }) => ({ path, kind }));
+    throw new ProblemError("siblings", error.message, { paths });
+  }
   if (error instanceof UnknownResolution) {
     throw new ProblemError("not-found", "no such decision is known; they are kept for 30 days");
   }

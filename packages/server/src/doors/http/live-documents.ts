@@ -1,17 +1,27 @@
 /** The documents that the console receives as events, by name. A page gets each one when it opens. */
 import type { NodeApi } from "@kvorum/core";
+import { countOpen } from "../conflicts/inbox.js";
+import { NodeKeys, type KeysOptions } from "../conflicts/node-keys.js";
 import type { EventSource } from "./events.js";
 
-export function liveDocuments(node: NodeApi, wallMs: () => number): Readonly<Record<string, EventSource>> {
+/** How long the count waits for a member that seems to be up, and does not answer. */
+const COUNT_MS = 1_000;
+
+export function liveDocuments(options: Omit<KeysOptions, "timeoutMs">): Readonly<Record<string, EventSource>> {
+  const { node, clock, log } = options;
   return {
-    cluster: () => clusterOf(node, wallMs()),
+    cluster: () => clusterOf(node, clock.wallMs()),
     ring: () => ringOf(node),
-    counts: () => ({ conflicts: node.stats().conflicts }),
+    counts: () =>
+      countOpen(new NodeKeys({ ...options, timeoutMs: COUNT_MS })).then(
+        (conflicts) => ({ conflicts }),
+        (error: unknown) => void log("debug", "the conflicts were not counted", { why: String(error) }),
+      ),
   };
 }
 
 /** The cluster without the fields that change all the time, so that a quiet cluster causes no events. */
-function clusterOf(node: NodeApi, nowMs: number): unknown {
+function clusterOf(node: NodeApi, nowMs: number): object {
   const { members, tombstones, ...view } = node.cluster();
   return {
     ...view,
@@ -31,7 +41,7 @@ function roundSecond(ms: number): number {
 /**
  * The owners of each partition, as indexes into one list of members. This takes a tenth of the bytes of `GET /v1/ring`.
  */
-function ringOf(node: NodeApi): unknown {
+function ringOf(node: NodeApi): object {
   const places = new Map<string, number>();
   const placeOf = (name: string): number => {
     const place = places.get(name) ?? places.size;

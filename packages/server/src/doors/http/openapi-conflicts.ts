@@ -4,6 +4,7 @@ import { inboxStates } from "../conflicts/inbox.js";
 import { json, jsonContent, problems, read, write, type OperationDescription } from "./openapi-operations.js";
 import * as parameters from "./openapi-parameters.js";
 import type { Parameter } from "./openapi-parameters.js";
+import type { ProblemName } from "./problem.js";
 import type { DocumentName } from "./conflict-schemas.js";
 
 const KEY = "/v1/conflicts/{bucket}/{key}";
@@ -17,6 +18,7 @@ function inQuery(name: string, description: string, schema: Parameter["schema"])
 const filters: readonly Parameter[] = [
   inQuery("age", "Only conflicts that are at least so many seconds old", { type: "integer", minimum: 0 }),
   inQuery("deletes", "Also keys with one value that raced a delete", { type: "boolean" }),
+  inQuery("questions", "Merges each conflict of the page, and counts its questions", { type: "boolean" }),
   inQuery("order", "By name, or by when the conflict began", { type: "string", enum: conflictOrders }),
   inQuery("state", "With it each conflict has `postponed` and `assigned`; open leaves out what is put off", {
     type: "string",
@@ -58,7 +60,7 @@ export const conflictOperations: readonly OperationDescription[] = [
     path: KEY,
     operationId: "getConflict",
     tags,
-    summary: "The versions of a key side by side, why there are several, and what was decided before",
+    summary: "The versions of a key side by side, their merge, why there are several, and what was decided before",
     parameters: [...keyInPath, parameters.timeout],
     responses: { "200": json("Conflict", "The versions"), ...problems(...read) },
   },
@@ -67,6 +69,7 @@ export const conflictOperations: readonly OperationDescription[] = [
     summary: "Write one value in place of the versions that were shown; what was written since stays",
     takes: "ResolveOrder",
     gives: json("Resolved", "It is written"),
+    refusals: ["siblings"],
   }),
   order("post", `${KEY}/undo`, {
     id: "undoResolution",
@@ -108,12 +111,13 @@ interface OrderDescription {
   readonly summary: string;
   readonly takes: DocumentName;
   readonly gives: OperationDescription["responses"][string];
+  readonly refusals?: readonly ProblemName[];
 }
 
 function order(
   method: "post" | "put",
   path: string,
-  { id, summary, takes, gives }: OrderDescription,
+  { id, summary, takes, gives, refusals = [] }: OrderDescription,
 ): OperationDescription {
   const isUndo = path.endsWith("/undo");
   const isOfKey = path.startsWith(KEY);
@@ -132,7 +136,7 @@ function order(
     requestBody: { required: true, content: jsonContent(takes) },
     responses: {
       "200": gives,
-      ...problems(...write, "too-large", ...(isUndo ? (["not-found", "changed-since"] as const) : [])),
+      ...problems(...write, "too-large", ...(isUndo ? (["not-found", "changed-since"] as const) : []), ...refusals),
     },
   };
 }

@@ -60,6 +60,8 @@ export const problemKinds: Readonly<Record<ProblemName, ProblemKind>> = {
 /** An error for the client: a {@link Failure} of the node, or one of the problems that occur only over HTTP. */
 export interface Problem extends Omit<Failure, "code"> {
   readonly code: ProblemName;
+  /** The paths that a merge leaves open. */
+  readonly paths?: readonly { readonly path: string; readonly kind: string }[];
 }
 
 /** Thrown when a request is invalid. The client receives the problem as its answer, and nothing was changed. */
@@ -67,9 +69,9 @@ export class ProblemError extends Error {
   override readonly name = "ProblemError";
   readonly problem: Problem;
 
-  constructor(code: ProblemName, detail: string) {
+  constructor(code: ProblemName, detail: string, more: Pick<Problem, "paths"> = {}) {
     super(detail);
-    this.problem = { code, detail, effect: "none" };
+    this.problem = { code, detail, effect: "none", ...more };
   }
 }
 
@@ -113,6 +115,7 @@ export function problemDocument(problem: Problem, method: string | undefined): R
   if (problem.needed !== undefined) document["needed"] = problem.needed;
   if (problem.received !== undefined) document["received"] = problem.received;
   if (problem.members !== undefined) document["members"] = problem.members;
+  if (problem.paths !== undefined) document["paths"] = problem.paths;
   if (problem.trace !== undefined) document["trace"] = problem.trace;
   return document;
 }

@@ -427,6 +427,10 @@ export const problem = z.object({
     description:
       "With every error of a request that changes something. none: nothing was started. unknown: it may still appear",
   }),
+  paths: z
+    .array(z.object({ path: z.string(), kind: z.enum(["conflict", "unknown"]) }))
+    .optional()
+    .meta({ description: "The paths that a merge leaves open" }),
   needed: count.optional().meta({ description: "Replies that the quorum needed" }),
   received: count.optional().meta({ description: "Replies that came in time" }),
   members: count.optional().meta({

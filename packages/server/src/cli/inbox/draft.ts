@@ -1,0 +1,96 @@
+/**
+ * The file that a person edits: the result of a merge, in which each open question is marked as Git marks a conflict.
+ * It has line feeds only; the result gets the line ends of a version back.
+ */
+import { randomUUID } from "node:crypto";
+import {
+  STRING_OR_NUMBER,
+  assembled,
+  indentOf,
+  laidOut,
+  rowsOf,
+  valueOfPart,
+  withPlainLineEnds,
+} from "@kvorum/core/checks";
+import type { Choice, MergeView, Part, PartValue, Picks } from "@kvorum/core/checks";
+import type { Version } from "./inbox-api.js";
+import { letterOf } from "./letters.js";
+import { isJson } from "./picking.js";
+
+export function draftOf(merge: MergeView, picks: Picks, versions: readonly Version[]): string {
+  // An order that is still open stays as it is, and the person can move the elements.
+  const isOpen = (part: Part): boolean => valueOfPart(part, picks) === undefined && part.isOrder !== true;
+  const open = rowsOf(merge.root).flatMap(({ part }) => (isOpen(part) ? [part] : []));
+  const filled = (valueAt: (part: Part, at: number) => string): string => {
+    const standIns = open.map((part, at) => [part.id, { value: valueAt(part, at) }] as const);
+    return assembled(merge.root, new Map([...picks, ...standIns])) ?? "";
+  };
+  if (merge.kind === "text") return ended(filled((part) => marked(part, versions, (value) => ended(value ?? ""))));
+
+  // The JSON is laid out with a string in the place of each question. Then the line of that string becomes the marks.
+  const standIn = randomUUID();
+  const indent = indentOf(versions[merge.like]?.value ?? "") ?? "  ";
+  const text = `${laidOut(
+    filled((_, at) => `"${standIn} ${at}"`),
+    indent,
+  )}\n`;
+  const lines = new RegExp(`^([ \\t]*)([^\\n]*)"${standIn} (\\d+)"(,?)\\n`, "gm");
+  return text.replace(lines, (_, margin: string, name: string, at: string, comma: string) =>
+    marked(open[Number(at)] as Part, versions, (value) =>
+      value === null ? "" : `${margin}${name}${laidOut(value, indent).replaceAll("\n", `\n${margin}`)}${comma}\n`,
+    ),
+  );
+}
+
+function marked(part: Part, versions: readonly Version[], linesOf: (value: PartValue) => string): string {
+  const name = (at: number): string => `${letterOf(at)} ${versions[at]?.origin.writer ?? ""}`.trim();
+  // A version that left the part as it was is no candidate.
+  const places = [...part.values.keys()].filter((at) => part.changedBy.length < 2 || part.changedBy.includes(at));
+  const [first = 0, ...others] = places;
+  const last = others.at(-1) ?? first;
+  return [
+    `<<<<<<< ${name(first)}\n${linesOf(part.values[first] ?? null)}`,
+    part.ancestor === undefined ? "" : `||||||| before\n${linesOf(part.ancestor)}`,
+    ...others.map((at) => `=======${at === last ? "" : ` ${name(at)}`}\n${linesOf(part.values[at] ?? null)}`),
+    `>>>>>>> ${name(last)}\n`,
+  ].join("");
+}
+
+export type Edited = { readonly ok: true; readonly choice: Choice } | { readonly ok: false; readonly why: string };
+
+/** Returns what the person has chosen with the edited file, or the reason why it cannot be saved. */
+export function resultOfDraft(saved: string, { kind, like: from }: MergeView, versions: readonly Version[]): Edited {
+  let text = withPlainLineEnds(saved);
+  if (text.trim() === "") return { ok: false, why: "The file is empty, and nothing was changed" };
+  const texts = versions.map(({ value }) => withPlainLineEnds(value));
+  const marks = text.match(/^(<{7}|\|{7}|={7}|>{7})( .*)?$/gm) ?? [];
+  // A version may itself contain such a line, and a line of equal signs may be a new heading's.
+  const isMark = (mark: string): boolean =>
+    mark !== "=======" && !texts.some((each) => each.split("\n").includes(mark));
+  if (marks.some(isMark)) return { ok: false, why: "A place is still marked with <<<<<<< and >>>>>>>" };
+  if (kind === "json") {
+    if (!isJson(text)) text = withoutLastCommas(text);
+    try {
+      JSON.parse(text);
+    } catch (error) {
+      return { ok: false, why: `It is not JSON: ${(error as Error).message}` };
+    }
+  }
+  const essence = (value: string): string => (kind === "json" ? laidOut(value, "") : ended(value));
+  const same = texts.map(essence).indexOf(essence(text));
+  if (same !== -1) return { ok: true, choice: { kind: "take", from: same } };
+  const like = texts[from] ?? "";
+  const isOneLine = kind === "json" && !like.trimEnd().includes("\n");
+  const result = isOneLine ? laidOut(text, "") : text.replace(/\n$/, "");
+  return { ok: true, choice: { kind: "edit", from, text: like.endsWith("\n") ? `${result}\n` : result } };
+}
+
+/** A person who keeps the side without the last field leaves a comma behind, in a line that was not marked. */
+function withoutLastCommas(json: string): string {
+  const stringOrComma = new RegExp(`${STRING_OR_NUMBER.source}|,(?=\\s*[}\\]])`, "g");
+  return json.replace(stringOrComma, (found) => (found === "," ? "" : found));
+}
+
+function ended(text: string): string {
+  return text === "" || text.endsWith("\n") ? text : `${text}\n`;
+}

@@ -1,0 +1,56 @@
+/** Asks a person about one change of a merge: which version the result shall have there, or which other value. */
+import { laidOut, type MergeView, type Part, type PartPick } from "@kvorum/core/checks";
+import type { Answers } from "./answers.js";
+import { letterOf, versionNamed } from "./letters.js";
+
+/** Undefined if the person enters `q` or gives no answer. `place`: such as `1 of 3: `. */
+export async function askPick(
+  answers: Answers,
+  part: Part,
+  { kind, place }: { readonly kind: MergeView["kind"]; readonly place: string },
+): Promise<PartPick | undefined> {
+  const { values, ancestor } = part;
+  const both = together(part, kind);
+  const ways = [
+    `take ${values.map((_, at) => letterOf(at)).join(", ")}`,
+    ...(ancestor === undefined ? [] : ["w what it was"]),
+    ...(both === undefined ? [] : [kind === "text" ? "j keep all, in this order" : "j join the lists"]),
+    kind === "text" ? "= LINE type it" : "= JSON type it",
+    "q back",
+  ];
+  for (;;) {
+    const answer = await answers.ask(`  ${place}${ways.join(" · ")} > `);
+    if (answer === undefined || answer === "q") return undefined;
+    const at = versionNamed(answer, values.length);
+    if (at !== undefined) return at;
+    if (answer === "w" && ancestor !== undefined) return { value: ancestor };
+    if (answer === "j" && both !== undefined) return { value: both };
+    if (!answer.startsWith("=")) continue;
+    const typed = answer.replace(/^= ?/, "");
+    if (kind === "text") return { value: values.every(isEnded) ? `${typed}\n` : typed };
+    if (isJson(typed)) return { value: laidOut(typed, "") };
+    answers.io.stderr.write(`  That is not JSON. A text needs quotation marks: = "paid"\n`);
+  }
+}
+
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** The last line of a text may have no line feed. */
+function isEnded(lines: string | null): boolean {
+  return lines === null || lines === "" || lines.endsWith("\n");
+}
+
+/** What the versions have at a question, each once: their lines, or the elements of their lists. */
+function together(part: Part, kind: MergeView["kind"]): string | undefined {
+  if (kind === "json") return part.joined;
+  const texts = [...new Set(part.values)].filter((value) => value !== null && value !== "" && value !== part.ancestor);
+  if (texts.length < 2) return undefined;
+  return texts.map((text, at) => (at === texts.length - 1 || isEnded(text) ? text : `${text}\n`)).join("");
+}

@@ -1,0 +1,169 @@
+/** Cuts a merge of JSON into the rows that a person sees: fields, and elements of lists. Equal subtrees are one row. */
+import {
+  RulesAt,
+  canonicalJson,
+  inSameOrder,
+  isJsonList,
+  isJsonObject,
+  partsOf,
+  pointerOf,
+  printJson,
+} from "@kvorum/core";
+import { sameJson, type Held, type Json, type Merge, type MergeRules, type OpenPath, type Step } from "@kvorum/core";
+import type { Group, Part, PartValue } from "@kvorum/core/checks";
+import { joinedLists } from "./rules.js";
+
+/** What stands at one path. */
+interface Place {
+  readonly steps: readonly Step[];
+  readonly rules: RulesAt;
+  readonly values: readonly (Json | undefined)[];
+  /** At an open path, one of its candidates. */
+  readonly result: Json | undefined;
+  readonly ancestor: Held | undefined;
+}
+
+export class JsonParts {
+  readonly #open = new Map<string, OpenPath>();
+  readonly #openOrders = new Map<string, OpenPath>();
+  /** The paths that have an open path below them. */
+  readonly #aboveOpen = new Set<string>();
+  /** For each path, the versions that are known to have changed it or something below it. */
+  readonly #changers = new Map<string, Set<number>>();
+  readonly #ancestors = new Map<string, Held>();
+
+  constructor(
+    readonly merge: Merge,
+    readonly rules: MergeRules,
+  ) {
+    for (const open of merge.open) {
+      const paths = pathsTo(open.steps);
+      (open.order === undefined ? this.#open : this.#openOrders).set(pointerOf(open.steps), open);
+      for (const path of open.order === undefined ? paths.slice(0, -1) : paths) this.#aboveOpen.add(path);
+    }
+    for (const [version, changes] of merge.changed().entries()) {
+      for (const { steps, order, ancestor } of changes) {
+        for (const path of pathsTo(steps))
+          this.#changers.set(path, (this.#changers.get(path) ?? new Set()).add(version));
+        if (order === undefined && ancestor !== undefined) this.#ancestors.set(pointerOf(steps), ancestor);
+      }
+    }
+  }
+
+  root(values: readonly Json[], ancestor: Held | undefined): Part | Group {
+    return this.#node({ steps: [], rules: RulesAt.root(this.rules), values, result: this.merge.draft, ancestor });
+  }
+
+  #node(place: Place): Part | Group {
+    const { steps, values, result } = place;
+    const placed = placedOf(steps);
+    const { id } = placed;
+    const open = this.#open.get(id);
+    const ancestor = open?.ancestor ?? place.ancestor ?? this.#ancestors.get(id);
+    if (open !== undefined) return { ...placed, ...question(open, values.map(textOf), ancestor) };
+    if (!this.#changers.has(id) && !this.#aboveOpen.has(id) && values.every((value) => sameJson(value, result))) {
+      return { ...placed, state: "same", values: [], changedBy: [], result: textOf(result) };
+    }
+    const group = this.#group({ ...place, ancestor }, id);
+    if (group !== undefined) return { ...placed, ...group };
+    const differs = (at: number): boolean => ancestor !== undefined && !sameJson(values[at], ancestor.value);
+    const changedBy = [...values.keys()].filter((at) => differs(at) || this.#changers.get(id)?.has(at) === true);
+    const { rule } = place.rules;
+    const isRuled = typeof rule === "string" && changedBy.some((at) => !sameJson(values[at], result));
+    return {
+      ...placed,
+      ...(isRuled ? { state: "ruled", rule } : { state: "merged" }),
+      ...(ancestor !== undefined && { ancestor: textOf(ancestor.value) }),
+      values: values.map(textOf),
+      changedBy,
+      result: textOf(result),
+    };
+  }
+
+  /** Undefined for what is one value, and for what was added or removed as a whole. */
+  #group(place: Place, id: string): Pick<Group, "of" | "parts" | "order"> | undefined {
+    const { steps, rules, values, result, ancestor } = place;
+    const isAlike = isJsonList(result) ? isJsonList : isJsonObject;
+    if (!isAlike(result)) return undefined;
+    const isWhole = !values.every(isAlike) && values.some((value) => sameJson(value, result));
+    if (isWhole && !this.#aboveOpen.has(id)) return undefined;
+    const lists = [result, ...values].map((value) => (isAlike(value) ? value : undefined));
+    const children = partsOf(lists, this.rules, steps);
+    if (children === undefined || children.length === 0) return undefined;
+    const before = ancestor && childrenOf(ancestor.value, children[0]?.step);
+    const parts = children.map(({ step, values: [inResult, ...inVersions] }) =>
+      this.#node({
+        steps: [...steps, step],
+        rules: rules.below(step),
+        values: inVersions,
+        result: inResult,
+        ancestor: before && { value: before.get(keyOf(step)) },
+      }),
+    );
+    if (!isJsonList(result)) return { of: "object", parts };
+    const order = this.#order({ ...place, values: lists.slice(1) }, id, children[0]?.step);
+    return { of: "list", parts, ...(order !== undefined && { order }) };
+  }
+
+  /** Undefined if all versions have their common elements in the same order, and for a set. */
+  #order({ values, result, ancestor }: Place, id: string, like: Step | undefined): Part | undefined {
+    if (typeof like !== "object" || like.by === undefined) return undefined;
+    const idsOf = (list: Json | undefined): readonly string[] => [...childrenOf(list, like).keys()];
+    const orders = values.map(idsOf);
+    const listed = (ids: readonly string[]): string => `[${ids.join(",")}]`;
+    const placed = { id: `${id}/~order`, name: "order", isOrder: true } as const;
+    const open = this.#openOrders.get(id);
+    if (open !== undefined)
+      return { ...placed, ...question(open, orders.map(listed), open.ancestor), joined: undefined };
+    const merged = idsOf(result);
+    if (orders.every((order) => inSameOrder(order, merged))) return undefined;
+    const old = ancestor && idsOf(ancestor.value);
+    return {
+      ...{ ...placed, state: "merged", values: orders.map(listed), result: listed(merged) },
+      ...(old !== undefined && { ancestor: listed(old) }),
+      changedBy: [...orders.keys()].filter((at) => old !== undefined && !inSameOrder(orders[at] ?? [], old)),
+    };
+  }
+}
+
+function question(open: OpenPath, values: readonly PartValue[], ancestor: Held | undefined): Omit<Part, "id" | "name"> {
+  const { kind, candidates } = open;
+  const joined = joinedLists(candidates.flatMap(({ value }) => (value === undefined ? [] : [value])));
+  return {
+    state: kind,
+    ...(ancestor !== undefined && { ancestor: textOf(ancestor.value) }),
+    values,
+    changedBy: kind === "unknown" ? [] : candidates.flatMap(({ versions }) => versions).sort((a, b) => a - b),
+    ...(joined !== undefined && { joined: printJson(joined) }),
+  };
+}
+
+function placedOf(steps: readonly Step[]): Pick<Part, "id" | "name" | "identity"> {
+  const id = pointerOf(steps);
+  const step = steps.at(-1) ?? "";
+  if (typeof step === "string") return { id, name: step };
+  const identity = keyOf(step);
+  return { id, name: typeof step.id === "string" ? step.id : `${step.by ?? ""} ${identity}`.trim(), identity };
+}
+
+/** The members or elements of a value by their keys, where they are matched in the way of the step `like`. */
+function childrenOf(value: Json | undefined, like: Step | undefined): ReadonlyMap<string, Json> {
+  if (typeof like !== "object") return new Map(isJsonObject(value) ? Object.entries(value) : []);
+  const { by } = like;
+  const idOf = (element: Json): Json => (by !== undefined && isJsonObject(element) ? (element[by] ?? null) : element);
+  return new Map(isJsonList(value) ? value.map((element) => [canonicalJson(idOf(element)), element]) : []);
+}
+
+function keyOf(step: Step): string {
+  return typeof step === "string" ? step : canonicalJson(step.id);
+}
+
+/** The path of `steps`, and all paths above it. */
+function pathsTo(steps: readonly Step[]): readonly string[] {
+  let path = "";
+  return ["", ...steps.map((step) => (path += pointerOf([step])))];
+}
+
+function textOf(value: Json | undefined): PartValue {
+  return value === undefined ? null : printJson(value);
+}

@@ -1,0 +1,30 @@
+/** Makes the view of a merge that the console and the terminal show. */
+import { parseJson, printJson, type Sibling } from "@kvorum/core";
+import { isQuestion, rowsOf, withPlainLineEnds, type MergeView } from "@kvorum/core/checks";
+import { shownVersion } from "./decision-writes.js";
+import { JsonParts } from "./json-parts.js";
+import type { Merger } from "./merging.js";
+import { textParts } from "./text-parts.js";
+
+/** `versions`: the oldest first. Undefined unless there are several, and all are JSON or text. */
+export function mergeView(merger: Merger, versions: readonly Sibling[]): MergeView | undefined {
+  const shown = versions.map(shownVersion);
+  if (shown.length < 2 || shown.some(({ deleted, encoding }) => deleted === true || encoding !== "utf8"))
+    return undefined;
+  const merge = merger.merge(versions);
+  const ancestor = merge.ancestor();
+  const view = (kind: MergeView["kind"], root: MergeView["root"], old: string | undefined): MergeView => {
+    const questions = rowsOf(root).filter(({ part }) => isQuestion(part)).length;
+    return { kind, ancestor: old ?? null, root, questions, like: versions.length - 1 };
+  };
+  if (merge.kind === "json") {
+    const values = shown.map(({ value }) => parseJson(value)).map((parsed) => (parsed.ok ? parsed.value : null));
+    const old = ancestor?.value === undefined ? undefined : printJson(ancestor.value);
+    return view("json", new JsonParts(merge, merger.rules).root(values, ancestor), old);
+  }
+  const texts = shown.map(({ value }) => withPlainLineEnds(value));
+  const before = (merge.open[0]?.ancestor ?? ancestor)?.value;
+  const old = typeof before === "string" ? withPlainLineEnds(before) : undefined;
+  const rule = merger.rules[""];
+  return view("text", textParts(merge, texts, old, typeof rule === "string" ? rule : undefined), old);
+}
