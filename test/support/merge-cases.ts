@@ -168,7 +168,7 @@ export const mergeCases: readonly MergeCase[] = [
   {
     name: "one removes a line that another edits",
     play: ({ by }) => fork(by, { lines: [pen, book] }, { lines: [book] }, { lines: [{ ...pen, qty: 3 }, book] }),
-    result: { open: { "/lines/pen": "conflict" } },
+    result: { open: { "/lines/sku=pen": "conflict" } },
   },
   stock(9, 7, 6),
   stock(9, 9, 8),

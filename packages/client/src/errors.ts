@@ -152,15 +152,46 @@ abstract class SiblingsError<T> extends KvorumError implements KeyTrouble<T> {
   }
 }
 
+/** A path that the merge could not decide. */
+export interface UnmergedPath {
+  /** A JSON Pointer, in which an element of a list is named by its identity: `/lines/sku=pen/qty`. "" is the whole value. */
+  readonly path: string;
+  /** `conflict`: several siblings changed it. `unknown`: they differ, and it is not known which of them changed it. */
+  readonly kind: "conflict" | "unknown";
+  /** What stood there before; undefined if that is not known. */
+  readonly ancestor: { readonly value: unknown } | undefined;
+  /** The different values, the oldest first. */
+  readonly candidates: readonly {
+    /** Undefined if these siblings have nothing there. */
+    readonly value: unknown;
+    /** Places in the error's `siblings`. */
+    readonly siblings: readonly number[];
+    /** When the value was set, in milliseconds since the epoch. */
+    readonly timestamp: number;
+  }[];
+}
+
+/** How far a merge has come. */
+export interface Unmerged {
+  /** Empty if the resolver did not try to merge. */
+  readonly paths: readonly UnmergedPath[];
+  /** The merged value without `paths`, which no schema has checked. Undefined if nothing was merged. */
+  readonly merged: unknown;
+}
+
 /**
  * The key has several versions, and the resolver leaves the choice to a person. Choose or merge them, then `put` the result with
  * `context`.
  */
-export class ConflictError<T = unknown> extends SiblingsError<T> {
+export class ConflictError<T = unknown> extends SiblingsError<T> implements Unmerged {
   override readonly name = "ConflictError";
+  readonly paths: readonly UnmergedPath[];
+  readonly merged: unknown;
 
-  constructor(message: string, trouble: KeyTrouble<T>, details: KvorumErrorDetails = {}) {
+  constructor(message: string, trouble: KeyTrouble<T>, details: KvorumErrorDetails & Partial<Unmerged> = {}) {
     super("conflict", message, trouble, details);
+    this.paths = details.paths ?? [];
+    this.merged = details.merged;
   }
 }
 
@@ -191,6 +222,10 @@ export class ClosedError extends KvorumError {
   }
 }
 
+export function reasonOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
 /** Advice in terms of this client's functions. The node's own message is written for all interfaces. */
 const advice: Partial<Record<FailureCode, string>> = {
   "too-many-siblings": "resolve them with `update`, or `put` the result with the `context` of a `get`",
@@ -216,6 +251,7 @@ export function errorOf(failure: Failure): KvorumError {
     case "bad-parameter":
     case "bad-context":
     case "too-large":
+    case "unpatchable":
     case "idempotency-mismatch":
       return new ValidationError(code, detail, { effect, trace });
     default:

@@ -12,12 +12,14 @@ export type {
   ClientDefaults,
   KeysOptions,
   ListOptions,
+  PatchOptions,
   PutOptions,
   ReadOptions,
   ResolveOptions,
   UpdateOptions,
   WriteOptions,
 } from "./buckets/options.js";
+export type { MergePatch, Operations } from "./buckets/patch.js";
 export type { Codec, StoredForm } from "./codecs/codec.js";
 export { bytes, json, msgpack, text, type NumberOptions } from "./codecs/codecs.js";
 export { SchemaIssues, type SchemaOptions } from "./codecs/schema.js";
@@ -34,14 +36,26 @@ export {
   type KeyTrouble,
   type KvorumErrorCode,
   type KvorumErrorDetails,
+  type Unmerged,
+  type UnmergedPath,
 } from "./errors.js";
 export { connect, Kvorum, type ConnectOptions } from "./kvorum.js";
 export type { QuorumReport, Sibling } from "./read-result.js";
 export { counter, type Counter } from "./resolvers/counter.js";
 export type { FieldRules, FieldsOptions } from "./resolvers/fields.js";
-export { Undecided, type AnyResolver, type Resolver } from "./resolvers/resolver.js";
+export { Undecided, type AnyResolver, type History, type Resolver } from "./resolvers/resolver.js";
 export { resolvers, type Ordered } from "./resolvers/resolvers.js";
+export type { ThreeWayOptions } from "./resolvers/three-way.js";
 export { union } from "./resolvers/union.js";
 export { REQUEST_CHANNEL, type RequestTrace } from "./transports/trace.js";
 export type { TlsOptions } from "./tls/tls-options.js";
-export type { BucketChange, BucketConfig, QuorumArg, Trace, TracedCall, TracedHint } from "@kvorum/core";
+export type {
+  BucketChange,
+  BucketConfig,
+  MergeRule,
+  MergeRules,
+  QuorumArg,
+  Trace,
+  TracedCall,
+  TracedHint,
+} from "@kvorum/core";

@@ -92,14 +92,15 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Changes a bucket's configuration for all programs: default quorums, and whether the cluster keeps siblings or only the newest write
-   * (`lww`). Only the settings that `change` names are changed. Resolves when a majority of the members has the change on disk, and
+   * Changes a bucket's configuration for all programs: default quorums, whether the cluster keeps siblings or only the newest write
+   * (`lww`), and the rules for merging. Only the settings that `change` names are changed; `merge` replaces all rules.
+   * Resolves when a majority of the members has the change on disk, and
    * those that are up apply it.
    */
   async configure(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
     checkOptions(taken("configure", options));
     // With `n`, so that a program can pass on what `configuration` gave.
-    warnOfUnknown("configure()", change, ["conflicts", "r", "w", "ttl", "n"]);
+    warnOfUnknown("configure()", change, ["conflicts", "r", "w", "ttl", "merge", "changes", "n"]);
     const { timeout, signal } = options;
     return at(bucket, this.#transport.setBucketConfig(bucket, change, { timeoutMs: timeout, signal }));
   }

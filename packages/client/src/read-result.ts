@@ -18,11 +18,13 @@ import {
   type TextCodec,
   type Trace,
 } from "@kvorum/core";
+import { copyOf } from "./codecs/utf8.js";
 import { contextText } from "./context-text.js";
 import type { Sibling } from "./sibling.js";
 
 export type { Sibling };
 
+const NO_CONTEXT = new Uint8Array(0);
 const NO_SIBLINGS: readonly never[] = [];
 
 /** How many replies were needed and received, and how many of those came from fallbacks. */
@@ -34,45 +36,42 @@ export interface QuorumReport {
 
 /** A version as bytes. Each field is decoded on first access, because most programs use only the value. */
 export class RawSibling implements Sibling<Uint8Array> {
-  readonly #stored: StoredSibling;
   #value: Uint8Array | undefined;
 
-  constructor(stored: StoredSibling) {
-    this.#stored = stored;
-  }
+  constructor(readonly stored: StoredSibling) {}
 
   /** A copy: a slice would keep the whole receive buffer in memory. */
   get value(): Uint8Array {
-    return (this.#value ??= this.#stored.value.slice());
+    return (this.#value ??= this.stored.value.slice());
   }
 
   /** The bytes inside the receive buffer. Use them immediately; do not keep or modify them. */
   get received(): Uint8Array {
-    return this.#stored.value;
+    return this.stored.value;
   }
 
   get timestamp(): number {
-    return stampMs(this.#stored.stamp);
+    return stampMs(this.stored.stamp);
   }
 
   get expires(): number | undefined {
-    return this.#stored.expiresAtMs;
+    return this.stored.expiresAtMs;
   }
 
   get contentType(): string {
-    return this.#stored.contentType;
+    return this.stored.contentType;
   }
 
   get origin(): StoredSibling["origin"] {
-    return this.#stored.origin;
+    return this.stored.origin;
   }
 
   get dot(): string {
-    return formatDot(this.#stored.dot);
+    return formatDot(this.stored.dot);
   }
 
   get clock(): Readonly<Record<string, number>> {
-    return clockJson(this.#stored.clock);
+    return clockJson(this.stored.clock);
   }
 }
 
@@ -81,6 +80,8 @@ export class ReadResult {
   readonly #answer: Got;
   #isDecoded = false;
   #context: Uint8Array | undefined;
+  #contextText: string | undefined;
+  #versions: readonly StoredSibling[] = NO_SIBLINGS;
   #vector = VersionVector.EMPTY;
   #siblings: readonly RawSibling[] = NO_SIBLINGS;
 
@@ -96,7 +97,7 @@ export class ReadResult {
 
   /** The context as text, as programs use it. */
   get contextText(): string {
-    return contextText(this.#answer.context);
+    return (this.#contextText ??= contextText(this.#answer.context));
   }
 
   /** The path of the request, if it was to be explained. */
@@ -128,6 +129,27 @@ export class ReadResult {
     return this.#siblings;
   }
 
+  /** The same versions, as core's merge takes them. */
+  get versions(): readonly StoredSibling[] {
+    if (!this.#isDecoded) this.#decode();
+    return this.#versions;
+  }
+
+  /** The versions and the bucket's settings, without a reference to the receive buffer. */
+  copy(): ReadResult {
+    const { body, needed, received, fallbacks, merging } = this.#answer;
+    const answer = {
+      kind: "got",
+      body: copyOf(body),
+      context: NO_CONTEXT,
+      needed,
+      received,
+      fallbacks,
+      merging,
+    } as const;
+    return new ReadResult(this.#text, answer);
+  }
+
   /** The encoded state inside the receive buffer. Copy it to keep it. */
   get body(): Uint8Array {
     return this.#answer.body;
@@ -145,7 +167,8 @@ export class ReadResult {
       const state = decodeState(new Reader(this.#text, body));
       this.#vector = state.vector;
       // The member that answered has removed expired versions, so the clock of this process does not matter.
-      this.#siblings = valued(state).map((sibling) => new RawSibling(sibling));
+      this.#versions = valued(state);
+      this.#siblings = this.#versions.map((sibling) => new RawSibling(sibling));
     }
     this.#isDecoded = true;
   }

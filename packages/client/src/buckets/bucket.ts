@@ -20,12 +20,14 @@ import type {
   CallOptions,
   KeysOptions,
   ListOptions,
+  PatchOptions,
   PutOptions,
   ReadOptions,
   ResolveOptions,
   UpdateOptions,
   WriteOptions,
 } from "./options.js";
+import { patched, type MergePatch, type Operations } from "./patch.js";
 import { Updates } from "./updates.js";
 import { Versions } from "./versions.js";
 
@@ -92,22 +94,16 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     try {
       const read = await this.#versions.read(key, options);
       tell(options, read.trace);
-      if (read.siblings.length === 0) return undefined;
       const resolve = options.resolve ?? this.#options.resolve;
-      if (resolve === undefined) return await this.#versions.siblingsOf(read, deadline);
+      const basis = this.#versions.basisOf(read, resolve);
+      this.#versions.remember(basis);
+      if (resolve === undefined) return await this.#versions.siblingsOf(key, read, deadline);
       const given = this.#versions.resolvedOf(key, read, resolve);
       const current = given instanceof Promise ? await deadline.within("codec", given) : given;
-      const { found } = current;
-      if (options.writeBack !== true || found.siblings === 1) return found;
-      const { signal, sloppy } = options;
-      const writing = { signal, sloppy, timeout: deadline.left("codec"), context: found.context };
-      const { context } = await this.#versions.writeBack(
-        key,
-        current,
-        { ...writing, ...keeping(found.expires) },
-        deadline,
-      );
-      return { ...found, context: contextText(context) };
+      if (current === undefined || options.writeBack !== true || read.siblings.length === 1) return current?.found;
+      const writing = { signal: options.signal, sloppy: options.sloppy, ...keeping(current.found.expires) };
+      const { context } = await this.#versions.writeBack(key, basis, current, writing, deadline);
+      return { ...current.found, context: contextText(context) };
     } catch (error) {
       throw errorAt(`${this.name}/${key}`, error, deadline.timeoutMs);
     }
@@ -120,7 +116,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     try {
       const read = await this.#versions.read(key, options);
       tell(options, read.trace);
-      return read.siblings.length === 0 ? undefined : await this.#versions.siblingsOf(read, deadline);
+      this.#versions.remember(this.#versions.basisOf(read));
+      return await this.#versions.siblingsOf(key, read, deadline);
     } catch (error) {
       throw errorAt(`${this.name}/${key}`, error, deadline.timeoutMs);
     }
@@ -221,8 +218,29 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   }
 
   /**
+   * Changes a JSON value in one request, and returns the new one. An owner of the key merges its siblings by the bucket's rules, and applies the patch once,
+   * also if it is sent again. A missing key counts as `{}`. The patch is `{ increment, add, remove }`, or else the fields to set.
+   * A schema checks the new value only when it has been written.
+   * @throws ConflictError if the siblings cannot be merged, ValidationError if the patch does not fit the rules or the value.
+   */
+  async patch(
+    key: string,
+    patch: Operations | MergePatch<T>,
+    options: PatchOptions = NO_OPTIONS,
+  ): Promise<Resolved<T>> {
+    if (options !== NO_OPTIONS) options = taken("patch", options);
+    const deadline = this.#deadline(options);
+    try {
+      checkOptions(options);
+      return await patched(this.#versions, key, patch, options, deadline);
+    } catch (error) {
+      throw errorAt(`${this.name}/${key}`, error, deadline.timeoutMs);
+    }
+  }
+
+  /**
    * Sets how long the value stays from now on, in seconds (0: it never expires), and keeps the value itself. Several versions are merged as by `update`.
-   * Returns undefined if the key has no value.
+   * A delete at the same time wins over it. Returns undefined if the key has no value.
    */
   async touch(
     key: string,

@@ -5,8 +5,10 @@
 import type { Trace } from "@kvorum/core";
 import { contextText } from "../context-text.js";
 import { KvorumError } from "../errors.js";
+import { listed, type Conflicted } from "../merging/conflicted.js";
 import type { Sibling } from "../read-result.js";
 import type { WriteResult } from "../request-options.js";
+import { warn } from "../warnings.js";
 import type { ExplainOptions } from "./options.js";
 
 /** One value: the only version, or several that a resolver merged. */
@@ -18,6 +20,8 @@ export interface Resolved<T> {
   readonly siblings: number;
   /** When the value expires, in milliseconds since the epoch; absent if it does not. Merged from several versions, it expires with the last of them. */
   readonly expires?: number;
+  /** The paths at which `resolvers.fields()` chose a value without knowing who had changed it; absent if there are none. */
+  readonly guessed?: readonly string[];
   /** Only with `explain`. */
   readonly trace?: Trace;
 }
@@ -41,6 +45,20 @@ export interface Written {
 export function foundValue<T>(found: Resolved<T>, expires: number | undefined, trace: Trace | undefined): Resolved<T> {
   if (expires === undefined && trace === undefined) return found;
   return { ...found, ...(expires !== undefined && { expires }), ...(trace !== undefined && { trace }) };
+}
+
+const warnedBuckets = new Set<string>();
+
+/** Adds `guessed`, and warns once for each bucket. */
+export function withGuesses<T>(found: Resolved<T>, { guessed, trouble: { bucket, key } }: Conflicted<T>): Resolved<T> {
+  if (guessed.length === 0) return found;
+  if (warnedBuckets.size < warnedBuckets.add(bucket).size) {
+    warn(
+      "KVORUM_MERGE_GUESSED",
+      `resolvers.fields() has guessed at ${listed(guessed)} of ${bucket}/${key}, because the versions do not say who changed it. A change may be lost: see the result's \`guessed\`, or use resolvers.threeWay(), which never guesses. (This warning comes once for each bucket.)`,
+    );
+  }
+  return { ...found, guessed: guessed.map(({ path }) => path) };
 }
 
 /** All current versions, at least one. There is no `value` field; reading it in plain JavaScript throws an error. */

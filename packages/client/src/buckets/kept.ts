@@ -3,29 +3,29 @@ import { isDeepStrictEqual } from "node:util";
 import type { Codec } from "../codecs/codec.js";
 import type { PutOptions as RawPutOptions } from "../request-options.js";
 import type { RawSibling, Sibling } from "../read-result.js";
-import { lastWriteWins } from "../resolvers/lww.js";
-import { newest, type Resolver } from "../resolvers/resolver.js";
-import { decoded } from "./values.js";
 
-/**
- * The siblings that a resolver's result stems from, and whose type and expiry it keeps: the one whose value it returned,
- * or else all. Equal numbers or strings don't tell which sibling was meant; then all that have the value count.
- */
-export function sourcesOf<T>(value: T, siblings: readonly Sibling<T>[], resolve: Resolver<T>): readonly Sibling<T>[] {
-  if (resolve === lastWriteWins) return [newest(siblings)];
-  const chosen = siblings.filter((sibling) => Object.is(sibling.value, value));
-  return chosen.length > 0 ? chosen : siblings;
+export interface Stored {
+  readonly value: Uint8Array;
+  readonly contentType: string;
 }
 
-/** The version that `value` is, if a resolver chose it. Its bytes may hold what the codec drops, such as unknown fields. */
-export async function chosenOf<T>(
+/**
+ * The places of the siblings that a resolver's result stems from, and whose type and expiry it keeps: the one whose value it returned,
+ * or else all. Equal numbers or strings don't tell which sibling was meant; then all that have the value count.
+ */
+export function sourcesOf<T>(value: T, siblings: readonly Sibling<T>[]): readonly number[] {
+  const all = [...siblings.keys()];
+  const chosen = all.filter((place) => Object.is(siblings[place]?.value, value));
+  return chosen.length > 0 ? chosen : all;
+}
+
+/** Whether `value` is still what these bytes decode to. A resolver that merges into its first argument returns that sibling's value too. */
+export async function isStoredForm<T>(
   codec: Codec<T>,
   { value, context }: { readonly value: T; readonly context: string },
-  [only, other]: readonly RawSibling[],
-): Promise<RawSibling | undefined> {
-  if (only === undefined || other !== undefined) return undefined;
-  // A resolver that merges into its first argument returns that sibling's value too.
-  return isDeepStrictEqual(await decoded(codec, only, context), value) ? only : undefined;
+  { value: bytes, contentType }: Stored,
+): Promise<boolean> {
+  return isDeepStrictEqual(await codec.decode(bytes.slice(), { contentType, context }), value);
 }
 
 /** The write options that keep `expires`. A value that never expires must not get the `ttl` of its bucket. */

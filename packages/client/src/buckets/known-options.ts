@@ -17,6 +17,7 @@ const names = {
   delete: WRITE,
   update: `${READ} resolve w ttl expireIn`,
   touch: `${READ} resolve w`,
+  patch: `${CALL} explain r w sloppy idempotencyKey ttl expires expireIn mergePatch`,
   keys: `${CALL} prefix pageSize limit`,
   conflicts: `${CALL} limit`,
   bucket: `${DEFAULTS} codec r w sloppy ttl`,

@@ -36,6 +36,7 @@ const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["sloppy", isFlag],
   ["ifAbsent", isFlag],
   ["writeBack", isFlag],
+  ["mergePatch", isFlag],
   ["resolve", isFunction],
   ["prefix", isText],
   ["name", (value) => writerProblem(value as string)],

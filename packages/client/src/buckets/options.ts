@@ -88,6 +88,12 @@ export interface UpdateOptions<T> extends ReadOptions {
   readonly resolve?: Resolver<T> | undefined;
 }
 
+/** Options of `patch`. Without `ttl` and `expires`, here or at the bucket object, the value keeps its expiry. */
+export interface PatchOptions extends Omit<PutOptions, "context" | "ifAbsent">, Pick<ReadOptions, "r"> {
+  /** `true`: it is a JSON Merge Patch, also if it has a field called `increment`, `add` or `remove`. Set it for patches that your users make. */
+  readonly mergePatch?: boolean | undefined;
+}
+
 export interface ListOptions extends CallOptions {
   /** The list ends after this many entries. Lists have no particular order. */
   readonly limit?: number | undefined;
@@ -116,7 +122,7 @@ export interface BucketDefaults {
    */
   readonly hedge?: number | undefined;
   /**
-   * Seconds until a value expires that this object puts, or that its `update` creates; 0: never. Default: the bucket's configuration in the cluster, which
+   * Seconds until a value expires that this object puts or patches, or that its `update` creates; 0: never. Default: the bucket's configuration in the cluster, which
    * `configure` sets for all programs.
    */
   readonly ttl?: number | undefined;

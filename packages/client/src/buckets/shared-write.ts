@@ -1,11 +1,14 @@
 /** One write for several updates of a key, each of which was made from the value of the one before. */
+import type { Basis } from "../merging/recent-reads.js";
 import type { WriteResult } from "../request-options.js";
 
 /** The value that an update wants to write. */
 export interface Draft {
   readonly bytes: Uint8Array;
   readonly contentType: string;
-  /** The context of the read that it stems from; null if the key was never written. */
+  /** The read that it stems from. */
+  readonly basis: Basis;
+  /** The context of that read; null if the key was never written. */
   readonly context: string | null;
   /** Neither field: the value gets the bucket's TTL. */
   readonly expiry: { readonly ttl?: number | undefined; readonly expires?: number | undefined };

@@ -1,7 +1,7 @@
 /** The calls that read a key and write it again. Those of one key take turns (turns.ts). */
 import { contextText } from "../context-text.js";
 import { ValidationError } from "../errors.js";
-import type { ReadResult } from "../read-result.js";
+import type { Basis } from "../merging/recent-reads.js";
 import { Undecided } from "../resolvers/resolver.js";
 import type { Deadline } from "../waits/deadline.js";
 import { writingOf } from "./asked.js";
@@ -17,6 +17,7 @@ import type { Current, Versions } from "./versions.js";
 interface Base<T> extends Omit<Draft, "bytes"> {
   readonly value: T | undefined;
   readonly siblings: number;
+  readonly guessed?: readonly string[] | undefined;
 }
 
 /**
@@ -66,7 +67,7 @@ export class Updates<T> {
     // Throws if the change has used up the time.
     deadline.left("change");
     const { w, sloppy, ttl, explain } = options;
-    const { context, contentType } = base;
+    const { basis, context, contentType, guessed } = base;
     const given = encoded(this.#versions.codec, value, context);
     const bytes = given instanceof Promise ? await deadline.within("codec", given) : given;
     const expiry = ttl === undefined ? base.expiry : { ttl };
@@ -74,34 +75,40 @@ export class Updates<T> {
       const each = { timeout, signal, w, sloppy, explain, ttl: draft.expiry.ttl, expires: draft.expiry.expires };
       const text = replaced instanceof Uint8Array ? contextText(replaced) : replaced;
       const writing = writingOf({ context: text, ...each }, this.#versions.options, draft.contentType);
-      return this.#versions.transport.put(this.#versions.name, key, draft.bytes, writing);
+      // A change record tells what differs from a read, so it does not fit the context of an earlier update's write.
+      return this.#versions.send(key, draft.bytes, writing, typeof replaced === "string" ? draft.basis : undefined);
     };
-    const { written, isLast } = await turn.write({ bytes, contentType, context, expiry }, deadline, send);
+    const { written, isLast } = await turn.write({ bytes, contentType, basis, context, expiry }, deadline, send);
     tell(options, written.trace);
     // The write's context would let a later put of this caller replace updates that it has not seen.
     const seen = isLast || context === null ? contextText(written.context) : context;
+    if (!isLast) this.#versions.remember(basis);
     const expires = ttl === undefined ? base.expiry.expires : undefined;
-    return foundValue({ value, context: seen, siblings: base.siblings }, expires, written.trace);
+    const found = foundValue({ value, context: seen, siblings: base.siblings }, expires, written.trace);
+    return guessed === undefined ? found : { ...found, guessed };
   }
 
   async #readBase(key: string, options: UpdateOptions<T>, deadline: Deadline): Promise<Base<T>> {
-    const { read, current } = await this.#readNow(key, options, deadline);
+    const { basis, current } = await this.#readNow(key, options, deadline);
+    const { read } = basis;
     return {
       value: current?.found.value,
       siblings: Math.max(1, read.siblings.length),
       contentType: contentTypeOf(this.#versions.codec, current?.sources ?? []),
+      guessed: current?.found.guessed,
+      basis,
       context: read.contextText || null,
       expiry: current === undefined ? {} : keeping(current.found.expires),
     };
   }
 
   /** Decodes the draft, so that a `change` that modifies its argument and then throws spoils no other update. */
-  async #baseOf({ bytes, contentType, context, expiry }: Draft, deadline: Deadline): Promise<Base<T>> {
+  async #baseOf({ bytes, contentType, basis, context, expiry }: Draft, deadline: Deadline): Promise<Base<T>> {
     const copy = new Uint8Array(bytes);
     const version = { value: copy, received: copy, contentType, dot: "of the update before" };
     const given = decoded(this.#versions.codec, version, context ?? "");
     const value = given instanceof Promise ? await deadline.within("codec", given) : given;
-    return { value, siblings: 1, contentType: contentTypeOf(this.#versions.codec, [version]), context, expiry };
+    return { value, siblings: 1, contentType: contentTypeOf(this.#versions.codec, [version]), basis, context, expiry };
   }
 
   /** A traced update shows its own requests, so it shares none. */
@@ -117,12 +124,13 @@ export class Updates<T> {
     options: UpdateOptions<T>,
     deadline: Deadline,
   ): Promise<Written | undefined> {
-    const { read, current } = await this.#readNow(key, options, deadline);
+    const { basis, current } = await this.#readNow(key, options, deadline);
     if (current === undefined) return undefined;
     const { w, sloppy, signal, explain } = options;
-    const context = read.contextText;
-    const writing = { timeout: deadline.left("codec"), signal, w, sloppy, context, explain, ttl };
-    return writtenOf(options, await this.#versions.writeBack(key, current, writing, deadline));
+    const writing = { signal, w, sloppy, explain, ttl };
+    const written = writtenOf(options, await this.#versions.writeBack(key, basis, current, writing, deadline));
+    // None is left if a delete came between the read and the write.
+    return written.siblings === 0 ? undefined : written;
   }
 
   /** The read of an update. `current` is undefined if the key has no value. */
@@ -130,15 +138,14 @@ export class Updates<T> {
     key: string,
     options: UpdateOptions<T>,
     deadline: Deadline,
-  ): Promise<{ readonly read: ReadResult; readonly current: Current<T> | undefined }> {
+  ): Promise<{ readonly basis: Basis; readonly current: Current<T> | undefined }> {
     const read = await this.#versions.read(key, { ...options, explain: false, timeout: deadline.left("turn") });
-    if (read.siblings.length === 0) return { read, current: undefined };
-    const given = this.#versions.resolvedOf(
-      key,
-      read,
-      options.resolve ?? this.#versions.options.resolve ?? unresolvable,
-    );
-    return { read, current: given instanceof Promise ? await deadline.within("codec", given) : given };
+    const resolve = options.resolve ?? this.#versions.options.resolve ?? unresolvable;
+    const basis = this.#versions.basisOf(read, resolve);
+    // A ConflictError would give the program this context.
+    if (read.siblings.length > 1) this.#versions.remember(basis);
+    const given = this.#versions.resolvedOf(key, read, resolve);
+    return { basis, current: given instanceof Promise ? await deadline.within("codec", given) : given };
   }
 }
 

@@ -4,7 +4,8 @@
  */
 import type { Codec } from "../codecs/codec.js";
 import { encodeWith, readWith } from "../codecs/rounded.js";
-import { ConflictError, KvorumError, ResolverError, ValidationError, type KeyTrouble } from "../errors.js";
+import { ConflictError, KvorumError, reasonOf, ResolverError, ValidationError } from "../errors.js";
+import { historyOf, type Conflicted } from "../merging/conflicted.js";
 import { Undecided, type Resolver } from "../resolvers/resolver.js";
 import type { RawSibling, Sibling } from "../read-result.js";
 import { after } from "../waits/after.js";
@@ -64,13 +65,14 @@ function siblingOf<T>({ dot, timestamp, expires, contentType, clock, origin }: R
  * Merges several siblings into one value with `resolve`.
  * @throws ConflictError if the resolver leaves the choice to a person, ResolverError if it fails. Both carry the siblings.
  */
-export function resolved<T>(resolve: Resolver<T>, trouble: KeyTrouble<T>): T {
+export function resolved<T>(resolve: Resolver<T>, read: Conflicted<T>): T {
+  const { trouble } = read;
   const { siblings } = trouble;
   let value: T;
   try {
-    value = resolve(siblings);
+    value = resolve(siblings, historyOf(siblings));
   } catch (error) {
-    if (error instanceof Undecided) throw new ConflictError(error.message, trouble);
+    if (error instanceof Undecided) throw new ConflictError(error.message, trouble, read.unmerged);
     if (error instanceof KvorumError) throw error;
     const what = `the resolver failed on ${siblings.length} siblings, which stand as they did`;
     throw new ResolverError(`${what}: ${reasonOf(error)}`, trouble, { cause: error });
@@ -83,8 +85,4 @@ export function resolved<T>(resolve: Resolver<T>, trouble: KeyTrouble<T>): T {
 
 export function isThenable<T>(value: T | PromiseLike<T>): value is PromiseLike<T> {
   return typeof value === "object" && value !== null && "then" in value && typeof value.then === "function";
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,16 +1,20 @@
 /** The steps of which a bucket's calls consist: versions become a value through codec and resolver, and a value becomes a version. */
+import { isJsonOrText, touchOf, valueStamp } from "@kvorum/core";
 import { lastExpiry } from "@kvorum/core/checks";
 import type { Codec } from "../codecs/codec.js";
+import { Conflicted } from "../merging/conflicted.js";
+import { recentRead, recordOf, rememberRead, type Basis } from "../merging/recent-reads.js";
+import { NO_RULES, resolverRules } from "../merging/rules.js";
 import type { RawSibling, ReadResult } from "../read-result.js";
 import type { GetOptions as RawGetOptions, PutOptions as RawPutOptions, WriteResult } from "../request-options.js";
-import { lastWriteWins, type LwwAdvice } from "../resolvers/lww.js";
+import { lastWriteWins, placeOfNewest, type LwwAdvice } from "../resolvers/lww.js";
 import type { Resolver } from "../resolvers/resolver.js";
 import type { Transport } from "../transports/transport.js";
 import { after } from "../waits/after.js";
 import type { Deadline } from "../waits/deadline.js";
 import { NO_OPTIONS, readingOf, writingOf } from "./asked.js";
-import { foundSiblings, foundValue, type Resolved, type Siblings } from "./found.js";
-import { chosenOf, contentTypeOf, sourcesOf } from "./kept.js";
+import { foundSiblings, foundValue, withGuesses, type Resolved, type Siblings } from "./found.js";
+import { contentTypeOf, isStoredForm, sourcesOf, type Stored } from "./kept.js";
 import type { BucketOptions, PutOptions, ReadOptions } from "./options.js";
 import { decoded, decodedSiblings, encoded, resolved } from "./values.js";
 
@@ -19,12 +23,16 @@ export interface Current<T> {
   readonly found: Resolved<T>;
   /** The versions that the value stems from. */
   readonly sources: readonly RawSibling[];
+  /** The bytes from which the value was probably decoded: those of one version, or of the merge. */
+  readonly stored: Stored | undefined;
 }
 
 export class Versions<T> {
   readonly codec: Codec<T>;
   /** Used by all reads without options of their own. */
   readonly #readingDefault: RawGetOptions;
+  /** Only JSON and text have change records. Other values must not pay for them. */
+  readonly #isRecorded: boolean;
 
   constructor(
     readonly name: string,
@@ -34,6 +42,7 @@ export class Versions<T> {
   ) {
     this.codec = options.codec;
     this.#readingDefault = readingOf(NO_OPTIONS, options);
+    this.#isRecorded = isJsonOrText(this.codec.contentType);
   }
 
   read(key: string, each: ReadOptions): Promise<ReadResult> {
@@ -44,67 +53,118 @@ export class Versions<T> {
     );
   }
 
-  /** Not `async`, because that would create one more promise for each write. */
-  write(
-    key: string,
-    value: T,
-    options: PutOptions,
-    deadline: Deadline,
-    contentType = this.codec.contentType,
-  ): Promise<WriteResult> {
-    const given = encoded(this.codec, value, options.context);
-    const writing = writingOf(options, this.options, contentType);
-    if (!(given instanceof Promise)) return this.transport.put(this.name, key, given, writing);
-    return deadline.within("codec", given).then((bytes) => {
-      return this.transport.put(this.name, key, bytes, { ...writing, timeoutMs: deadline.left("codec") });
-    });
+  basisOf(read: ReadResult, resolve: object | undefined = this.options.resolve): Basis {
+    return { read, rules: resolve && resolverRules.get(resolve) };
   }
 
-  /** Synchronous if the codec decodes synchronously, as nearly all do. */
-  resolvedOf(key: string, read: ReadResult, resolve: Resolver<T>): Current<T> | Promise<Current<T>> {
-    const [first] = read.siblings;
-    const context = read.contextText;
-    if (resolve === lastWriteWins) this.lwwAdvice.check(this.name);
-    if (first !== undefined && read.siblings.length === 1) {
-      return after(decoded(this.codec, first, context), (value) => ({
-        found: foundValue({ value, context, siblings: 1 }, first.expires, read.trace),
-        sources: read.siblings,
-      }));
+  /** For a read whose context the program gets, and may write with. */
+  remember(basis: Basis): void {
+    if (this.#isRecorded) rememberRead(basis);
+  }
+
+  /** Undefined if the key has no value. Synchronous if the codec decodes synchronously, as nearly all do. */
+  resolvedOf(key: string, read: ReadResult, resolve: Resolver<T>): Current<T> | Promise<Current<T>> | undefined {
+    const { siblings } = read;
+    if (siblings.length === 0) return undefined;
+    if (resolve === lastWriteWins) {
+      this.lwwAdvice.check(this.name);
+      const newest = siblings[placeOfNewest(read.versions)] as RawSibling;
+      // A value that lost to a newer one stays lost when that one expires.
+      return (read.expiredStamp ?? 0) > valueStamp(newest.stored) ? undefined : this.#chosen(read, newest);
     }
-    return after(decodedSiblings(this.codec, read.siblings, context), (siblings) => {
-      const value = resolved(resolve, { bucket: this.name, key, siblings, context });
-      const dots = new Set(sourcesOf(value, siblings, resolve).map(({ dot }) => dot));
-      const sources = read.siblings.filter(({ dot }) => dots.has(dot));
-      return {
-        found: foundValue({ value, context, siblings: siblings.length }, lastExpiry(sources), read.trace),
-        sources,
-      };
+    return siblings.length === 1 ? this.#chosen(read, siblings[0] as RawSibling) : this.#merged(key, read, resolve);
+  }
+
+  async siblingsOf(key: string, read: ReadResult, deadline: Deadline): Promise<Siblings<T> | undefined> {
+    if (read.siblings.length === 0) return undefined;
+    const given = this.#conflicted(key, read);
+    const { siblings, context } = (given instanceof Promise ? await deadline.within("codec", given) : given).trouble;
+    return foundSiblings(siblings, context, read.trace);
+  }
+
+  /** Not `async`, because that would create one more promise for each write. */
+  write(key: string, value: T, options: PutOptions, deadline: Deadline): Promise<WriteResult> {
+    const given = encoded(this.codec, value, options.context);
+    const basis = this.#isRecorded ? recentRead(options.context) : undefined;
+    const writing = this.writing(options);
+    if (!(given instanceof Promise)) return this.send(key, given, writing, basis);
+    return deadline.within("codec", given).then((bytes) => {
+      return this.send(key, bytes, { ...writing, timeoutMs: deadline.left("codec") }, basis);
     });
   }
 
-  async siblingsOf(read: ReadResult, deadline: Deadline): Promise<Siblings<T>> {
-    const given = decodedSiblings(this.codec, read.siblings, read.contextText);
-    const siblings = given instanceof Promise ? await deadline.within("codec", given) : given;
-    return foundSiblings(siblings, read.contextText, read.trace);
-  }
-
-  /** Writes the value of a read again. The only version, or one that the resolver chose, keeps its bytes. */
+  /**
+   * Writes the value of a read again, marked as a touch, which loses to a delete that it has not seen. It keeps the stored bytes, which may hold what the
+   * codec drops, unless the resolver has made another value.
+   */
   async writeBack(
     key: string,
-    { found, sources }: Current<T>,
+    basis: Basis,
+    current: Current<T>,
     options: PutOptions,
     deadline: Deadline,
   ): Promise<WriteResult> {
-    const kept =
-      found.siblings === 1 ? sources[0] : await deadline.within("codec", chosenOf(this.codec, found, sources));
-    if (kept === undefined) return this.write(key, found.value, options, deadline, contentTypeOf(this.codec, sources));
-    return this.transport.put(this.name, key, kept.value, {
-      ...this.writing(options),
-      contentType: kept.contentType,
-    });
+    const { found, sources, stored } = current;
+    const { context } = found;
+    const isKept =
+      stored !== undefined &&
+      (found.siblings === 1 || (await deadline.within("codec", isStoredForm(this.codec, found, stored))));
+    const bytes = isKept
+      ? stored.value
+      : await deadline.within("codec", Promise.resolve(encoded(this.codec, found.value, context)));
+    const contentType = isKept ? stored.contentType : contentTypeOf(this.codec, sources);
+    const writing = writingOf({ ...options, context, timeout: deadline.left("codec") }, this.options, contentType);
+    return this.send(key, bytes, { ...writing, touch: touchOf(basis.read.versions) }, basis);
+  }
+
+  /** `basis`: the read whose context `writing` has. Without one, the coordinator makes the change record if it can. */
+  send(key: string, value: Uint8Array, writing: RawPutOptions, basis: Basis | undefined): Promise<WriteResult> {
+    const { contentType = "" } = writing;
+    const changes =
+      basis !== undefined && isJsonOrText(contentType) ? recordOf(basis, { value, contentType }) : undefined;
+    return this.transport.put(this.name, key, value, changes === undefined ? writing : { ...writing, changes });
   }
 
   writing(each: PutOptions): RawPutOptions {
     return writingOf(each, this.options, this.codec.contentType);
+  }
+
+  #chosen(read: ReadResult, chosen: RawSibling): Current<T> | Promise<Current<T>> {
+    const context = read.contextText;
+    return after(decoded(this.codec, chosen, context), (value) => ({
+      found: foundValue({ value, context, siblings: read.siblings.length }, chosen.expires, read.trace),
+      sources: [chosen],
+      stored: chosen.stored,
+    }));
+  }
+
+  #merged(key: string, read: ReadResult, resolve: Resolver<T>): Current<T> | Promise<Current<T>> {
+    return after(this.#conflicted(key, read), (conflicted) =>
+      after(
+        conflicted.run(() => resolved(resolve, conflicted)),
+        (value) => {
+          const { siblings, context } = conflicted.trouble;
+          const sources = sourcesOf(value, siblings).map((place) => read.siblings[place] as RawSibling);
+          const found = foundValue({ value, context, siblings: siblings.length }, lastExpiry(sources), read.trace);
+          const stored = sources.length === 1 ? sources[0]?.stored : conflicted.merged;
+          return { found: withGuesses(found, conflicted), sources, stored };
+        },
+      ),
+    );
+  }
+
+  #conflicted(key: string, read: ReadResult): Conflicted<T> | Promise<Conflicted<T>> {
+    const context = read.contextText;
+    const given = decodedSiblings(this.codec, read.siblings, context);
+    const { merge = NO_RULES } = read.merging;
+    return after(given, (siblings) => {
+      return new Conflicted(
+        { bucket: this.name, key, siblings, context },
+        read.versions,
+        merge,
+        this.codec,
+        given instanceof Promise,
+      );
+    });
   }
 }

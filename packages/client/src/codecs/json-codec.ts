@@ -13,6 +13,20 @@ const MARK = randomUUID();
 export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown> {
   const format = jsonFormat(takesToJson, bigint);
   const isBig = (token: string): boolean => bigint && isInteger(token) && !Number.isSafeInteger(Number(token));
+  const parse = (text: string, context?: string): unknown => {
+    const value: unknown = JSON.parse(text);
+    if (!mayRound(text)) return value;
+    const tokens = numbersOf(text);
+    const numbers = tokens.filter((token) => !isBig(token));
+    if (!numbers.every(isExact)) remember(numbers, context);
+    if (numbers.length === tokens.length) return value;
+    const marked = text.replace(STRING_OR_NUMBER, (token) =>
+      !token.startsWith('"') && isBig(token) ? `"${MARK}${token}"` : token,
+    );
+    return JSON.parse(marked, (_name, part: unknown) =>
+      typeof part === "string" && part.startsWith(MARK) ? BigInt(part.slice(MARK.length)) : part,
+    ) as unknown;
+  };
   return {
     contentType: "application/json",
     readsInPlace: true,
@@ -24,21 +38,8 @@ export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown>
       if (read !== undefined) text = text.replace(STRING_OR_NUMBER, (token) => digitsFor(Number(token), read) ?? token);
       return utf8(bigint ? text.replace(new RegExp(`"${MARK}(-?\\d+)"`, "g"), "$1") : text);
     },
-    decode(bytes, form) {
-      const text = strictText.decode(bytes);
-      const value: unknown = JSON.parse(text);
-      if (!mayRound(text)) return value;
-      const tokens = numbersOf(text);
-      const numbers = tokens.filter((token) => !isBig(token));
-      if (!numbers.every(isExact)) remember(numbers, form?.context);
-      if (numbers.length === tokens.length) return value;
-      const marked = text.replace(STRING_OR_NUMBER, (token) =>
-        !token.startsWith('"') && isBig(token) ? `"${MARK}${token}"` : token,
-      );
-      return JSON.parse(marked, (_name, part: unknown) =>
-        typeof part === "string" && part.startsWith(MARK) ? BigInt(part.slice(MARK.length)) : part,
-      ) as unknown;
-    },
+    decode: (bytes, form) => parse(strictText.decode(bytes), form?.context),
+    parse,
   };
 }
 

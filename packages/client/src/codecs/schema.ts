@@ -53,6 +53,8 @@ export function withSchema<T>(
     contentType: inner.contentType,
     readsInPlace: inner.readsInPlace,
     writes: inner.writes,
+    parse: inner.parse,
+    check: (value) => after(check(value), valueOf),
     encode: (value, read?: ReadNumbers) => after(check(value), (result) => encodeWith(inner, valueOf(result), read)),
     decode: (bytes: Uint8Array, form: StoredForm) => after(inner.decode(bytes, form), checkStored),
   };

@@ -10,11 +10,7 @@ import { limits } from "@kvorum/core/checks";
  * @throws RangeError if the value is nested too deeply
  */
 export function canonical(value: unknown, depth = 0): string {
-  if (depth >= limits.jsonDepthMax && typeof value === "object" && value !== null) {
-    throw new RangeError(
-      `a value is nested more than ${limits.jsonDepthMax} levels deep, which is the limit for a merge`,
-    );
-  }
+  checkDepth(value, depth);
   const inner = (part: unknown): string => canonical(part, depth + 1);
   if (Array.isArray(value)) return `[${value.map(inner).join()}]`;
   if (value instanceof Date) return `date:${value.getTime()}`;
@@ -32,6 +28,13 @@ export function canonical(value: unknown, depth = 0): string {
   // JSON writes -0 as 0, and NaN as null.
   if (typeof value === "number") return Object.is(value, -0) ? "0" : String(value);
   return JSON.stringify(value) ?? "undefined";
+}
+
+export function checkDepth(value: unknown, depth: number): void {
+  if (depth < limits.jsonDepthMax || typeof value !== "object" || value === null) return;
+  throw new RangeError(
+    `a value is nested more than ${limits.jsonDepthMax} levels deep, which is the limit for a merge`,
+  );
 }
 
 export function same(a: unknown, b: unknown): boolean {

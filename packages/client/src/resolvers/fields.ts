@@ -1,8 +1,8 @@
-/**
- * Merges JSON objects field by field. The common ancestor is not known, so a field in which the siblings differ counts
- * as changed by both.
- */
+/** Merges JSON objects as `threeWay` does, but answers what that leaves open: by a function for the field, or with the newest value. */
+import { isJsonObject, type Held, type Merge, type OpenPath } from "@kvorum/core";
 import { warnOfUnknown } from "../buckets/known-options.js";
+import { mergeSiblings } from "../merging/merge-siblings.js";
+import type { Sibling } from "../sibling.js";
 import { same } from "./canonical.js";
 import { byAge, Undecided, type Resolver } from "./resolver.js";
 
@@ -13,49 +13,88 @@ export type FieldRules<T> = {
 
 export interface FieldsOptions<T> {
   /**
-   * Rules for single fields, used instead of `otherwise`. If all rules are commutative, associative and idempotent
-   * (`Math.max`, a union), so is the whole merge.
+   * Rules for fields that several siblings changed, or may have changed, used instead of `otherwise`. If all rules are
+   * commutative, associative and idempotent (`Math.max`, a union), so is the whole merge.
    */
   readonly rules?: FieldRules<T>;
   /**
-   * For a field without a rule that has different values. `newest` (default): take the value of the newest sibling that
-   * has the field; the others are lost. `refuse`: throw a ConflictError that names the fields, so that a person
-   * decides.
+   * For such a field without a rule. `newest` (default): take the newest value; the others are lost. `refuse`: throw a
+   * ConflictError that names the fields, so that a person decides.
    */
   readonly otherwise?: "newest" | "refuse";
 }
 
-/**
- * A field that only some siblings have is kept, so a field that one writer removed and another kept comes back. A field
- * with equal values is kept. A field with different values is merged by its rule or by `otherwise`.
- */
+type Rule = (a: unknown, b: unknown) => unknown;
+
 export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Resolver<T> {
   warnOfUnknown("fields()", options, ["rules", "otherwise"]);
   const { rules, otherwise = "newest" } = options;
-  const ruled = new Map(Object.entries(rules ?? {}) as [string, (a: unknown, b: unknown) => unknown][]);
+  const ruled = new Map(Object.entries(rules ?? {}).filter(([, rule]) => rule !== undefined) as [string, Rule][]);
   return (siblings) => {
-    const merged = new Map<string, unknown>();
-    const refused = new Set<string>();
-    for (const { value } of siblings.toSorted(byAge)) {
-      for (const [field, theirs] of fieldsOf(value)) {
-        const mine = merged.get(field);
-        const differ = mine !== undefined && !same(mine, theirs);
-        const rule = differ ? ruled.get(field) : undefined;
-        if (differ && rule === undefined && otherwise === "refuse") refused.add(field);
-        merged.set(field, rule === undefined ? theirs : rule(mine, theirs));
-      }
+    const names = siblings.flatMap(({ value }) => [...fieldsOf(value).keys()]);
+    const fits = ({ draft }: Merge): boolean =>
+      isJsonObject(draft) && (names.length === 0 || names.some((name) => Object.hasOwn(draft, name)));
+    const answered = new Map<string, OpenPath>();
+    const decide = (open: OpenPath): Held | undefined => {
+      if (otherwise === "refuse" && !ruled.has(fieldOf(open)) && !isOnlyMissing(open)) return undefined;
+      answered.set(open.path, open);
+      return newestAt(open);
+    };
+    const merge = mergeSiblings(siblings, { decide, fits });
+    if (merge.open.length > 0) {
+      if (merge.read !== undefined) merge.read.unmerged = merge.unmerged();
+      throw new Undecided(`the siblings differ in ${quoted(new Set(merge.open.map(fieldOf)))}`);
     }
-    if (refused.size > 0) throw new Undecided(`the siblings differ in ${quoted(refused)}`);
+    const opens = [...answered.values()];
+    if (merge.read !== undefined) merge.read.guessed = opens.filter(({ kind }) => kind === "unknown");
+    const merged = fieldsOf(merge.value());
+    for (const [field, rule] of ruled) {
+      const within = opens.filter((open) => fieldOf(open) === field);
+      const values = rivalsOf(siblings, within).flatMap(({ value }) => {
+        const fields = fieldsOf(value);
+        return fields.has(field) ? [fields.get(field)] : [];
+      });
+      // The merge took the field from one sibling, so no other has changed it.
+      const isTaken = !merged.has(field) || values.some((value) => same(value, merged.get(field)));
+      if (values.length === 0 || (within.length === 0 && isTaken)) continue;
+      merged.set(
+        field,
+        values.reduce((mine, theirs) => (same(mine, theirs) ? theirs : rule(mine, theirs))),
+      );
+    }
     // Sorted, so that all clients produce the same bytes. `fromEntries` defines fields instead of assigning them, so
     // that `__proto__` stays a normal field.
     return Object.fromEntries([...merged].toSorted(([a], [b]) => (a < b ? -1 : 1))) as T;
   };
 }
 
-function fieldsOf(value: unknown): readonly (readonly [string, unknown])[] {
+function fieldOf({ steps: [field] }: OpenPath): string {
+  return typeof field === "string" ? field : "";
+}
+
+/** Some siblings lack the field, the others agree, and it is not known whether it was added or removed. */
+function isOnlyMissing({ kind, steps, candidates }: OpenPath): boolean {
+  return kind === "unknown" && steps.length === 1 && candidates.filter(({ value }) => value !== undefined).length === 1;
+}
+
+/** A value goes before a removal. But a field whose changes are not known is taken whole from the newest sibling. */
+function newestAt({ kind, steps, candidates }: OpenPath): Held | undefined {
+  return candidates.findLast(({ value }) => value !== undefined || (kind === "unknown" && steps.length > 1));
+}
+
+/** The siblings that may have changed a field with these open paths, the oldest first. */
+function rivalsOf<T>(siblings: readonly Sibling<T>[], [open]: readonly OpenPath[]): Sibling<T>[] {
+  const places =
+    open?.steps.length === 1 && open.order === undefined
+      ? open.candidates.flatMap(({ versions }) => versions)
+      : undefined;
+  return siblings.filter((_, place) => places?.includes(place) !== false).sort(byAge);
+}
+
+function fieldsOf(value: unknown): Map<string, unknown> {
   const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
   if (!isObject) throw new TypeError("fields() merges JSON objects, and this sibling is something else");
-  return Object.entries(value).filter(([, field]) => field !== undefined);
+  return new Map(Object.entries(value).filter(([, field]) => field !== undefined));
 }
 
 function quoted(fields: ReadonlySet<string>): string {

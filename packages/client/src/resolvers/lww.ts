@@ -1,12 +1,22 @@
 /**
  * The resolver that keeps the newest value, and the warning to a program that uses it where the cluster keeps siblings.
  */
+import { compareAge, type Sibling as StoredSibling } from "@kvorum/core";
+import { Conflicted } from "../merging/conflicted.js";
 import type { Transport } from "../transports/transport.js";
 import { warn } from "../warnings.js";
 import { newest, type AnyResolver } from "./resolver.js";
 
 /** One function for all buckets, so that it can be recognised. */
-export const lastWriteWins: AnyResolver = (siblings) => newest(siblings).value;
+export const lastWriteWins: AnyResolver = (siblings) => {
+  const versions = Conflicted.of(siblings)?.versionsOf(siblings).versions;
+  return ((versions && siblings[placeOfNewest(versions)]) ?? newest(siblings)).value;
+};
+
+/** In the cluster's order, in which a touch is as old as the value that it repeats. */
+export function placeOfNewest(versions: readonly StoredSibling[]): number {
+  return versions.indexOf(versions.reduce((best, version) => (compareAge(best, version) < 0 ? version : best)));
+}
 
 /**
  * Checks once for each bucket that is read with {@link lastWriteWins} whether the cluster keeps siblings there. If so,

@@ -10,10 +10,22 @@ import type { Sibling } from "../read-result.js";
  * `@kvorum/client/testing` tests this. It must not modify the siblings. If it throws, nothing is written, and the
  * caller gets a {@link ResolverError} with the siblings; for {@link Undecided} it is a {@link ConflictError}.
  */
-export type Resolver<T> = (siblings: readonly Sibling<T>[]) => T;
+export type Resolver<T> = (siblings: readonly Sibling<T>[], ...history: History<T>[]) => T;
+
+/**
+ * The second argument of a resolver: `(siblings, { ancestor }) => …`. The client always passes it. {@link Resolver} has it as a rest parameter, so
+ * that a test may call a resolver with siblings alone.
+ */
+export interface History<T> {
+  /**
+   * The value from which all siblings were made. Undefined if it is not known, if there was none, or if pairs of three or more siblings have
+   * different ones. Only JSON and text have one.
+   */
+  readonly ancestor: { readonly value: T } | undefined;
+}
 
 /** A resolver that works for values of any type, so that it can be the default for all buckets of a client. */
-export type AnyResolver = <T>(siblings: readonly Sibling<T>[]) => T;
+export type AnyResolver = <T>(siblings: readonly Sibling<T>[], ...history: History<NoInfer<T>>[]) => T;
 
 /** Thrown by a resolver to leave the conflict to a person. */
 export class Undecided extends Error {

@@ -1,15 +1,29 @@
-/** The resolvers of this client: merge, last write wins, custom and manual, and ready-made merges for common types. */
+/** The resolvers of this client: three-way, merge, last write wins, custom and manual, and ready-made merges for common types. */
+import { historyOf } from "../merging/conflicted.js";
+import { resolverRules } from "../merging/rules.js";
 import { canonical, compareText } from "./canonical.js";
 import { counter, type Counter } from "./counter.js";
 import { fieldsResolver, type FieldsOptions } from "./fields.js";
 import { lastWriteWins } from "./lww.js";
 import { Undecided, type AnyResolver, type Resolver } from "./resolver.js";
+import { threeWayResolver, type ThreeWayOptions } from "./three-way.js";
 import { union } from "./union.js";
 
 /** Types that `<` compares in the same way on all machines. */
 export type Ordered = number | bigint | string | Date;
 
 export const resolvers = {
+  /**
+   * Merges like git: each change that only one side made stays, in JSON by path and in text by lines. Where several sides changed a path, the rule of the path
+   * decides. Without one, the read rejects with a {@link ConflictError} that has the open `paths` and the rest as `merged`.
+   *
+   * Only values stored as JSON or text say what they changed. With `msgpack()` and other formats, rules do not apply, and each difference is open, unless the
+   * writers created the key separately.
+   */
+  threeWay(options: ThreeWayOptions = {}): AnyResolver {
+    return threeWayResolver(options);
+  },
+
   /**
    * Combines two values at a time until one is left. If `merge` is commutative, associative and idempotent, all clients
    * get the same result, in any order of the siblings; `checkResolver` tests this.
@@ -31,14 +45,15 @@ export const resolvers = {
     return (siblings) => siblings.map(({ value }) => value).reduce((a, b) => (isHigher(select, b, a) ? b : a));
   },
 
-  /** For {@link Counter} values: keeps all increments. */
+  /** For {@link Counter} values: keeps all increments. It grows with each process that counts; the rule `sum` does not. */
   counter(): Resolver<Counter> {
     return (siblings) => siblings.map(({ value }) => value).reduce((a, b) => counter.merge(a, b));
   },
 
   /**
-   * Merges JSON objects field by field. Fields that only some siblings have, and fields with equal values, are kept.
-   * For a field with different values see {@link FieldsOptions}.
+   * Merges JSON objects as {@link threeWay} does, but decides conflicts itself: see {@link FieldsOptions}. Where it is not
+   * known who changed a field, it keeps one that only some siblings have, treats different values as a conflict, warns, and
+   * lists the paths in the result's `guessed`.
    */
   fields<T extends object>(options: FieldsOptions<T> = {}): Resolver<T> {
     return fieldsResolver(options);
@@ -54,11 +69,13 @@ export const resolvers = {
   },
 
   /**
-   * Your own function, which gets each sibling's value, dot, clock, timestamp and origin. Passing the function itself
-   * does the same.
+   * Your own function, which gets each sibling's value, dot, clock, timestamp and origin, and as its second argument the
+   * `{ ancestor }`. Passing the function itself does the same.
    */
   custom<T>(resolve: Resolver<T>): Resolver<T> {
-    return (siblings) => resolve(siblings);
+    const custom: Resolver<T> = (siblings, history = historyOf(siblings)) => resolve(siblings, history);
+    resolverRules.set(custom, resolverRules.get(resolve));
+    return custom;
   },
 
   /**

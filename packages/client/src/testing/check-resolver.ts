@@ -3,9 +3,10 @@
  * same value. If not, it reports a counter-example.
  */
 import { inspect } from "node:util";
+import { ConflictError } from "../errors.js";
 import type { Sibling } from "../read-result.js";
 import { same } from "../resolvers/canonical.js";
-import { newest, Undecided, type Resolver } from "../resolvers/resolver.js";
+import { newest, Undecided, type History, type Resolver } from "../resolvers/resolver.js";
 import { casesOf, type Arbitrary, type CheckOptions } from "./cases.js";
 
 export type { CheckOptions };
@@ -44,6 +45,8 @@ const laws: readonly Law[] = ["total", "deterministic", "commutative", "idempote
  * - *associative*: resolving two siblings, writing the result back and resolving it with the third gives the same as resolving all three
  * at once. The written value has the timestamp of the newest sibling it was made of.
  *
+ * The resolver gets no ancestor for these. The first three are tried once more on two values, with the third as their ancestor.
+ *
  * @throws ResolverLawError with the first law that does not hold.
  */
 export async function checkResolver<T>(
@@ -59,14 +62,29 @@ export async function checkResolver<T>(
 /** The first law that fails for these three values, with its counter-example. */
 function brokenLaw<T>(resolver: Resolver<T>, triple: readonly T[]): ResolverLawError | undefined {
   const siblings = triple.map((value, place) => siblingOf(value, place));
+  const all = [breaksTotal, breaksPair, breaksTwin, breaksGroups, breaksOrder, breaksRepetition];
+  const alone = firstBroken(all, resolver, siblings, { ancestor: undefined });
+  if (alone !== undefined) return alone;
+  // Two equal changes of a counter must count twice, so with an ancestor the other laws need not hold.
+  const value = triple[2] as T;
+  const found = firstBroken([breaksTotal, breaksPair], resolver, siblings.slice(0, 2), { ancestor: { value } });
+  return found && new ResolverLawError(found.law, `with the ancestor ${shown(value)}, ${found.counterExample}`);
+}
+
+function firstBroken<T>(
+  checks: readonly (typeof breaksTotal<T>)[],
+  resolver: Resolver<T>,
+  siblings: readonly Sibling<T>[],
+  history: History<T>,
+): ResolverLawError | undefined {
   try {
-    for (const broken of [breaksTotal, breaksPair, breaksTwin, breaksGroups, breaksOrder, breaksRepetition]) {
-      const found = broken(resolver, siblings);
+    for (const broken of checks) {
+      const found = broken((some) => resolver(some, history), siblings);
       if (found !== undefined) return found;
     }
   } catch (error) {
     // The resolver leaves this conflict to a person. There is no value to which a law could apply.
-    if (error instanceof Undecided) return undefined;
+    if (error instanceof Undecided || error instanceof ConflictError) return undefined;
     return new ResolverLawError("total", `for ${listed(siblings)} it throws ${String(error)}`);
   }
   return undefined;

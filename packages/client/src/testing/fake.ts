@@ -22,13 +22,20 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
     this.#faults = faults;
   }
 
-  /** Creates siblings: writes each value without a context, as clients do that have not read each other's writes. */
+  /**
+   * Creates siblings, as clients do that have not read each other's writes. With an `ancestor`, that replaces what the key has, and each value is written as
+   * a change of it.
+   */
   async injectConflict<T, Found extends Resolved<T> | Siblings<T>>(
     bucket: Bucket<T, Found>,
     key: string,
     values: readonly T[],
+    { ancestor }: { readonly ancestor?: T } = {},
   ): Promise<void> {
-    for (const value of values) await bucket.put(key, value, { context: null });
+    const read = async (): Promise<string | null> => (await bucket.getSiblings(key))?.context ?? null;
+    if (ancestor !== undefined) await bucket.put(key, ancestor, { context: await read() });
+    const context = ancestor === undefined ? null : await read();
+    for (const value of values) await bucket.put(key, value, { context });
   }
 
   /**

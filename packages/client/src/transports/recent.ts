@@ -5,19 +5,27 @@
 export class Recent<V> {
   #young = new Map<string, V>();
   #old = new Map<string, V>();
+  #weight = 0;
 
-  /** At least half of `most` entries are remembered, and never more than `most`. */
+  /** The entries that are remembered weigh at least half of `most`, and no more than `most` and two entries. Each weighs 1 by default. */
   constructor(readonly most: number) {}
 
   get(name: string): V | undefined {
     return this.#young.get(name) ?? this.#old.get(name);
   }
 
-  set(name: string, value: V): void {
-    if (this.#young.size * 2 >= this.most && !this.#young.has(name)) {
+  /** Finds only an entry that would not gain by being set again. */
+  getYoung(name: string): V | undefined {
+    return this.#young.get(name);
+  }
+
+  set(name: string, value: V, weight = 1): void {
+    if (this.#weight * 2 >= this.most && !this.#young.has(name)) {
       this.#old = this.#young;
       this.#young = new Map();
+      this.#weight = 0;
     }
-    this.#young.set(name, value);
+    const { size } = this.#young;
+    if (this.#young.set(name, value).size > size) this.#weight += weight;
   }
 }

@@ -29,6 +29,20 @@ declare const resolving: Kvorum<true>;
 /** The function is compiled but never called. */
 const compiled = (_check: () => unknown): void => {};
 
+test("a resolver may take the ancestor, and may be called without; a patch has the fields of the value", () => {
+  compiled(() => {
+    const own: Resolver<Cart> = (siblings, { ancestor }) => ancestor?.value ?? resolvers.threeWay()(siblings);
+    expectTypeOf(own([])).toEqualTypeOf<Cart>();
+    kv.bucket("c", { codec: json<Cart>(), resolve: (siblings, { ancestor }) => ancestor?.value ?? own(siblings) });
+    const carts = kv.bucket("c", { codec: json<Cart>(), resolve: resolvers.threeWay({ rules: { "/items": "set" } }) });
+    expectTypeOf(carts).toEqualTypeOf<Bucket<Cart>>();
+    expectTypeOf(carts.patch("k", { add: { "/items": ["pen"] } })).resolves.toEqualTypeOf<Resolved<Cart>>();
+    void carts.patch("k", { items: null });
+    // @ts-expect-error A cart has no such field.
+    void carts.patch("k", { item: [] });
+  });
+});
+
 test("the type of a value comes from the codec, and the resolver gets it", () => {
   compiled(() => {
     const carts = kv.bucket("carts", {

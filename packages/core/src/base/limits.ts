@@ -83,6 +83,8 @@ export const sharedLimits = {
   clientSessionKeysMax: 10_000,
   /** Keys whose last write a client remembers, so that its next put replaces it. */
   clientOwnWritesMax: 10_000,
+  /** Bytes of JSON and text that a process keeps of its last reads, so that a put with the context of one says what it changed. */
+  clientRecentReadsBytes: 4 * 1024 * 1024,
 
   /** How many keys a page of a list has by default, and at most. */
   listLimitDefault: 1_000,

@@ -1,0 +1,71 @@
+/** Sends a patch to an owner of the key, which reads, merges, applies and writes it as it does for `PATCH`. */
+import { MERGE_PATCH_TYPE, patchTypeFor } from "@kvorum/core";
+import { jsonCodec } from "../codecs/json-codec.js";
+import { strictText } from "../codecs/utf8.js";
+import { contextText } from "../context-text.js";
+import { KvorumError, ValidationError } from "../errors.js";
+import { threeWayResolver } from "../resolvers/three-way.js";
+import type { Deadline } from "../waits/deadline.js";
+import { writingOf } from "./asked.js";
+import { foundValue, tell, type Resolved } from "./found.js";
+import type { PatchOptions } from "./options.js";
+import { decoded, encoded } from "./values.js";
+import type { Versions } from "./versions.js";
+
+/** Changes of counters and sets, by JSON Pointer. The bucket needs the rule `sum` or `set` at each path. */
+export interface Operations {
+  /** A missing number counts as 0. */
+  readonly increment?: Readonly<Record<string, number | bigint>>;
+  readonly add?: Readonly<Record<string, readonly unknown[]>>;
+  readonly remove?: Readonly<Record<string, readonly unknown[]>>;
+}
+
+/** The fields to set, also in nested objects; `null` removes one (RFC 7396). A list is replaced as a whole. */
+export type MergePatch<T> = unknown extends T
+  ? object
+  : T extends readonly unknown[]
+    ? T
+    : T extends object
+      ? { readonly [F in keyof T]?: MergePatch<T[F]> | null }
+      : T;
+
+export async function patched<T>(
+  versions: Versions<T>,
+  key: string,
+  patch: unknown,
+  options: PatchOptions,
+  deadline: Deadline,
+): Promise<Resolved<T>> {
+  const { codec, name, transport } = versions;
+  const codecOfPatch = jsonCodec(true, true);
+  if (codecOfPatch.writes?.(codec.contentType) !== true && codec.writes?.(codecOfPatch.contentType) !== true) {
+    throw new ValidationError("bad-parameter", `only JSON can be patched, and this codec writes ${codec.contentType}`);
+  }
+  const bytes = encoded(codecOfPatch, patch, undefined) as Uint8Array;
+  const type = options.mergePatch === true ? MERGE_PATCH_TYPE : patchTypeFor(strictText.decode(bytes));
+  const { r = versions.options.r, w, sloppy, signal, timeout, explain, idempotencyKey, ttl, expires } = options;
+  const each = { w, sloppy, signal, timeout, explain, idempotencyKey, ttl, expires };
+  const writing = { ...writingOf(each, versions.options, type), patch: { r } };
+  const written = await transport.put(name, key, bytes, writing).catch(async (error: unknown) => {
+    // The node only names the open paths. A read finds the same ones, and throws a ConflictError with all that a program needs to decide.
+    if (error instanceof KvorumError && error.code === "siblings" && error.effect === "none") {
+      const read = await versions.read(key, { r, sloppy, signal, timeout: deadline.left("write") });
+      versions.remember(versions.basisOf(read));
+      await versions.resolvedOf(key, read, threeWayResolver({}));
+    }
+    throw error;
+  });
+  tell(options, written.trace);
+  const context = contextText(written.context);
+  const stored = written.value as Uint8Array;
+  const version = { value: stored, received: stored, contentType: codecOfPatch.contentType, dot: "after the patch" };
+  try {
+    const given = decoded(codec, version, context);
+    const value = given instanceof Promise ? await deadline.within("codec", given) : given;
+    return foundValue({ value, context, siblings: written.siblings }, written.expires, written.trace);
+  } catch (error) {
+    // The patch was applied, so no program may take this error for a reason to send it again.
+    if (error instanceof KvorumError) Object.defineProperty(error, "effect", { value: "unknown" });
+    throw error;
+  }
+}

@@ -1,0 +1,107 @@
+/** Applies core's merge to the siblings that a resolver has got, and gives its result back in the program's values. */
+import {
+  mergeVersions,
+  plainJson,
+  printJson,
+  stampMs,
+  type Held,
+  type Json,
+  type Merge,
+  type MergeOptions,
+  type MergeRules,
+  type OpenPath,
+} from "@kvorum/core";
+import { ConflictError, reasonOf, type KeyTrouble, type Unmerged, type UnmergedPath } from "../errors.js";
+import type { Sibling } from "../sibling.js";
+import { Conflicted, MERGING } from "./conflicted.js";
+import { joinedRules, NO_RULES } from "./rules.js";
+import { StandIns } from "./stand-ins.js";
+
+export interface SiblingsMerge<T> {
+  /** Undefined for siblings that a test has made. */
+  readonly read: Conflicted<T> | undefined;
+  readonly trouble: KeyTrouble<T>;
+  /** Empty if the merge is complete. */
+  readonly open: readonly OpenPath[];
+  /** The result of a complete merge. @throws ConflictError if the codec refuses it. */
+  value(): T;
+  unmerged(): Unmerged;
+}
+
+export interface SiblingsOptions extends Pick<MergeOptions, "decide"> {
+  /** They come before those of the bucket. */
+  readonly rules?: MergeRules | undefined;
+  /** Whether the stored JSON has the shape of the values. A codec may have packed them into another. */
+  readonly fits?: (merge: Merge) => boolean;
+}
+
+export function mergeSiblings<T>(siblings: readonly Sibling<T>[], options: SiblingsOptions): SiblingsMerge<T> {
+  const read = Conflicted.of(siblings);
+  const { versions, isAsRead } = read?.versionsOf(siblings) ?? {};
+  const merging = { ...MERGING, decide: options.decide };
+  const trouble = { bucket: "", key: "", context: "", ...read?.trouble, siblings };
+  const resultOf = (merge: Merge, partOf: (json: Json) => unknown, whole: () => T): SiblingsMerge<T> => {
+    const merged = (): unknown => (merge.value === undefined ? undefined : partOf(merge.value));
+    const unmerged = (): Unmerged => ({ paths: merge.open.map((open) => pathOf(open, partOf)), merged: merged() });
+    const value = (): T => {
+      try {
+        return whole();
+      } catch (cause) {
+        const what = `the changes merge, but the codec refuses the result: ${reasonOf(cause)}`;
+        throw new ConflictError(what, trouble, { cause, paths: [wholeOf(siblings)], merged: merged() });
+      }
+    };
+    return { read, trouble, open: merge.open, value, unmerged };
+  };
+
+  if (read !== undefined && versions !== undefined && isAsRead === true) {
+    const merge = mergeVersions(versions, joinedRules(read.rules, options.rules), merging);
+    const { parse } = read.codec;
+    if (merge.kind === "json" ? options.fits?.(merge) !== false : merge.kind === "text" && siblings.every(isText)) {
+      const partOf = (json: Json): unknown => (parse === undefined ? plainJson(json) : parse(printJson(json)));
+      return resultOf(merge, partOf, () => {
+        const merged = { value: merge.bytes as Uint8Array, contentType: merge.contentType };
+        const value = read.decode(merged.value, merged.contentType);
+        read.merged = merged;
+        return value;
+      });
+    }
+  }
+  const standIns = new StandIns();
+  const standing = siblings.map((sibling, place) => standIns.versionOf(sibling, place, versions?.[place]));
+  const merge = mergeVersions(standing, NO_RULES, merging);
+  const partOf = (json: Json): unknown => standIns.valueOf(json);
+  return resultOf(merge, partOf, () => {
+    const value = partOf(merge.value as Json) as T;
+    const check = read?.codec.check;
+    return read === undefined || check === undefined ? value : read.now(merge.bytes as Uint8Array, () => check(value));
+  });
+}
+
+function isText({ value }: Sibling<unknown>): boolean {
+  return typeof value === "string" || value instanceof Uint8Array;
+}
+
+function pathOf({ path, kind, ancestor, candidates }: OpenPath, partOf: (json: Json) => unknown): UnmergedPath {
+  const valueOf = ({ value }: Held): unknown => (value === undefined ? undefined : partOf(value));
+  return {
+    path,
+    kind,
+    ancestor: ancestor && { value: valueOf(ancestor) },
+    candidates: candidates.map((each) => ({
+      value: valueOf(each),
+      siblings: each.versions,
+      timestamp: stampMs(each.stamp),
+    })),
+  };
+}
+
+function wholeOf(siblings: readonly Sibling<unknown>[]): UnmergedPath {
+  const candidates = siblings.map(({ value, timestamp }, place) => ({ value, siblings: [place], timestamp }));
+  return {
+    path: "",
+    kind: "conflict",
+    ancestor: undefined,
+    candidates: candidates.sort((a, b) => a.timestamp - b.timestamp),
+  };
+}

@@ -1,0 +1,42 @@
+/**
+ * What this process has read last, by context. A write with such a context can say what it changed, however many other writes have replaced those
+ * versions in the cluster since.
+ */
+import { recordChanges, sharedLimits, type MergeRules, type MergeVersion } from "@kvorum/core";
+import type { ReadResult } from "../read-result.js";
+import { Recent } from "../transports/recent.js";
+import { MERGING } from "./conflicted.js";
+import { joinedRules, NO_RULES } from "./rules.js";
+
+/** A read, as a write that follows it needs it. */
+export interface Basis {
+  readonly read: ReadResult;
+  /** Those of the resolver that merged it. */
+  readonly rules: MergeRules | undefined;
+}
+
+/** About what an entry takes beside the bytes of its versions. */
+const ENTRY_BYTES = 512;
+const recent = new Recent<Basis>(sharedLimits.clientRecentReadsBytes);
+
+export function rememberRead({ read, rules }: Basis): void {
+  const context = read.contextText;
+  if (context === "" || read.merging.changes === "off") return;
+  const known = recent.getYoung(context);
+  if (known !== undefined && known.rules === rules) return;
+  recent.set(context, { read: read.copy(), rules }, read.body.length + ENTRY_BYTES);
+}
+
+export function recentRead(context: string | null | undefined): Basis | undefined {
+  return typeof context === "string" ? recent.get(context) : undefined;
+}
+
+/** The change record of a write that has exactly the context of `read`. */
+export function recordOf(
+  { read, rules }: Basis,
+  written: Pick<MergeVersion, "value" | "contentType">,
+): Uint8Array | undefined {
+  const { merge = NO_RULES, changes } = read.merging;
+  const { text, mergeText } = MERGING;
+  return recordChanges(read.versions, written, joinedRules(merge, rules), { text, mergeText, changes });
+}
