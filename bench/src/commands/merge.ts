@@ -1,0 +1,130 @@
+/**
+ * `npm run bench -- merge [--rounds N] [--before CHECKOUT]`: what merging costs. First the time of one merge of two large values. Then the processor time
+ * of updates and puts in a cluster of three and its client together, beside a bucket without change records, or beside another built checkout.
+ */
+import { randomBytes } from "node:crypto";
+import { resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { parseArgs } from "node:util";
+import * as today from "@kvorum/client";
+import { openFake } from "@kvorum/client/testing";
+import { whole } from "../arguments.js";
+import { Cluster } from "../cluster.js";
+import { cpuMicros } from "../cpu-time.js";
+import { repeat } from "../measure.js";
+import { median } from "../median.js";
+import { markdown } from "../output.js";
+
+const { values: flags } = parseArgs({
+  options: { rounds: { type: "string", default: "7" }, before: { type: "string" } },
+});
+const rounds = whole("--rounds", flags.rounds);
+const CALLS = 5_000;
+const KEYS = 1_000;
+
+const times = <T>(length: number, make: (n: number) => T): T[] => Array.from({ length }, (_, n) => make(n));
+
+/** Each side changes ten places of its own. `changed` is 1 at those, and 0 elsewhere. */
+const large: Record<string, (changed: (n: number) => number) => unknown> = {
+  "an object with 38,000 fields": (changed) =>
+    Object.fromEntries(times(38_000, (n) => [`field ${n}`, `value ${changed(n)} a`])),
+  "a list of 22,000 lines": (changed) => ({
+    lines: times(22_000, (n) => ({ sku: `article ${n}`, qty: changed(n), cents: 995 })),
+  }),
+  "a text of 20,000 lines": (changed) =>
+    times(20_000, (n) => `${n}: the quick brown fox jumps over ${changed(n)} lazy dogs\n`).join(""),
+};
+
+await using fake = await openFake({ timeout: 60_000 });
+const merges = [];
+for (const [name, make] of Object.entries(large)) {
+  const [ancestor, ...sides] = [-1, 100, 200].map((side) => make((n) => Number(n < 10_000 && n % 1_000 === side)));
+  const codec = (typeof ancestor === "string" ? today.text() : today.json()) as today.Codec<unknown>;
+  const bucket = fake.bucket("large", { codec, resolve: today.resolvers.threeWay() });
+  await fake.injectConflict(bucket, name, sides, { ancestor });
+  const ms = [];
+  for (let round = 0; round < rounds; round++) {
+    const startedMs = performance.now();
+    await bucket.get(name);
+    ms.push(performance.now() - startedMs);
+  }
+  const { length } = await codec.encode(ancestor);
+  merges.push({
+    "two siblings of": name,
+    MB: (length / 1e6).toFixed(2),
+    "first get, ms": Number(ms[0]).toFixed(0),
+    "median, ms": median(ms).toFixed(0),
+  });
+}
+console.log(markdown(merges));
+
+/** 1 KiB as JSON. */
+const order = {
+  status: "new",
+  visits: 0,
+  customer: { name: "Ada Lovelace", email: "ada@example.org", street: "12 St James's Square", city: "London" },
+  lines: times(12, (n) => ({ sku: `article-${n}`, title: `The article with number ${n}`, qty: 1, cents: 995 })),
+};
+const kibibyte = new Uint8Array(randomBytes(1_024));
+
+async function contender(client: typeof today, cluster: Cluster, name: string, change: today.BucketChange) {
+  const kv = await client.connect(cluster.seeds, { timeout: 60_000 });
+  await kv.configure(name, { conflicts: "siblings", ...change });
+  const orders = kv.bucket(name, { codec: client.json<typeof order>(), resolve: client.resolvers.manual() });
+  const blobs = kv.bucket(name, { codec: client.bytes(), resolve: client.resolvers.manual() });
+  const calls = {
+    // The fields change in turn, so that the records are as full as those of a key in use.
+    "update of 1 KiB of JSON": (n: number) =>
+      orders.update(`order ${n % KEYS}`, (old = order) => ({
+        ...old,
+        visits: old.visits + 1,
+        lines: old.lines.map((line, at) =>
+          at === old.visits % old.lines.length ? { ...line, qty: line.qty + 1 } : line,
+        ),
+      })),
+    "get of 1 KiB of JSON": (n: number) => orders.get(`order ${n % KEYS}`),
+    "update of 1 KiB of bytes": (n: number) => blobs.update(`changed ${n % KEYS}`, () => kibibyte),
+    "put of 1 KiB of bytes": (n: number) => blobs.put(`blob ${n % KEYS}`, kibibyte),
+  };
+  const micros = async (call: keyof typeof calls): Promise<number> => {
+    const [servers = Number.NaN, own] = [cpuMicros(cluster.pids), process.cpuUsage()];
+    await repeat(CALLS, calls[call]);
+    const { user, system } = process.cpuUsage(own);
+    return ((cpuMicros(cluster.pids) ?? Number.NaN) - servers + user + system) / CALLS;
+  };
+  return { names: Object.keys(calls) as (keyof typeof calls)[], micros };
+}
+
+async function earlier(checkout: string): ReturnType<typeof contender> {
+  const client = (await import(pathToFileURL(resolve(checkout, "packages/client/dist/index.js")).href)) as typeof today;
+  return contender(
+    client,
+    await Cluster.start(3, { program: resolve(checkout, "packages/server/bin/kvorum.js") }),
+    "before",
+    {},
+  );
+}
+
+const cluster = await Cluster.start(3);
+const recording = await contender(today, cluster, "recording", {});
+const base = await (flags.before === undefined
+  ? contender(today, cluster, "plain", { changes: "off" })
+  : earlier(flags.before));
+const rows = [];
+for (const call of recording.names) {
+  const costs = [];
+  // In turns, so that both meet the same machine. The first two rounds warm up.
+  for (let round = -2; round < rounds; round++) {
+    const cost = { base: await base.micros(call), now: await recording.micros(call) };
+    if (round >= 0) costs.push(cost);
+  }
+  rows.push({
+    call,
+    [`µs ${flags.before === undefined ? "without records" : "before"}`]: median(costs.map((cost) => cost.base)).toFixed(
+      0,
+    ),
+    µs: median(costs.map(({ now }) => now)).toFixed(0),
+    more: `${(100 * median(costs.map((cost) => cost.now / cost.base - 1))).toFixed(0)} %`,
+  });
+}
+console.log(markdown(rows));
