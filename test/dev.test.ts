@@ -7,6 +7,7 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { follow } from "./support/guide.js";
 import { Http, kv } from "./support/http.js";
 import { freePortBase } from "./support/node.js";
 import { kvorum, spawnKvorum } from "./support/program.js";
@@ -78,39 +79,15 @@ describe("the README's first minute", () => {
     return program.replaceAll(/:74([0-9])1/g, (_, i) => `:${base + 10 * Number(i) + 1}`);
   }
 
-  /** The README's commands that begin with `start`, without their comments and with this test's ports. */
-  async function commandsOf(start: string): Promise<string[]> {
+  it("works as printed: two people change one cart, and both changes arrive without a question", async () => {
     const readme = await readFile(new URL("../README.md", import.meta.url), "utf8");
-    const blocks = [...readme.matchAll(/```sh\n([\s\S]*?)```/g)].map(([, block]) => block as string);
-    const lines = blocks.flatMap((block) => block.split("\n")).filter((line) => line.startsWith(start));
-    return lines.map((line) =>
-      line.replace(/\s+#.*$/, "").replaceAll(/:74([0-9])0/g, (_, i) => `:${base + 10 * Number(i)}`),
-    );
-  }
-
-  /** Runs a line as a shell would. */
-  async function shell(line: string): ReturnType<typeof kvorum> {
-    const words = [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? (plain as string));
-    expect(words.slice(0, 2)).toEqual(["npx", "kvorum"]);
-    return await kvorum(words.slice(2), { env: { KVORUM_URL: `http://127.0.0.1:${base}` } });
-  }
-
-  it("works as printed: two writes, both versions shown, merged, one version from every node", async () => {
-    const commands = await commandsOf("npx kvorum");
-    const starts = commands.map((line) => line.split(" ")[2]);
-    expect(starts.slice(0, 6)).toEqual(["put", "put", "get", "resolve", "get", "explain"]);
-    const codes: (number | null)[] = [];
-    const outputs: string[] = [];
-    for (const line of commands.slice(0, 6)) {
-      const { code, stdout, stderr } = await shell(line);
-      codes.push(code);
-      outputs.push(stdout.toString() + stderr);
-    }
-    expect(codes, outputs.join("\n")).toEqual([0, 0, 4, 0, 0, 0]);
-    expect(outputs[2]).toContain("book");
-    expect(outputs[2]).toContain("pen");
-    expect(JSON.parse(outputs[4] as string)).toEqual({ book: 1, pen: 2 });
-    for (const name of ["n1", "n2", "n3"]) expect(outputs[5]).toContain(name);
+    const [block = ""] = /```sh\nnpx kvorum put[\s\S]*?```/.exec(readme) ?? [];
+    const { output, failed } = await follow(block, (port) => `127.0.0.1:${base + Number(port) - 7400}`);
+    expect(failed, output).toEqual([]);
+    const [, merged = "a value"] = /--merge .*# (.*)/.exec(block) ?? [];
+    expect(output).toContain("2 siblings");
+    expect(output).toContain(merged);
+    for (const name of ["n1", "n2", "n3"]) expect(output.split(merged).at(-1)).toContain(name);
   });
 
   it("its program prints what it says", async () => {

@@ -20,13 +20,16 @@ beforeAll(async () => {
 afterAll(() => cluster?.close());
 
 it.each([
-  ["shopping-cart", ["2 versions, merged: book, lamp, pen", "1 version: book, lamp, pen, ink"]],
+  ["shopping-cart", ["2 versions, merged: 3 pen, 1 lamp", "1 version: 3 pen, 1 lamp, 1 ink"]],
   ["stock-count", ["2 counts, the higher stands: 12, by the back", "1 version after the write-back"]],
   [
     "account-balance",
     ["2 balances, the latest: 7500 cents", "until the next write, the cluster keeps both: 7500, 10000"],
   ],
-  ["document", ['{"image":"ring.svg","summary":"By Ada","tags":["dynamo","new","paper"],"title":"Ready"}']],
+  [
+    "document",
+    ["/title: Ready or Rings?", String.raw`{"tags":["paper"],"body":"Dear reader\n\nGoodbye\n","title":"Rings"}`],
+  ],
   ["person-decides", ["conflict: 2 versions", "waiting in the inbox: true", "decided: delivery in June"]],
   ["likes", ["17 likes"]],
 ])("examples/%s", async (name, lines) => {
@@ -61,7 +64,7 @@ function addressOf(port: string): string {
   return String(port.endsWith("0") ? node?.http : node?.address);
 }
 
-it.each(["http.md", "inbox.md", "import-export.md", "from-riak.md", ...migrations])(
+it.each(["conflicts.md", "http.md", "inbox.md", "import-export.md", "from-riak.md", ...migrations])(
   "docs/guide/%s, at the command line",
   async (name) => {
     const told = await follow(await readFile(join(root, "docs/guide", name), "utf8"), addressOf);

@@ -1,34 +1,42 @@
-/**
- * A document whose fields are merged. A field that only one side has is kept, and so is one that both have with the same value. If the values differ,
- * the field's rule decides, or else the newest wins. There is no common ancestor, so a field that differs counts as changed on both sides.
- */
-import { setTimeout as pause } from "node:timers/promises";
-import { json, resolvers, union } from "@kvorum/client";
+/** Two people edit a page. Its text is merged by lines and its tags as a set. Only the title, which both changed, is a question. */
+import { ConflictError, json, resolvers } from "@kvorum/client";
 import { freshKey, twoShops } from "./two-shops.js";
 
 interface Page {
   readonly title: string;
   readonly tags: readonly string[];
-  readonly summary?: string;
-  readonly image?: string;
+  readonly body: string;
 }
 
-const options = {
-  codec: json<Page>(),
-  resolve: resolvers.fields<Page>({ rules: { tags: (a, b) => union(a, b) } }),
-};
+const options = { codec: json<Page>(), resolve: resolvers.threeWay() };
 
 await twoShops(async (here, there) => {
+  await here.configure("pages", { merge: { "/tags": "set", "/body": "text" } });
   const key = freshKey("page");
   const [ada, bob] = [here.bucket("pages", options), there.bucket("pages", options)];
-  await ada.put(key, { title: "Draft", tags: ["new"] });
+  await ada.put(key, { title: "Draft", tags: ["new"], body: "Hello\n\nThe end\n" });
 
   const [adas, bobs] = [await ada.get(key), await bob.get(key)];
-  if (adas === undefined || bobs === undefined) throw new Error("the page is gone");
-  await ada.put(key, { ...adas.value, tags: ["new", "dynamo"], summary: "By Ada" }, adas);
-  await pause(50);
-  await bob.put(key, { ...bobs.value, title: "Ready", tags: ["new", "paper"], image: "ring.svg" }, bobs);
+  await ada.put(key, { title: "Rings", tags: [], body: "Dear reader\n\nThe end\n" }, { context: adas?.context });
+  await bob.put(
+    key,
+    { title: "Ready", tags: ["new", "paper"], body: "Hello\n\nGoodbye\n" },
+    { context: bobs?.context },
+  );
 
-  const page = await ada.get(key);
-  console.log(JSON.stringify(page?.value));
+  try {
+    await ada.get(key);
+  } catch (error) {
+    if (!(error instanceof ConflictError)) throw error;
+    for (const { path, candidates } of error.paths) {
+      console.log(
+        `${path}: ${candidates
+          .map(({ value }) => String(value))
+          .toSorted()
+          .join(" or ")}?`,
+      );
+    }
+    await ada.put(key, { ...(error.merged as Page), title: "Rings" }, { context: error.context });
+  }
+  console.log(JSON.stringify((await bob.get(key))?.value));
 });

@@ -1,18 +1,16 @@
-/** A counter for many programs at the same time, in which no step is lost. */
-import { counter, json, resolvers, type Counter } from "@kvorum/client";
+/** A counter for many programs at the same time, in which no step is lost. It is an ordinary number, whose changes the rule `sum` adds up. */
+import { json, resolvers } from "@kvorum/client";
 import { freshKey, twoShops } from "./two-shops.js";
 
-const options = { codec: json<Counter>(), resolve: resolvers.counter() };
+const options = { codec: json<{ readonly likes: number }>(), resolve: resolvers.threeWay() };
 
 await twoShops(async (here, there) => {
-  const key = freshKey("likes");
-  const counters = [here.bucket("likes", options), there.bucket("likes", options)];
-  // Each place counts under its own name; the default is the process.
-  await Promise.all(
-    counters.flatMap((likes, place) =>
-      Array.from({ length: 10 }, () => likes.update(key, (seen) => counter.add(seen, 1, `place-${place}`))),
-    ),
-  );
-  await counters[0]?.update(key, (seen) => counter.add(seen, -3, "place-0"));
-  console.log(`${counter.value((await counters[1]?.get(key))?.value)} likes`);
+  await here.configure("posts", { merge: { "/likes": "sum" } });
+  const key = freshKey("post");
+  const [east, west] = [here.bucket("posts", options), there.bucket("posts", options)];
+  const like = { increment: { "/likes": 1 } };
+  await Promise.all(Array.from({ length: 10 }, () => [east.patch(key, like), west.patch(key, like)]).flat());
+  // An update counts too.
+  await east.update(key, (post) => ({ likes: (post?.likes ?? 0) - 3 }));
+  console.log(`${(await west.get(key))?.value.likes} likes`);
 });

@@ -1,34 +1,34 @@
 /**
- * A shopping cart whose items are merged (Dynamo, section 4.4): an added item is never lost, also if two clients change the cart at the same time. The
- * known drawback: an item that one side removed and the other kept comes back.
+ * A shopping cart that two devices change at the same time. All changes stay. In Dynamo (section 4.4) a removed item would come back; here each version
+ * says what it changed, so it stays removed.
  */
-import { json, resolvers, union } from "@kvorum/client";
+import { json, resolvers } from "@kvorum/client";
 import { freshKey, twoShops } from "./two-shops.js";
 
 interface Cart {
-  readonly items: readonly string[];
+  /** The merge matches lines by their `sku`. */
+  readonly lines: readonly { readonly sku: string; readonly qty: number }[];
 }
 
-const options = {
-  codec: json<Cart>(),
-  resolve: resolvers.merge<Cart>((a, b) => ({ items: union(a.items, b.items) })),
-};
+const options = { codec: json<Cart>(), resolve: resolvers.threeWay() };
+const line = (sku: string, qty = 1) => ({ sku, qty });
+const shown = (cart?: Cart) => cart?.lines.map(({ sku, qty }) => `${qty} ${sku}`).join(", ");
 
 await twoShops(async (here, there) => {
   const key = freshKey("alice");
   const [phone, laptop] = [here.bucket("carts", options), there.bucket("carts", options)];
-  await phone.put(key, { items: ["book"] });
+  await phone.put(key, { lines: [line("book"), line("pen")] });
 
-  // Both read the same cart, then each adds an item without knowing of the other.
+  // Both read the same cart. The phone removes the book and wants three pens, and the laptop adds a lamp.
   const [onPhone, onLaptop] = [await phone.get(key), await laptop.get(key)];
-  await phone.put(key, { items: [...(onPhone?.value.items ?? []), "pen"] }, { context: onPhone?.context });
-  await laptop.put(key, { items: [...(onLaptop?.value.items ?? []), "lamp"] }, { context: onLaptop?.context });
+  await phone.put(key, { lines: [line("pen", 3)] }, { context: onPhone?.context });
+  await laptop.put(key, { lines: [line("book"), line("pen"), line("lamp")] }, { context: onLaptop?.context });
 
   const merged = await phone.get(key);
-  console.log(`${merged?.siblings} versions, merged: ${merged?.value.items.join(", ")}`);
+  console.log(`${merged?.siblings} versions, merged: ${shown(merged?.value)}`);
 
   // An update writes the merged cart back, so that one version remains.
-  await laptop.update(key, (cart) => ({ items: [...(cart?.items ?? []), "ink"] }));
+  await laptop.update(key, (cart) => ({ lines: [...(cart?.lines ?? []), line("ink")] }));
   const healed = await phone.get(key);
-  console.log(`${healed?.siblings} version: ${healed?.value.items.join(", ")}`);
+  console.log(`${healed?.siblings} version: ${shown(healed?.value)}`);
 });
