@@ -95,3 +95,4 @@ export type { ChangesSetting, MergeRule, MergeRules } from "./merging/rules.js";
 export * from "./merging/settings.js";
 export { inSameOrder, partsOf } from "./merging/shapes.js";
 export type * from "./merging/types.js";
+export { isJsonOrText } from "./versions/reading/conflict.js";
