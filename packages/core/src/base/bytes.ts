@@ -272,16 +272,28 @@ function isTextOf(codec: TextCodec, text: string, bytes: Uint8Array): boolean {
   return equalBytes(again.subarray(0, codec.encodeInto(text, again, 0)), bytes);
 }
 
+/** From this length on, views that compare four bytes at a time are worth making. */
+const BY_WORDS_FROM = 256;
+
+/** A length up to which both begin with the same bytes; they may have further equal ones. */
+function equalUpTo(a: Uint8Array, b: Uint8Array, length: number): number {
+  if (length < BY_WORDS_FROM) return 0;
+  const [x, y] = [new DataView(a.buffer, a.byteOffset, length), new DataView(b.buffer, b.byteOffset, length)];
+  let at = 0;
+  while (at + 4 <= length && x.getInt32(at, true) === y.getInt32(at, true)) at += 4;
+  return at;
+}
+
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  for (let i = equalUpTo(a, b, a.length); i < a.length; i++) if (a[i] !== b[i]) return false;
   return true;
 }
 
 /** Lexicographic order of bytes: negative, zero or positive. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = Math.min(a.length, b.length);
-  for (let i = 0; i < shared; i++) {
+  for (let i = equalUpTo(a, b, shared); i < shared; i++) {
     const difference = (a[i] as number) - (b[i] as number);
     if (difference !== 0) return difference;
   }

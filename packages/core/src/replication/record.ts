@@ -105,7 +105,7 @@ export function decodeRecord(primitives: Primitives, keyHash: bigint, bytes: Uin
     digest,
     incomplete: (flags & FLAG_INCOMPLETE) !== 0,
     lifetime: lifetimeIn(bytes),
-    ...((flags & FLAG_REAPED) !== 0 && { reaped: true }),
+    reaped: (flags & FLAG_REAPED) === 0 ? undefined : true,
   };
 }
 

@@ -3,7 +3,7 @@
  * cluster, so that a context of another key, or a modified one, is refused (I11, known disaster 8;
  * docs/formats/key-state.md).
  */
-import { MalformedError, Reader, Writer } from "../base/bytes.js";
+import { MalformedError, Reader, type Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import type { Primitives } from "../base/primitives.js";
 import { scratchFor } from "../base/scratch.js";
@@ -14,8 +14,6 @@ import { decodeVector, encodeVector } from "./vector-codec.js";
 
 const TOKEN_VERSION = 1;
 const HASH_BYTES = 16;
-/** Enough for a stamp and a few actors. V8 keeps buffers up to this size on its own heap, where they are cheapest. */
-const BODY_BYTES_USUAL = 64;
 const TOKEN_BYTES_MAX = Math.floor((sharedLimits.contextCharsMax * 3) / 4);
 
 /** Used instead of a token: the write replaces the versions that a quorum has now. No real token is this short. */
@@ -35,9 +33,11 @@ export function sealContext(
   keyId: Uint8Array,
   context: CausalContext,
 ): Uint8Array {
-  const vector = new Writer(primitives.text, BODY_BYTES_USUAL);
-  encodeVector(vector, boundContextVector(context.vector, []));
-  return sealEncoded(primitives, secret, keyId, context.stamp, vector.view());
+  const writer = hashedFor(primitives, keyId);
+  const from = writer.length;
+  writer.uvarint(context.stamp);
+  encodeVector(writer, boundContextVector(context.vector, []));
+  return tokenOf(primitives, secret, writer, from);
 }
 
 /** As {@link sealContext}, for a vector that is encoded already and fits into a token. */
@@ -52,6 +52,11 @@ export function sealEncoded(
   const from = writer.length;
   writer.uvarint(stamp);
   writer.raw(vector);
+  return tokenOf(primitives, secret, writer, from);
+}
+
+/** `writer` has the bytes to hash, with the token's body at `from`. */
+function tokenOf(primitives: Primitives, secret: Uint8Array, writer: Writer, from: number): Uint8Array {
   const token = new Uint8Array(1 + HASH_BYTES + writer.length - from);
   token[0] = TOKEN_VERSION;
   token.set(primitives.keyedHash(secret, writer.view()), 1);

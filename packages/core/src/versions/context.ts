@@ -9,6 +9,7 @@ import type { Dot } from "./actor.js";
 import { newestStamp } from "./key-state.js";
 import type { KeyState } from "./key-state.js";
 import { boundVector } from "./retire.js";
+import { vectorBytes } from "./vector-codec.js";
 import { VersionVector } from "./version-vector.js";
 
 export interface CausalContext {
@@ -52,6 +53,7 @@ export function contextOfAdopted(request: CausalContext, dot: Dot, stamp: Stamp)
  * siblings, and the next read returns them again.
  */
 export function boundContextVector(vector: VersionVector, keep: readonly Dot[]): VersionVector {
+  if (vectorBytes(vector) <= CONTEXT_VECTOR_BYTES_MAX) return vector;
   const fit = boundVector(vector, { keep, bytesMax: CONTEXT_VECTOR_BYTES_MAX }).vector;
   return boundVector(fit, { keep: keep.length === 1 ? keep : [], bytesMax: CONTEXT_VECTOR_BYTES_MAX }).vector;
 }

@@ -120,8 +120,19 @@ export function holdsDot(siblings: readonly Sibling[], dot: Dot): boolean {
  */
 const COMPARISONS_MAX = 300_000;
 
+/** Up to so many siblings, comparing each pair takes less time than a map. */
+const FEW = 8;
+
+function shareACheck(siblings: readonly Sibling[]): boolean {
+  for (let i = 1; i < siblings.length; i++) {
+    const check = siblings[i]?.operation?.check;
+    for (let j = 0; j < i; j++) if (check !== undefined && check === siblings[j]?.operation?.check) return true;
+  }
+  return false;
+}
+
 function withoutDuplicates(siblings: readonly Sibling[]): readonly Sibling[] {
-  if (siblings.length < 2) return siblings;
+  if (siblings.length <= FEW && !shareACheck(siblings)) return siblings;
   let left = COMPARISONS_MAX;
   const firsts = new Map<bigint, Sibling[]>();
   const distinct = siblings.filter((sibling) => {

@@ -24,7 +24,10 @@ import { withoutDeletedTouches } from "./touch.js";
 export function merge(a: KeyState, b: KeyState, mode: ConflictMode): KeyState {
   if (a === b) return inMode(a, mode);
   const vector = a.vector.union(b.vector);
-  const siblings = mode === "lww" ? newest(mergeSorted(a.siblings, b.siblings, compareSiblings)) : survivors(a, b);
+  // Of equal siblings, those of the later state are taken. Then `isSame` need not compare their values again.
+  const [later, other] = vector === a.vector ? [a, b] : [b, a];
+  const siblings =
+    mode === "lww" ? newest(mergeSorted(later.siblings, other.siblings, compareSiblings)) : survivors(later, other);
   const merged = { siblings, vector };
   return isSame(merged, a) ? a : isSame(merged, b) ? b : merged;
 }

@@ -20,9 +20,12 @@ export interface PastOperation {
 /** The most bytes of one encoded operation: id, check, stamp, instance, boot, birth, chain, n. */
 export const PAST_BYTES_MAX = OPERATION_ID_BYTES + 8 + 8 + 6 + 7 + 7 + 3 + 7;
 
+/** A buffer for each call would take longer than the encoding. */
+const writer = /* @__PURE__ */ new Writer(noText);
+
 /** Encodes operations one after another, each starting with its id. */
 export function encodePast(operations: readonly PastOperation[]): Uint8Array {
-  const writer = new Writer(noText, operations.length * PAST_BYTES_MAX);
+  writer.reset();
   for (const { operation, dot, stamp } of operations) {
     const { actor, n } = dot;
     writer.raw(operation.id);

@@ -29,7 +29,7 @@ export interface VectorBound {
    * Whether an instance still belongs to a member. Actors of departed instances are removed first. Without this
    * function, no instance counts as departed.
    */
-  readonly isCurrentInstance?: (instance: number) => boolean;
+  readonly isCurrentInstance?: ((instance: number) => boolean) | undefined;
 }
 
 /** `dropped`: the number of removed actors. If it is 0, `vector` is the original one. */

@@ -59,11 +59,13 @@ export function findOperation(
 }
 
 /** The operations of a state's versions, and of the versions that these replaced. */
-export function* operationsOf({ siblings }: KeyState): Iterable<PastOperation> {
+export function operationsOf({ siblings }: Pick<KeyState, "siblings">): readonly PastOperation[] {
+  const operations: PastOperation[] = [];
   for (const { operation, dot, stamp, replaced } of siblings) {
-    if (operation !== undefined) yield { operation, dot, stamp };
-    if (replaced !== undefined) yield* decodePast(replaced);
+    if (operation !== undefined) operations.push({ operation, dot, stamp });
+    if (replaced !== undefined) for (const past of decodePast(replaced)) operations.push(past);
   }
+  return operations;
 }
 
 /**
@@ -123,23 +125,17 @@ export function withoutReplacedDuplicates(
   past: (operation: Operation) => readonly PastOperation[] = () => [],
 ): readonly Sibling[] {
   if (siblings.length < 2 || siblings.every(({ operation }) => operation === undefined)) return siblings;
-  const known: PastOperation[] = [];
-  for (const { operation, dot, stamp, replaced } of siblings) {
-    if (operation !== undefined) known.push({ operation, dot, stamp });
-    if (replaced !== undefined) known.push(...decodePast(replaced));
-  }
+  const known = operationsOf({ siblings });
   let left = STEPS_MAX;
   const isReplaced = ({ operation, dot }: Sibling): boolean => {
     if (operation === undefined || (left -= known.length) < 0) return false;
-    const duplicates = [...known, ...past(operation)].filter(
-      (other) => compareOperations(other.operation, operation) === 0 && compareDots(other.dot, dot) !== 0,
-    );
-    if (duplicates.length > 0) left -= duplicates.length * siblings.length;
-    return (
-      duplicates.length > 0 &&
-      left >= 0 &&
-      siblings.some((replacing) => !isOf(replacing, operation) && coversAny(replacing, duplicates))
-    );
+    const isDuplicate = (other: PastOperation): boolean =>
+      compareOperations(other.operation, operation) === 0 && compareDots(other.dot, dot) !== 0;
+    const remembered = past(operation);
+    if (!known.some(isDuplicate) && !remembered.some(isDuplicate)) return false;
+    const duplicates = [...known, ...remembered].filter(isDuplicate);
+    left -= duplicates.length * siblings.length;
+    return left >= 0 && siblings.some((replacing) => !isOf(replacing, operation) && coversAny(replacing, duplicates));
   };
   const kept = siblings.filter((sibling) => !isReplaced(sibling));
   return kept.length === siblings.length ? siblings : kept;

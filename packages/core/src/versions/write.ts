@@ -40,11 +40,11 @@ export interface WriteRequest extends Extension {
   /** Whether the write is a tombstone. */
   readonly deleted: boolean;
   /** Milliseconds since the epoch; undefined if the value never expires. */
-  readonly expiresAtMs?: number;
+  readonly expiresAtMs?: number | undefined;
   readonly contentType: string;
   readonly value: Uint8Array;
   readonly origin: Origin;
-  readonly operation?: Operation;
+  readonly operation?: Operation | undefined;
   /** The coordinator has just started, and remembers no operations from before. */
   readonly isFresh?: boolean;
   /** Operations of versions that the context covers, and that the coordinator's state never contained. */
@@ -113,7 +113,7 @@ export function write(state: KeyState, request: WriteRequest): WriteResult {
     bytesMax: limits.vectorBytesMax,
     keep: dots,
     minting,
-    ...(request.isCurrentInstance && { isCurrentInstance: request.isCurrentInstance }),
+    isCurrentInstance: request.isCurrentInstance,
   });
   const boundedClock = clock.maskedBy(bounded.vector);
   const held = state.siblings.filter((sibling) => seen.covers(sibling.dot));

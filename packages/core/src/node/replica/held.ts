@@ -1,6 +1,7 @@
 /** Types for what a replica has of a key, and for changes of it. */
 import type { MetaWrite } from "../../ports/storage.js";
 import type { LifetimeMark, LocalRecord } from "../../replication/record.js";
+import type { KeyState } from "../../versions/key-state.js";
 
 /**
  * What a replica holds of a key. `unknown`: it may lack writes, because the record is damaged or because the partition
@@ -19,6 +20,8 @@ export type Held =
 
 /** The record to write, with facts that are written in the same batch. */
 export interface Change extends Omit<LocalRecord, "digest"> {
+  /** The body, decoded, if that was done already. */
+  readonly state?: KeyState | undefined;
   readonly meta?: readonly MetaWrite[];
 }
 

@@ -18,8 +18,14 @@ export interface VersionSummary {
   readonly deleted: boolean;
 }
 
+/** What is known of a state without decoding it. */
+export interface StateOutline extends LiveHeader {
+  /** Whether it has a value and any other version. */
+  readonly mayConflict: boolean;
+}
+
 /** What is counted of a state. */
-export interface StateSummary extends LiveHeader {
+export interface StateSummary extends StateOutline {
   /** Its values, and deletes that raced an update, in the order of their writing; empty for fewer than two. */
   readonly versions: readonly VersionSummary[];
 }
@@ -59,7 +65,7 @@ export interface CountedKey {
   readonly bucket: string;
   /** When the last of its values expires; undefined when nothing is held of the key any more. */
   readonly end: ExpiryTime | undefined;
-  readonly several?: SeveralVersions;
+  readonly several?: SeveralVersions | undefined;
 }
 
 /** Creates the entry of a record for a count. */
@@ -69,9 +75,9 @@ export function countedKey(
   id: Uint8Array,
   summary: StateSummary | undefined,
 ): CountedKey {
-  const counted = { hash, bucket, end: summary && expiryOf(summary) };
-  if (summary === undefined || summary.versions.length < 2 || bucket === SYSTEM_BUCKET) return counted;
-  return { ...counted, several: { id: id.slice(), hash, versions: summary.versions } };
+  const isSeveral = summary !== undefined && summary.versions.length > 1 && bucket !== SYSTEM_BUCKET;
+  const several = isSeveral ? { id: id.slice(), hash, versions: summary.versions } : undefined;
+  return { hash, bucket, end: endIn(summary), several };
 }
 
 /** The numbers of one partition. */
@@ -81,6 +87,7 @@ class Tally {
   readonly conflicts = new Map<string, SeveralVersions>();
 
   changed(bucket: string, before: ExpiryTime | undefined, after: ExpiryTime | undefined): void {
+    if (before === after) return;
     const lives = this.lives.get(bucket) ?? new LiveKeys();
     this.lives.set(bucket, lives);
     if (before !== undefined) lives.add(before, -1);
@@ -146,8 +153,8 @@ export class PartitionStats {
    * The record of a key has changed. `before` or `after` is undefined if there is no record. This is fast for writes
    * that change none of the numbers.
    */
-  changed({ partition, hash, id }: KeyId, before: StateSummary | undefined, after: StateSummary | undefined): void {
-    const isSimple = !hasSeveral(before) && !hasSeveral(after);
+  changed({ partition, hash, id }: KeyId, before: StateOutline | undefined, after: StateSummary | undefined): void {
+    const isSimple = before?.mayConflict !== true && after?.mayConflict !== true;
     if (isSimple && endIn(before) === endIn(after)) return;
     const tally = this.#tallies.get(partition);
     const counting = this.#counting.get(partition);
@@ -158,7 +165,7 @@ export class PartitionStats {
     if (tally === undefined) return;
     tally.changed(bucket, endIn(before), counted.end);
     if (counted.several !== undefined) tally.conflicts.set(this.#nameOf(id), counted.several);
-    else if (hasSeveral(before)) tally.conflicts.delete(this.#nameOf(id));
+    else if (before?.mayConflict === true) tally.conflicts.delete(this.#nameOf(id));
   }
 
   /** The number of live keys in the partitions for which `owned` returns true. */
@@ -222,10 +229,6 @@ export class PartitionStats {
   }
 }
 
-function hasSeveral(summary: StateSummary | undefined): boolean {
-  return summary !== undefined && summary.versions.length > 1;
-}
-
 function conflictAt(partition: number, key: SeveralVersions, nowMs: number): Conflict {
   let [live, shown, sinceMs] = [0, 0, 0];
   let isDeleted = false;
@@ -238,6 +241,6 @@ function conflictAt(partition: number, key: SeveralVersions, nowMs: number): Con
   return { partition, key, live, deleted: isDeleted, sinceMs };
 }
 
-function endIn(summary: StateSummary | undefined): ExpiryTime | undefined {
-  return summary && expiryOf(summary);
+function endIn(header: LiveHeader | undefined): ExpiryTime | undefined {
+  return header && expiryOf(header);
 }

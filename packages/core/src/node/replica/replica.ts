@@ -122,7 +122,7 @@ export class Replica {
     const summary = states.summary(body);
     // The record is only valid until the store is used.
     const bodyBefore = before === "absent" ? undefined : bodyIn(before);
-    const summaryBefore = bodyBefore && states.summary(bodyBefore);
+    const summaryBefore = bodyBefore && states.outline(bodyBefore);
     if (bodyBefore !== undefined) this.recent.replaced(key.hash, bodyBefore, body);
     const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
     trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
@@ -210,7 +210,7 @@ export class Replica {
     if (decided === undefined || "remove" in decided) return decided;
     const body = this.#options.deleted.remainsOf(key.id, decided.body);
     if (body === decided.body) return decided;
-    return body === undefined ? { remove: true, meta: decided.meta ?? [] } : { ...decided, body };
+    return body === undefined ? { remove: true, meta: decided.meta ?? [] } : { ...decided, body, state: undefined };
   }
 
   /**
@@ -240,8 +240,8 @@ export class Replica {
         const facts = meta(merged.body, recordOf(held));
         kept = { body: merged.body, changed: recordOf(held)?.body !== merged.body };
         if (facts !== undefined) {
-          const { body, incomplete, lifetime, reaped } = merged;
-          return { body, incomplete, lifetime, reaped, meta: facts };
+          const { body, state, incomplete, lifetime, reaped } = merged;
+          return { body, state, incomplete, lifetime, reaped, meta: facts };
         }
         end("refused");
         return undefined;
@@ -266,15 +266,15 @@ export class Replica {
     const incomplete = held.kind === "unknown" && held.damaged && !complete;
     this.operations.rememberFrom(key.hash, arrived.state);
     if (record === undefined || (complete && injectedBugs.has("repair-copies")))
-      return { body: arrived.body, incomplete, lifetime: undefined };
+      return { body: arrived.body, state: arrived.state, incomplete, lifetime: undefined, reaped: false };
     const mine = states.parse(record.body);
     const merged = states.join(mine, arrived, modeOf(key.id), ({ id }) => this.operations.find(key.hash, id));
-    const gone = [...operationsGone(mine.state, merged.state), ...operationsGone(arrived.state, merged.state)];
+    const gone = operationsGone(mine.state, merged.state).concat(operationsGone(arrived.state, merged.state));
     if (gone.length > 0) this.operations.remember(key.hash, encodePast(gone));
     const lifetime = this.lifetimeAfter(record.lifetime, mine.state, merged.state);
     // A member may still offer a state that is marked here as reaped, or an older one: the mark stays.
     const reaped = record.reaped === true && merged.body === record.body;
-    return { body: merged.body, incomplete, lifetime, reaped };
+    return { body: merged.body, state: merged.state, incomplete, lifetime, reaped };
   }
 
   /** Returns the key's lifetime here, unless the merged state contains dots of it that this node has forgotten (I5). */
@@ -336,14 +336,11 @@ export class Replica {
     const record: LocalRecord = { body, digest, incomplete, lifetime, reaped };
     this.#damaged.delete(key.hash);
     this.#tellTree(key, held, treeDigest(record));
-    const summary = states.summary(change.body);
+    const summary = states.summary(body, change.state);
     if (!sameBody && before !== undefined) this.recent.replaced(key.hash, before.body, body);
     const kept = sameBody || before === undefined ? [] : overwritten.keepMissing(key, before, body);
     this.#apply(key, record, markOf(summary), kept, meta, done);
-    if (!sameBody) {
-      const summaryBefore = before && states.summary(before.body);
-      stats.changed(key, summaryBefore, summary);
-    }
+    if (!sameBody) stats.changed(key, before && states.outline(before.body), summary);
   }
 
   #apply(
@@ -380,7 +377,7 @@ export class Replica {
       this.#applied(key.partition, error);
       done(error ?? "durable");
     });
-    stats.changed(key, before && states.summary(before.body), undefined);
+    stats.changed(key, before && states.outline(before.body), undefined);
   }
 
   #applied(partition: number, error: StorageError | undefined): void {

@@ -2,7 +2,7 @@
  * A key's state as bytes and as an object: encodes, decodes, merges and summarises states, and computes their digests.
  */
 import { assert } from "../../base/assert.js";
-import { MalformedError, Reader, Writer } from "../../base/bytes.js";
+import { CopyPool, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -56,10 +56,11 @@ class EncodedState implements Parsed {
 }
 
 /** What is counted of a state with one value that stays. */
-export const ONE_VALUE: StateSummary = { valued: 1, expiries: [], versions: NO_VERSIONS };
+export const ONE_VALUE: StateSummary = { valued: 1, expiries: [], mayConflict: false, versions: NO_VERSIONS };
 
 export class States {
   readonly #plain = new PlainState();
+  readonly #copies = new CopyPool();
   readonly #sealed = new SealedContexts();
   /** Merges that found two different values with the same dot (I5): a sign of damage, or of an encoder with a bug. */
   divergent = 0;
@@ -75,7 +76,7 @@ export class States {
   encode(state: KeyState): Uint8Array {
     this.#writer.reset();
     encodeState(this.#writer, state);
-    return this.#writer.take();
+    return this.#copies.copy(this.#writer.view());
   }
 
   /** @throws MalformedError */
@@ -111,8 +112,8 @@ export class States {
     // A retried write may have two dots, one in each state. If the other state has replaced one of them, this merge is
     // the first to see both, and the last:
     // replicas with equal states do not merge again.
-    const gone = [...operationsGone(a.state, merged), ...operationsGone(b.state, merged)];
-    const known = gone.length === 0 ? past : (operation: Operation) => [...gone, ...(past?.(operation) ?? [])];
+    const gone = operationsGone(a.state, merged).concat(operationsGone(b.state, merged));
+    const known = gone.length === 0 ? past : (operation: Operation) => gone.concat(past?.(operation) ?? []);
     const state = normalize(merged, mode, known);
     const { vector } = state;
     assert(vector.dominates(a.state.vector) && vector.dominates(b.state.vector), "a merge forgets no version");
@@ -142,23 +143,26 @@ export class States {
     return liveAt(peekLive(new Reader(this.primitives.text, body)), nowMs);
   }
 
-  /** The same object for all states with one value that stays. */
-  summary(body: Uint8Array): StateSummary {
+  /** A summary without versions. It is the same object for all states with one value that stays. */
+  outline(body: Uint8Array): StateSummary {
     const reader = new Reader(this.primitives.text, body);
-    const header = peekLive(reader);
-    const { valued: values, expiries } = header;
-    // Most keys have one version, and their state is not decoded.
-    if (values === 0 || (values === 1 && peekSiblings(reader) === 1)) {
-      return values === 1 && expiries.length === 0 ? ONE_VALUE : { valued: values, expiries, versions: NO_VERSIONS };
-    }
-    const state = this.decode(body);
-    const versions = [...valued(state), ...racedDeletes(state)].map(({ stamp, deleted, expiresAtMs = Infinity }) => ({
-      writtenAtMs: stampMs(stamp),
-      expiresAtMs,
-      deleted,
-    }));
-    if (versions.length < 2) return { valued: values, expiries, versions: NO_VERSIONS };
-    return { valued: values, expiries, versions: versions.sort((a, b) => a.writtenAtMs - b.writtenAtMs) };
+    const { valued: values, expiries } = peekLive(reader);
+    const mayConflict = values > 1 || (values === 1 && peekSiblings(reader) > 1);
+    if (values === 1 && expiries.length === 0 && !mayConflict) return ONE_VALUE;
+    return { valued: values, expiries, mayConflict, versions: NO_VERSIONS };
+  }
+
+  /** `decoded`: the state, if the caller has it. Most keys have one version, and need none. */
+  summary(body: Uint8Array, decoded?: KeyState): StateSummary {
+    const outline = this.outline(body);
+    if (!outline.mayConflict) return outline;
+    const state = decoded ?? this.decode(body);
+    const shown = valued(state).concat(racedDeletes(state));
+    if (shown.length < 2) return outline;
+    const versions = shown
+      .sort((a, b) => a.stamp - b.stamp)
+      .map(({ stamp, deleted, expiresAtMs = Infinity }) => ({ writtenAtMs: stampMs(stamp), expiresAtMs, deleted }));
+    return { valued: outline.valued, expiries: outline.expiries, mayConflict: true, versions };
   }
 
   /**

@@ -125,8 +125,8 @@ export class PutDriver<T> implements StoreListener {
         sent = this.#body = change.body;
         this.#before = recordOf(held);
         if (!this.#keepAsFallback()) return this.#answer(NO_ROOM);
-        const { body, incomplete, lifetime, reaped } = change;
-        return { body, incomplete, lifetime, reaped, meta: this.#spread(this.node.clock.monotonicMs()) };
+        const { body, state, incomplete, lifetime, reaped } = change;
+        return { body, state, incomplete, lifetime, reaped, meta: this.#spread(this.node.clock.monotonicMs()) };
       },
       (status) => this.#stored(call, status, sent),
     );

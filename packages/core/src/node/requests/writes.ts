@@ -144,7 +144,7 @@ export class Writes {
     if (!order.plan.replacesFound) return this.#write(order, undefined, reply);
     const { request, command, plan, copies } = order;
     const context = union(order.context, contextOf(state));
-    this.#write({ request, command, context, plan, copies, found: [...operationsOf(state)] }, undefined, reply);
+    this.#write({ request, command, context, plan, copies, found: operationsOf(state) }, undefined, reply);
   }
 
   /**
@@ -236,6 +236,7 @@ export class Writes {
     const stamp = this.node.membership.stamp(
       Math.max(stampFloor(state, context), this.node.buckets.floorOf(order.request.key.id)) as Stamp,
     );
+    const extension = hasExtension(this.node, order) ? extensionOf(this.node, order, () => state) : undefined;
     const written = write(state, {
       mode,
       instance: identity.instance,
@@ -246,11 +247,12 @@ export class Writes {
       deleted: command.value === undefined,
       contentType: command.contentType,
       value: command.value ?? new Uint8Array(),
-      ...(expiresAtMs !== undefined && { expiresAtMs }),
-      ...(hasExtension(this.node, order) && extensionOf(this.node, order, () => state)),
+      expiresAtMs,
+      changes: extension?.changes,
+      touch: extension?.touch,
       origin: originOf(self, command, !this.node.placements.isOwner(order.request.key.partition)),
       isFresh: this.node.replica.operations.isFresh,
-      ...(command.operation && { operation: { id: command.operation.id, check: command.operation.check } }),
+      operation: command.operation && { id: command.operation.id, check: command.operation.check },
       missing: operationsMissing([...(order.found ?? []), ...this.#unheld.of(hash)], context.vector, state.vector),
       isCurrentInstance: (instance) =>
         this.node.membership.memberTable.members().some((member) => member.instance === instance),
@@ -266,7 +268,7 @@ export class Writes {
     if (gone.length > 0) operations.remember(hash, encodePast(gone));
     operations.rememberFrom(hash, written.state);
     this.retiredActors += written.retired;
-    const change = { body, incomplete: local.incomplete, lifetime: written.lifetime };
+    const change = { body, state: written.state, incomplete: local.incomplete, lifetime: written.lifetime };
     const told = injectedBugs.has("context-covers-unseen") ? contextOf(written.state) : written.context;
     return ok({ change, value: this.#written(order, told, shown.length), state: written.state, dot: written.dot });
   }
@@ -324,10 +326,10 @@ export class Writes {
 
   #known({ command, request }: WriteOrder, state: KeyState): KnownOperation | undefined {
     if (command.operation === undefined) return undefined;
-    const named = [...operationsOf(state)];
+    const named = operationsOf(state);
     const remembered = this.node.replica.operations.find(request.key.hash, command.operation.id);
     const sinceMs = this.node.clock.wallMs() - limits.operationMemoryMs;
-    const known = findOperation([...named, ...remembered], command.operation, sinceMs);
+    const known = findOperation(named.concat(remembered), command.operation, sinceMs);
     if (known?.kind !== "same" || state.vector.covers(known.dot)) return known;
     // Another replica may remember an attempt that this state has never contained. To confirm the state would then confirm
     // a write that is on one disk only. So the write is done again, unless the state has contained another attempt.
@@ -344,8 +346,10 @@ function doneOf(
 }
 
 function originOf(node: string, { context, writer }: PutCommand, fallback: boolean): Origin {
-  const origin = { node, fallback, context: context.length > 0 };
-  return writer === undefined ? origin : { ...origin, writer };
+  const hasContext = context.length > 0;
+  return writer === undefined
+    ? { node, fallback, context: hasContext }
+    : { node, fallback, context: hasContext, writer };
 }
 
 /**

@@ -52,7 +52,7 @@ export interface ConflictStory {
 
 /** The deletes that raced an update: the update's writer had read the key, but not the delete. */
 export function racedDeletes(state: KeyState): readonly Sibling[] {
-  if (state.siblings.length < 2) return [];
+  if (state.siblings.length < 2 || !state.siblings.some(({ deleted }) => deleted)) return [];
   const versions = versionsOf(state);
   const updates = versions.filter((version) => !version.deleted && !pastOf(version).isEmpty);
   return versions.filter(({ deleted, dot }) => deleted && updates.some(({ clock }) => !clock.covers(dot)));

@@ -40,7 +40,7 @@ function outlineOf(ends: Values): StateSummary | undefined {
   const expiries = ends.filter((end) => end !== Infinity).sort((a, b) => a - b);
   const versions =
     ends.length < 2 ? [] : ends.map((expiresAtMs, at) => ({ writtenAtMs: at + 1, expiresAtMs, deleted: false }));
-  return { valued: ends.length, expiries, versions };
+  return { valued: ends.length, expiries, versions, mayConflict: ends.length > 1 };
 }
 
 const shownAt = (ends: Values, nowMs: number): number => (ends ?? []).filter((end) => end > nowMs).length;
