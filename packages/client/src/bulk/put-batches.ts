@@ -12,13 +12,15 @@ import { pause } from "../waits/aborts.js";
 import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "./ask-puts.js";
 
 /** One batch has at most this many values. */
-const VALUES_MAX = 512;
+const VALUES_MAX = 256;
 /** How long one batch may take. Members write batches only while much time is left. */
 const TIMEOUT_MS = 10_000;
 /** How often a batch is sent while members are overloaded, and the first pause. */
 const TRIES_MAX = 8;
 const PAUSE_MS = 50;
-const BATCHES_IN_FLIGHT_MAX = 12;
+const BATCHES_IN_FLIGHT_MAX = 24;
+/** Further batches for a member wait here, where that costs less than in its memory. */
+const BATCHES_AT_MEMBER_MAX = 4;
 /** How many values of one batch are sent again at the same time. */
 const AGAIN_AT_ONCE = 32;
 /** After so many failed batches in a row, all values are sent in puts of their own: members of an earlier release know no batches. */
@@ -46,6 +48,7 @@ class Batch<T> {
   ended: Promise<void> = Promise.resolve();
 
   constructor(
+    readonly owner: Address,
     readonly contentType: string,
     readonly partition: number,
   ) {}
@@ -74,16 +77,16 @@ export class PutBatches<T> {
     const owner = raw.ring.owners(partition)[0] ?? "";
     let batch = this.#open.get(owner);
     if (batch !== undefined && batch.contentType !== contentType) {
-      this.#send(owner, batch);
+      this.#send(batch);
       batch = undefined;
     }
     if (batch === undefined) {
-      batch = new Batch(contentType, partition);
+      batch = new Batch(owner, contentType, partition);
       this.#open.set(owner, batch);
     }
     batch.values.push({ key: id.slice(bucket.length + 1), value, operationId: this.#nextId(), name, item });
     batch.bytes += id.length + value.length;
-    if (batch.values.length === VALUES_MAX || batch.bytes >= BATCH_BYTES_MAX) this.#send(owner, batch);
+    if (batch.values.length === VALUES_MAX || batch.bytes >= BATCH_BYTES_MAX) this.#send(batch);
   }
 
   /** Waits while many batches are in flight. If there are none, sends what was added so far: the next value may come late. */
@@ -95,7 +98,7 @@ export class PutBatches<T> {
   /** Waits until a value of this key that was added before has ended. */
   async ended(name: string): Promise<void> {
     const hasName = ({ values }: Batch<T>): boolean => values.some((value) => value.name === name);
-    for (const [owner, batch] of this.#open) if (hasName(batch)) this.#send(owner, batch);
+    for (const batch of this.#open.values()) if (hasName(batch)) this.#send(batch);
     for (const batch of this.#sent) if (hasName(batch)) await batch.ended;
   }
 
@@ -106,13 +109,15 @@ export class PutBatches<T> {
   }
 
   #sendAll(): void {
-    for (const [owner, batch] of this.#open) this.#send(owner, batch);
+    for (const batch of this.#open.values()) this.#send(batch);
   }
 
-  #send(owner: Address, batch: Batch<T>): void {
-    this.#open.delete(owner);
+  #send(batch: Batch<T>): void {
+    const ahead = [...this.#sent].filter(({ owner }) => owner === batch.owner).at(-BATCHES_AT_MEMBER_MAX);
+    this.#open.delete(batch.owner);
     this.#sent.add(batch);
-    batch.ended = this.#write(batch).finally(() => this.#sent.delete(batch));
+    const write = (): Promise<void> => this.#write(batch);
+    batch.ended = (ahead?.ended.then(write, write) ?? write()).finally(() => this.#sent.delete(batch));
   }
 
   async #write({ values, contentType, partition }: Batch<T>): Promise<void> {

@@ -51,6 +51,8 @@ export class Request {
   readonly calls: CallRecord[] = [];
   /** Set when the request is passed to the node. */
   operation: "get" | "put" | "patch" | "delete" = "get";
+  /** False for a write whose answer has no place for a context. Then none need be sealed. */
+  wantsContext = true;
   /** When the answer was known, on the monotonic clock; 0 before. */
   answeredAtMs = 0;
   failure: FailureCode | undefined;

@@ -5,13 +5,13 @@
  */
 import { CopyPool, Writer } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
-import type { KeyId } from "../../base/key-id.js";
 import { bodyIn, lifetimeIn, type LifetimeMark } from "../../replication/record.js";
 import type { CausalContext } from "../../versions/context.js";
 import { EMPTY_STATE, type ConflictMode, type KeyState } from "../../versions/key-state.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import type { Extension } from "../../versions/sibling.js";
 import type { PutCommand } from "../../wire/messages.js";
+import type { Request } from "../api/request.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Actors } from "../replica/actors.js";
@@ -36,6 +36,8 @@ export interface FastWrite {
   readonly context: Uint8Array;
 }
 
+const NO_CONTEXT = new Uint8Array();
+
 export class FastWrites {
   readonly #options: FastWritesOptions;
   readonly #held = new PlainState();
@@ -49,7 +51,7 @@ export class FastWrites {
 
   /** Returns the state after the write, which must then be stored at once. Undefined if only the general path can compute it. */
   write(
-    key: KeyId,
+    { key, wantsContext }: Pick<Request, "key" | "wantsContext">,
     command: PutCommand,
     context: CausalContext,
     mode: ConflictMode,
@@ -90,7 +92,8 @@ export class FastWrites {
     const body = this.#copies.copy(writer.view());
     const replaced = before.past(writer) ?? before.replaced;
     if (replaced !== undefined) replica.operations.remember(key.hash, replaced);
-    return { record, body, lifetime, context: states.sealEncoded(key, stamp, body.subarray(vector.at, vector.end)) };
+    const sealed = wantsContext ? states.sealEncoded(key, stamp, body.subarray(vector.at, vector.end)) : NO_CONTEXT;
+    return { record, body, lifetime, context: sealed };
   }
 
   /** Reads the record's state, and returns whether it is plain and the write replaces all of it. */

@@ -3,7 +3,7 @@
  * and quorum (I141); they share the client's message, the answer, and the messages to the other owners.
  */
 import { Writer } from "../../base/bytes.js";
-import { ok, type Outcome } from "../../base/failure.js";
+import { ok } from "../../base/failure.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { ClientPuts, ClientPutsSaid, PutEntry, PutReceipt, PutResult } from "../../wire/client-messages.js";
 import type { PutCommand, PutDone } from "../../wire/messages.js";
@@ -20,6 +20,12 @@ const NO_CONTEXT = new Uint8Array();
 const ignore = (): void => {};
 
 /**
+ * So many writes of an import's batch run at once. Each keeps its objects until its flush, and with thousands of them
+ * the garbage collector would copy all. A client that wants receipts has a caller waiting for each, so its writes all begin at once.
+ */
+const IMPORTED_AT_ONCE = 128;
+
+/**
  * Answers when each write has ended, within half of `leftMs`: the client needs the other half to repeat, in puts of
  * their own, those that are not `stored`.
  */
@@ -34,30 +40,49 @@ export function putBatch(
   const { entries, withReceipts } = batch;
   const results = entries.map((): PutResult => "alone");
   const receipts: (PutReceipt | undefined)[] = [];
-  let open = 1;
-  const end = (): void => {
-    if (--open > 0) return;
+  const idAt = idsOf(primitives, batch);
+  const deadlineAtMs = clock.monotonicMs() + leftMs / 2;
+  const atOnce = withReceipts ? Infinity : IMPORTED_AT_ONCE;
+  let next = 0;
+  let open = 0;
+  /** A write may end before the call that begins it returns. */
+  let isBeginning = false;
+
+  const begin = (at: number, nowMs: number): void => {
+    const command = commandOf(primitives, batch, entries[at] as PutEntry, idAt(at));
+    if (commandProblem(primitives, command) !== undefined) return;
+    const key = placements.keyOf(command.id);
+    // An entry has no context. If the key exists, only its client knows what the value shall replace.
+    if (!placements.isOwner(key.partition) || replica.glance(key) !== "absent") return;
+    const request = new Request(
+      key,
+      placements.of(key.partition),
+      "client",
+      nowMs,
+      deadlineAtMs,
+      Infinity,
+      false,
+      ignore,
+    );
+    request.operation = "put";
+    request.wantsContext = withReceipts;
+    open++;
+    put(request, command, (outcome) => {
+      results[at] = outcome.ok ? "stored" : outcome.failure.effect === "unknown" ? "unknown" : "alone";
+      if (outcome.ok && withReceipts) receipts[at] = { context: outcome.value.context, needed: outcome.value.needed };
+      if (--open === 0 && !isBeginning) goOn();
+    });
+  };
+
+  const goOn = (): void => {
+    const nowMs = clock.monotonicMs();
+    isBeginning = true;
+    while (next < entries.length && open < atOnce && nowMs < deadlineAtMs) begin(next++, nowMs);
+    isBeginning = false;
+    if (open > 0) return;
     reply(ok({ kind: "client-puts-said", results, receipts: receipts.filter((receipt) => receipt !== undefined) }));
   };
-  const take = (at: number, outcome: Outcome<PutDone>): void => {
-    results[at] = outcome.ok ? "stored" : outcome.failure.effect === "unknown" ? "unknown" : "alone";
-    if (outcome.ok && withReceipts) receipts[at] = { context: outcome.value.context, needed: outcome.value.needed };
-    end();
-  };
-  const nowMs = clock.monotonicMs();
-  for (const [at, id] of idsOf(primitives, batch).entries()) {
-    const command = commandOf(primitives, batch, entries[at] as PutEntry, id);
-    if (commandProblem(primitives, command) !== undefined) continue;
-    const key = placements.keyOf(id);
-    // An entry has no context. If the key exists, only its client knows what the value shall replace.
-    if (!placements.isOwner(key.partition) || replica.glance(key) !== "absent") continue;
-    const placement = placements.of(key.partition);
-    const request = new Request(key, placement, "client", nowMs, nowMs + leftMs / 2, Infinity, false, ignore);
-    request.operation = "put";
-    open++;
-    put(request, command, (outcome) => take(at, outcome));
-  }
-  end();
+  goOn();
 }
 
 /** The put that the client would send for this value alone. */
@@ -89,7 +114,7 @@ function commandOf(
 }
 
 /** The ids of all keys, `bucket/key`, in one array of bytes. */
-function idsOf({ text }: Primitives, { bucket, entries }: ClientPuts): Uint8Array[] {
+function idsOf({ text }: Primitives, { bucket, entries }: ClientPuts): (at: number) => Uint8Array {
   const writer = new Writer(text, 32 * entries.length);
   const prefix = new Uint8Array(bucket.length * 3 + 1);
   const prefixEnd = text.encodeInto(`${bucket}/`, prefix, 0);
@@ -100,5 +125,5 @@ function idsOf({ text }: Primitives, { bucket, entries }: ClientPuts): Uint8Arra
     ends.push(writer.length);
   }
   const bytes = writer.view();
-  return ends.map((end, at) => bytes.subarray(at === 0 ? 0 : ends[at - 1], end));
+  return (at) => bytes.subarray(at === 0 ? 0 : ends[at - 1], ends[at]);
 }

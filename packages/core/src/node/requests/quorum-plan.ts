@@ -27,8 +27,18 @@ export function readQuorum(placement: Placement, r: QuorumArg, replicas: number)
   return needed.ok ? ok({ epoch, needed: needed.value, owners: reads }) : needed;
 }
 
+/** The result for the usual `w`, so that the writes of a partition share it. A placement belongs to one cluster, and never changes. */
+const majorities = new WeakMap<Placement, Outcome<WriteQuorum>>();
+
 /** While a partition changes owners there are two sets of them, and the write needs W members in each. */
-export function writeQuorum({ epoch, writes }: Placement, w: QuorumArg, replicas: number): Outcome<WriteQuorum> {
+export function writeQuorum(placement: Placement, w: QuorumArg, replicas: number): Outcome<WriteQuorum> {
+  if (w !== "quorum") return setsOf(placement, w, replicas);
+  let quorum = majorities.get(placement);
+  if (quorum === undefined) majorities.set(placement, (quorum = setsOf(placement, w, replicas)));
+  return quorum;
+}
+
+function setsOf({ epoch, writes }: Placement, w: QuorumArg, replicas: number): Outcome<WriteQuorum> {
   const sets: WriteSet[] = [];
   for (const members of writes) {
     const needed = neededOf(w, members.length, replicas, "w");

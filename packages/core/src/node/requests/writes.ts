@@ -168,7 +168,7 @@ export class Writes {
     const expiry = this.#expiryOf(order);
     if (!expiry.ok) return undefined;
     const extend = hasExtension(this.node, order) ? extensionOf.bind(undefined, this.node, order) : undefined;
-    const write = fastWrites.write(request.key, command, context, plan.mode, expiry.value, extend);
+    const write = fastWrites.write(request, command, context, plan.mode, expiry.value, extend);
     if (write === undefined) return undefined;
     return {
       write,
