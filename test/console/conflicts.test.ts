@@ -1,14 +1,14 @@
-/** A person resolves a conflict in a real browser: field by field, undone, and resolved again; a write that comes meanwhile survives. */
+/** A person resolves conflicts in a real browser, and undoes that; drafts and writes that come meanwhile survive. */
 import { beforeAll, expect, test } from "vitest";
 import { openConsole, useBrowser, type ConsolePage } from "../support/browser.js";
 import { useCluster } from "../support/cluster.js";
 import { kv } from "../support/http.js";
+import type { KvorumNode } from "../support/node.js";
 import { until } from "../support/until.js";
+import { race, write } from "./race.js";
 
 const cluster = useCluster();
 useBrowser();
-
-const KEY = kv("carts", "alice");
 
 let opened: ConsolePage;
 beforeAll(async () => {
@@ -16,30 +16,121 @@ beforeAll(async () => {
   await opened.page.getByText("Nothing waits for a decision").waitFor();
 });
 
-test("a conflict appears by itself, is resolved field by field, undone and resolved again, and every node returns the one version", async () => {
-  const { page } = opened;
-  const { http } = cluster().node(1);
-  await http.put(KEY, '{"book":1,"pen":1}', { "kvorum-writer": "phone" });
-  await http.put(KEY, '{"book":2,"pen":1}', { "kvorum-writer": "laptop" });
-  await page.getByRole("link", { name: /carts\/alice/ }).click();
-  await page.getByText("Both wrote without reading first.").waitFor();
-  await page.getByRole("radio", { name: /book of version B/ }).click();
-  await page.getByRole("button", { name: /Save result/ }).click();
-  await page.getByText("The key has one version").waitFor();
-  for (const node of cluster().nodes) expect((await node.http.get(KEY)).body.toString()).toBe('{"book":2,"pen":1}');
+const writer = (): KvorumNode => cluster().node(1);
+const jsonOf = async (path: string): Promise<unknown[]> => (await valuesOf(path)).map((value) => JSON.parse(value));
 
-  await page.getByRole("button", { name: /Undo/ }).click();
-  await page.getByRole("radio", { name: /book of version A/ }).click();
-  // A third program writes while the person decides.
-  await http.put(KEY, '{"lamp":1}', { "kvorum-writer": "kiosk" });
-  await page.getByRole("button", { name: /Save result/ }).click();
-  await page.getByText(/arrived meanwhile/).waitFor();
-  const { siblings } = await cluster().node(2).http.envelope(KEY);
-  expect(siblings.map(({ value }) => value).toSorted()).toEqual(['{"book":1,"pen":1}', '{"lamp":1}']);
+test("a profile with three writers and a cart each resolve with one click, and the next conflict opens", async () => {
+  const { page } = opened;
+  const [cart, profile] = [kv("carts", "alice"), kv("profiles", "mara")];
+  const [pen, lamp] = [
+    { sku: "pen", qty: 1 },
+    { sku: "lamp", qty: 1 },
+  ];
+  await race(
+    writer(),
+    cart,
+    { lines: [pen] },
+    { phone: { lines: [{ ...pen, qty: 3 }] }, laptop: { lines: [pen, lamp] } },
+  );
+  const mara = { email: "old@example.org", news: false };
+  await race(writer(), profile, mara, {
+    accounts: { ...mara, email: "new@example.org" },
+    newsletter: { ...mara, news: true },
+    support: { ...mara, phone: "555" },
+  });
+  await page.getByRole("heading", { name: /carts\/alice|profiles\/mara/ }).waitFor();
+  // Opened anew, the console begins with the newest conflict.
+  await page.goto("about:blank");
+  await page.goto(cluster().node(0).http.url);
+  await page.getByText("3 changes by accounts, newsletter and support are in the result.").waitFor();
+  expect(await page.getByRole("radio").count()).toBe(0);
+  await press(/Save result/, "Saved profiles/mara");
+  expect(await jsonOf(profile)).toEqual([{ email: "new@example.org", news: true, phone: "555" }]);
+  await page.getByText("2 changes by phone and laptop are in the result.").waitFor();
+  await press(/Save result/, "Saved carts/alice");
+  expect(await jsonOf(cart)).toEqual([{ lines: [{ ...pen, qty: 3 }, lamp] }]);
+  await page.getByText("Nothing waits for a decision").waitFor();
+});
+
+test("the last decision can be undone after a reload, and an earlier one from its line of the history", async () => {
+  const { page } = opened;
+  await page.reload();
+  await press(/^Undo Z/, "Undone: Saved carts/alice");
+  await page.getByText("2 changes by phone and laptop are in the result.").waitFor();
+  await page.getByRole("link", { name: "History" }).click();
+  await press(/Undo the decision about profiles\/mara/, "Undone: the decision about profiles/mara");
+  expect(await valuesOf(kv("profiles", "mara"))).toHaveLength(3);
   await opened.check();
 });
 
-test("JSON that is nested too deeply is refused by name and shown as text, and large conflicts are shown", async () => {
+test("I300: a rule decides only the keys that it showed, as it showed them, and long values leave its buttons in sight", async () => {
+  const { page } = opened;
+  const [long, changed, late] = [kv("carts", "long"), kv("carts", "changed"), kv("carts", "late")];
+  const both = { one: { a: "x".repeat(5_000) }, other: { b: 2 } };
+  await race(writer(), long, {}, both);
+  const context = await race(writer(), changed, {}, both);
+  await page.getByRole("button", { name: "Settle many by a rule…" }).click();
+  const decide = page.getByRole("button", { name: "Decide 4 keys" });
+  const { x, y, width, height } = (await decide.boundingBox())!;
+  expect([x + width < 1280, y + height < 860]).toEqual([true, true]);
+  await race(writer(), late, {}, both);
+  await write(writer(), changed, { c: 3 }, "third", context);
+  await press(/Decide 4 keys/, "The rule decided 3 keys");
+  await page.getByText(/The rule left 1 key of those shown; carts\/changed/).waitFor();
+  expect(await Promise.all([long, changed, late].map(async (key) => (await stored(key)).length))).toEqual([1, 3, 2]);
+  await press(/Decide 2 keys/, "The rule decided 2 keys");
+});
+
+test("only true conflicts ask; picks outlast a reload, and a write that comes meanwhile survives", async () => {
+  const { page } = opened;
+  const key = kv("orders", "7");
+  const order = { status: "new", total: 30, note: "" };
+  const context = await race(writer(), key, order, {
+    till: { status: "paid", total: 31, note: "" },
+    desk: { status: "held", total: 32, note: "gift" },
+  });
+  await visit("/conflicts/orders/7");
+  await page.getByText("2 questions for you").waitFor();
+  await page.locator(".foot").getByText("pick").waitFor();
+  await page.keyboard.press("a");
+  await page.getByRole("button", { name: "Edit total" }).click();
+  await page.getByRole("textbox", { name: "Your value for total" }).fill("33.10");
+  await page.reload();
+  await page.getByText("2 of 2 decided").waitFor();
+  await write(writer(), key, { ...order, paper: true }, "kiosk", context);
+  await page.getByRole("button", { name: /Save result/ }).click();
+  await page.getByText(/1 version arrived meanwhile/).waitFor();
+  expect(await valuesOf(key)).toEqual([
+    '{"status":"new","total":30,"note":"","paper":true}',
+    '{"status":"paid","total":33.10,"note":"gift"}',
+  ]);
+  await opened.check();
+});
+
+test("passages of a text are picked, and an edited result is kept, but not saved over a version that it has not seen", async () => {
+  const { page } = opened;
+  const key = kv("pages", "terms");
+  const context = await race(writer(), key, "14 days\n\nfree\n\nby post\n", {
+    mara: "30 days\n\nfree\n\nby mail\n",
+    jonas: "14 days\n\nfree\n\nby phone\n",
+  });
+  await visit("/conflicts/pages/terms");
+  await page.getByRole("radio", { name: /of version B.*by phone/ }).check();
+  const result = page.getByRole("textbox", { name: "Result" });
+  expect(await result.inputValue()).toBe("30 days\n\nfree\n\nby phone\n");
+  await result.fill("30 days\n\nfree\n\nby phone or mail\n");
+  await page.getByRole("link", { name: "History" }).click();
+  await write(writer(), key, "14 days\n\nfor 5 euros\n\nby post\n", "sync", context);
+  await page.reload();
+  await visit("/conflicts/pages/terms");
+  await page.getByText("You began this text before C arrived.").waitFor();
+  expect(await page.getByRole("button", { name: /Save result/ }).isEnabled()).toBe(false);
+  await page.getByRole("button", { name: "It has all that I want" }).click();
+  await press(/Save result/, "Saved pages/terms");
+  expect(await valuesOf(key)).toEqual(["30 days\n\nfree\n\nby phone or mail\n"]);
+});
+
+test("JSON that is nested too deeply is shown as text, and large conflicts are shown", async () => {
   const { http } = cluster().node(0);
   const forms = {
     deep: (n: number) => `${'{"a":'.repeat(3000)}[${n}]${"}".repeat(3000)}`,
@@ -49,10 +140,9 @@ test("JSON that is nested too deeply is refused by name and shown as text, and l
     for (const n of [1, 2]) await http.put(kv("odd", key), form(n), { "content-type": "application/json" });
   }
   const { page } = opened;
-  await page.goto(`${http.url}/#/conflicts/odd/deep`);
-  await page.getByText(/Version A is nested more than 256 levels/).waitFor();
+  await visit("/conflicts/odd/deep");
   expect(await page.locator("mark").allTextContents()).toEqual(["1", "2"]);
-  await page.goto(`${http.url}/#/conflicts/odd/wide`);
+  await visit("/conflicts/odd/wide");
   await page.getByText("Show more of 20,000 fields").waitFor();
   for (const key of Object.keys(forms)) await http.delete(kv("odd", key));
 });
@@ -217,7 +307,7 @@ test.each([
   await opened.picture(`chosen-${name}`);
   await press(/Save result/, `Saved chosen/${name}`);
   expect(await stored(key)).toEqual([before[1]]);
-  await press(/Undo/, "Undone");
+  await press(/^Undo Z/, "Undone");
   expect(await stored(key)).toEqual(before);
 });
 
@@ -236,7 +326,7 @@ test("undo of a postponement leaves the conflict assigned", async () => {
   await visit("/conflicts/chosen/json");
   await opened.page.getByText("ask the customer").waitFor();
   await press(/^Postpone$/, "Postponed");
-  await press(/Undo/, "Undone");
+  await press(/^Undo Z/, "Undone");
   const { body } = await http.get("/v1/conflicts/chosen/json");
   expect(JSON.parse(body.toString())).toMatchObject({ postponed: null, assigned });
   await opened.check();

@@ -5,6 +5,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { looks, openConsole, useBrowser, type ConsolePage, type Look } from "../support/browser.js";
 import { useCluster } from "../support/cluster.js";
+import { race } from "./race.js";
 import { fillShop } from "./shop.js";
 
 /** Every request is slow, so that there are traces to show. */
@@ -26,8 +27,16 @@ interface Scene {
 
 const scenes: readonly Scene[] = [
   { name: "cluster", at: "/cluster", shows: /B free/ },
-  { name: "conflict-json", at: "/conflicts/carts/customer-8812", shows: "Both changed the same version" },
-  { name: "conflict-text", at: "/conflicts/pages/returns-policy", shows: "without reading" },
+  { name: "conflict-json", at: "/conflicts/carts/customer-8812", shows: "1 question for you" },
+  { name: "conflict-three", at: "/conflicts/profiles/mara@example.org", shows: "without a question", isExtra: true },
+  {
+    ...{ name: "conflict-rule", at: "/conflicts", shows: "mobile-sync", isExtra: true },
+    async first(page) {
+      await page.getByRole("button", { name: "Settle many by a rule…" }).click();
+      await page.getByText("It decides 1 key").waitFor();
+    },
+  },
+  { name: "conflict-text", at: "/conflicts/pages/returns-policy", shows: "1 question for you" },
   { name: "data-bucket", at: "/data/carts", shows: "customer-8812", first: previewed },
   { name: "data-start", at: "/data", shows: "12 keys", isExtra: true },
   { name: "data-json", at: "/data/carts/alice", shows: "all hold the same", isExtra: true },
@@ -64,43 +73,11 @@ const scenes: readonly Scene[] = [
 beforeAll(async () => {
   await fillShop(cluster().node(0));
   const { http } = cluster().node(0);
-  const put = async (key: string, value: string, type: string, writer: string, context?: string): Promise<string> => {
-    const headers = {
-      "content-type": type,
-      "kvorum-writer": writer,
-      ...(context !== undefined && { "kvorum-context": context }),
-    };
-    const answer = await http.put(`/v1/kv/${key}`, value, headers);
+  await fillConflicts();
+  const put = async (key: string, value: string, type: string, writer: string): Promise<void> => {
+    const answer = await http.put(`/v1/kv/${key}`, value, { "content-type": type, "kvorum-writer": writer });
     expect(answer.status).toBe(204);
-    return String(answer.headers["kvorum-context"]);
   };
-  const cart = { customer: "8812", currency: "EUR", items: { bulb: { qty: 2 }, shade: { qty: 1 } }, tags: ["new"] };
-  const read = await put("carts/customer-8812", JSON.stringify(cart), "application/json", "checkout-web");
-  const left = {
-    ...cart,
-    coupon: "WINTER10",
-    tags: ["new", "gift"],
-    delivery: { method: "pickup", note: "Ring twice" },
-  };
-  const right = {
-    ...cart,
-    items: { bulb: { qty: 4 }, cable: { qty: 1 } },
-    delivery: { method: "home", note: "Leave it with the neighbour" },
-  };
-  await put("carts/customer-8812", JSON.stringify(left), "application/json", "checkout-web", read);
-  await put("carts/customer-8812", JSON.stringify(right), "application/json", "mobile-sync", read);
-  await put(
-    "pages/returns-policy",
-    "You may return any item within 14 days.\n\nWrite to service@lumen.example.",
-    "text/plain",
-    "Mara Huber",
-  );
-  await put(
-    "pages/returns-policy",
-    "You may return any item within 30 days.\n\nWrite to returns@lumen.example.",
-    "text/plain",
-    "cms-sync",
-  );
   const drawing = (colour: string): string =>
     `<svg xmlns="http://www.w3.org/2000/svg" width="120" height="80"><script>alert(1)</script><rect width="120" height="80" fill="${colour}"/></svg>`;
   expect((await http.put("/v1/buckets/prices", '{"conflicts":"lww"}')).status).toBe(200);
@@ -110,6 +87,32 @@ beforeAll(async () => {
   for (const colour of ["#0a6871", "#c18a12"])
     await put("media/logo.svg", drawing(colour), "image/svg+xml", "designer");
 });
+
+async function fillConflicts(): Promise<void> {
+  const node = cluster().node(0);
+  const policy = (days: number, contact: string): string =>
+    `Changed your mind? You may return any item within ${days} days of delivery. Lamps must be unused.\n\n` +
+    `Write to ${contact}, and we send you a label.\n\nWe pay the money back within a week.\n`;
+  await race(node, "/v1/kv/pages/returns-policy", policy(14, "us"), {
+    "Mara Huber": policy(14, "service@lumen.example"),
+    "cms-sync": policy(30, "returns@lumen.example"),
+  });
+  const mara = { name: "Mara Huber", email: "mara@example.org", newsletter: false, address: { city: "Graz" } };
+  await race(node, "/v1/kv/profiles/mara@example.org", mara, {
+    accounts: { ...mara, email: "mara.huber@example.org" },
+    mailings: { ...mara, newsletter: true },
+    "support-desk": { ...mara, address: { city: "Linz" } },
+  });
+  const [bulb, shade] = [
+    { sku: "bulb-e27", qty: 2, price: 4.9 },
+    { sku: "shade-linen", qty: 1, price: 39 },
+  ];
+  const cart = { customer: "8812", lines: [bulb, shade], coupon: "WELCOME", delivery: "pickup" };
+  await race(node, "/v1/kv/carts/customer-8812", cart, {
+    "checkout-web": { ...cart, lines: [{ ...bulb, qty: 4 }, shade], coupon: "WINTER10" },
+    "mobile-sync": { ...cart, lines: [bulb, shade, { sku: "lamp-brass", qty: 1, price: 129 }], coupon: "APP5" },
+  });
+}
 
 /** Keys are hot for a minute at most, so each scene that shows them asks for them itself. */
 async function browse(): Promise<void> {

@@ -61,7 +61,8 @@ addEventListener("keydown", (event) => {
   const command = usable.findLast(({ keys }) => keys === pair) ?? usable.findLast(({ keys }) => keys === key);
   if (command !== undefined) {
     event.preventDefault();
-    command.run();
+    // A key that is held down must not save one conflict after the other.
+    if (!event.repeat || command.always !== true) command.run();
   } else if (usable.some(({ keys }) => keys.startsWith(`${key} `))) {
     first = { key, atMs: event.timeStamp };
   }

@@ -2,60 +2,61 @@
  * A diagram of what each writer had seen: lines lead from the versions that were read to those that were written.
  * Screen readers get the same as text.
  */
+import { names } from "../../parts/text.js";
 import { clockTime } from "../../parts/time.js";
 import { letter, type Conflict } from "./types.js";
 
-const ROW = 36;
-const [WIDTH, READ_X, FORK_X, LETTER_X] = [240, 104, 128, 176] as const;
+const ROW = 24;
+const [READ_X, FORK_X, WIDTH] = [104, 132, 160] as const;
+/** With more versions it would push the values off the screen. */
+const VERSIONS_MAX = 6;
 
 export function ClockDiagram({ of: { siblings, bases } }: { readonly of: Conflict }) {
-  const y = (at: number): number => at * ROW + ROW / 2;
-  // A version that was read is placed in the middle of those that were made from it.
+  if (siblings.length > VERSIONS_MAX) return null;
+  // Versions that were made from the same one stand together, so that no lines cross and no labels collide.
+  const order = bases.flatMap(({ versions }) => versions);
+  const y = (at: number): number => order.indexOf(at) * ROW + ROW / 2;
   const middle = (versions: readonly number[]): number =>
     versions.reduce((sum, at) => sum + y(at), 0) / Math.max(1, versions.length);
+  const readBy = ({ length }: readonly number[]): string => {
+    if (length < siblings.length) return length === 1 ? "read before" : `read by ${length}`;
+    return length === 2 ? "read by both" : `read by all ${length}`;
+  };
   return (
-    <svg
-      class="diagram"
-      viewBox={`0 0 ${WIDTH} ${siblings.length * ROW}`}
-      width={WIDTH}
-      role="img"
-      aria-label={inWords({ siblings, bases })}
-    >
-      {bases.map(({ versions, blind }, place) => (
-        <g key={place}>
-          <text x={READ_X - 8} y={middle(versions) + 4} class="read">
-            {blind ? "read nothing" : versions.length > 1 ? "read by both" : "read before"}
-          </text>
-          {!blind && <circle cx={READ_X} cy={middle(versions)} r="3.5" />}
-          {versions.map((at) => (
-            <path
-              key={at}
-              class={blind ? "blind" : undefined}
-              d={`M${READ_X + 4} ${middle(versions)}C${FORK_X} ${middle(versions)} ${FORK_X} ${y(at)} ${LETTER_X - 10} ${y(at)}`}
-            />
-          ))}
-        </g>
-      ))}
-      {siblings.map(({ dot, timestamp }, at) => (
-        <g key={dot}>
-          <rect x={LETTER_X - 10} y={y(at) - 9} width="18" height="18" rx="3" />
-          <text x={LETTER_X - 1} y={y(at) + 4} class="letter">
-            {letter(at)}
-          </text>
-          <text x={LETTER_X + 14} y={y(at) + 4}>
-            {clockTime(timestamp).slice(0, 8)}
-          </text>
-        </g>
-      ))}
-    </svg>
+    <div class="diagram" role="img" aria-label={inWords(bases)}>
+      <svg width={WIDTH} height={order.length * ROW}>
+        {bases.map(({ versions, blind }, place) => (
+          <g key={place}>
+            <text x={READ_X - 10} y={middle(versions) + 4}>
+              {blind ? "read nothing" : readBy(versions)}
+            </text>
+            {!blind && <circle cx={READ_X} cy={middle(versions)} r="3.5" />}
+            {versions.map((at) => (
+              <path
+                key={at}
+                class={blind ? "blind" : undefined}
+                d={`M${READ_X + 4} ${middle(versions)}C${FORK_X} ${middle(versions)} ${FORK_X} ${y(at)} ${WIDTH} ${y(at)}`}
+              />
+            ))}
+          </g>
+        ))}
+      </svg>
+      <div>
+        {order.map((at) => (
+          <p key={at}>
+            <span class="letter">{letter(at)}</span> {clockTime(siblings[at]?.timestamp ?? 0)}
+          </p>
+        ))}
+      </div>
+    </div>
   );
 }
 
-function inWords({ bases }: Pick<Conflict, "siblings" | "bases">): string {
+function inWords(bases: Conflict["bases"]): string {
   return bases
     .map(
       ({ versions, blind }) =>
-        `${versions.map(letter).join(" and ")} ${blind ? "had read nothing" : "followed one version"}`,
+        `${names(versions.map(letter), VERSIONS_MAX)} ${blind ? "had read nothing" : "followed one version"}`,
     )
     .join("; ");
 }

@@ -1,15 +1,21 @@
-/** One conflict: how it happened, the versions side by side, and the result that the person composes from them. */
+/** One conflict: how it happened, what each writer changed, and the result that the person saves. */
 import type { Choice } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
+import { useKeys } from "../../app/keys.js";
+import { link } from "../../app/router.js";
 import { Icon } from "../../parts/icon.js";
-import { Empty, sentence, Trouble } from "../../parts/states.js";
-import { Ago, clockTime } from "../../parts/time.js";
+import { KeyTitle } from "../../parts/key-name.js";
+import { Empty, Trouble } from "../../parts/states.js";
+import { count } from "../../parts/text.js";
+import { clockTime } from "../../parts/time.js";
 import { save, setNote } from "./actions.js";
 import { Assign } from "./assign.js";
 import { ClockDiagram } from "./clock-diagram.js";
-import { JsonChoice } from "./json-choice.js";
-import { TextChoice } from "./text-choice.js";
-import { letter, type Conflict, type ChoiceProps } from "./types.js";
+import { drafts, setDraft } from "./draft-store.js";
+import type { Draft } from "./draft.js";
+import { KeyHistory } from "./history.js";
+import { MergeChoice } from "./merge-choice.js";
+import { idOf, letter, type Conflict, type ChoiceProps } from "./types.js";
 import { WholeChoice } from "./whole-choice.js";
 
 const DAY_MS = 86_400_000;
@@ -17,30 +23,34 @@ const DAY_MS = 86_400_000;
 interface Props {
   /** As the node has it now. */
   readonly newest: Conflict;
-  /** `now`: the key after the change, if that is known. */
-  readonly changed: (now?: Conflict) => void;
+  readonly changed: () => void;
+  /** Called when the conflict is decided or postponed. */
+  readonly done: () => void;
 }
 
-export function ConflictDetail({ newest, changed }: Props) {
-  // Keeps the versions that were shown first, with the person's choices, until the person asks for the newer ones.
+export function ConflictDetail({ newest, changed, done }: Props) {
+  // Keeps the versions that were shown first, until the person asks for the newer ones.
   const [shown, setShown] = useState(newest);
   const [error, setError] = useState<Error>();
   const [isSaving, setSaving] = useState(false);
   const [isAssigning, setAssigning] = useState(false);
-  const isOver = newest.siblings.length < 2;
-  // After a decision or an undo, there are no choices to keep.
-  if (newest.context !== shown.context && (isOver || shown.siblings.length < 2)) setShown(newest);
-  const hasNews = newest.context !== shown.context && !isOver;
+  /** The last save of this person, if it has left versions that arrived meanwhile. */
+  const [partly, setPartly] = useState<{ readonly replaced: Conflict; readonly newer: number }>();
+  const id = idOf(newest);
+  const isOver = newest.siblings.length < 2 && !isSaving;
+  const isOutdated = newest.context !== shown.context && !isSaving;
+  const isReplaced = partly?.replaced === shown;
+  if (isOutdated && (isOver || shown.siblings.length < 2 || isReplaced)) setShown(newest);
 
-  const decide = async (choice: Choice): Promise<void> => {
+  const decide = async (choice: Choice, how?: string): Promise<void> => {
     setSaving(true);
     setError(undefined);
     try {
-      const newer = await save(shown, choice, changed);
-      if (newer > 0)
-        setError(
-          new Error(`Saved. ${newer === 1 ? "One version" : `${newer} versions`} arrived meanwhile and stay beside it`),
-        );
+      const newer = await save(shown, choice, how);
+      setDraft(id, {});
+      if (newer === 0) return done();
+      setPartly({ replaced: shown, newer });
+      changed();
     } catch (failure) {
       setError(failure as Error);
     } finally {
@@ -48,17 +58,40 @@ export function ConflictDetail({ newest, changed }: Props) {
     }
   };
   const postpone = (): void => {
-    const done = `Postponed ${shown.bucket}/${shown.key} until tomorrow.`;
-    void setNote(newest, { postponed: Date.now() + DAY_MS, assigned: newest.assigned }, done, changed).catch(setError);
+    const note = { postponed: Date.now() + DAY_MS, assigned: newest.assigned };
+    void setNote(newest, note, `Postponed ${id} until tomorrow.`).then(done, setError);
   };
-  const choice = { shown, isSaving, decide };
+  useKeys(isOver ? [] : [{ keys: "p", label: "postpone", run: postpone }]);
+  const notes = (
+    <>
+      {error !== undefined && <Trouble error={error} />}
+      {isOutdated && !isReplaced && (
+        <p class="news" role="status">
+          <Icon shape="open" />
+          <span>
+            <strong>The versions changed while you were reading.</strong> What you save replaces only what is shown
+            here.
+          </span>
+          <button type="button" class="link" onClick={() => setShown(newest)}>
+            Show the new ones
+          </button>
+        </p>
+      )}
+    </>
+  );
+  const draft = drafts.value.get(id) ?? {};
+  const choice = {
+    shown,
+    decide,
+    notes,
+    draft,
+    setDraft: (now: Draft) => setDraft(id, now),
+    isSaving: isSaving || isReplaced,
+  };
   return (
     <article class="conflict">
       <header class="head">
-        <h1 class="mono">
-          <span class="dim">{shown.bucket}/</span>
-          {shown.key}
-        </h1>
+        <KeyTitle bucket={shown.bucket} name={shown.key} />
         {!isOver && (
           <div class="acts">
             <button type="button" class="btn" onClick={postpone}>
@@ -76,33 +109,29 @@ export function ConflictDetail({ newest, changed }: Props) {
           For {newest.assigned.to}: {newest.assigned.note || "no note"}
         </p>
       )}
-      {error !== undefined && <Trouble error={error} />}
-      {isOver ? <Settled now={newest} /> : <Versions {...choice} key={shown.context} />}
-      {hasNews && (
+      {partly !== undefined && !isOver && (
         <p class="news" role="status">
           <Icon shape="open" />
           <span>
-            <strong>The versions changed while you were reading.</strong> What you save replaces only what is shown
-            here.
+            <strong>Saved, but {count(partly.newer, "version")} arrived meanwhile.</strong> Your result is one of the
+            versions now.
           </span>
-          <button type="button" class="link" onClick={() => setShown(newest)}>
-            Show the new ones
-          </button>
         </p>
       )}
-      <History of={newest} />
+      {isOver ? <Settled {...choice} shown={newest} /> : <Versions {...choice} key={shown.context} />}
+      <KeyHistory of={newest.history} />
     </article>
   );
 }
 
 function Versions(props: ChoiceProps) {
-  const { reason, siblings } = props.shown;
+  const { reason, siblings, merge } = props.shown;
   return (
     <>
       <section class="why">
         <div>
           <p>
-            <strong>{sentence(reason.summary)}</strong> {reason.detail}
+            <strong>{reason.summary}</strong> {reason.detail}
           </p>
           <details>
             <summary>Dots and clocks</summary>
@@ -120,46 +149,37 @@ function Versions(props: ChoiceProps) {
         </div>
         <ClockDiagram of={props.shown} />
       </section>
-      <Chooser {...props} />
+      {merge ? <MergeChoice {...props} view={merge} /> : <WholeChoice {...props} />}
     </>
   );
 }
 
-function Chooser(props: ChoiceProps) {
-  const { kind, siblings } = props.shown;
-  const isPlain = siblings.every(({ deleted, encoding }) => !deleted && encoding === "utf8");
-  if (isPlain && kind === "json") return <JsonChoice {...props} />;
-  if (isPlain && kind === "text") return <TextChoice {...props} />;
-  return <WholeChoice {...props} />;
-}
-
-function Settled({ now: { siblings } }: { readonly now: Conflict }) {
+/** The key has no conflict any more. A text that the person had begun is not dropped for that. */
+function Settled({ shown: { bucket, key, siblings }, notes, draft, setDraft: set }: ChoiceProps) {
   const [only] = siblings;
-  if (only === undefined) return <Empty title="This key has no value" />;
   return (
-    <Empty title="The key has one version">
-      Saved by {only.origin.writer ?? "an unnamed user or program"} at {clockTime(only.timestamp)}.
-    </Empty>
-  );
-}
-
-function History({ of: { history } }: { readonly of: Conflict }) {
-  if (history.length === 0) return null;
-  return (
-    <section aria-labelledby="history">
-      <h2 id="history">Decided before on this key</h2>
-      <ul class="lines">
-        {history.map(({ id, at, by, how, undone }) => (
-          <li key={id}>
-            <Ago at={at} suffix=" ago" />
-            <span>{by ?? "an unnamed user"}</span>
-            <span class="dim">
-              {how || "wrote a new value"}
-              {undone !== null && `, undone by ${undone.by ?? "an unnamed user"}`}
-            </span>
-          </li>
-        ))}
-      </ul>
-    </section>
+    <>
+      {only === undefined ? (
+        <Empty title="This key has no value" />
+      ) : (
+        <Empty title="The key has one version">
+          Saved by {only.origin.writer ?? "an unnamed user or program"} at {clockTime(only.timestamp)}.{" "}
+          <a href={link("data", [bucket, key])}>Open it</a>
+        </Empty>
+      )}
+      {notes}
+      {draft.text !== undefined && (
+        <div class="result-editor">
+          <p>
+            <label for="draft">Your draft</label>
+            <small>The conflict ended before you saved it.</small>
+            <button type="button" class="link" onClick={() => set({})}>
+              Discard it
+            </button>
+          </p>
+          <textarea id="draft" readOnly rows={10} value={draft.text.value} />
+        </div>
+      )}
+    </>
   );
 }

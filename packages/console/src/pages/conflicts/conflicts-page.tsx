@@ -1,98 +1,129 @@
 /** The inbox: the conflicts on the left, and the selected one on the right. A phone shows one of the two at a time. */
-import { useEffect, useRef, useState } from "preact/hooks";
-import { go, link, route } from "../../app/router.js";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
-import { get, path } from "../../data/api.js";
+import { go, link, route } from "../../app/router.js";
+import { notice } from "../../app/undo.js";
+import { get } from "../../data/api.js";
+import { conflictPath, type KeyName } from "../../data/decisions.js";
+import { askAhead, forget } from "../../data/kept.js";
 import { conflictChanges } from "../../data/live.js";
-import { askAhead } from "../../data/kept.js";
 import { nameOf, useResource } from "../../data/resource.js";
 import { Empty, Loaded } from "../../parts/states.js";
 import { count } from "../../parts/text.js";
 import { ConflictDetail } from "./conflict-detail.js";
 import { Filters } from "./filters.js";
+import { LastDecisions } from "./history.js";
 import { InboxList } from "./inbox-list.js";
 import { Rules } from "./rules.js";
 import { useSteadyRows } from "./steady-rows.js";
-import type { Conflict, InboxPage, ListedConflict } from "./types.js";
+import { idOf, type Conflict, type Filter, type InboxPage } from "./types.js";
 
-const LIST_MAX = 100;
+const LIST = { order: "newest", deletes: "true", questions: "true", limit: 100 };
 const LIST_EVERY_MS = 5_000;
 /** How often the selected conflict is loaded again, to show versions that were written in the meantime. */
 const LOOK_EVERY_MS = 3_000;
 const KEPT_AS = "conflict";
 
-function load(bucket: string, key: string, signal?: AbortSignal): Promise<Conflict> {
-  return get<Conflict>(path("v1", "conflicts", bucket, key), { signal });
-}
+/** Whether the list and a conflict stand side by side; the styles have the same width. */
+const isWide = (): boolean => matchMedia("(min-width: 761px)").matches;
 
 /** Loads a conflict that the user will probably open next. */
-function foresee(conflict: ListedConflict | undefined): void {
-  if (conflict === undefined) return;
-  const { bucket, key } = conflict;
-  askAhead(nameOf(KEPT_AS, [bucket, key]), () => load(bucket, key));
+function foresee(name: KeyName | undefined): void {
+  if (name !== undefined) askAhead(nameOf(KEPT_AS, [name.bucket, name.key]), () => get(conflictPath(name)));
 }
 
 export function ConflictsPage() {
   const { parts, query } = route.value;
   const [bucket = "", key = ""] = parts;
+  const showsHistory = key === "" && query.get("show") === "history";
   const [isRule, setRule] = useState(false);
-  const filter = {
+  const filter: Filter = {
     bucket: query.get("bucket") ?? "",
     age: query.get("age") ?? "",
-    state: query.get("state") ?? "open",
+    state: query.get("state") ?? "",
   };
   const list = useResource(
     (signal) =>
       get<InboxPage>("v1/conflicts", {
         signal,
-        query: { ...filter, order: "newest", deletes: "true", limit: LIST_MAX },
+        query: { ...filter, state: filter.state || "open", ...LIST },
       }),
     [filter],
     { everyMs: LIST_EVERY_MS, now: conflictChanges.value, keepAs: "conflicts" },
   );
   const open = useResource(
-    async (signal) => (key === "" ? undefined : await load(bucket, key, signal)),
+    async (signal) => (key === "" ? undefined : await get<Conflict>(conflictPath({ bucket, key }), { signal })),
     [bucket, key],
     { everyMs: LOOK_EVERY_MS, keepAs: KEPT_AS },
   );
 
   const { rows, waiting, showAll } = useSteadyRows(list.value, JSON.stringify(filter));
   const found = rows.findIndex((each) => each.bucket === bucket && each.key === key);
-  // A conflict that was just decided has left the list: the next one stands in its place now.
+  // If another person has decided the open conflict, the next one stands in its place now.
   const lastPlace = useRef(-1);
   if (found >= 0 || key === "") lastPlace.current = found;
   const next = rows[found >= 0 ? found + 1 : Math.max(0, lastPlace.current)];
   const previous = rows[Math.max(0, (found >= 0 ? found : lastPlace.current) - 1)];
+  const show = (name: KeyName | undefined, replace = false): void =>
+    go(link("conflicts", name === undefined ? [] : [name.bucket, name.key], filter), replace);
+
+  const first = key === "" && !showsHistory ? rows[0] : undefined;
+  useLayoutEffect(() => {
+    if (first !== undefined && isWide()) show(first, true);
+  }, [first]);
   useEffect(() => {
     // The one before had its own place on the page.
     scrollTo(0, 0);
     if (key !== "") foresee(next);
   }, [bucket, key]);
-  const show = (conflict: ListedConflict | undefined): void => {
-    if (conflict !== undefined) go(link("conflicts", [conflict.bucket, conflict.key], filterOf(filter)));
-  };
-  const changed = (now?: Conflict): void => {
-    if (now !== undefined) open.replace(now);
+
+  const pane = useRef<HTMLDivElement>(null);
+  const changed = (): void => {
+    forget(KEPT_AS);
     open.again();
     list.again();
   };
+  /** The open conflict has left the list. The answer may arrive when the person has gone elsewhere. */
+  const done = (): void => {
+    const isOther = (each: KeyName): boolean => idOf(each) !== idOf({ bucket, key });
+    forget(nameOf(KEPT_AS, [bucket, key]));
+    if (list.value !== undefined && found >= 0)
+      list.replace({ ...list.value, conflicts: list.value.conflicts.filter(isOther), total: list.value.total - 1 });
+    list.again();
+    if (route.peek().parts.join("/") !== parts.join("/")) return;
+    show(next ?? rows.findLast(isOther));
+    // The button that had the focus is gone.
+    pane.current?.focus({ preventScroll: true });
+  };
+  useUndone((name) => {
+    changed();
+    if (name !== undefined && !showsHistory) show(name);
+  });
+  const toList = (): void => {
+    if (isWide()) document.querySelector<HTMLElement>(".rows [aria-current]")?.focus();
+    else show(undefined);
+  };
   useKeys([
-    { keys: "j", label: "next, previous", shown: true, run: () => show(next) },
-    { keys: "k", label: "next, previous", shown: true, run: () => show(previous) },
-    { keys: "Escape", label: "back to the list", run: () => go(link("conflicts", [], filterOf(filter))) },
+    { keys: "j", label: "next, previous", shown: true, run: () => next && show(next) },
+    { keys: "k", label: "next, previous", shown: true, run: () => previous && show(previous) },
+    { keys: "Escape", label: "back to the list", run: toList },
   ]);
+
+  const isEmpty = key === "" && list.value !== undefined && rows.length === 0;
   return (
-    <div class={`inbox ${key === "" ? "shows-list" : "shows-one"}`}>
+    <div class={`inbox conflicts ${key === "" && !showsHistory ? "shows-list" : "shows-one"}`}>
       <aside aria-label="Conflicts">
         <Filters {...filter} />
+        <p class="tools">
+          <button type="button" class="link" disabled={rows.length === 0} onClick={() => setRule(true)}>
+            Settle many by a rule…
+          </button>
+          <a href={link("conflicts", [], { ...filter, show: "history" })}>History</a>
+        </p>
         <Loaded of={list} what="conflicts">
           {({ total, postponed }) => (
             <>
-              <InboxList
-                {...{ rows, total, postponed, foresee }}
-                filter={filterOf(filter)}
-                isOpen={(each) => each === rows[found]}
-              />
+              <InboxList {...{ rows, total, postponed, foresee, filter }} open={rows[found]} />
               {waiting > 0 && (
                 <button type="button" class="fresh" onClick={showAll}>
                   Show {count(waiting, "new conflict")}
@@ -101,43 +132,42 @@ export function ConflictsPage() {
             </>
           )}
         </Loaded>
-        {rows.length > 1 && (
-          <p class="more">
-            Many of one kind?{" "}
-            <button type="button" class="link" onClick={() => setRule(true)}>
-              Settle them by a rule
-            </button>
-          </p>
-        )}
-        {isRule && (
-          <Rules bucket={filter.bucket} age={Number(filter.age)} close={() => setRule(false)} changed={changed} />
-        )}
       </aside>
-      <div class="one">
-        {key === "" ? (
-          <Empty title={rows.length === 0 ? "Nothing waits for a decision" : "Choose a conflict"}>
+      <div class="one" ref={pane} tabIndex={-1}>
+        <a class="back" href={link("conflicts", [], filter)}>
+          ‹ {list.value === undefined ? "Conflicts" : count(list.value.total, "conflict")}
+        </a>
+        {isEmpty && !showsHistory && (
+          <Empty title="Nothing waits for a decision">
             A key is listed here when two programs changed it without knowing of each other.
           </Empty>
-        ) : (
+        )}
+        {(isEmpty || showsHistory) && (
+          <section class="decided" aria-labelledby="decided">
+            <h1 id="decided">Decided lately{filter.bucket !== "" && ` in ${filter.bucket}`}</h1>
+            <LastDecisions bucket={filter.bucket} />
+          </section>
+        )}
+        {key !== "" && (
           <Loaded of={open} what="versions">
-            {(conflict) =>
-              conflict !== undefined && <ConflictDetail key={`${bucket}/${key}`} newest={conflict} changed={changed} />
-            }
+            {(newest) => newest && <ConflictDetail key={idOf(newest)} {...{ newest, changed, done }} />}
           </Loaded>
         )}
       </div>
+      {isRule && (
+        <Rules bucket={filter.bucket} age={Number(filter.age)} close={() => setRule(false)} changed={changed} />
+      )}
     </div>
   );
 }
 
-function filterOf({
-  bucket,
-  age,
-  state,
-}: {
-  readonly bucket: string;
-  readonly age: string;
-  readonly state: string;
-}): Record<string, string> {
-  return { bucket, age, state: state === "open" ? "" : state };
+/** Calls `react` when something is undone while the page is open; with the key, if that was a decision about one. */
+function useUndone(react: (name: KeyName | undefined) => void): void {
+  const last = notice.value;
+  const known = useRef(last);
+  useLayoutEffect(() => {
+    const { bucket, key } = last?.decision ?? {};
+    if (last !== known.current && last?.state === "undone") react(bucket && key ? { bucket, key } : undefined);
+    known.current = last;
+  }, [last]);
 }

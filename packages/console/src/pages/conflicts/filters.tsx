@@ -2,6 +2,7 @@
 import { go, link } from "../../app/router.js";
 import { get } from "../../data/api.js";
 import { useResource } from "../../data/resource.js";
+import type { Filter } from "./types.js";
 
 const ages = [
   ["", "Any age"],
@@ -10,7 +11,7 @@ const ages = [
   ["604800", "Over a week"],
 ] as const;
 
-export function Filters(filter: { readonly bucket: string; readonly age: string; readonly state: string }) {
+export function Filters(filter: Filter) {
   const buckets = useResource(
     (signal) => get<{ readonly buckets: readonly { readonly name: string }[] }>("v1/buckets", { signal }),
     [],

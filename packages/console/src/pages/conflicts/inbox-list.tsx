@@ -1,23 +1,23 @@
 /** The list of conflicts, the newest first. */
 import { useEffect, useRef } from "preact/hooks";
-import { link, route } from "../../app/router.js";
+import { link } from "../../app/router.js";
 import { Empty } from "../../parts/states.js";
 import { count, names } from "../../parts/text.js";
 import { Ago } from "../../parts/time.js";
-import { idOf, type InboxPage, type ListedConflict } from "./types.js";
+import { drafts } from "./draft-store.js";
+import { idOf, type Filter, type InboxPage, type ListedConflict } from "./types.js";
 
 interface Props extends Pick<InboxPage, "total" | "postponed"> {
   readonly rows: readonly ListedConflict[];
-  readonly filter: Readonly<Record<string, string>>;
-  readonly isOpen: (conflict: ListedConflict) => boolean;
+  readonly filter: Filter;
+  readonly open: ListedConflict | undefined;
   /** Called when the user may be about to open a conflict. */
   readonly foresee: (conflict: ListedConflict) => void;
 }
 
-export function InboxList({ rows, total, postponed, filter, isOpen, foresee }: Props) {
-  const isPostponed = route.value.query.get("state") === "postponed";
+export function InboxList({ rows, total, postponed, filter, open, foresee }: Props) {
+  const isPostponed = filter.state === "postponed";
   const current = useRef<HTMLAnchorElement>(null);
-  const open = rows.find(isOpen);
   useEffect(() => current.current?.scrollIntoView({ block: "nearest" }), [open && idOf(open)]);
   return (
     <>
@@ -37,7 +37,7 @@ export function InboxList({ rows, total, postponed, filter, isOpen, foresee }: P
                 {conflict.key}
               </span>
               <Ago at={conflict.since} />
-              <small class="cut">{about(conflict)}</small>
+              <About of={conflict} />
             </a>
           </li>
         ))}
@@ -59,9 +59,18 @@ export function InboxList({ rows, total, postponed, filter, isOpen, foresee }: P
 
 const kinds = { json: "JSON", text: "text", image: "image", binary: "file", mixed: "of different kinds" } as const;
 
-function about({ siblings, deleted, kind, writers, assigned }: ListedConflict): string {
-  const what = deleted && siblings === 1 ? `${kinds[kind]}, changed and deleted` : `${siblings} × ${kinds[kind]}`;
-  return [assigned === null ? "" : `for ${assigned.to}`, what, names(writers, 3)]
-    .filter((part) => part !== "")
-    .join(" · ");
+function About({ of }: { readonly of: ListedConflict }) {
+  const { writers, assigned, questions } = of;
+  const more = [drafts.value.has(idOf(of)) && "draft", assigned && `for ${assigned.to}`, names(writers, 3)];
+  return (
+    <small class="cut">
+      <span class={questions ? "asks" : undefined}>{task(of)}</span>
+      {more.map((each) => each && ` · ${each}`)}
+    </small>
+  );
+}
+
+function task({ siblings, deleted, kind, questions }: ListedConflict): string {
+  if (typeof questions === "number") return questions === 0 ? "merges" : count(questions, "question");
+  return deleted && siblings === 1 ? "changed and deleted" : `${siblings} × ${kinds[kind]}`;
 }

@@ -1,18 +1,19 @@
-/** Resolves many conflicts by a rule. Shows first what the rule would write, and then writes it. */
+/** Resolves many conflicts by a rule. Shows first what the rule would write, and then writes that and nothing else. */
 import { useState } from "preact/hooks";
 import { useResource } from "../../data/resource.js";
 import { Dialog } from "../../parts/dialog.js";
 import { Loaded, Trouble } from "../../parts/states.js";
 import { count } from "../../parts/text.js";
-import { applyRule, tryRule, type RuleResult } from "./actions.js";
+import { applyRule, tryRule, type RulePage, type Ruling } from "./actions.js";
+import { PartText } from "./part-text.js";
+import { idOf } from "./types.js";
 
 const rules = [
-  ["newest", "The version that was saved last"],
-  ["union", "Lists joined, all else must be equal"],
-  ["higher", "The higher number"],
+  ["merge", "Merge the changes", "Keeps every change, and leaves a key that has a question."],
+  ["newest", "Take the version that was saved last", "Drops the changes of the others."],
+  ["union", "Join lists", "All else must be equal."],
+  ["higher", "Take the higher number", "One version must have all the higher ones."],
 ] as const;
-
-const SHOWN_MAX = 8;
 
 interface Props {
   readonly bucket: string;
@@ -22,67 +23,93 @@ interface Props {
 }
 
 export function Rules({ bucket, age, close, changed }: Props) {
-  const [rule, setRule] = useState("union");
+  const [rule, setRule] = useState<string>("merge");
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState<Error>();
   const order = { rule, bucket, age };
   const trial = useResource(() => tryRule(order), [order]);
-  const apply = async (): Promise<void> => {
+  const decidable = trial.value?.results.filter(({ outcome }) => outcome === "resolved") ?? [];
+  const work = (job: () => Promise<void>): void => {
     setBusy(true);
-    try {
-      await applyRule(order, changed);
-      close();
-    } catch (failure) {
-      setError(failure as Error);
-      setBusy(false);
-    }
+    setError(undefined);
+    void job()
+      .catch(setError)
+      .finally(() => setBusy(false));
+  };
+  const lookFurther = async ({ results, cursor }: RulePage): Promise<void> => {
+    const next = await tryRule(order, cursor);
+    trial.replace({ ...next, results: [...results, ...next.results] });
+  };
+  const apply = async (): Promise<void> => {
+    const left = await applyRule(order, decidable).finally(changed);
+    const [first] = left;
+    if (first === undefined) return close();
+    trial.replace(await tryRule(order));
+    throw new Error(`The rule left ${count(left.length, "key")} of those shown; ${idOf(first)}: ${first.why}`);
   };
   return (
     <Dialog title={`Settle conflicts of ${bucket === "" ? "all buckets" : bucket} by a rule`} close={close} isWide>
-      {rules.map(([name, words]) => (
-        <label key={name} class="check">
-          <input type="radio" name="rule" checked={rule === name} onChange={() => setRule(name)} />
-          {words}
-        </label>
-      ))}
-      <Loaded of={trial} what="what the rule would write" rows={3}>
-        {(result) => <Trial of={result} />}
-      </Loaded>
+      <fieldset class="rules" disabled={isBusy}>
+        <legend class="sr">Rule</legend>
+        {rules.map(([name, words, more]) => (
+          <label key={name} class="check">
+            <input type="radio" name="rule" checked={rule === name} onChange={() => setRule(name)} />
+            <span>
+              {words} <small>{more}</small>
+            </span>
+          </label>
+        ))}
+      </fieldset>
       {error !== undefined && <Trouble error={error} />}
+      <div class="trial" tabIndex={0} role="region" aria-label="What the rule would write">
+        <Loaded of={trial} what="what the rule would write" rows={3}>
+          {(page) => (
+            <>
+              <Rulings title={`It decides ${count(decidable.length, "key")}`} of={decidable} />
+              {page.results.length > decidable.length && (
+                <Rulings
+                  title={`It leaves ${count(page.results.length - decidable.length, "key")} for a person`}
+                  of={page.results.filter(({ outcome }) => outcome !== "resolved")}
+                />
+              )}
+            </>
+          )}
+        </Loaded>
+      </div>
       <div class="acts">
+        {trial.value?.cursor && (
+          <button type="button" class="btn" disabled={isBusy} onClick={() => work(() => lookFurther(trial.value!))}>
+            Look at more
+          </button>
+        )}
         <button type="button" class="btn" onClick={close}>
           Cancel
         </button>
-        <button
-          type="button"
-          class="btn main"
-          disabled={isBusy || (trial.value?.resolved ?? 0) === 0}
-          onClick={() => void apply()}
-        >
-          {isBusy ? "Deciding" : "Apply the rule"}
+        <button type="button" class="btn main" disabled={isBusy || decidable.length === 0} onClick={() => work(apply)}>
+          Decide {count(decidable.length, "key")}
         </button>
       </div>
     </Dialog>
   );
 }
 
-function Trial({ of: { results, resolved, skipped, cursor } }: { readonly of: RuleResult }) {
+function Rulings({ title, of }: { readonly title: string; readonly of: readonly Ruling[] }) {
   return (
     <>
-      <p>
-        It decides {cursor === null ? "" : "at least "}
-        {count(resolved, "key")} and leaves {count(skipped, "key")} for a person. You can undo it.
-      </p>
-      <ul class="lines">
-        {results.slice(0, SHOWN_MAX).map(({ bucket, key, value, why }) => (
-          <li key={`${bucket}/${key}`}>
-            <span class="mono cut">
-              {bucket}/{key}
-            </span>
-            <span class={`cut ${why === undefined ? "mono" : "dim"}`}>{why ?? value}</span>
+      <h3>{title}</h3>
+      <ul>
+        {of.map((ruling) => (
+          <li key={idOf(ruling)}>
+            <span class="mono">{idOf(ruling)}</span>
+            <Outcome {...ruling} />
           </li>
         ))}
       </ul>
     </>
   );
+}
+
+function Outcome({ why, value, encoding }: Ruling) {
+  if (why !== undefined || value === undefined) return <small>{why ?? "is deleted"}</small>;
+  return encoding === "base64" ? <small>a file</small> : <PartText text={value} isJson={false} />;
 }

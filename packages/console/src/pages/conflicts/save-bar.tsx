@@ -2,30 +2,31 @@
 import type { ComponentChildren } from "preact";
 import { useKeys } from "../../app/keys.js";
 import { names } from "../../parts/text.js";
-import { letter, type Conflict } from "./types.js";
+import { letter, type ChoiceProps } from "./types.js";
 
-interface Props {
-  readonly shown: Conflict;
+interface Props extends Pick<ChoiceProps, "shown" | "isSaving" | "notes"> {
   /** Why the result can't be saved yet; undefined if it can. */
   readonly missing: string | undefined;
-  readonly isSaving: boolean;
   readonly save: () => void;
   readonly children?: ComponentChildren;
 }
 
-export function SaveBar({ shown, missing, isSaving, save, children }: Props) {
+export function SaveBar({ shown, missing, isSaving, save, notes, children }: Props) {
   const isReady = missing === undefined && !isSaving;
   useKeys([{ keys: "Ctrl+Enter", label: "save", always: true, run: () => isReady && save() }]);
   const replaced = names(shown.siblings.map((_, at) => letter(at)));
+  // The second click of a double click would save the next conflict, which has opened under the pointer.
+  const clicked = ({ detail }: MouseEvent): void => void (isReady && detail < 2 && save());
   return (
     <div class="save">
-      <button type="button" class="btn main" aria-disabled={!isReady} onClick={() => isReady && save()}>
+      <button type="button" class="btn main" aria-disabled={!isReady} onClick={clicked}>
         {isSaving ? "Saving" : "Save result"} <kbd>Ctrl ↵</kbd>
       </button>
       {children}
       <small>
         {missing !== undefined && `${missing}. `}Replaces {replaced}, and nothing that is written after them.
       </small>
+      {notes}
     </div>
   );
 }

@@ -1,6 +1,8 @@
 /** The documents of the conflict inbox; docs/guide/inbox.md describes the requests. */
-import type { Choice } from "@kvorum/core/checks";
+import type { Choice, MergeView } from "@kvorum/core/checks";
+import type { ComponentChildren } from "preact";
 import type { Resolution } from "../../data/decisions.js";
+import type { Draft } from "./draft.js";
 
 export type Kind = "json" | "text" | "image" | "binary" | "mixed";
 
@@ -18,9 +20,14 @@ export interface ListedConflict {
   readonly since: number;
   readonly kind: Kind;
   readonly writers: readonly string[];
+  /** What the merge leaves to a person. Null if only whole versions can be chosen, or if it was not counted. */
+  readonly questions?: number | null;
   readonly postponed: number | null;
   readonly assigned: Assigned | null;
 }
+
+/** Which conflicts the list shows, as the address has it. An empty field does not filter; an empty state means "open". */
+export type Filter = Readonly<Record<"bucket" | "age" | "state", string>>;
 
 export interface InboxPage {
   readonly conflicts: readonly ListedConflict[];
@@ -52,6 +59,8 @@ export interface Conflict {
   readonly context: string | null;
   readonly siblings: readonly Version[];
   readonly kind: Kind;
+  /** Null if only whole versions can be chosen. */
+  readonly merge: MergeView | null;
   readonly reason: { readonly code: string; readonly summary: string; readonly detail: string };
   readonly bases: readonly { readonly versions: readonly number[]; readonly blind: boolean }[];
   readonly postponed: number | null;
@@ -70,9 +79,24 @@ export function letter(at: number): string {
   return at < 26 ? last : letter(Math.floor(at / 26) - 1) + last;
 }
 
+/** The versions A to D have a key of the keyboard; E opens the editor. */
+export const LETTER_KEYS = 4;
+
+/** The name of a version's writer; its letter if that name does not tell it from the others. */
+export function writerOf(versions: readonly Version[], at: number): string {
+  const writer = versions[at]?.origin.writer;
+  const isOnlyOne = versions.filter(({ origin }) => origin.writer === writer).length === 1;
+  return writer !== undefined && isOnlyOne ? writer : `version ${letter(at)}`;
+}
+
 /** What each way to choose among versions is given. */
 export interface ChoiceProps {
   readonly shown: Conflict;
   readonly isSaving: boolean;
-  readonly decide: (choice: Choice) => Promise<void>;
+  /** What the person must see next to the button: a failure, or that versions have arrived. */
+  readonly notes: ComponentChildren;
+  readonly draft: Draft;
+  readonly setDraft: (draft: Draft) => void;
+  /** `how`: for the history, unless the choice is one of the versions. */
+  readonly decide: (choice: Choice, how?: string) => Promise<void>;
 }

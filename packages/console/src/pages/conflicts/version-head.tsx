@@ -1,5 +1,4 @@
 /** Whose version it is: its letter, the writer, the time and the node. */
-import { Icon } from "../../parts/icon.js";
 import { clockTime } from "../../parts/time.js";
 import { letter, type Version } from "./types.js";
 
@@ -10,7 +9,7 @@ export function VersionHead({
 }: {
   readonly version: Version;
   readonly at: number;
-  readonly takeAll?: () => void;
+  readonly takeAll?: (() => void) | undefined;
 }) {
   const { origin, timestamp, deleted, expires } = version;
   return (
@@ -18,21 +17,18 @@ export function VersionHead({
       <span class="letter">{letter(at)}</span>
       <strong class="cut">{origin.writer ?? "no name given"}</strong>
       <small>
-        {clockTime(timestamp)} on {origin.node}
-        {origin.fallback && " (as a fallback)"}
-        {expires !== undefined && `, expires ${clockTime(expires)}`}
-        {deleted && (
-          <>
-            {" "}
-            <Icon shape="bad" /> deleted the key
-          </>
+        <span>
+          {clockTime(timestamp)} on {origin.node}
+          {origin.fallback && " (standing in)"}
+          {expires !== undefined && `, expires ${clockTime(expires)}`}
+          {deleted && ", deleted the key"}
+        </span>
+        {takeAll !== undefined && (
+          <button type="button" class="link" onClick={takeAll}>
+            Take all<span class="sr"> of version {letter(at)}</span>
+          </button>
         )}
       </small>
-      {takeAll !== undefined && (
-        <button type="button" class="link" onClick={takeAll}>
-          Take all<span class="sr"> of version {letter(at)}</span>
-        </button>
-      )}
     </div>
   );
 }

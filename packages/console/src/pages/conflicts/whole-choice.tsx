@@ -2,40 +2,46 @@
  * For images, files and deletes, the person chooses one version as a whole. Images are shown, other values are
  * described by type and size and can be downloaded.
  */
-import { useState } from "preact/hooks";
+import { useKeys } from "../../app/keys.js";
 import { Content } from "../../parts/content.js";
-import type { ChoiceProps } from "./types.js";
+import { based, takenOf } from "./draft.js";
 import { SaveBar } from "./save-bar.js";
-import { letter } from "./types.js";
+import { letter, LETTER_KEYS, type ChoiceProps } from "./types.js";
 import { VersionHead } from "./version-head.js";
 
-export function WholeChoice({ shown, isSaving, decide }: ChoiceProps) {
+export function WholeChoice(props: ChoiceProps) {
+  const { shown, draft, setDraft, decide } = props;
   const { siblings, key } = shown;
-  const [taken, setTaken] = useState<number>();
+  const taken = takenOf(draft, siblings);
+  const take = (dot: string): void => setDraft({ ...draft, taken: based(dot, siblings) });
+  useKeys(
+    siblings
+      .slice(0, LETTER_KEYS)
+      .map(({ dot }, at) => ({ keys: letter(at).toLowerCase(), label: "pick", shown: true, run: () => take(dot) })),
+  );
   const save = (): void => {
     if (taken !== undefined) void decide({ kind: "take", from: taken });
   };
   return (
     <>
-      <fieldset class="texts">
-        <legend class="sr">Which version shall stand?</legend>
+      <fieldset class="wholes">
+        <legend>
+          <h2>Which version shall stand?</h2>
+        </legend>
         {siblings.map((version, at) => (
-          <section key={version.dot} class={taken === at ? "picked" : undefined}>
+          <section key={version.dot}>
             <VersionHead version={version} at={at} />
+            <div class={`side ${taken === undefined ? "open" : taken === at ? "picked" : "passed"}`}>
+              <label>
+                <input type="radio" name="whole" checked={taken === at} onChange={() => take(version.dot)} />
+                {version.deleted ? "Delete the key" : `Take version ${letter(at)}`}
+              </label>
+            </div>
             {version.deleted ? <p class="dim">The key was deleted.</p> : <Content of={version} name={key} />}
-            <label class="check">
-              <input type="radio" name="whole" checked={taken === at} onChange={() => setTaken(at)} />
-              {version.deleted ? "Delete the key" : `Take version ${letter(at)}`}
-            </label>
           </section>
         ))}
       </fieldset>
-      <SaveBar
-        shown={shown}
-        missing={taken === undefined ? "Take a version" : undefined}
-        isSaving={isSaving}
-        save={save}
-      />
+      <SaveBar {...props} save={save} missing={taken === undefined ? "Take a version" : undefined} />
     </>
   );
 }

@@ -1,0 +1,89 @@
+/** Who decided what: about one key, or lately in the whole cluster. A line that can still be undone has its button. */
+import { link } from "../../app/router.js";
+import { notice, tellDecided, undoLast } from "../../app/undo.js";
+import { get } from "../../data/api.js";
+import type { Resolution } from "../../data/decisions.js";
+import { useResource } from "../../data/resource.js";
+import { Loaded } from "../../parts/states.js";
+import { count } from "../../parts/text.js";
+import { Ago } from "../../parts/time.js";
+
+const EVERY_MS = 5_000;
+
+export function KeyHistory({ of }: { readonly of: readonly Resolution[] }) {
+  if (of.length === 0) return null;
+  return (
+    <section aria-labelledby="history">
+      <h2 id="history">Decided before on this key</h2>
+      <Lines of={of} namesKeys={false} />
+    </section>
+  );
+}
+
+/** `bucket`: empty for all. */
+export function LastDecisions({ bucket }: { readonly bucket: string }) {
+  const history = useResource(
+    (signal) => get<{ readonly resolutions: readonly Resolution[] }>("v1/resolutions", { signal, query: { bucket } }),
+    [bucket],
+    { everyMs: EVERY_MS, now: `${notice.value?.atMs} ${notice.value?.state}` },
+  );
+  return (
+    <Loaded of={history} what="decisions">
+      {({ resolutions }) =>
+        resolutions.length === 0 ? (
+          <p class="dim">Nothing has been decided yet.</p>
+        ) : (
+          <Lines of={resolutions} namesKeys />
+        )
+      }
+    </Loaded>
+  );
+}
+
+/** `of`: the newest first. */
+function Lines({ of, namesKeys }: { readonly of: readonly Resolution[]; readonly namesKeys: boolean }) {
+  return (
+    <ul class="lines history">
+      {of.map((each) => {
+        const { id, at, by, bucket, key, how } = each;
+        return (
+          <li key={id}>
+            <Ago at={at} suffix=" ago" />
+            <span class="what">
+              {namesKeys && bucket !== null && key !== null && (
+                <a class="mono" href={link("conflicts", [bucket, key])}>
+                  {subjectOf(each)}
+                </a>
+              )}
+              {key === null && <strong>{subjectOf(each)}</strong>}
+              <span>{by ?? "an unnamed user"}</span>
+              <span class="dim">{how || "wrote a new value"}</span>
+            </span>
+            <Undo of={each} />
+          </li>
+        );
+      })}
+    </ul>
+  );
+}
+
+function Undo({ of }: { readonly of: Resolution }) {
+  if (of.undone !== null) return <small>undone{of.undone.by !== null && ` by ${of.undone.by}`}</small>;
+  if (!of.undoable) return <small>can no longer be undone</small>;
+  // The foot of the page tells how it went, as for its own button.
+  const undo = (): void => {
+    if (notice.value?.state === "undoing") return;
+    tellDecided(`the decision about ${subjectOf(of)}.`, of);
+    void undoLast();
+  };
+  return (
+    <button type="button" class="btn small" onClick={undo}>
+      Undo<span class="sr"> the decision about {subjectOf(of)}</span>
+    </button>
+  );
+}
+
+function subjectOf({ bucket, key, count: keys }: Resolution): string {
+  if (key !== null) return `${bucket}/${key}`;
+  return `${count(keys, "key")}${bucket === null ? "" : ` of ${bucket}`}`;
+}

@@ -1,0 +1,119 @@
+/** The node's merge of JSON or text: what is in the result already, the questions that are left, and the result itself. */
+import { choiceOfPicks, isQuestion, layOutLike, rowsOf, withPlainLineEnds } from "@kvorum/core/checks";
+import type { Choice, MergeView, Part } from "@kvorum/core/checks";
+import { useMemo, useState } from "preact/hooks";
+import { useKeys } from "../../app/keys.js";
+import { Icon } from "../../parts/icon.js";
+import { count, names } from "../../parts/text.js";
+import { based, choicesOf, takenOf, withChoice } from "./draft.js";
+import { MergeTable } from "./merge-table.js";
+import { ResultEditor, textProblem } from "./result-editor.js";
+import { SaveBar } from "./save-bar.js";
+import { writerOf, type ChoiceProps, type Version } from "./types.js";
+
+export function MergeChoice({ view, ...props }: ChoiceProps & { readonly view: MergeView }) {
+  const { shown, draft, setDraft, decide } = props;
+  const { siblings } = shown;
+  const isText = view.kind === "text";
+  const rows = useMemo(() => rowsOf(view.root), [view]);
+  const parts = useMemo(() => rows.map(({ part }) => part).filter(({ state }) => state !== "same"), [rows]);
+  const choices = useMemo(() => choicesOf(draft, parts, siblings), [draft.taken, draft.parts, parts]);
+  const { picks, typed } = choices;
+  const [wantsEditor, setWantsEditor] = useState(false);
+  const showsEditor = isText || wantsEditor || draft.text !== undefined;
+  const edit = (): void => {
+    setWantsEditor(true);
+    document.querySelector<HTMLElement>(".result-editor textarea")?.focus();
+  };
+  useKeys([{ keys: "e", label: "edit", shown: true, run: edit }]);
+
+  const left = parts.filter((part) => (isQuestion(part) || typed.has(part.id)) && !picks.has(part.id)).length;
+  const missing = useMemo(() => {
+    if (draft.text !== undefined) return textProblem(draft.text, view, siblings);
+    return left === 0 ? undefined : `${count(left, isText ? "passage" : "field")} left`;
+  }, [draft.text, left]);
+  const choice = (): Choice | undefined => {
+    const { like: from } = view;
+    const text = draft.text?.value;
+    const taken = takenOf(draft, siblings);
+    if (text !== undefined && isText) return { kind: "edit", from: taken ?? from, text };
+    if (text !== undefined) return { kind: "merge", from, text: layOutLike(text, siblings[from]?.value ?? "") };
+    // Versions with equal parts may still differ in their layout and their expiry.
+    if (taken !== undefined && draft.parts === undefined) return { kind: "take", from: taken };
+    return choiceOfPicks(view, picks, siblings);
+  };
+  const how = (): string => {
+    if (draft.text !== undefined) return "edited the result";
+    return picks.size === 0 ? "merged the changes" : `merged the changes, with ${count(picks.size, "choice")}`;
+  };
+  const save = (): void => {
+    const made = choice();
+    if (made !== undefined) void decide(made, how());
+  };
+  return (
+    <>
+      <Verdict parts={parts} versions={siblings} isText={isText} />
+      <MergeTable
+        {...{ view, rows, choices }}
+        versions={siblings}
+        isLocked={draft.text !== undefined}
+        choose={(part, made) => setDraft(withChoice(draft, part, made))}
+        takeAll={({ dot }) => setDraft({ taken: based(dot, siblings) })}
+      />
+      {showsEditor && <ResultEditor {...props} {...{ view, parts, picks }} takesFocus={wantsEditor} />}
+      <SaveBar {...props} {...{ missing, save }}>
+        {!showsEditor && (
+          <button type="button" class="btn" onClick={edit}>
+            Edit result <kbd>E</kbd>
+          </button>
+        )}
+        {draft.text === undefined && (draft.taken ?? draft.parts) !== undefined && (
+          <button type="button" class="link" onClick={() => setDraft({})}>
+            Discard my choices
+          </button>
+        )}
+      </SaveBar>
+    </>
+  );
+}
+
+interface VerdictProps {
+  readonly parts: readonly Part[];
+  readonly versions: readonly Version[];
+  readonly isText: boolean;
+}
+
+/** Says what the merge has done, and what it could not do. */
+function Verdict({ parts, versions, isText }: VerdictProps) {
+  const some = (state: Part["state"]): readonly Part[] => parts.filter((part) => part.state === state);
+  const [merged, ruled, conflicts, unknown] = [some("merged"), some("ruled"), some("conflict"), some("unknown")];
+  const counted = ({ length }: readonly Part[], one: string, many: string): string =>
+    `${count(length, isText ? "passage" : "field")} ${length === 1 ? one : many}`;
+  const writers = [...new Set(merged.flatMap(({ changedBy }) => changedBy))]
+    .sort((a, b) => a - b)
+    .map((at) => writerOf(versions, at));
+  const questions = conflicts.length + unknown.length;
+  const isOneText = (): boolean => {
+    const values = versions.map(({ value }) => value);
+    return new Set(values).size > 1 && new Set(values.map(withPlainLineEnds)).size === 1;
+  };
+  const sentences = [
+    conflicts.length > 0 && `${counted(conflicts, "was", "were")} changed in different ways.`,
+    unknown.length > 0 &&
+      `${counted(unknown, "differs", "differ")}, and the versions do not say who changed ${unknown.length === 1 ? "it" : "them"}.`,
+    merged.length > 0 &&
+      `${count(merged.length, questions > 0 ? "other change" : "change")}${writers.length > 0 ? ` by ${names(writers)}` : ""} ${merged.length === 1 ? "is" : "are"} in the result.`,
+    ruled.length > 0 && `${counted(ruled, "was", "were")} decided by the bucket's rules.`,
+    parts.length === 0 &&
+      (isOneText()
+        ? "The versions differ only in their line ends or a byte order mark."
+        : "All versions say the same."),
+  ];
+  return (
+    <div class="merge-verdict">
+      <Icon shape={questions === 0 ? "fine" : "open"} />
+      <h2>{questions === 0 ? "Merged without a question" : `${count(questions, "question")} for you`}</h2>
+      <p>{sentences.filter(Boolean).join(" ")}</p>
+    </div>
+  );
+}
