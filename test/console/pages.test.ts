@@ -122,9 +122,9 @@ async function browse(): Promise<void> {
       .http.get(index % 3 === 0 ? "/v1/kv/carts/alice" : "/v1/kv/prices/2026-winter");
 }
 
-/** Waits until the twelve carts of the shop have their previews. */
+/** Waits until the carts have their previews. */
 async function previewed(page: ConsolePage["page"]): Promise<void> {
-  await page.locator(".keys-list code").nth(11).waitFor({ state: "attached" });
+  await page.locator(".keys-list code").nth(12).waitFor();
   await page.getByRole("row", { name: /^hiro .*lamp-brass.* 205 B .* in 7 d$/ }).waitFor();
 }
 
@@ -161,6 +161,28 @@ test("Find opens the one key of a name, and lists the keys that have a text in t
   expect(found.toSorted()).toEqual(["carts/chiara", "media/avatars/chiara.svg", "profiles/chiara@example.org"]);
   await find("carts/nobody");
   await page.getByRole("link", { name: "Write the first value of carts/nobody" }).waitFor();
+  await page.context().close();
+});
+
+test("an edit says what it changed, so that it merges with a write that was made meanwhile", async () => {
+  const { http } = cluster().node(2);
+  const key = "/v1/kv/profiles/lena@example.org";
+  const { page } = await openConsole(cluster().node(0), "/data/profiles/lena@example.org");
+  const value = page.getByRole("textbox", { name: "Value" });
+  await value.fill((await value.inputValue()).replace("Graz", "Linz"));
+  const { body, headers } = await http.get(key);
+  const read = { "content-type": "application/json", "kvorum-context": String(headers["kvorum-context"]) };
+  await http.put(key, body.toString().replace("false", "true"), read);
+  await page.getByRole("button", { name: /^Save/ }).click();
+  await page.getByText("This key has 2 versions.").waitFor();
+  const merged = await http.get(`${key}?siblings=merge`, { accept: "application/vnd.kvorum+json" });
+  expect(JSON.parse(merged.body.toString())).toMatchObject({
+    merged: { name: "lena", city: "Linz", newsletter: true },
+    siblings: [
+      { changed: ["/newsletter"] },
+      { changed: ["/city"], value: '{"name":"lena","city":"Linz","newsletter":false}' },
+    ],
+  });
   await page.context().close();
 });
 
@@ -203,6 +225,8 @@ test("the verdict follows a member that dies, and is withdrawn when the console'
     await page.getByRole("button", { name: "Plan a change…" }).click();
     await page.getByText(`kvorum remove --url ${cluster().node(0).http.url} n4`).waitFor();
     await page.getByText("some keys have only 2 of 3 copies").waitFor();
+    await page.getByRole("radio", { checked: true }).press("Enter");
+    expect(await page.getByRole("button", { name: "Remove n4" }).isEnabled()).toBe(true);
   });
   await cluster().node(0).kill();
   await inEach("cluster-lost", async (page) => {

@@ -26,7 +26,7 @@ test("request rates of the same time are added, latencies are those of the slowe
   const hour = hourOf([member("n1", 1_000, [1, 2, null, 4]), member("n2", 1_002, [null, 10, 20], [null, 3, 5])]);
   expect(hour?.of.reads.slice(-5)).toEqual([1, 2, null, 14, 20]);
   expect(hour?.of.readP99.slice(-5)).toEqual([1, 2, null, 4, 5]);
-  expect(hour?.sinceMs).toBe((1_005 - 60) * EVERY_MS);
+  expect(hour?.sinceMs).toBe((1_005 - 12) * EVERY_MS);
   expect(hour && totalOf(hour, "reads")).toBe(37 * 15);
   expect(hourOf([])).toBeUndefined();
 });

@@ -1,4 +1,5 @@
 /** The members as a table: what each is, what it holds, and how much it has to do. */
+import { isStale } from "../../data/live.js";
 import type { LiveCluster, LiveMember } from "../../data/types.js";
 import { Icon, type Shape } from "../../parts/icon.js";
 import { bytes, figure, number } from "../../parts/text.js";
@@ -76,7 +77,7 @@ function Row(props: {
     <tr>
       <th scope="row">{name}</th>
       <td class={`is-${status}`}>
-        {shape !== undefined && <Icon shape={shape} />} {status}
+        {shape !== undefined && <Icon shape={shape} />} {isStale.value ? `was ${status}` : status}
       </td>
       <td class="num">{known(usage?.keys, number)}</td>
       <td class="num">{known(usage?.storedBytes, bytes)}</td>

@@ -54,7 +54,7 @@ export function PlanChange({ cluster, close }: { readonly cluster: LiveCluster; 
       run={commit}
       close={close}
     >
-      <fieldset aria-label="Change">
+      <fieldset aria-label="Change" onKeyDown={ignoreEnter}>
         {changes.map(([value, words]) => (
           <label key={value} class="check">
             <input type="radio" name="change" checked={change === value} onChange={() => setChange(value)} />
@@ -67,7 +67,7 @@ export function PlanChange({ cluster, close }: { readonly cluster: LiveCluster; 
         {change === "join" ? (
           <input value={newName} maxLength={64} onInput={(event) => setNewName(event.currentTarget.value)} />
         ) : (
-          <select value={member} onChange={(event) => setMember(event.currentTarget.value)}>
+          <select value={member} onKeyDown={ignoreEnter} onChange={(event) => setMember(event.currentTarget.value)}>
             {members.map((each) => (
               <option key={each.name} value={each.name}>
                 {each.name}, {each.status}
@@ -106,6 +106,11 @@ export function PlanChange({ cluster, close }: { readonly cluster: LiveCluster; 
       </div>
     </FormDialog>
   );
+}
+
+/** Enter in a field would send the form, and a member would be gone. */
+function ignoreEnter(event: KeyboardEvent): void {
+  if (event.key === "Enter") event.preventDefault();
 }
 
 function commandOf({ change, name }: ChangeView, { members }: LiveCluster): string {

@@ -100,9 +100,9 @@ function QuorumField({
   readonly value: Quorum;
 }) {
   const words = [
-    ["one", "one replica"],
-    ["quorum", "most replicas"],
-    ["all", "all replicas"],
+    ["one", "one copy"],
+    ["quorum", "most copies"],
+    ["all", "all copies"],
   ];
   return (
     <label>
@@ -115,7 +115,7 @@ function QuorumField({
         ))}
         {typeof value === "number" && (
           <option value={String(value)} selected>
-            {value} replicas
+            {value} copies
           </option>
         )}
       </select>

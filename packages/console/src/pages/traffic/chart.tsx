@@ -6,7 +6,7 @@ import { marks, roundUp } from "./axis.js";
 import type { Figure, Hour } from "./hour.js";
 
 const HEIGHT = 100;
-/** The time axis has a mark at each third of the chart: every 5 or 20 minutes. */
+/** The time axis has a mark at each third of the chart: every 1, 5 or 20 minutes. */
 const TIME_MARKS = 3;
 
 const captions: Readonly<Record<Figure, readonly [title: string, unit: string]>> = {

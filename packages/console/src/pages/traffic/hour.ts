@@ -1,8 +1,8 @@
 /** Adds up what the members report of the last hour. Without a page, so that it can be tested alone. */
 import type { HotKeysDocument, MemberTraffic } from "./types.js";
 
-/** A quarter of an hour until there is more to show, then the whole hour: a chart of a new cluster would be almost empty. */
-const SPANS_MS = [900_000, 3_600_000];
+/** Three minutes until there is more to show, then fifteen, then the whole hour: a chart of a new cluster would be almost empty. */
+const SPANS_MS = [180_000, 900_000, 3_600_000];
 
 /** Rates are added up. Percentiles can't be: of them the slowest member's counts. */
 const figures = {
