@@ -50,7 +50,7 @@ function failureOf({ quorum, hasFallbacks, up, full, fewest }: VerdictFacts): st
 function adviceOf({ replicas, quorum, up, down, full, fewest }: VerdictFacts): string[] {
   const advice: string[] = [];
   if (fewest > 0 && fewest < quorum && up.length >= quorum)
-    advice.push("A read of these keys may miss recent writes, and strict requests fail.");
+    advice.push("A read of these keys may miss recent writes, and strict requests and lists of keys fail.");
   if (down.length === 1) {
     advice.push(`Start ${listed(down)} again, and it catches up by itself.`);
     advice.push("If its disk is lost, start it with an empty folder; if it does not come back, remove it.");

@@ -37,6 +37,7 @@ import { NodeMetrics } from "../doors/metrics/node-metrics.js";
 import { addPeerMetrics } from "../doors/metrics/peer-metrics.js";
 import { RequestMeter } from "../doors/metrics/request-meter.js";
 import { spanObserver } from "../doors/metrics/spans.js";
+import { watchUsage } from "../doors/metrics/usage.js";
 import { SlowRequests } from "../doors/traffic/slow-requests.js";
 import { openMigrated } from "../migration/migrate-folder.js";
 import { loadEngine, type OpenedStorage } from "../storage/open-storage.js";
@@ -51,7 +52,6 @@ import { endProcessOnBrokenInvariant } from "./broken-invariant.js";
 import { requireTokens } from "./first-tokens.js";
 import { StorageError } from "./storage-error.js";
 import { watchDescriptors } from "./watch-descriptors.js";
-import { watchUsage } from "./watch-usage.js";
 
 /** The configuration of a node. Without `listen` it runs alone, without `http` it serves no HTTP. */
 export interface RunConfig extends Omit<NodeConfig, "http" | "listen"> {

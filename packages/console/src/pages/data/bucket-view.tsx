@@ -83,7 +83,7 @@ function Keys({ bucket, prefix, search: { keys, isSearching, hasMore, error, mor
     return <Empty title={prefix === "" ? "This bucket has no keys" : "No key begins so"} />;
   return (
     <>
-      <KeyTable names={keys.map((key) => ({ bucket, key }))} />
+      {keys.length > 0 && <KeyTable names={keys.map((key) => ({ bucket, key }))} />}
       {error !== undefined && <Trouble error={error} again={more} />}
       {isSearching && (
         <p class="dim" role="status">
@@ -100,7 +100,7 @@ function Keys({ bucket, prefix, search: { keys, isSearching, hasMore, error, mor
 }
 
 export function keysIn({ total, estimated }: Bucket): string {
-  return `${estimated ? "about " : ""}${count(total, "key")}`;
+  return `${estimated && total > 0 ? "about " : ""}${count(total, "key")}`;
 }
 
 /** It has its height before the settings arrive, so that the table does not move. */

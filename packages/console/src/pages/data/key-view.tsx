@@ -48,7 +48,7 @@ export function KeyView({ bucket, name }: { readonly bucket: string; readonly na
         <KeyTitle bucket={bucket} name={name} />
         {shown !== undefined && shown.siblings.length > 0 && (
           <div class="acts">
-            <button type="button" class="btn danger" onClick={() => void remove(shown)}>
+            <button type="button" class="btn" onClick={() => void remove(shown)}>
               Delete
             </button>
           </div>

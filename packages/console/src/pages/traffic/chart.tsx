@@ -50,7 +50,7 @@ export function Chart({
   };
   const x = (place: number): number => (place / values.length) * 100;
   const spanMs = values.length * hour.everyMs;
-  const times = marks(hour.sinceMs + 1, hour.sinceMs + spanMs, spanMs / TIME_MARKS);
+  const times = marks(hour.sinceMs, hour.sinceMs + spanMs - 1, spanMs / TIME_MARKS);
   const xOf = (atMs: number): number => x((atMs - hour.sinceMs) / hour.everyMs);
   return (
     <figure class={`chart${isBad && most > 0 ? " bad" : ""}`}>

@@ -1,8 +1,8 @@
 /** Measures what the node takes of its machine. A report takes the last figures, so that it never waits for a disk. */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { diskSpace } from "../doors/metrics/disk-metrics.js";
-import type { Usage } from "../doors/http/overview-schemas.js";
+import type { Usage } from "../http/overview-schemas.js";
+import { diskSpace } from "./disk-metrics.js";
 
 const LOOK_MS = 5_000;
 
