@@ -3,8 +3,9 @@
  * 19). It names the key, the owner's instance, and the state at the time of the last write; the state itself is stored
  * as an ordinary record. Layout in docs/formats/hint.md.
  */
-import { MalformedError, Reader, Writer } from "../base/bytes.js";
+import { high32, low32, MalformedError, Reader } from "../base/bytes.js";
 import type { Primitives } from "../base/primitives.js";
+import { scratchFor } from "../base/scratch.js";
 import { seal, unseal } from "../base/sealed.js";
 
 /** The owner that the state must be handed over to. */
@@ -37,8 +38,19 @@ const HINT_VERSION = 1;
 
 /** `slot` distinguishes keys with equal hashes. The partition comes first, so that a partition's hints are one range of names. */
 export function hintName(partition: number, hash: bigint, instance: number, slot: number): string {
-  const hex = (value: number | bigint, digits: number): string => value.toString(16).padStart(digits, "0");
-  return `${hintPrefix}${hex(partition, 4)}/${hex(hash, 16)}/${hex(instance, 12)}/${slot}`;
+  const [high, low] = [Math.floor(instance / 2 ** 32), instance >>> 0];
+  return `${hintPrefix}${hex16(partition)}/${hex32(high32(hash))}${hex32(low32(hash))}/${hex16(high)}${hex32(low)}/${slot}`;
+}
+
+/** `toString(16)` is slow for numbers above 2^31. */
+const HEX = /* @__PURE__ */ Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
+
+function hex16(value: number): string {
+  return `${HEX[value >>> 8]}${HEX[value & 0xff]}`;
+}
+
+function hex32(value: number): string {
+  return hex16(value >>> 16) + hex16(value & 0xffff);
 }
 
 /** Parses a hint's name; undefined for any other name. */
@@ -58,7 +70,7 @@ export function slotOf(name: string): number {
 }
 
 export function encodeHint(primitives: Primitives, name: string, hint: Hint): Uint8Array {
-  const writer = new Writer(primitives.text);
+  const writer = scratchFor(primitives.text);
   writer.u8(HINT_VERSION);
   writer.string(hint.target.name);
   writer.u48(hint.target.instance);
@@ -68,7 +80,7 @@ export function encodeHint(primitives: Primitives, name: string, hint: Hint): Ui
   writer.uvarint(hint.bytes);
   writer.uvarint(hint.sinceMs);
   writer.u8(hint.isFallbackCopy ? 1 : 0);
-  return seal(primitives, name, writer.take());
+  return seal(primitives, name, writer.view());
 }
 
 /** Undefined if the bytes are damaged, were stored under another name, or have an unknown version. */

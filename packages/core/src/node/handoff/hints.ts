@@ -75,10 +75,12 @@ export class Hints {
 
   /** The current instances of these members. Names of former members are left out. */
   targetsOf(names: readonly string[]): readonly HintTarget[] {
-    return names.flatMap((name) => {
+    const targets: HintTarget[] = [];
+    for (const name of names) {
       const instance = this.#options.memberTable.instanceOf(name);
-      return instance === undefined ? [] : [{ name, instance }];
-    });
+      if (instance !== undefined) targets.push({ name, instance });
+    }
+    return targets;
   }
 
   /**
@@ -101,6 +103,7 @@ export class Hints {
     const { id, partition } = key;
     const sinceMs = Math.max(0, Math.floor(clock.wallMs()));
     const taken: QueuedHint[] = [];
+    const meta: MetaWrite[] = [];
     for (const target of targets) {
       const hint = { target, partition, id: id.slice(), digest, bytes: body.length, sinceMs, isFallbackCopy };
       const queued = this.queue.take(key.hash, hint);
@@ -111,9 +114,11 @@ export class Hints {
       }
       this.#takenAtMs.set(queued, clock.monotonicMs());
       taken.push(queued);
+      hint.sinceMs = queued.sinceMs;
+      meta.push({ name: queued.name, value: encodeHint(primitives, queued.name, hint) });
     }
     return {
-      meta: taken.map((hint) => ({ name: hint.name, value: encodeHint(primitives, hint.name, { ...hint, digest }) })),
+      meta,
       settled: (status) => {
         for (const each of taken) {
           if (status === "durable") this.queue.stored(each);
