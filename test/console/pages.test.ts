@@ -21,7 +21,7 @@ interface Scene {
   readonly shows: string | RegExp;
   /** Done on the page before it is checked. */
   readonly first?: (page: ConsolePage["page"]) => Promise<void>;
-  /** Made of parts that other scenes show, so that it has its other looks only for the pictures. */
+  /** Only for the pictures: a test below checks the same. */
   readonly isExtra?: boolean;
 }
 
@@ -129,10 +129,10 @@ async function previewed(page: ConsolePage["page"]): Promise<void> {
 }
 
 const allLooks = Object.keys(looks) as Look[];
-const extraLooks: readonly Look[] = process.env["KVORUM_SCREENSHOTS"] === undefined ? ["light"] : allLooks;
-const all = scenes.flatMap((scene) =>
-  (scene.isExtra === true ? extraLooks : allLooks).map((look) => ({ ...scene, look })),
-);
+const takesPictures = process.env["KVORUM_SCREENSHOTS"] !== undefined;
+const all = scenes
+  .filter(({ isExtra = false }) => takesPictures || !isExtra)
+  .flatMap((scene) => allLooks.map((look) => ({ ...scene, look })));
 
 test.each(all)("$name, $look", async ({ name, at, shows, look, first }) => {
   if (at === "/traffic") await browse();
@@ -145,7 +145,9 @@ test.each(all)("$name, $look", async ({ name, at, shows, look, first }) => {
 });
 
 test("Find opens the one key of a name, and lists the keys that have a text in theirs", async () => {
-  const { page } = await openConsole(cluster().node(1), "/cluster");
+  const opened = await openConsole(cluster().node(1), "/data");
+  const { page } = opened;
+  await page.getByRole("heading", { name: "carts" }).waitFor();
   const find = async (text: string): Promise<void> => {
     await page.getByRole("textbox", { name: "Find a key" }).fill(text);
     await page.keyboard.press("Enter");
@@ -159,6 +161,7 @@ test("Find opens the one key of a name, and lists the keys that have a text in t
   await page.getByText("3 keys.").waitFor();
   const found = await page.locator(".keys-list tbody th").allTextContents();
   expect(found.toSorted()).toEqual(["carts/chiara", "media/avatars/chiara.svg", "profiles/chiara@example.org"]);
+  await opened.check();
   await find("carts/nobody");
   await page.getByRole("link", { name: "Write the first value of carts/nobody" }).waitFor();
   await page.context().close();
@@ -187,7 +190,8 @@ test("an edit says what it changed, so that it merges with a write that was made
 });
 
 test("merge rules are edited in the settings, and bad ones are refused by name", async () => {
-  const { page } = await openConsole(cluster().node(0), "/data/profiles");
+  const opened = await openConsole(cluster().node(0), "/data/profiles");
+  const { page } = opened;
   await page.getByRole("button", { name: "Settings…" }).click();
   await page.getByRole("button", { name: "Add a rule" }).click();
   await page.getByRole("textbox", { name: "Path 1" }).fill("addresses");
@@ -196,6 +200,7 @@ test("merge rules are edited in the settings, and bad ones are refused by name",
   await page.getByLabel("a version keeps").selectOption("paths");
   await page.getByRole("button", { name: "Change it" }).click();
   await page.getByText('"addresses" is not a JSON Pointer').waitFor();
+  await opened.check();
   await page.getByRole("textbox", { name: "Path 1" }).fill("/addresses");
   await page.getByRole("button", { name: "Change it" }).click();
   await page.getByText("Merges /addresses by kind.").waitFor();
@@ -206,11 +211,12 @@ test("merge rules are edited in the settings, and bad ones are refused by name",
 
 // The last test, because it kills members.
 test("the verdict follows a member that dies, and is withdrawn when the console's own node does (I301)", async () => {
-  const opened = await Promise.all(extraLooks.map((look) => openConsole(cluster().node(0), "/cluster", look)));
+  const shownLooks: readonly Look[] = takesPictures ? allLooks : ["light"];
+  const opened = await Promise.all(shownLooks.map((look) => openConsole(cluster().node(0), "/cluster", look)));
   const inEach = async (name: string, act: (page: ConsolePage["page"]) => Promise<unknown>): Promise<void> => {
     for (const [at, each] of opened.entries()) {
       await act(each.page);
-      await each.picture(`${name}-${extraLooks[at]}`);
+      await each.picture(`${name}-${shownLooks[at]}`);
       await each.check();
     }
   };
