@@ -162,13 +162,15 @@ export class Differences {
     const before = followsOne ? lines.slice(0, CONTEXT_LINES) : [];
     const after = precedesOne ? lines.slice(Math.max(before.length, lines.length - CONTEXT_LINES)) : [];
     const shown = (line: string): string => this.plain(line, indent);
-    return [...before.map(shown), ...this.#gap(lines.length - before.length - after.length), ...after.map(shown)].join(
-      "\n",
-    );
+    return [
+      ...before.map(shown),
+      ...this.#gap(lines.length - before.length - after.length, indent),
+      ...after.map(shown),
+    ].join("\n");
   }
 
-  #gap(count: number): string[] {
-    return count > 0 ? [this.view.colours.dim(`     ⋮ ${plural(count, "equal line")}`)] : [];
+  #gap(count: number, indent = "     "): string[] {
+    return count > 0 ? [this.view.colours.dim(`${indent}⋮ ${plural(count, "equal line")}`)] : [];
   }
 
   leftOut(count: number, what: string): string[] {

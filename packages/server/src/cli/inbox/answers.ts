@@ -1,6 +1,8 @@
 /** Asks a person questions at a terminal. Answers are whole lines, so that the terminal itself offers its editing keys. */
 import { createInterface, type Interface } from "node:readline";
-import type { Io } from "../io.js";
+import { widthOf, type Io } from "../io.js";
+
+const ANSWER_COLUMNS = 6;
 
 export class Answers {
   readonly #lines: Interface;
@@ -28,6 +30,18 @@ export class Answers {
     if (early !== undefined || this.#isOver) return early?.trim();
     const line = await new Promise<string | undefined>((resolve) => (this.#waiting = resolve));
     return line?.trim();
+  }
+
+  /** Asks for one of `ways`. Lines are broken between them, and leave room for the answer. */
+  choose(ways: readonly string[], indent = ""): Promise<string | undefined> {
+    const lines: string[] = [];
+    for (const way of ways) {
+      const longer = `${lines.at(-1)} · ${way}`;
+      if (lines.length > 0 && longer.length + ANSWER_COLUMNS <= widthOf(this.io.stderr))
+        lines[lines.length - 1] = longer;
+      else lines.push(indent + way);
+    }
+    return this.ask(`${lines.join("\n")} > `);
   }
 
   /** Lets another program use the terminal while `work` runs. */

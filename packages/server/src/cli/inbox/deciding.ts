@@ -36,8 +36,9 @@ export class Deciding {
       if (!(await this.#ask(row, open.length === 1 ? "" : `${at + 1} of ${open.length}: `))) return undefined;
     }
     for (;;) {
-      const ways = `Enter saves this · ${numbersOf(display)} decide a change again · e edit · q back`;
-      const answer = await answers.ask(`\n${display.result(this.#picks)}\n\n${ways} > `);
+      answers.io.stderr.write(`\n${display.result(this.#picks)}\n\n`);
+      const again = `${numbersOf(display)} decide a change again`;
+      const answer = await answers.choose(["Enter saves this", again, "e edit", "q back"]);
       if (answer === undefined || answer === "q") return undefined;
       if (answer === "" || answer === "y") return this.#chosen();
       const written = answer === "e" ? await this.edit() : undefined;
@@ -56,11 +57,11 @@ export class Deciding {
       const result = resultOfDraft(text, merge, versions);
       // Leaving the editor without saving must not count as a decision.
       if (result.ok && text === draft) {
-        const answer = await answers.ask("The file is unchanged. Enter saves the result as it is, q turns back > ");
+        const answer = await answers.ask("The file is unchanged.\nEnter saves the result as it is · q back > ");
         if (answer !== "") return undefined;
       }
       if (result.ok) return { choice: result.choice, how: "edited the result" };
-      if ((await answers.ask(`${result.why}. Enter opens it again, q turns back > `)) !== "") return undefined;
+      if ((await answers.ask(`${result.why}.\nEnter opens it again · q back > `)) !== "") return undefined;
     }
   }
 

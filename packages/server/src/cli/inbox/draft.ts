@@ -50,7 +50,7 @@ function marked(part: Part, versions: readonly Version[], linesOf: (value: PartV
   const last = others.at(-1) ?? first;
   return [
     `<<<<<<< ${name(first)}\n${linesOf(part.values[first] ?? null)}`,
-    part.ancestor === undefined ? "" : `||||||| before\n${linesOf(part.ancestor)}`,
+    part.ancestor === undefined || part.ancestor === null ? "" : `||||||| before\n${linesOf(part.ancestor)}`,
     ...others.map((at) => `=======${at === last ? "" : ` ${name(at)}`}\n${linesOf(part.values[at] ?? null)}`),
     `>>>>>>> ${name(last)}\n`,
   ].join("");

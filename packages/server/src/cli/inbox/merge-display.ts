@@ -2,15 +2,24 @@
  * Shows a merge at a terminal: who changed what, which changes are in the result, and which are questions. Each change
  * has a number, by which a person can decide it differently.
  */
-import { assembled, isQuestion, laidOut, rowsOf } from "@kvorum/core/checks";
-import type { MergeView, Part, PartValue, Picks, Row } from "@kvorum/core/checks";
+import {
+  assembled,
+  isJsonList,
+  isJsonObject,
+  isQuestion,
+  parseJson,
+  printJson,
+  rowsOf,
+  valueOfPart,
+} from "@kvorum/core/checks";
+import type { Json, MergeView, Part, PartValue, Picks, Row } from "@kvorum/core/checks";
 import type { Differences } from "../differences.js";
 import { columnsOf, plural, printable } from "../output.js";
 import type { Version } from "./inbox-api.js";
 
 /** Of each kind. The editor has all. */
 const CHANGES_MAX = 50;
-const RESULT_LINES_MAX = 30;
+const RESULT_LINES_MAX = 40;
 const NAME_COLUMNS_MAX = 32;
 
 export class MergeDisplay {
@@ -25,7 +34,10 @@ export class MergeDisplay {
     readonly differences: Differences,
   ) {
     this.#rows = rowsOf(merge.root);
-    this.changes = this.#rows.filter(({ part }) => part.state !== "same");
+    const changes = this.#rows.filter(({ part }) => part.state !== "same");
+    // The changes of a text are shown in their places, and of JSON the questions come last.
+    const placeOf = ({ part }: Row): number => Number(merge.kind === "json" && isQuestion(part));
+    this.changes = changes.sort((a, b) => placeOf(a) - placeOf(b));
     this.#numbers = new Map(this.changes.map((row, at) => [row, at + 1]));
   }
 
@@ -45,16 +57,39 @@ export class MergeDisplay {
   }
 
   result(picks: Picks): string {
-    const { kind, root } = this.merge;
-    const text = assembled(root, picks) ?? "";
-    const lines = (kind === "json" ? this.#fitted(text) : text.replace(/\n$/, "")).split("\n");
-    const shown = lines.slice(0, RESULT_LINES_MAX).map((line) => this.differences.plain(line, "    "));
-    const more = this.differences.leftOut(lines.length - RESULT_LINES_MAX, "more line");
-    return [`  ${this.differences.view.colours.bold("Result")}`, ...shown, ...more].join("\n");
+    const { differences, merge } = this;
+    const blocks = merge.kind === "json" ? this.#jsonResult(picks) : this.#textResult(picks);
+    const more = differences.leftOut(blocks.length - RESULT_LINES_MAX, "more line");
+    return [`  ${differences.view.colours.bold("Result")}`, ...blocks.slice(0, RESULT_LINES_MAX), ...more].join("\n");
+  }
+
+  #jsonResult(picks: Picks): readonly string[] {
+    const parsed = parseJson(assembled(this.merge.root, picks) ?? "null");
+    const lines = parsed.ok ? fitted(parsed.value, this.differences.view.width - 4) : [];
+    return lines.map((line, at) => {
+      const text = line.trimStart();
+      return at < RESULT_LINES_MAX ? this.differences.plain(text, " ".repeat(4 + line.length - text.length)) : "";
+    });
+  }
+
+  /** The changed lines, and those next to them. */
+  #textResult(picks: Picks): readonly string[] {
+    return this.#rows.flatMap(({ part }, at) => {
+      if (part.state === "same") return this.#equal(part, at, "    ").split("\n");
+      const lines = valueOfPart(part, picks)?.match(/[^\n]*\n|[^\n]+/g) ?? [];
+      return lines.map((line, place) =>
+        place < RESULT_LINES_MAX ? this.differences.plain(line.replace("\n", ""), "    ") : "",
+      );
+    });
+  }
+
+  #equal({ result }: Part, at: number, indent: string): string {
+    return this.differences.equal(result ?? "", at > 0 || this.#rows.length === 1, at < this.#rows.length - 1, indent);
   }
 
   #json(): string {
-    const { bold, dim } = this.differences.view.colours;
+    const { colours, width } = this.differences.view;
+    const { bold, dim } = colours;
     const questions = this.changes.filter(({ part }) => isQuestion(part));
     const merged = this.changes.filter(({ part }) => !isQuestion(part));
     const shown = merged.slice(0, CHANGES_MAX);
@@ -63,8 +98,10 @@ export class MergeDisplay {
     const section = (title: string, lines: readonly string[], count: number): string[] =>
       count === 0 ? [] : [[`  ${bold(title)}`, ...lines, ...this.#leftOut(count)].join("\n")];
     const { ancestor } = this.merge;
+    const before = (text: string): string =>
+      this.differences.plain(cut(text, 3 * (width - 20)), " ".repeat(10)).slice(10);
     return [
-      ...(ancestor === null ? [] : [`  ${bold("Before")}  ${dim(this.#cut(laidOut(ancestor, ""), 10))}`]),
+      ...(ancestor === null ? [] : [`  ${bold("Before")}  ${dim(before(ancestor))}`]),
       ...section(
         "In the result",
         shown.map((row) => this.#brief(row, names, writers)),
@@ -83,29 +120,30 @@ export class MergeDisplay {
     const { part } = row;
     const name = padded(printable(nameOf(row)), names);
     const gap = " ".repeat(writers - columnsOf(this.#writers(part, false)));
-    const what = printable(whatOf(part));
-    const columns = columnsOf(`${this.#number(row)}${name}  ${what}`) + writers + 2;
-    if (columns > this.differences.view.width) return this.change(row, false);
-    return `${this.#number(row)}${name}  ${this.#writers(part, true)}${gap}  ${what}`;
+    const what = printable(whatOf(part).slice(0, 2 * this.differences.view.width));
+    const taken = columnsOf(`${this.#number(row)}${name}  `) + writers + 2;
+    // The beginning tells what was added or removed, but not what was changed.
+    const isEdit = part.result !== null && part.ancestor !== null;
+    if (isEdit && taken + columnsOf(what) > this.differences.view.width) return this.change(row, false);
+    return `${this.#number(row)}${name}  ${this.#writers(part, true)}${gap}  ${cut(what, this.differences.view.width - taken)}`;
   }
 
   #text(): string {
     const last = this.changes[CHANGES_MAX];
     const rows = last === undefined ? this.#rows : this.#rows.slice(0, this.#rows.indexOf(last));
     const blocks = rows.map((row, at) =>
-      row.part.state === "same"
-        ? this.differences.equal(row.part.result ?? "", at > 0, at < this.#rows.length - 1, TEXT_INDENT)
-        : this.change(row, false),
+      row.part.state === "same" ? this.#equal(row.part, at, TEXT_INDENT) : this.change(row, false),
     );
     return [...blocks, ...this.#leftOut(this.changes.length)].join("\n");
   }
 
   #story(part: Part): string {
-    if (part.state === "unknown") return "question: the versions do not say who changed it";
+    const mark = this.merge.kind === "text" ? "question: " : "";
+    if (part.state === "unknown") return `${mark}the versions do not say who changed it`;
     const by = part.changedBy.length === 0 ? "" : ` by ${this.#writers(part, false)}`;
-    if (part.state === "conflict") return `question: changed${by}`;
+    if (part.state === "conflict") return `${mark}changed${by} in different ways`;
     if (part.state === "merged") return `changed${by}, and in the result`;
-    return `changed${by}; the rule ${part.rule} gives ${this.#cut(part.result ?? "nothing", 60)}`;
+    return `changed${by}; the rule ${part.rule} gives ${cut(part.result ?? "nothing", 30)}`;
   }
 
   /** `A phone`; of several versions only the letters. */
@@ -113,7 +151,9 @@ export class MergeDisplay {
     const letters = changedBy.map((at) => (isMarked ? this.differences.marked(at) : this.differences.view.label(at)));
     const [only = -1, other] = changedBy;
     const writer = other === undefined ? this.versions[only]?.origin.writer : undefined;
-    return writer === undefined ? letters.join(", ") : `${letters.join("")} ${printable(writer)}`;
+    return writer === undefined
+      ? letters.join(" and ").replace(/ and (?=.* and )/g, ", ")
+      : `${letters.join("")} ${printable(writer)}`;
   }
 
   #number(row: Row): string {
@@ -122,18 +162,6 @@ export class MergeDisplay {
 
   #leftOut(count: number): readonly string[] {
     return this.differences.leftOut(count - CHANGES_MAX, "more change");
-  }
-
-  /** JSON on one line if that fits, and else indented. */
-  #fitted(json: string): string {
-    return json.length + 4 <= this.differences.view.width ? json : laidOut(json, "  ");
-  }
-
-  /** `taken`: the columns of the line that other things have. */
-  #cut(text: string, taken: number): string {
-    const room = Math.max(20, this.differences.view.width - taken);
-    const letters = Array.from(printable(text.slice(0, 2 * room)));
-    return letters.length > room ? `${letters.slice(0, room - 1).join("")}…` : letters.join("");
   }
 }
 
@@ -156,4 +184,22 @@ function stepOf(before: PartValue | undefined, after: PartValue): string {
 
 function padded(text: string, columns: number): string {
   return text + " ".repeat(Math.max(0, columns - columnsOf(text)));
+}
+
+/** The lines of indented JSON, in which each part stays on one line if it fits. */
+function fitted(value: Json, width: number, name = "", end = ""): readonly string[] {
+  const whole = `${name}${printJson(value)}${end}`;
+  const isList = isJsonList(value);
+  if (whole.length <= width || width < 20 || (!isList && !isJsonObject(value))) return [whole];
+  const members = Object.entries(value);
+  const inner = members.flatMap(([key, member], at) =>
+    fitted(member, width - 2, isList ? "" : `${JSON.stringify(key)}: `, at < members.length - 1 ? "," : ""),
+  );
+  return [`${name}${isList ? "[" : "{"}`, ...inner.map((line) => `  ${line}`), `${isList ? "]" : "}"}${end}`];
+}
+
+function cut(text: string, columns: number): string {
+  const room = Math.max(20, columns);
+  const letters = Array.from(printable(text.slice(0, 2 * room)));
+  return letters.length > room ? `${letters.slice(0, room - 1).join("")}…` : letters.join("");
 }

@@ -12,14 +12,14 @@ export async function askPick(
   const { values, ancestor } = part;
   const both = together(part, kind);
   const ways = [
-    `take ${values.map((_, at) => letterOf(at)).join(", ")}`,
+    `${place}take ${values.map((_, at) => letterOf(at)).join(", ")}`,
     ...(ancestor === undefined ? [] : ["w what it was"]),
-    ...(both === undefined ? [] : [kind === "text" ? "j keep all, in this order" : "j join the lists"]),
-    kind === "text" ? "= LINE type it" : "= JSON type it",
+    ...(both === undefined ? [] : [kind === "text" ? "j keep the lines of all" : "j join the lists"]),
+    kind === "text" ? "= LINE" : "= JSON",
     "q back",
   ];
   for (;;) {
-    const answer = await answers.ask(`  ${place}${ways.join(" · ")} > `);
+    const answer = await answers.choose(ways, "  ");
     if (answer === undefined || answer === "q") return undefined;
     const at = versionNamed(answer, values.length);
     if (at !== undefined) return at;

@@ -127,10 +127,12 @@ class Walk {
     const ways = [
       ...(display === undefined ? [] : waysToMerge(display)),
       `${siblings.map((_, at) => letterOf(at)).join(", ")} take it whole`,
+      ...["s skip", "p postpone until tomorrow"],
+      ...(this.#decided.length === 0 ? [] : ["u undo the last"]),
+      "q quit",
     ];
-    const others = ["s skip", "p postpone until tomorrow", ...(this.#decided.length === 0 ? [] : ["u undo the last"])];
     for (;;) {
-      const answer = await this.answers.ask(`${ways.join(" · ")}\n${[...others, "q quit"].join(" · ")} > `);
+      const answer = await this.answers.choose(ways);
       if (answer === undefined || answer === "q") return "quit";
       const from = versionNamed(answer, siblings.length);
       if (from !== undefined) return await this.#decide(conflict, { choice: { kind: "take", from }, how: "" });

@@ -31,11 +31,14 @@ export class JsonParts {
   /** For each path, the versions that are known to have changed it or something below it. */
   readonly #changers = new Map<string, Set<number>>();
   readonly #ancestors = new Map<string, Held>();
+  readonly #isNew: boolean;
 
   constructor(
     readonly merge: Merge,
     readonly rules: MergeRules,
+    readonly ancestor: Held | undefined,
   ) {
+    this.#isNew = ancestor !== undefined && ancestor.value === undefined;
     for (const open of merge.open) {
       const paths = pathsTo(open.steps);
       (open.order === undefined ? this.#open : this.#openOrders).set(pointerOf(open.steps), open);
@@ -50,8 +53,9 @@ export class JsonParts {
     }
   }
 
-  root(values: readonly Json[], ancestor: Held | undefined): Part | Group {
-    return this.#node({ steps: [], rules: RulesAt.root(this.rules), values, result: this.merge.draft, ancestor });
+  root(values: readonly Json[]): Part | Group {
+    const { rules, merge, ancestor } = this;
+    return this.#node({ steps: [], rules: RulesAt.root(rules), values, result: merge.draft, ancestor });
   }
 
   #node(place: Place): Part | Group {
@@ -61,7 +65,9 @@ export class JsonParts {
     const open = this.#open.get(id);
     const ancestor = open?.ancestor ?? place.ancestor ?? this.#ancestors.get(id);
     if (open !== undefined) return { ...placed, ...question(open, values.map(textOf), ancestor) };
-    if (!this.#changers.has(id) && !this.#aboveOpen.has(id) && values.every((value) => sameJson(value, result))) {
+    // Writers who both created the key have "added" all that they agree on, which is not worth a row each.
+    const isChanged = this.#aboveOpen.has(id) || (this.#changers.has(id) && !this.#isNew);
+    if (!isChanged && values.every((value) => sameJson(value, result))) {
       return { ...placed, state: "same", values: [], changedBy: [], result: textOf(result) };
     }
     const group = this.#group({ ...place, ancestor }, id);

@@ -20,7 +20,7 @@ export function mergeView(merger: Merger, versions: readonly Sibling[]): MergeVi
   if (merge.kind === "json") {
     const values = shown.map(({ value }) => parseJson(value)).map((parsed) => (parsed.ok ? parsed.value : null));
     const old = ancestor?.value === undefined ? undefined : printJson(ancestor.value);
-    return view("json", new JsonParts(merge, merger.rules).root(values, ancestor), old);
+    return view("json", new JsonParts(merge, merger.rules, ancestor).root(values), old);
   }
   const texts = shown.map(({ value }) => withPlainLineEnds(value));
   const before = (merge.open[0]?.ancestor ?? ancestor)?.value;
