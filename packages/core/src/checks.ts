@@ -4,8 +4,6 @@
  */
 export { tokenIdOf } from "./access/token.js";
 export * from "./comparer.js";
-export * from "./exact-json.js";
-export * from "./json-fields.js";
 export * from "./json-layout.js";
 export * from "./json-text.js";
 export * from "./line-ends.js";

@@ -2,8 +2,8 @@
  * Shows versions one below the other at a terminal, so that their differences stand out: by fields for JSON, by lines for other text. Words that differ
  * have their version's colour, or without colours a line of `^` below them.
  */
-import { Comparer, withPlainLineEnds, type Change, type JsonField, type TextPart } from "@kvorum/core/checks";
-import type { MergeView, Part, PartValue } from "@kvorum/core/checks";
+import { Comparer, isJsonObject, memberOf, printJson, sameJson, withPlainLineEnds } from "@kvorum/core/checks";
+import type { Json, MergeView, Part, PartValue, TextPart } from "@kvorum/core/checks";
 import { diffLines, diffWordsWithSpace } from "diff";
 import { colourOf } from "./inbox/letters.js";
 import { columnsOf, plural, printable, type Colours } from "./output.js";
@@ -30,14 +30,6 @@ const CONTEXT_CHARS = 30;
 const LINE_CHARS_MAX = 1_500;
 const CHOICE_INDENT = " ".repeat(8);
 
-export function comparedLines(
-  first: string,
-  second: string,
-  comparer = new Comparer(diffWordsWithSpace),
-): readonly Change[] {
-  return comparer.changes(diffLines, first, second, first.split("\n").length + second.split("\n").length);
-}
-
 /** One for each conflict: its comparisons share a bound. */
 export class Differences {
   readonly #comparer = new Comparer(diffWordsWithSpace);
@@ -49,39 +41,30 @@ export class Differences {
     return colourOf(at, colours)(colours.bold(label(at)));
   }
 
-  /** `showsEqual`: the equal fields follow with their values, not only their number. */
-  fields(fields: readonly JsonField[], showsEqual = false): string {
+  /** The fields that differ, and then the equal ones. */
+  fields(values: readonly Json[]): string {
+    const fields = fieldsOf(values, []);
     const different = fields.filter(({ isSame }) => !isSame);
     const same = fields.filter(({ isSame }) => isSame);
-    const rows = different.slice(0, FIELDS_MAX).map((field) => this.field(field));
-    rows.push(...this.leftOut(different.length - FIELDS_MAX, "more differing field"));
-    if (same.length > 0)
-      rows.push(
-        this.view.colours.dim(`  ${plural(same.length, "field")} ${same.length === 1 ? "is" : "are"} the same`),
-      );
-    if (!showsEqual) return rows.join("\n");
-    for (const field of same.slice(0, EQUAL_FIELDS_MAX)) {
-      rows.push(this.plain(`${nameOf(field)}: ${JSON.stringify(field.values[0])}`, "    "));
-    }
-    return [...rows, ...this.leftOut(same.length - EQUAL_FIELDS_MAX, "more equal field")].join("\n");
+    const count = `  ${plural(same.length, "field")} ${same.length === 1 ? "is" : "are"} the same`;
+    return [
+      ...different.slice(0, FIELDS_MAX).map((field) => this.#field(field)),
+      ...this.leftOut(different.length - FIELDS_MAX, "more differing field"),
+      ...(same.length > 0 ? [this.view.colours.dim(count)] : []),
+      ...same.slice(0, EQUAL_FIELDS_MAX).map(({ name, texts }) => this.plain(`${name}: ${texts[0]}`, "    ")),
+      ...this.leftOut(same.length - EQUAL_FIELDS_MAX, "more equal field"),
+    ].join("\n");
   }
 
   /** The name of a field, and below it its value in each version. */
-  field(field: JsonField): string {
+  #field({ name, texts }: Field): string {
     const { bold, dim } = this.view.colours;
-    const texts = field.values.map((value) => (value === undefined ? undefined : JSON.stringify(value)));
     const lines = texts.map((text, at) =>
       text === undefined
         ? `    ${this.marked(at)}  ${dim("not there")}`
         : this.#line(this.#comparer.parts(text, besideOf(texts, at)), "    ", at),
     );
-    return [bold(this.plain(nameOf(field), "  ")), ...lines].join("\n");
-  }
-
-  /** Says why versions of JSON are compared as text. */
-  notByFields({ at, reason }: { readonly at: number; readonly reason: string }): string {
-    const text = `${this.view.label(at)} ${reason}. The versions are compared as text, and can't be merged.`;
-    return this.plain(text, "  ");
+    return [bold(this.plain(name, "  ")), ...lines].join("\n");
   }
 
   /** Two texts are shown as one, in which lines that only one has begin with its label. */
@@ -100,7 +83,8 @@ export class Differences {
         : texts.map((text, at) => this.#block(text, besideOf(texts, at), at));
       return [...notes, ...shown].join("\n");
     }
-    const changes = comparedLines(first, second, this.#comparer);
+    const lines = first.split("\n").length + second.split("\n").length;
+    const changes = this.#comparer.changes(diffLines, first, second, lines);
     const blocks = changes.slice(0, CHANGES_MAX).map(({ value, added, removed }, place) => {
       const [before, next] = [changes[place - 1], changes[place + 1]];
       if (removed) return this.#block(value, next?.added ? next.value : "", 0);
@@ -199,8 +183,26 @@ export class Differences {
   }
 }
 
-function nameOf({ path }: JsonField): string {
-  return path.join(".") || "the value";
+interface Field {
+  readonly name: string;
+  /** Its JSON in each version that has it. */
+  readonly texts: readonly (string | undefined)[];
+  readonly isSame: boolean;
+}
+
+/** Where every version has an object, its fields are compared separately. */
+function fieldsOf(values: readonly (Json | undefined)[], path: readonly string[]): readonly Field[] {
+  const objects = values.every(isJsonObject) ? values : [];
+  const names = [...new Set(objects.flatMap((object) => Object.keys(object)))];
+  if (names.length > 0)
+    return names.flatMap((name) =>
+      fieldsOf(
+        objects.map((object) => memberOf(object, name)),
+        [...path, name],
+      ),
+    );
+  const texts = values.map((value) => (value === undefined ? undefined : printJson(value)));
+  return [{ name: path.join(".") || "the value", texts, isSame: values.every((value) => sameJson(value, values[0])) }];
 }
 
 /** A version is compared with the first one that differs from it. */

@@ -2,7 +2,7 @@
  * Shows siblings side by side, each with its value, clock, dot and origin, so that a person can compare them and see
  * why they conflict.
  */
-import { fieldsOf, nestingProblem, parseVersions } from "@kvorum/core/checks";
+import { nestingProblem, parseJson } from "@kvorum/core/checks";
 import type { SiblingView } from "./api.js";
 import { Differences } from "./differences.js";
 import { columnsOf, formatBytes, formatTime, printable, type Colours } from "./output.js";
@@ -50,10 +50,12 @@ function differencesOf(siblings: readonly SiblingView[], width: number, colours:
     advice: "get --sibling N prints a whole version",
   });
   const texts = siblings.map(({ value }) => value);
-  const parsed = parseVersions(texts);
-  if (parsed.ok) return view.fields(fieldsOf(parsed.values), true);
+  const parsed = texts.map(parseJson);
+  const unfit = parsed.find((each) => !each.ok);
+  if (unfit === undefined) return view.fields(parsed.map((each) => (each.ok ? each.value : null)));
+  const note = `#${parsed.indexOf(unfit) + 1} ${unfit.reason}. The versions are compared as text.`;
   const isJson = siblings.every(({ contentType }) => /[/+]json\s*(;|$)/i.test(contentType));
-  return (isJson ? `${view.notByFields(parsed)}\n` : "") + view.texts(texts);
+  return (isJson ? `${view.plain(note, "  ")}\n` : "") + view.texts(texts);
 }
 
 function oneTable(
