@@ -1,6 +1,6 @@
 /** Clients of release 0.1 decode states themselves, and know no format 3. They get states without what it adds (I279). */
-import type { Message } from "../wire/messages.js";
-import type { States } from "./replica/states.js";
+import type { Message } from "../../wire/messages.js";
+import type { States } from "../replica/states.js";
 
 export function forProtocol1(answer: Message, states: Pick<States, "withoutExtensions">): Message {
   if (answer.kind === "got") return { ...answer, body: states.withoutExtensions(answer.body) };
