@@ -4,7 +4,7 @@ import { pathToFileURL } from "node:url";
 import * as today from "@kvorum/client";
 import { RawClient } from "@kvorum/client/internal";
 import { expect, it, onTestFinished } from "vitest";
-import { useCluster } from "../support/cluster.js";
+import { useCluster, type ClusterView } from "../support/cluster.js";
 import type { KvorumNode } from "../support/node.js";
 import { kvorum } from "../support/program.js";
 import { until } from "../support/until.js";
@@ -36,7 +36,9 @@ async function stateAt(node: KvorumNode, key: string): Promise<Uint8Array> {
 /** Changes a key as a program does that uses plain HTTP. */
 async function change({ http }: KvorumNode, key: string, value: object): Promise<void> {
   const path = `/v1/kv/shop/${key}`;
-  const context = (await http.get(`${path}?r=1`)).headers["kvorum-context"];
+  const read = await http.get(`${path}?r=1`);
+  expect([200, 404]).toContain(read.status);
+  const context = read.headers["kvorum-context"];
   const headers = { "content-type": "application/json", ...(context && { "kvorum-context": String(context) }) };
   expect((await http.put(`${path}?w=1`, JSON.stringify(value), headers)).status).toBe(204);
 }
@@ -49,11 +51,16 @@ it("versions get records only once no member runs it, and then it stays outside"
     "upgrade all members",
   );
 
-  // A member that is down still counts.
-  await second.stop();
   await first.stop();
   await first.start({ program: undefined });
+  await cluster().settled();
   for (const n of [1, 2]) await change(first, "early", { n });
+  // A member that is down still counts.
+  await second.stop();
+  await until("the second member is down", async () =>
+    (await first.http.json<ClusterView>("/v1/cluster")).members.some(({ status }) => status === "down"),
+  );
+  await change(first, "early", { n: 3 });
   expect((await stateAt(first, "early"))[0]).toBe(1);
 
   await second.start({ program: undefined });
@@ -82,16 +89,30 @@ it("versions get records only once no member runs it, and then it stays outside"
   expect(await exported(undefined)).toEqual(await exported(release.program));
 
   const joining = await cluster().plan("late");
-  await expect(joining.start()).rejects.toThrow(/0\.1\.0 cannot read; upgrade this node/);
+  expect((await run(release.program, ...joining.args)).stderr).toMatch(/0\.1\.0 cannot read; upgrade this node/);
 
-  expect((await run(undefined, "backup", "--url", first.http.url, "--node", "--to", "backup")).code).toBe(0);
+  const restoring = (name: string): string[] => [
+    "restore",
+    `of-${name}`,
+    "--data",
+    `new-${name}`,
+    "--new-cluster",
+    "x",
+  ];
+  const restored: KvorumNode[] = [];
+  for (const { name, http } of [first, second]) {
+    expect((await run(undefined, "backup", "--url", http.url, "--node", "--to", `of-${name}`)).code).toBe(0);
+    const seeds = restored.map(({ peer }) => peer);
+    restored.push(await nodeOn(join(cluster().folder, `new-${name}`), { name, seeds }));
+  }
   await second.stop();
-  const refusal = /has format 4, .*reads up to 3/;
-  await expect(second.start({ program: release.program })).rejects.toThrow(refusal);
-  const restoring = ["restore", "backup", "--data", "restored", "--new-cluster", "x"];
-  expect((await run(release.program, ...restoring)).stderr).toMatch(refusal);
-  expect((await run(undefined, ...restoring)).code).toBe(0);
-  const restored = await nodeOn(join(cluster().folder, "restored"));
-  await restored.start();
-  expect(await stateAt(restored, "cart")).toEqual(stored);
+  for (const args of [second.args, restoring(first.name)])
+    expect((await run(release.program, ...args)).stderr).toMatch(/has format 4, .*reads up to 3/);
+
+  for (const { name } of restored) expect((await run(undefined, ...restoring(name))).code).toBe(0);
+  await Promise.all(restored.map((node) => node.start()));
+  await until("the restored cluster has the record", async () => {
+    expect(await stateAt(restored[0] as KvorumNode, "cart")).toEqual(stored);
+    return true;
+  });
 });
