@@ -112,8 +112,8 @@ export const limits = /* @__PURE__ */ (() =>
      */
     recordedValueBytesMax: 64 * 1024,
     recordedReadBytesMax: 256 * 1024,
-    /** By how much a write's change record may be larger than its value. Only the totals of counters come near it. */
-    changesBytesBeyondValue: 256 * 1024,
+    /** By how much a write's change record may be larger than its value. Only counters come near it, with their totals and receipts. */
+    changesBytesBeyondValue: 288 * 1024,
     /** A change record takes this, or a quarter of its value. Counters and the elements of sets have the second beside it. */
     changesBytes: 512,
     changesCountedBytesMax: 128 * 1024,

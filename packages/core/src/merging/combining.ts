@@ -4,7 +4,7 @@ import type { Ancestors } from "./ancestors.js";
 import { addDecimals, compareDecimals, type Decimal } from "./decimal.js";
 import { canonicalJson, isJsonList, isJsonNumber, type Json } from "./json.js";
 import { isCountable } from "./record/cursor.js";
-import { addUnseen, joinTallies, type Counter } from "./record/tally.js";
+import { addUnseen, aligned, countedOnce, joinTallies, type Counter } from "./record/tally.js";
 import type { MergeRule } from "./rules.js";
 import type { Side, Site } from "./site.js";
 import type { Held, MergeText } from "./types.js";
@@ -62,10 +62,12 @@ export function summed(site: Site, sides: readonly Side[], ancestors: Ancestors)
     const base = typeof old === "object" ? (old.value === undefined ? 0 : old.value) : undefined;
     return isCountable(base) ? addDecimals(a.value, addDecimals(b.value, base, -1)) : undefined;
   };
-  return folded(counters, (a, b) => {
+  const sum = folded(counters, (one, other) => {
+    const [a, b] = [aligned(one, other), aligned(other, one)];
     const value = addUnseen(a, b) ?? addUnseen(b, a) ?? byAncestor(a, b);
     return value === undefined ? undefined : { value, tally: joinTallies(a, b), clock: a.clock.union(b.clock) };
   });
+  return sum && countedOnce(sum);
 }
 
 /** Merges two at a time. One that can't be merged yet may become so when the result has seen more. */

@@ -71,6 +71,12 @@ export function isAddable(number: Decimal): boolean {
   return point <= DIGITS_MAX && BigInt(digits.length) - point <= DIGITS_MAX;
 }
 
+/** The number in a text that may be damaged; undefined if it has none that {@link isAddable}. */
+export function decimalIn(text: string): Decimal | undefined {
+  const number = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i.test(text) ? numberOf(text) : undefined;
+  return number !== undefined && isAddable(number) ? number : undefined;
+}
+
 /** `a + b`, or `a - b` with the sign -1. Both must be {@link isAddable}. */
 export function addDecimals(a: Decimal, b: Decimal, sign: 1 | -1 = 1): Decimal {
   if (Number.isSafeInteger(a) && Number.isSafeInteger(b)) {

@@ -1,14 +1,15 @@
 /** Makes the change record of a write: the record of what its writer had read, and an entry for each path that differs. */
 import { equalBytes } from "../base/bytes.js";
 import { addDecimals } from "./decimal.js";
-import { printJson, sameJson, type Json } from "./json.js";
+import { isJsonObject, printJson, sameJson, type Json } from "./json.js";
 import { mergeForWrite } from "./merge.js";
-import { checksumOf } from "./record/codec.js";
+import { checksumOf, withReceipts } from "./record/codec.js";
 import { Cursor, isCountable } from "./record/cursor.js";
 import { fitted, recordBytesMax } from "./record/fitting.js";
 import { NO_MARKS, OWN, OWN_PAST, OWN_STAMP, unionOf } from "./record/marks.js";
 import { ABSENT, NO_EARLIER, creationOf, leafOf } from "./record/record.js";
-import type { ChangeNode, Copy, Earlier, Kept, KeptValue, Tally } from "./record/record.js";
+import type { ChangeNode, Copy, Earlier, Entry, Kept, KeptValue, Tally } from "./record/record.js";
+import { thinReceipts } from "./record/receipts.js";
 import { seal } from "./record/sealing.js";
 import { bounded } from "./record/tally.js";
 import { ORDER, Trail } from "./record/trail.js";
@@ -37,12 +38,14 @@ export function recordChanges(
   if (root === undefined) return undefined;
   if (changes === "paths") forgetValues(root);
   const newest = versions.reduce((stamp, version) => Math.max(stamp, version.stamp), 0);
-  return fitted(root, {
+  thinReceipts(root, options.isSettled);
+  const record = fitted(root, {
     read: unionOf(versions.map(({ dot }) => [dot])),
     newest,
     valueBytes: written.value.length,
     text,
   });
+  return record && withReceipts(root, record);
 }
 
 function changedRecord(
@@ -56,7 +59,8 @@ function changedRecord(
   if (only?.contentType === written.contentType && equalBytes(only.value, written.value)) return recordOf(only, text);
   const next = contentOf(written, text);
   if (next.kind === "bytes") return undefined;
-  if (versions.length === 0) return creationOf(OWN, OWN_STAMP, OWN_PAST);
+  const trail = Trail.root(RulesAt.root(rules), text);
+  if (versions.length === 0) return created(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options.receipt);
 
   let base: Cursor | undefined;
   if (only === undefined) {
@@ -66,8 +70,8 @@ function changedRecord(
     const content = contentOf(only, text);
     base = content.kind === next.kind ? Cursor.root(content.value, recordOf(only, text)) : undefined;
   }
-  const recorder = new Recorder(written, changes, next.kind === "text");
-  return base && recorder.changed(Trail.root(RulesAt.root(rules), text), base, next.value);
+  const recorder = new Recorder(written, changes, next.kind === "text", options.receipt);
+  return base && recorder.changed(trail, base, next.value);
 }
 
 /** Also those that earlier writes kept under another setting. */
@@ -85,6 +89,7 @@ class Recorder {
     private readonly written: Written,
     private readonly setting: ChangesSetting,
     private readonly isText: boolean,
+    private readonly receipt: Uint8Array | undefined,
   ) {}
 
   /** The node for a path at which `next` follows `old`. `index`: the place that `old` has among the parts of its parent. */
@@ -131,8 +136,9 @@ class Recorder {
 
     const hadParts = typeof old.value === "object" && !old.isWhole;
     const removals = isAbsent || hadParts ? OWN : (own?.removals ?? NO_MARKS);
-    const tally = trail.rules.rule === "sum" && !isOpen ? counted(old, next) : undefined;
-    return leafOf({ marks: OWN, removals, isExact: true, isAbsent, stamp: OWN_STAMP, earlier, tally });
+    const tally = trail.rules.rule === "sum" && !isOpen ? counted(old, next, this.receipt) : undefined;
+    const node = leafOf({ marks: OWN, removals, isExact: true, isAbsent, stamp: OWN_STAMP, earlier, tally });
+    return kept === ABSENT && tally === undefined ? created(trail, node, next, this.receipt) : node;
   }
 
   #kept(trail: Trail, { value, marks }: Cursor, next: Json | undefined): Kept | undefined {
@@ -156,11 +162,28 @@ class Recorder {
   }
 }
 
-function counted(old: Cursor, next: Json | undefined): Tally | undefined {
+/** One entry is enough for a new value with all its parts, unless counters among them need a place for their receipts. */
+function created(trail: Trail, node: ChangeNode, value: Json | undefined, receipt: Uint8Array | undefined): ChangeNode {
+  const entry = node.entry as Entry;
+  if (receipt === undefined || !trail.rules.has("sum")) return node;
+  if (trail.rules.rule === "sum" && isCountable(value)) {
+    const base = (entry.earlier[0] as Earlier).since;
+    return leafOf({ ...entry, earlier: entry.earlier.slice(0, 1), tally: { base, totals: [], own: value, receipt } });
+  }
+  const children = new Map<string, ChangeNode>();
+  for (const [name, member] of isJsonObject(value) ? Object.entries(value) : []) {
+    const below = trail.below(name);
+    const child = created(below, node, member, receipt);
+    if (child !== node) children.set(below.token, child);
+  }
+  return children.size === 0 ? node : { entry, shape: "{}", children };
+}
+
+function counted(old: Cursor, next: Json | undefined, receipt: Uint8Array | undefined): Tally | undefined {
   const before = old.value === undefined ? 0 : old.value;
   if (!isCountable(before) || !isCountable(next)) return undefined;
   const { base, totals } = bounded(old.tally);
-  return { base, totals, own: addDecimals(next, before, -1) };
+  return { base, totals, own: addDecimals(next, before, -1), receipt };
 }
 
 /** The old text as runs of lines of the new one, and the lines that only the old one has. */

@@ -92,4 +92,8 @@ export interface Merge {
 export interface RecordOptions extends Pick<MergeOptions, "text" | "mergeText"> {
   /** Default: `digests`. */
   readonly changes?: ChangesSetting | undefined;
+  /** 8 bytes that are the same for all attempts of the write. With them, its changes of counters get receipts (decision 64). */
+  readonly receipt?: Uint8Array | undefined;
+  /** Whether a write can have no further attempt than those that were read. Then its receipt may be dropped. */
+  readonly isSettled?: ((dot: Dot) => boolean) | undefined;
 }

@@ -110,6 +110,7 @@ export class Dispatcher {
       case "store-hint":
       case "peek":
       case "recall":
+      case "settle":
         return this.#options.replicaService.handle(message, answer);
       case "digests":
       case "stores":

@@ -66,6 +66,12 @@ export interface Recalled {
   readonly operations: Uint8Array;
 }
 
+/** Asks a member to remember the receipts in its state of a key, which may be dropped next. Answered like `peek`. */
+export interface Settle {
+  readonly kind: "settle";
+  readonly id: Uint8Array;
+}
+
 export const replicaMessages = {
   fetch: request<Fetch>({
     number: 3,
@@ -154,6 +160,14 @@ export const replicaMessages = {
       writer.blob(message.operationId);
     },
     read: (reader) => ({ kind: "recall", id: reader.blob(), operationId: reader.blob() }),
+  }),
+  settle: request<Settle>({
+    number: 113,
+    size: "small",
+    carries: "no-state",
+    check: ({ id }, valid) => valid.id(id),
+    write: (writer, message) => writer.blob(message.id),
+    read: (reader) => ({ kind: "settle", id: reader.blob() }),
   }),
   recalled: reply<Recalled>({
     number: 29,

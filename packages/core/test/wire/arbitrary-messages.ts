@@ -278,6 +278,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     valueBytesMax: natural,
   }),
   "store-hint": fc.record({ kind: kind("store-hint"), id: bytes(), body: bytes(2_000), name: text, instance: u48 }),
+  settle: fc.record({ kind: kind("settle"), id: bytes() }),
   peek: fc.record({ kind: kind("peek"), id: bytes() }),
   compare: fc.record({ kind: kind("compare"), set: fc.option(bytes(), { nil: undefined }), setHash: u64, sum: u64 }),
   compared: fc.record({

@@ -2,16 +2,29 @@
 import { MalformedError, Reader, Writer, u32At, type TextCodec } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import { compareActors, type Actor, type Dot } from "../../versions/actor.js";
-import { isAddable, numberOf, type Decimal } from "../decimal.js";
+import { decimalIn, type Decimal } from "../decimal.js";
 import type { Shape } from "../shapes.js";
 import type { MergeVersion } from "../types.js";
 import { NO_MARKS, OWN, OWN_PAST, OWN_STAMP, coversAll, sameMarks, type Marks } from "./marks.js";
-import { ABSENT, NO_EARLIER, type ChangeNode, type Copy, type Earlier, type Entry, type Kept } from "./record.js";
+import {
+  ABSENT,
+  NO_EARLIER,
+  eachEntry,
+  type ChangeNode,
+  type Copy,
+  type Earlier,
+  type Entry,
+  type Kept,
+} from "./record.js";
 import type { KeptValue, Tally, Total } from "./record.js";
+import { NO_RECEIPTS, joined, nameIn, withReceipt } from "./receipts.js";
 import { DIGEST_BYTES } from "./sealing.js";
 import { withOwnCounted } from "./tally.js";
 
 const FORMAT = 1;
+/** Receipts stand in front of the record, and outside its checksum, so that they can be searched and copied without being decoded. */
+const WITH_RECEIPTS = 2;
+const RECEIPTS_AT = 5;
 const CHECK_BYTES = 4;
 
 const ENTRY = 1;
@@ -60,6 +73,28 @@ export function encodeRecord(
   if (writer.capacity <= 4096) writers.set(text, writer);
   else writers.delete(text);
   return writer.take();
+}
+
+/** Puts the receipts of `root` in front of its encoded record, in the order of their totals. */
+export function withReceipts(root: ChangeNode, record: Uint8Array): Uint8Array {
+  const parts: Uint8Array[] = [];
+  eachEntry(root, ({ tally }) => {
+    if (tally !== undefined) parts.push(...tally.totals.map(({ receipts }) => receipts), ownReceiptOf(tally));
+  });
+  const size = parts.reduce((bytes, { length }) => bytes + length, 0);
+  if (size === 0) return record;
+  return joined([Uint8Array.of(WITH_RECEIPTS, size >>> 24, size >>> 16, size >>> 8, size), ...parts, record]);
+}
+
+/** All receipts of an encoded record. */
+export function receiptsIn(changes: Uint8Array | undefined): Uint8Array {
+  if (changes?.[0] !== WITH_RECEIPTS || changes.length < RECEIPTS_AT) return NO_RECEIPTS;
+  return changes.subarray(RECEIPTS_AT, RECEIPTS_AT + u32At(changes, 1));
+}
+
+/** Its dot and amount are filled in by the reader. */
+function ownReceiptOf({ receipt }: Tally): Uint8Array {
+  return receipt === undefined ? NO_RECEIPTS : withReceipt(NO_RECEIPTS, receipt, 0, 0);
 }
 
 class Encoder {
@@ -136,15 +171,18 @@ class Encoder {
     this.writer.uvarint(stamp === OWN_STAMP ? 0 : 1 + Math.max(0, this.newest - stamp));
   }
 
-  #tally({ base, totals, own }: Tally): void {
+  #tally(tally: Tally): void {
+    const { base, totals, own } = tally;
     this.#marks(base);
-    this.#list(totals, ({ dot, from, sum, stamp }) => {
+    this.#list(totals, ({ dot, from, sum, stamp, receipts }) => {
       this.#dot(dot);
       this.writer.uvarint(from);
       this.writer.string(String(sum));
       this.#stamp(stamp);
+      this.writer.uvarint(receipts.length);
     });
     this.writer.string(String(own ?? ""));
+    this.writer.uvarint(ownReceiptOf(tally).length);
   }
 
   #earlier({ since, at, kept }: Earlier): void {
@@ -182,14 +220,16 @@ function flagsOf({ marks, removals, isExact, isAbsent, earlier, tally }: Entry):
 
 /** The version's record with its placeholders filled in; undefined if it has none, or one that can't be read. */
 export function decodeRecord(version: MergeVersion, text: TextCodec): ChangeNode | undefined {
-  const { changes, value } = version;
+  const { value } = version;
+  const receipts = receiptsIn(version.changes);
+  const changes = receipts.length === 0 ? version.changes : version.changes?.subarray(RECEIPTS_AT + receipts.length);
   const end = (changes?.length ?? 0) - CHECK_BYTES;
   if (changes?.[0] !== FORMAT || end < 0 || u32At(changes, end) !== checksumOf(changes, end, value.length)) {
     return undefined;
   }
   try {
     const reader = new Reader(text, changes, 1, end);
-    const root = new Decoder(reader, version).node(0);
+    const root = new Decoder(reader, version, receipts).node(0);
     reader.finish();
     return root.entry === undefined ? undefined : root;
   } catch (error) {
@@ -210,6 +250,8 @@ class Decoder {
   constructor(
     private readonly reader: Reader,
     private readonly version: MergeVersion,
+    /** Those that no total has taken yet. */
+    private receipts: Uint8Array,
   ) {
     this.#own = [version.dot];
     this.#newest = reader.uvarint();
@@ -289,10 +331,26 @@ class Decoder {
     let last: Dot | undefined;
     const totals = this.#list((): Total => {
       const dot = (last = this.#dot(last));
-      return { dot, from: reader.uvarint(), sum: decimalOf(reader.string()), stamp: this.#stamp() };
+      return {
+        dot,
+        from: reader.uvarint(),
+        sum: decimalOf(reader.string()),
+        stamp: this.#stamp(),
+        receipts: this.#receipts(),
+      };
     });
     const own = reader.string();
-    return own === "" ? { base, totals } : withOwnCounted({ base, totals }, decimalOf(own), this.version);
+    const receipt = nameIn(this.#receipts());
+    return own === "" ? { base, totals } : withOwnCounted({ base, totals, receipt }, decimalOf(own), this.version);
+  }
+
+  #receipts(): Uint8Array {
+    const size = this.reader.uvarint();
+    if (size === 0) return NO_RECEIPTS;
+    check(size <= this.receipts.length);
+    const taken = this.receipts.subarray(0, size);
+    this.receipts = this.receipts.subarray(size);
+    return taken;
   }
 
   #earlier(): Earlier {
@@ -323,9 +381,8 @@ class Decoder {
 }
 
 function decimalOf(text: string): Decimal {
-  check(/^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i.test(text));
-  const number = numberOf(text);
-  check(isAddable(number));
+  const number = decimalIn(text);
+  check(number !== undefined);
   return number;
 }
 

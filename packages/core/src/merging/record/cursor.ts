@@ -3,6 +3,7 @@ import { isJsonList, isJsonNumber, isJsonObject, parseJson, type Json } from "..
 import { addDecimals, isAddable, type Decimal } from "../decimal.js";
 import type { Shape } from "../shapes.js";
 import { NO_MARKS, unionOf, type Marks } from "./marks.js";
+import { NO_RECEIPTS } from "./receipts.js";
 import { boundOf, eachEntry, leafOf, type ChangeNode, type Entry, type Tally } from "./record.js";
 
 /** What the entries above a path say about it. */
@@ -85,7 +86,7 @@ export class Cursor {
     }
     return {
       base: earlier.since,
-      totals: [{ dot, from: dot.n, sum: addDecimals(value, before, -1), stamp: entry.stamp }],
+      totals: [{ dot, from: dot.n, sum: addDecimals(value, before, -1), stamp: entry.stamp, receipts: NO_RECEIPTS }],
     };
   }
 }

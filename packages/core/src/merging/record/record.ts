@@ -69,6 +69,8 @@ export interface Tally {
   readonly totals: readonly Total[];
   /** What the write that is being recorded adds. */
   readonly own?: Decimal;
+  /** The name in its receipt, if it gets one. */
+  readonly receipt?: Uint8Array | undefined;
 }
 
 /** The sum of a chain's changes from its event `from` up to `dot`. */
@@ -77,6 +79,8 @@ export interface Total {
   readonly from: number;
   readonly sum: Decimal;
   readonly stamp: number;
+  /** Of the increments in the sum that may have been applied in another chain too (receipts.ts). */
+  receipts: Uint8Array;
 }
 
 export const ABSENT: Kept = { kind: "absent" };

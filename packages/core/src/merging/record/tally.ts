@@ -1,8 +1,9 @@
 /** Counts the changes of a number with the rule `sum`: one total for each chain of writes, however many processes write. */
 import { compareActors, compareDots, formatActor, type Dot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
-import { addDecimals, type Decimal } from "../decimal.js";
+import { addDecimals, compareDecimals, type Decimal } from "../decimal.js";
 import { coversAll, unionOf } from "./marks.js";
+import { NO_RECEIPTS, withReceipt, withoutRepeats } from "./receipts.js";
 import type { Tally, Total } from "./record.js";
 
 /** Twice the siblings that a key may have, so that the chains that are dropped are not in use. */
@@ -17,12 +18,14 @@ export interface Counter {
 
 /** Adds the change of a write, now that its dot is known, to the total of its chain. */
 export function withOwnCounted(
-  { base, totals }: Tally,
+  { base, totals, receipt }: Tally,
   own: Decimal,
   { dot, stamp }: { dot: Dot; stamp: number },
 ): Tally {
   const old = totals.find((total) => compareActors(total.dot.actor, dot.actor) === 0);
-  const total = { dot, from: old?.from ?? dot.n, sum: addDecimals(old?.sum ?? 0, own), stamp };
+  const earlier = old?.receipts ?? NO_RECEIPTS;
+  const receipts = receipt === undefined ? earlier : withReceipt(earlier, receipt, dot.n, own);
+  const total = { dot, from: old?.from ?? dot.n, sum: addDecimals(old?.sum ?? 0, own), stamp, receipts };
   return { base, totals: sorted([...totals.filter((other) => other !== old), total]) };
 }
 
@@ -32,6 +35,29 @@ export function bounded(tally: Tally): Tally {
   const byAge = tally.totals.toSorted((a, b) => b.stamp - a.stamp);
   const base = unionOf([tally.base, ...byAge.slice(TOTALS_MAX).map(({ dot }) => [dot])]);
   return { base, totals: sorted(byAge.slice(0, TOTALS_MAX)) };
+}
+
+/**
+ * Two totals of the same events differ if one side has taken back an increment that was applied twice, or has dropped
+ * receipts. Returns `counter` with the other's totals where these have fewer receipts.
+ */
+export function aligned(counter: Counter, other: Counter): Counter {
+  const theirs = byActor(other.tally);
+  let { value } = counter;
+  const totals = counter.tally.totals.map((mine) => {
+    const total = theirs.get(formatActor(mine.dot.actor));
+    if (total?.dot.n !== mine.dot.n || total.from !== mine.from) return mine;
+    if ((total.receipts.length - mine.receipts.length || compareDecimals(total.sum, mine.sum)) >= 0) return mine;
+    value = addDecimals(value, addDecimals(total.sum, mine.sum, -1));
+    return total;
+  });
+  return { value, tally: { base: counter.tally.base, totals }, clock: counter.clock };
+}
+
+/** The result of a merge with every increment once, also if it has receipts in several chains. */
+export function countedOnce({ value, tally, clock }: Counter): Counter {
+  const { totals, excess } = withoutRepeats(tally.totals);
+  return { value: excess === 0 ? value : addDecimals(value, excess, -1), tally: { base: tally.base, totals }, clock };
 }
 
 /** The value of `to` with the changes that only `from` has seen. Undefined if `from` has not counted all of these. */

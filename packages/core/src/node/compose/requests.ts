@@ -43,7 +43,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
     overwritten,
   });
   const sharedService = new SharedService({ placements, assignments, replica, states });
-  const coordinator = coordinatorOf(parts, sharedService);
+  const coordinator = coordinatorOf(parts, sharedService, replicaService);
   const requestLog = new RequestLog({ self, clock, log, primitives, deadlines });
   const intake = new Intake({
     clock,
@@ -69,7 +69,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
 
 // The objects below are written field by field: every request reads them, and V8 reads an object slowly if a spread created it.
 
-function coordinatorOf(parts: NodeParts, sharedService: SharedService): Coordinator {
+function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaService: ReplicaService): Coordinator {
   const { environment, deadlines, peers, membership, placements, buckets, replica, states, actors } = parts;
   const { self, identity, settings, clock, rng, injectedBugs } = environment;
   const ownersAtRest = new OwnersAtRest({ environment, membership, placements });
@@ -96,7 +96,20 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService): Coordina
     actors,
   };
   const { primitives } = environment;
-  const patching = { settings, clock, primitives, putting, deadlines, peers, membership, buckets, replica, states };
+  const patching = {
+    settings,
+    clock,
+    primitives,
+    putting,
+    deadlines,
+    peers,
+    membership,
+    placements,
+    buckets,
+    replica,
+    replicaService,
+    states,
+  };
   return new Coordinator({
     self,
     identity,

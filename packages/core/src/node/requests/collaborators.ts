@@ -1,5 +1,7 @@
 /** What each class of this folder works with, down to the methods that it may call. node/compose/requests.ts passes them in. */
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
+import type { Message } from "../../wire/messages.js";
+import type { Settle } from "../../wire/replica-messages.js";
 import type { Environment } from "../environment.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import type { Hints } from "../handoff/hints.js";
@@ -101,8 +103,10 @@ export interface PatchParts extends Pick<Environment, "settings" | "clock" | "pr
   readonly deadlines: Deadlines;
   readonly peers: Pick<Peers, "gather">;
   readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
+  readonly placements: Pick<Placements, "fallbacks">;
   readonly buckets: Pick<Buckets, "modeOf" | "configOf">;
-  readonly replica: Pick<Replica, "operations" | "read">;
+  readonly replica: Pick<Replica, "operations">;
+  readonly replicaService: { handle(request: Settle, answer: (reply: Message) => void): void };
   readonly states: States;
 }
 

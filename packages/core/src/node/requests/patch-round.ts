@@ -2,14 +2,14 @@
  * Applies patches, one after the other, to all that this node knows of a key. It runs while the key's record is locked,
  * so the patches of one node never become siblings of each other. Only the last version is stored and sent.
  */
-import { Writer } from "../../base/bytes.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { printJson, type Json } from "../../merging/json.js";
 import { mergeVersions } from "../../merging/merge.js";
 import { applyPatch, type Patch } from "../../merging/patch.js";
-import { hasReceipt } from "../../merging/receipts.js";
+import { receiptsIn } from "../../merging/record/codec.js";
+import { hasName } from "../../merging/record/receipts.js";
 import { recordChanges } from "../../merging/recording.js";
 import type { MergeRules } from "../../merging/rules.js";
 import type { Merge, RecordOptions } from "../../merging/types.js";
@@ -27,6 +27,8 @@ import { recordOf, type Change, type Held } from "../replica/held.js";
 import type { Parsed } from "../replica/states.js";
 import { timedReadRefusal } from "./clock-check.js";
 import type { PatchParts } from "./collaborators.js";
+import { operationOfReceipt, receiptOf } from "./receipt-memory.js";
+import type { Settled } from "./settling.js";
 import type { WriteOrder, Writes } from "./writes.js";
 
 export type Patched = Pick<PutDone, "context" | "siblings" | "value" | "expiresAtMs">;
@@ -48,20 +50,18 @@ export class PatchRound {
   readonly #rules: MergeRules;
   readonly #options: RecordOptions;
 
-  /** `found`: what a quorum has. `ofAll`: the state of every owner, or none. */
+  /** `found`: what a quorum has. */
   constructor(
     readonly node: PatchParts,
     readonly writes: Writes,
     readonly key: KeyId,
     held: Held,
-    found: readonly Parsed[],
-    readonly ofAll: readonly Parsed[],
+    found: Parsed | undefined,
+    readonly settled: Settled | undefined,
   ) {
     const { buckets, primitives, replica, states } = node;
-    const joined = [...found, ...ofAll].reduce<Parsed | undefined>(
-      (all, each) => (all === undefined ? each : states.join(all, each, buckets.modeOf(key.id))),
-      undefined,
-    );
+    const joined =
+      found && (settled?.states ?? []).reduce((all, each) => states.join(all, each, buckets.modeOf(key.id)), found);
     const own = recordOf(held);
     const known = joined ?? (own && states.parse(own.body));
     this.#change = known && writes.join(key, known, held);
@@ -85,7 +85,7 @@ export class PatchRound {
     if (unclear !== undefined) return unclear;
     const versions = live(this.#state, clock.wallMs());
     const { operation } = order.command;
-    const receipt = operation && this.#receiptOf(operation);
+    const receipt = operation && receiptOf(this.node.primitives, operation);
     const earlier = operation && this.#earlierUse(operation, receipt as Uint8Array);
     if (earlier === "mismatch")
       return fail(
@@ -113,18 +113,13 @@ export class PatchRound {
     return ok({ change: { ...change, body: this.node.states.encode({ siblings: named, vector }) }, value: undefined });
   }
 
-  #receiptOf({ id, check }: Operation): Uint8Array {
-    const { primitives } = this.node;
-    const writer = new Writer(primitives.text, 8);
-    writer.u64(primitives.hash64(id, check));
-    return writer.take();
-  }
-
   /** An attempt that the state does not contain is on too few disks, so the patch is applied again. Its receipt lets it count once. */
   #earlierUse(operation: Operation, receipt: Uint8Array): "same" | "mismatch" | undefined {
     const { clock, replica } = this.node;
     const { siblings, vector } = this.#state;
-    if (siblings.some(({ changes }) => hasReceipt(changes, receipt))) return "same";
+    if (siblings.some(({ changes }) => hasName(receiptsIn(changes), receipt))) return "same";
+    const dropped = replica.operations.find(this.key.hash, operationOfReceipt(receipt).id);
+    if (dropped.some(({ dot }) => vector.covers(dot))) return "same";
     const own = siblings.flatMap(({ operation: each, dot, stamp }) => (each ? [{ operation: each, dot, stamp }] : []));
     const uses = [...own, ...replica.operations.find(this.key.hash, operation.id)].filter(
       (use) => vector.covers(use.dot) || compareOperations(use.operation, operation) !== 0,
@@ -155,8 +150,7 @@ export class PatchRound {
     if (!value.ok) return value;
     const { request, command, plan, copies } = order;
     const written = { value: value.value, contentType: merge?.contentType ?? "application/json" };
-    const isSettled = (dot: Dot): boolean => this.ofAll.every(({ state }) => state.vector.covers(dot));
-    const receipts = { receipt, isSettled: this.ofAll.length > 0 && this.#last === undefined ? isSettled : undefined };
+    const receipts = { receipt, isSettled: this.#last === undefined ? this.settled?.isSettled : undefined };
     const changes =
       plan.mode === "lww"
         ? undefined

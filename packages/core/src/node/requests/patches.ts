@@ -6,18 +6,18 @@ import { equalBytes } from "../../base/bytes.js";
 import { fail, ok, type Effect, type Failure, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import type { Patch } from "../../merging/patch.js";
-import { areReceiptsMany } from "../../merging/receipts.js";
-import type { Message, PutDone } from "../../wire/messages.js";
+import type { PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
 import type { Parsed } from "../replica/states.js";
 import type { Deadline } from "../rpc/deadlines.js";
-import type { Gathered } from "../rpc/peers.js";
 import type { PatchParts } from "./collaborators.js";
 import { recallFromOwners } from "./first-attempt.js";
 import { checkedPatch } from "./patch-check.js";
 import { PatchRound, type Patched } from "./patch-round.js";
 import { PutDriver, type WriteResult } from "./put-driver.js";
+import { operationOfReceipt, receiptOf } from "./receipt-memory.js";
+import { Settling, type Settled } from "./settling.js";
 import type { WriteOrder, Writes } from "./writes.js";
 
 interface Waiting {
@@ -33,13 +33,14 @@ interface Waiting {
 export class Patches {
   /** By the hash of each key that has a round running: the patches that wait for a later one. */
   readonly #lines = new Map<bigint, Waiting[]>();
-  /** On the monotonic clock. An owner that is silent, but not yet taken for down, must not delay every round. */
-  #asksAllFromMs = 0;
+  readonly #settling: Settling;
 
   constructor(
     readonly node: PatchParts,
     readonly writes: Writes,
-  ) {}
+  ) {
+    this.#settling = new Settling(node);
+  }
 
   start(order: WriteOrder, reply: Reply<PutDone>): void {
     const { key } = order.request;
@@ -91,11 +92,11 @@ export class Patches {
     this.writes.read({ request, r, sloppy: command.sloppy }, (read) => {
       if (!read.ok) return end(read);
       const { merged } = read.value;
-      const found = merged === undefined ? [] : [this.node.states.parse(merged.body)];
-      this.#askOwners(request, round, found, (ofAll) => {
+      const found = merged && this.node.states.parse(merged.body);
+      this.#askOwners(request, round, found, (settled) => {
         const order = { request, w: plan.w, sloppy: command.sloppy, notHeld: () => {} };
         new PutDriver(this.node.putting, order, end).start((held) => {
-          const applying = new PatchRound(this.node, this.writes, request.key, held, found, ofAll);
+          const applying = new PatchRound(this.node, this.writes, request.key, held, found, settled);
           for (const each of round) {
             if (!each.isAnswered && !applying.isFull) each.result = applying.apply(each.order, each.patch);
           }
@@ -111,52 +112,27 @@ export class Patches {
     );
   }
 
-  /**
-   * Asks the owners for the first attempts of possible retries and, if the key has many receipts, for their states.
-   * `ofAll` has the state of every owner, or none.
-   */
+  /** Asks the owners for the first attempts of possible retries, and at the same time for what is settled. */
   #askOwners(
     request: Request,
     round: readonly Waiting[],
-    found: readonly Parsed[],
-    done: (ofAll: readonly Parsed[]) => void,
+    found: Parsed | undefined,
+    done: (settled?: Settled) => void,
   ): void {
-    const { clock, membership, peers, replica } = this.node;
-    const { key, placement } = request;
-    const alive = placement.all.filter((owner) => membership.seemsAlive(owner));
-    let ofAll: readonly Parsed[] = [];
-    let open = 1;
-    const answered = (): void => (--open === 0 ? done(ofAll) : undefined);
-    for (const { operation } of round.map(({ order }) => order.command)) {
-      if (operation?.maybeRetry !== true) continue;
-      open++;
-      recallFromOwners(this.node, request, operation.id, answered, alive);
-    }
-    const nowMs = clock.monotonicMs();
-    const hasMany = found.some(({ state }) => state.siblings.some(({ changes }) => areReceiptsMany(changes)));
-    if (hasMany && alive.length === placement.all.length && nowMs >= this.#asksAllFromMs) {
-      open++;
-      const own = (reply: (message: Message) => void): void =>
-        replica.read(key, (held) =>
-          reply({ kind: "fetched", status: held.kind, body: held.kind === "state" ? held.record.body : undefined }),
-        );
-      const untilMs = nowMs + (request.deadlineAtMs - nowMs) / 4;
-      peers.gather(alive, { kind: "peek", id: key.id }, untilMs, own, (replies) => {
-        ofAll = this.#statesIn(replies);
-        if (ofAll.length === 0) this.#asksAllFromMs = clock.monotonicMs() + limits.receiptsPauseMs;
-        answered();
-      });
-    }
-    answered();
-  }
-
-  #statesIn(replies: Gathered): readonly Parsed[] {
-    const found = [...replies.values()].map((reply) =>
-      reply.kind === "fetched" && reply.status === "state"
-        ? reply.body && this.node.states.receive(reply.body)
-        : undefined,
-    );
-    return found.every((each) => each !== undefined) ? found : [];
+    const alive = request.placement.all.filter((owner) => this.node.membership.seemsAlive(owner));
+    const retries = round.flatMap(({ order: { command } }) => {
+      const { operation } = command;
+      if (operation?.maybeRetry !== true) return [];
+      return [operation.id, operationOfReceipt(receiptOf(this.node.primitives, operation)).id];
+    });
+    let settled: Settled | undefined;
+    let open = retries.length + 1;
+    const answered = (): void => (--open === 0 ? done(settled) : undefined);
+    for (const id of retries) recallFromOwners(this.node, request, id, answered, alive);
+    this.#settling.ask(request, found, (result) => {
+      settled = result;
+      answered();
+    });
   }
 }
 

@@ -11,6 +11,7 @@ import type { Message, MessageOf } from "../../wire/messages.js";
 import type { ByAssignment } from "../../wire/ring-messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import { listConflicts } from "./conflict-page.js";
+import { rememberReceipts } from "./receipt-memory.js";
 import type { ServiceParts } from "./collaborators.js";
 import type { TakenHints } from "../handoff/hints.js";
 import { recordOf, type Held } from "../replica/held.js";
@@ -20,7 +21,7 @@ type Answer = (message: Message) => void;
 
 /** Requests that concern a replica's own data. */
 export type ReplicaRequest = MessageOf<
-  "fetch" | "digest" | "store" | "list" | "inventory" | "conflicts" | "store-hint" | "peek" | "recall"
+  "fetch" | "digest" | "store" | "list" | "inventory" | "conflicts" | "store-hint" | "peek" | "recall" | "settle"
 >;
 
 export class ReplicaService {
@@ -46,7 +47,18 @@ export class ReplicaService {
         return answer(this.#recalled(request));
       case "peek":
         return this.#peek(request.id, answer);
+      case "settle":
+        return this.#settle(request.id, answer);
     }
+  }
+
+  #settle(id: Uint8Array, answer: Answer): void {
+    const { placements, primitives, replica, states } = this.node;
+    const key = placements.keyOf(id);
+    replica.read(key, (held) => {
+      rememberReceipts(primitives, replica.operations, key.hash, states.stateOf(recordOf(held)));
+      answer(this.#fetched(id, held));
+    });
   }
 
   /**

@@ -1,0 +1,140 @@
+/**
+ * Receipts name the increments that a total contains, so that one which was applied twice counts once (decision 64). A
+ * counter can have thousands, so they stay bytes: for each its size u16, the name of its operation, the number of its
+ * dot, and its amount as text.
+ */
+import { Writer } from "../../base/bytes.js";
+import { limits } from "../../base/limits.js";
+import { noText } from "../../base/no-text.js";
+import type { Dot } from "../../versions/actor.js";
+import { addDecimals, decimalIn, type Decimal } from "../decimal.js";
+import { eachEntry, type ChangeNode, type Total } from "./record.js";
+
+const RECEIPT_NAME_BYTES = 8;
+export const NO_RECEIPTS: Uint8Array = /* @__PURE__ */ new Uint8Array();
+
+const NAME_AT = 2;
+const NUMBER_AT = NAME_AT + RECEIPT_NAME_BYTES;
+
+export function withReceipt(receipts: Uint8Array, name: Uint8Array, n: number, amount: Decimal): Uint8Array {
+  const rest = new Writer(noText, 32);
+  rest.uvarint(n);
+  for (const digit of String(amount)) rest.u8(digit.charCodeAt(0));
+  const size = NUMBER_AT + rest.length;
+  return joined([receipts, Uint8Array.of(size >>> 8, size), name, rest.view()]);
+}
+
+/** The name in the first receipt. */
+export function nameIn(receipts: Uint8Array): Uint8Array | undefined {
+  return endOf(receipts, 0) > 0 ? receipts.subarray(NAME_AT, NUMBER_AT) : undefined;
+}
+
+export function hasName(receipts: Uint8Array, name: Uint8Array): boolean {
+  for (let at = 0, end; (end = endOf(receipts, at)) > 0; at = end) {
+    let same = 0;
+    while (same < RECEIPT_NAME_BYTES && receipts[at + NAME_AT + same] === name[same]) same++;
+    if (same === RECEIPT_NAME_BYTES) return true;
+  }
+  return false;
+}
+
+/**
+ * Keeps the first receipt of each operation, and takes the amounts of the others back. `totals` are sorted by actor, so
+ * every merge chooses the same one.
+ */
+export function withoutRepeats(totals: readonly Total[]): { readonly totals: Total[]; readonly excess: Decimal } {
+  const names = new Set<bigint>();
+  let excess: Decimal = 0;
+  const once = (total: Total): Total => {
+    const { receipts } = total;
+    const view = new DataView(receipts.buffer, receipts.byteOffset, receipts.length);
+    const kept: Uint8Array[] = [];
+    let [{ sum }, from] = [total, 0];
+    for (const at of startsIn(receipts)) {
+      const known = names.size;
+      const amount = names.add(view.getBigUint64(at + NAME_AT)).size === known ? amountAt(receipts, at) : undefined;
+      if (amount === undefined) continue;
+      [sum, excess] = [addDecimals(sum, amount, -1), addDecimals(excess, amount)];
+      kept.push(receipts.subarray(from, at));
+      from = endOf(receipts, at);
+    }
+    return from === 0 ? total : { ...total, sum, receipts: joined([...kept, receipts.subarray(from)]) };
+  };
+  return { totals: totals.map(once), excess };
+}
+
+/** Drops settled receipts of a record, and others only if there are too many. Changes the record. */
+export function thinReceipts(root: ChangeNode, isSettled: ((dot: Dot) => boolean) | undefined): void {
+  const totals = totalsWithReceipts(root);
+  if (isSettled !== undefined) {
+    for (const total of totals) {
+      const { receipts, dot } = total;
+      // The newer half stays, since it recognises a retry even if all owners have restarted.
+      const stays = (at: number): boolean =>
+        at >= receipts.length / 2 || !isSettled({ actor: dot.actor, n: numberAt(receipts, at).n });
+      total.receipts = receipts.subarray(startsIn(receipts).find(stays) ?? receipts.length);
+    }
+  }
+  let over = totals.reduce((bytes, { receipts }) => bytes + receipts.length, 0) - limits.receiptsBytesMax;
+  if (over <= 0) return;
+  // Some more, so that the next writes need not cut again.
+  over += limits.receiptsBytesUsual;
+  for (const total of totals.sort((a, b) => b.receipts.length - a.receipts.length)) {
+    if (over <= 0) return;
+    const { receipts } = total;
+    const starts = [...startsIn(receipts), receipts.length];
+    const from = starts.findLast((at) => at <= (receipts.length - over) / 2) ?? 0;
+    const to = starts.find((at) => at >= from + over) ?? receipts.length;
+    total.receipts = joined([receipts.subarray(0, from), receipts.subarray(to)]);
+    over -= to - from;
+  }
+}
+
+/** The name and the dot of each receipt in a record. */
+export function namedDotsIn(root: ChangeNode | undefined): { readonly name: Uint8Array; readonly dot: Dot }[] {
+  return totalsWithReceipts(root).flatMap(({ receipts, dot: { actor } }) =>
+    startsIn(receipts).map((at) => ({
+      name: receipts.subarray(at + NAME_AT, at + NUMBER_AT),
+      dot: { actor, n: numberAt(receipts, at).n },
+    })),
+  );
+}
+
+function totalsWithReceipts(root: ChangeNode | undefined): Total[] {
+  const totals: Total[] = [];
+  eachEntry(root, ({ tally }) => tally?.totals.forEach((total) => total.receipts.length > 0 && totals.push(total)));
+  return totals;
+}
+
+export function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const all = new Uint8Array(parts.reduce((bytes, { length }) => bytes + length, 0));
+  parts.reduce((at, part) => (all.set(part, at), at + part.length), 0);
+  return all;
+}
+
+function startsIn(receipts: Uint8Array): number[] {
+  const starts: number[] = [];
+  for (let at = 0, end; (end = endOf(receipts, at)) > 0; at = end) starts.push(at);
+  return starts;
+}
+
+/** 0 if no whole receipt begins here. */
+function endOf(receipts: Uint8Array, at: number): number {
+  const end = at + ((receipts[at] ?? 0) << 8) + (receipts[at + 1] ?? 0);
+  return end > at + NUMBER_AT && end <= receipts.length ? end : 0;
+}
+
+function numberAt(receipts: Uint8Array, start: number): { readonly n: number; readonly end: number } {
+  let [n, at, weight] = [0, start + NUMBER_AT, 1];
+  for (const end = endOf(receipts, start); at < end; weight *= 128) {
+    const byte = receipts[at++] as number;
+    n += (byte & 0x7f) * weight;
+    if (byte < 0x80) break;
+  }
+  return { n, end: at };
+}
+
+function amountAt(receipts: Uint8Array, start: number): Decimal | undefined {
+  const digits = receipts.subarray(numberAt(receipts, start).end, endOf(receipts, start));
+  return decimalIn(Array.from(digits, (digit) => String.fromCharCode(digit)).join(""));
+}

@@ -1,0 +1,52 @@
+/** Finds out which writes of a key every owner has, so that a patch may drop their receipts (decision 64). */
+import { limits } from "../../base/limits.js";
+import { receiptsIn } from "../../merging/record/codec.js";
+import type { Dot } from "../../versions/actor.js";
+import type { Message } from "../../wire/messages.js";
+import type { Request } from "../api/request.js";
+import type { Parsed } from "../replica/states.js";
+import type { PatchParts } from "./collaborators.js";
+
+export interface Settled {
+  /** They contain every second attempt of a settled write, so they must be merged before its receipt is dropped. */
+  readonly states: readonly Parsed[];
+  readonly isSettled: (dot: Dot) => boolean;
+}
+
+export class Settling {
+  /** On the monotonic clock. A member that is silent, but not yet taken for down, must not delay every round. */
+  #asksFromMs = 0;
+
+  constructor(readonly node: PatchParts) {}
+
+  /** Answers undefined if `found` has few receipts, or if a member's state is missing. */
+  ask({ key, placement, deadlineAtMs }: Request, found: Parsed | undefined, done: (settled?: Settled) => void): void {
+    const { clock, membership, peers, placements, replicaService, states } = this.node;
+    const owners = placement.all;
+    const nowMs = clock.monotonicMs();
+    const isAlive = (member: string): boolean => membership.seemsAlive(member);
+    const hasMany =
+      found?.state.siblings.some(({ changes }) => receiptsIn(changes).length > limits.receiptsBytesUsual) === true;
+    if (!hasMany || nowMs < this.#asksFromMs || !owners.every(isAlive)) return done();
+    // If a coordinator has died before its flush, only a fallback may have its last version.
+    const fallbacks = placements.fallbacks(key.partition).slice(0, owners.length).filter(isAlive);
+    const question = { kind: "settle", id: key.id } as const;
+    const own = (answer: (reply: Message) => void): void => replicaService.handle(question, answer);
+    const untilMs = nowMs + (deadlineAtMs - nowMs) / 4;
+    peers.gather([...owners, ...fallbacks], question, untilMs, own, (replies) => {
+      const all: Parsed[] = [];
+      const ofOwners: Parsed[] = [];
+      for (const [member, reply] of replies) {
+        if (reply.kind !== "fetched") continue;
+        const state = reply.body && states.receive(reply.body);
+        if (state !== undefined) all.push(state);
+        if (state !== undefined && reply.status === "state" && owners.includes(member)) ofOwners.push(state);
+      }
+      const hasAll = ofOwners.length === owners.length && [...replies.values()].every(({ kind }) => kind === "fetched");
+      if (hasAll)
+        return done({ states: all, isSettled: (dot) => ofOwners.every(({ state }) => state.vector.covers(dot)) });
+      this.#asksFromMs = clock.monotonicMs() + limits.receiptsPauseMs;
+      done();
+    });
+  }
+}
