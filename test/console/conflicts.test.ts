@@ -107,6 +107,26 @@ test("only true conflicts ask; picks outlast a reload, and a write that comes me
   await opened.check();
 });
 
+test("the order of a list is picked, and lists without identities are joined", async () => {
+  const { page } = opened;
+  const key = kv("orders", "8");
+  const [a, b, c] = ["a", "b", "c"].map((id) => ({ id }));
+  await race(
+    writer(),
+    key,
+    { stops: [a, b, c], tags: [] },
+    {
+      till: { stops: [c, a, b], tags: ["gift"] },
+      desk: { stops: [b, a, c], tags: ["rush"] },
+    },
+  );
+  await visit("/conflicts/orders/8");
+  await page.getByRole("radio", { name: /order of version A.*"c", "a", "b"/ }).check();
+  await page.getByRole("button", { name: "Join the lists" }).click();
+  await press(/Save result/, "Saved orders/8");
+  expect(await jsonOf(key)).toEqual([{ stops: [c, a, b], tags: ["gift", "rush"] }]);
+});
+
 test("passages of a text are picked, and an edited result is kept, but not saved over a version that it has not seen", async () => {
   const { page } = opened;
   const key = kv("pages", "terms");

@@ -7,6 +7,7 @@ export * from "./comparer.js";
 export * from "./json-layout.js";
 export * from "./json-text.js";
 export * from "./line-ends.js";
+export * from "./merge-draft.js";
 export * from "./merge-view.js";
 export * from "./write-back.js";
 export * from "./base/closest.js";

@@ -54,3 +54,13 @@ export function stringEnd(json: string, start: number): number {
   }
   return Infinity;
 }
+
+/** Why a text is not JSON, in the words of the parser; undefined if it is. */
+export function jsonProblem(text: string): string | undefined {
+  try {
+    JSON.parse(text);
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}

@@ -72,6 +72,12 @@ export type PartPick = number | { readonly value: PartValue };
 /** By the id of a part. Any part that is not `same` can be picked, also one that is no question. */
 export type Picks = ReadonlyMap<string, PartPick>;
 
+/** What people call the version at this place: A, B, …, Z, AA. */
+export function letterOf(at: number): string {
+  const last = String.fromCharCode(65 + (at % 26));
+  return at < 26 ? last : letterOf(Math.floor(at / 26) - 1) + last;
+}
+
 export function isGroup(part: Part | Group): part is Group {
   return "parts" in part;
 }

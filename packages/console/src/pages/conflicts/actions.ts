@@ -1,17 +1,17 @@
 /** The requests behind a person's actions on a conflict. If the node can undo one, the foot of the page offers that. */
-import { writeBack, type Choice } from "@kvorum/core/checks";
+import { letterOf, writeBack, type Choice } from "@kvorum/core/checks";
 import { tell, tellDecided } from "../../app/undo.js";
 import { get } from "../../data/api.js";
 import { conflictPath, decide, post, type KeyName } from "../../data/decisions.js";
 import { count } from "../../parts/text.js";
-import { idOf, letter, type Assigned, type Conflict } from "./types.js";
+import { idOf, type Assigned, type Conflict } from "./types.js";
 
 /**
  * Writes the choice in the place of the shown versions. Returns how many versions were written in the meantime; these
  * remain. `how`: for the history, unless the choice is one of the versions.
  */
 export async function save(shown: Conflict, choice: Choice, how = ""): Promise<number> {
-  const words = choice.kind === "take" ? `took version ${letter(choice.from)}` : how;
+  const words = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : how;
   const { resolution, newer } = await decide(shown, writeBack(shown.siblings, choice), words);
   tellDecided(`Saved ${idOf(shown)}.`, resolution);
   return newer;

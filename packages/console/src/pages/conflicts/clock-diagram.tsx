@@ -2,9 +2,10 @@
  * A diagram of what each writer had seen: lines lead from the versions that were read to those that were written.
  * Screen readers get the same as text.
  */
+import { letterOf } from "@kvorum/core/checks";
 import { names } from "../../parts/text.js";
 import { clockTime } from "../../parts/time.js";
-import { letter, type Conflict } from "./types.js";
+import type { Conflict } from "./types.js";
 
 const ROW = 24;
 const [READ_X, FORK_X, WIDTH] = [104, 132, 160] as const;
@@ -44,7 +45,7 @@ export function ClockDiagram({ of: { siblings, bases } }: { readonly of: Conflic
       <div>
         {order.map((at) => (
           <p key={at}>
-            <span class="letter">{letter(at)}</span> {clockTime(siblings[at]?.timestamp ?? 0)}
+            <span class="letter">{letterOf(at)}</span> {clockTime(siblings[at]?.timestamp ?? 0)}
           </p>
         ))}
       </div>
@@ -56,7 +57,7 @@ function inWords(bases: Conflict["bases"]): string {
   return bases
     .map(
       ({ versions, blind }) =>
-        `${names(versions.map(letter), VERSIONS_MAX)} ${blind ? "had read nothing" : "followed one version"}`,
+        `${names(versions.map(letterOf), VERSIONS_MAX)} ${blind ? "had read nothing" : "followed one version"}`,
     )
     .join("; ");
 }

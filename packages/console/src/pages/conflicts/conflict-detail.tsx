@@ -1,6 +1,7 @@
 /** One conflict: how it happened, what each writer changed, and the result that the person saves. */
 import type { Choice } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
+import { letterOf } from "@kvorum/core/checks";
 import { useKeys } from "../../app/keys.js";
 import { link } from "../../app/router.js";
 import { Icon } from "../../parts/icon.js";
@@ -15,7 +16,7 @@ import { drafts, setDraft } from "./draft-store.js";
 import type { Draft } from "./draft.js";
 import { KeyHistory } from "./history.js";
 import { MergeChoice } from "./merge-choice.js";
-import { idOf, letter, type Conflict, type ChoiceProps } from "./types.js";
+import { idOf, type Conflict, type ChoiceProps } from "./types.js";
 import { WholeChoice } from "./whole-choice.js";
 
 const DAY_MS = 86_400_000;
@@ -138,7 +139,7 @@ function Versions(props: ChoiceProps) {
             <dl class="clocks">
               {siblings.map(({ dot, clock }, at) => (
                 <div key={dot}>
-                  <dt>{letter(at)}</dt>
+                  <dt>{letterOf(at)}</dt>
                   <dd class="mono">
                     {dot} after {JSON.stringify(clock)}
                   </dd>

@@ -17,15 +17,15 @@ import { InboxList } from "./inbox-list.js";
 import { Rules } from "./rules.js";
 import { useSteadyRows } from "./steady-rows.js";
 import { idOf, type Conflict, type Filter, type InboxPage } from "./types.js";
+import { isWide } from "./width.js";
 
 const LIST = { order: "newest", deletes: "true", questions: "true", limit: 100 };
 const LIST_EVERY_MS = 5_000;
 /** How often the selected conflict is loaded again, to show versions that were written in the meantime. */
 const LOOK_EVERY_MS = 3_000;
+/** The node merges the versions each time, so large ones are loaded less often: every 43 s for two of 1 MB. */
+const LOOK_BYTES_PER_MS = 50;
 const KEPT_AS = "conflict";
-
-/** Whether the list and a conflict stand side by side; the styles have the same width. */
-const isWide = (): boolean => matchMedia("(min-width: 761px)").matches;
 
 /** Loads a conflict that the user will probably open next. */
 function foresee(name: KeyName | undefined): void {
@@ -51,11 +51,13 @@ export function ConflictsPage() {
     [filter],
     { everyMs: LIST_EVERY_MS, now: conflictChanges.value, keepAs: "conflicts" },
   );
+  const openBytes = useRef(0);
   const open = useResource(
     async (signal) => (key === "" ? undefined : await get<Conflict>(conflictPath({ bucket, key }), { signal })),
     [bucket, key],
-    { everyMs: LOOK_EVERY_MS, keepAs: KEPT_AS },
+    { everyMs: LOOK_EVERY_MS + openBytes.current / LOOK_BYTES_PER_MS, keepAs: KEPT_AS },
   );
+  openBytes.current = open.value?.siblings.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0;
 
   const { rows, waiting, showAll } = useSteadyRows(list.value, JSON.stringify(filter));
   const found = rows.findIndex((each) => each.bucket === bucket && each.key === key);

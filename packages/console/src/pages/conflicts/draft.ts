@@ -2,7 +2,7 @@
  * What a person has chosen and written for a conflict, and has not saved yet. The versions may change meanwhile, so a
  * choice names the values that it was made among. It lapses when another value joins them: no change is dropped unseen.
  */
-import { laidOut, type Part, type PartPick, type Picks } from "@kvorum/core/checks";
+import { jsonProblem, laidOut, type Part, type PartPick, type Picks } from "@kvorum/core/checks";
 
 export interface Draft {
   /** The version that was taken as a whole, by its dot. `parts` overrule it. */
@@ -76,15 +76,6 @@ export function choicesOf(draft: Draft, parts: readonly Part[], versions: Versio
     }
   }
   return { picks, typed };
-}
-
-export function jsonProblem(text: string): string | undefined {
-  try {
-    JSON.parse(text);
-    return undefined;
-  } catch (error) {
-    return (error as Error).message;
-  }
 }
 
 /** Stays the same when a version arrives that has left the part alone, or that agrees with another one. */

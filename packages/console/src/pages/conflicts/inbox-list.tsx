@@ -60,8 +60,10 @@ export function InboxList({ rows, total, postponed, filter, open, foresee }: Pro
 const kinds = { json: "JSON", text: "text", image: "image", binary: "file", mixed: "of different kinds" } as const;
 
 function About({ of }: { readonly of: ListedConflict }) {
-  const { writers, assigned, questions } = of;
-  const more = [drafts.value.has(idOf(of)) && "draft", assigned && `for ${assigned.to}`, names(writers, 3)];
+  const { writers, siblings, assigned, questions } = of;
+  // The node names only the first few writers.
+  const who = siblings > 3 && typeof questions === "number" ? count(siblings, "version") : names(writers, 3);
+  const more = [drafts.value.has(idOf(of)) && "draft", assigned && `for ${assigned.to}`, who];
   return (
     <small class="cut">
       <span class={questions ? "asks" : undefined}>{task(of)}</span>

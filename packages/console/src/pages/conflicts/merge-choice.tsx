@@ -1,15 +1,18 @@
 /** The node's merge of JSON or text: what is in the result already, the questions that are left, and the result itself. */
-import { choiceOfPicks, isQuestion, layOutLike, rowsOf, withPlainLineEnds } from "@kvorum/core/checks";
+import { choiceOfPicks, draftProblem, isQuestion, resultOfDraft, rowsOf, withPlainLineEnds } from "@kvorum/core/checks";
 import type { Choice, MergeView, Part } from "@kvorum/core/checks";
 import { useMemo, useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
 import { Icon } from "../../parts/icon.js";
 import { count, names } from "../../parts/text.js";
-import { based, choicesOf, takenOf, withChoice } from "./draft.js";
+import { based, choicesOf, takenOf, unseenBy, withChoice } from "./draft.js";
 import { MergeTable } from "./merge-table.js";
-import { ResultEditor, textProblem } from "./result-editor.js";
+import { ResultEditor } from "./result-editor.js";
 import { SaveBar } from "./save-bar.js";
 import { writerOf, type ChoiceProps, type Version } from "./types.js";
+
+/** The editor of a longer text opens only on request: the browser takes long to lay it out again after each pick. */
+const EDITOR_BYTES_MAX = 100_000;
 
 export function MergeChoice({ view, ...props }: ChoiceProps & { readonly view: MergeView }) {
   const { shown, draft, setDraft, decide } = props;
@@ -20,7 +23,8 @@ export function MergeChoice({ view, ...props }: ChoiceProps & { readonly view: M
   const choices = useMemo(() => choicesOf(draft, parts, siblings), [draft.taken, draft.parts, parts]);
   const { picks, typed } = choices;
   const [wantsEditor, setWantsEditor] = useState(false);
-  const showsEditor = isText || wantsEditor || draft.text !== undefined;
+  const isShortText = isText && siblings.every(({ bytes }) => bytes <= EDITOR_BYTES_MAX);
+  const showsEditor = isShortText || wantsEditor || draft.text !== undefined;
   const edit = (): void => {
     setWantsEditor(true);
     document.querySelector<HTMLElement>(".result-editor textarea")?.focus();
@@ -29,15 +33,17 @@ export function MergeChoice({ view, ...props }: ChoiceProps & { readonly view: M
 
   const left = parts.filter((part) => (isQuestion(part) || typed.has(part.id)) && !picks.has(part.id)).length;
   const missing = useMemo(() => {
-    if (draft.text !== undefined) return textProblem(draft.text, view, siblings);
-    return left === 0 ? undefined : `${count(left, isText ? "passage" : "field")} left`;
+    const { text } = draft;
+    if (text === undefined) return left === 0 ? undefined : `${count(left, isText ? "passage" : "field")} left`;
+    if (unseenBy(text, siblings).length > 0) return "Your text is older than a version";
+    return draftProblem(text.value, view, siblings);
   }, [draft.text, left]);
   const choice = (): Choice | undefined => {
-    const { like: from } = view;
-    const text = draft.text?.value;
+    if (draft.text !== undefined) {
+      const edited = resultOfDraft(draft.text.value, view, siblings);
+      return edited.ok ? edited.choice : undefined;
+    }
     const taken = takenOf(draft, siblings);
-    if (text !== undefined && isText) return { kind: "edit", from: taken ?? from, text };
-    if (text !== undefined) return { kind: "merge", from, text: layOutLike(text, siblings[from]?.value ?? "") };
     // Versions with equal parts may still differ in their layout and their expiry.
     if (taken !== undefined && draft.parts === undefined) return { kind: "take", from: taken };
     return choiceOfPicks(view, picks, siblings);
@@ -60,7 +66,7 @@ export function MergeChoice({ view, ...props }: ChoiceProps & { readonly view: M
         choose={(part, made) => setDraft(withChoice(draft, part, made))}
         takeAll={({ dot }) => setDraft({ taken: based(dot, siblings) })}
       />
-      {showsEditor && <ResultEditor {...props} {...{ view, parts, picks }} takesFocus={wantsEditor} />}
+      {showsEditor && <ResultEditor {...props} {...{ view, picks }} takesFocus={wantsEditor} />}
       <SaveBar {...props} {...{ missing, save }}>
         {!showsEditor && (
           <button type="button" class="btn" onClick={edit}>

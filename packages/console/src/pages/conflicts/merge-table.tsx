@@ -1,5 +1,5 @@
 /** A row for each part of the value. Its columns: what stood there before, each version, and for JSON the result. */
-import { Comparer, isQuestion, type MergeView, type Part, type Row } from "@kvorum/core/checks";
+import { letterOf, Comparer, isQuestion, type MergeView, type Part, type Row } from "@kvorum/core/checks";
 import { diffWordsWithSpace } from "diff";
 import { Fragment } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
@@ -7,9 +7,9 @@ import { useKeys } from "../../app/keys.js";
 import { count } from "../../parts/text.js";
 import type { Choices } from "./draft.js";
 import { Groups, PartRow, type Table } from "./part-row.js";
-import { ordersOf } from "./parts.js";
-import { letter, LETTER_KEYS, type Version } from "./types.js";
+import { LETTER_KEYS, type Version } from "./types.js";
 import { VersionHead } from "./version-head.js";
+import { isWide } from "./width.js";
 
 /** A table of many thousand rows would keep the browser busy at each click. */
 const ROWS_AT_ONCE = 200;
@@ -17,7 +17,7 @@ const ROWS_AT_ONCE = 200;
 const COLUMNS_MAX = 2;
 /** More versions are named only on request. */
 const HEADS_MAX = 6;
-/** More equal fields are shown only on request. */
+/** More equal fields are shown only on request, and on a phone all of them. */
 const SAME_MAX = 6;
 
 interface Props {
@@ -37,7 +37,6 @@ export function MergeTable({ view, rows: every, versions, choices, isLocked, cho
   const fixed = useMemo(
     () => ({
       comparer: new Comparer(diffWordsWithSpace),
-      orders: ordersOf(view.root),
       hasBefore: rows.some(({ part }) => part.ancestor !== undefined),
     }),
     [view],
@@ -66,7 +65,7 @@ export function MergeTable({ view, rows: every, versions, choices, isLocked, cho
           { keys: "ArrowUp", label: "question", shown: true, run: () => move(-1) },
           { keys: "ArrowDown", label: "question", shown: true, run: () => move(1) },
           ...versions.slice(0, LETTER_KEYS).map((_, at) => {
-            return { keys: letter(at).toLowerCase(), label: "pick", shown: true, run: () => pick(current, at) };
+            return { keys: letterOf(at).toLowerCase(), label: "pick", shown: true, run: () => pick(current, at) };
           }),
         ],
   );
@@ -137,7 +136,9 @@ export function MergeTable({ view, rows: every, versions, choices, isLocked, cho
 
 /** Empty lines of a text, and the field that an element is named after. */
 function saysNothing({ part: { state, name, result }, within }: Row): boolean {
-  return state === "same" && (result?.trim() === "" || within.at(-1)?.startsWith(`${name} `) === true);
+  const element = within.at(-1);
+  const isName = element !== undefined && (element === `${name} ${result}` || result === JSON.stringify(element));
+  return state === "same" && (isName || result?.trim() === "");
 }
 
 /** The rows that are shown at first. A question is never pushed out of sight by rows that ask nothing. */
@@ -146,6 +147,6 @@ function firstRows(rows: readonly Row[], isText: boolean): { listed: readonly Ro
   const questions = changes.filter(({ part }) => isQuestion(part));
   const only = (listed: readonly Row[], what: string) => ({ listed, hidden: rows.length - listed.length, what });
   if (changes.length > ROWS_AT_ONCE && questions.length > 0) return only(questions, "without a question");
-  const isShort = rows.length <= ROWS_AT_ONCE && (isText || rows.length - changes.length <= SAME_MAX);
+  const isShort = isWide() && rows.length <= ROWS_AT_ONCE && (isText || rows.length - changes.length <= SAME_MAX);
   return only(isShort ? rows : changes, "without a change");
 }

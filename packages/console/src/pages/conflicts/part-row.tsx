@@ -1,19 +1,17 @@
 /** One part of a merge: a field, an element of a list, or a passage. Only a question asks for a choice. */
-import { isQuestion, valueOfPart } from "@kvorum/core/checks";
-import type { Comparer, Group, Part, PartValue, Row } from "@kvorum/core/checks";
+import { letterOf, isQuestion, valueOfPart } from "@kvorum/core/checks";
+import type { Comparer, Part, PartValue, Row } from "@kvorum/core/checks";
 import { useEffect, useRef } from "preact/hooks";
 import { Icon } from "../../parts/icon.js";
 import { names } from "../../parts/text.js";
 import type { Choices } from "./draft.js";
-import { orderInWords, PartText } from "./part-text.js";
-import { candidatesOf, type Candidate } from "./parts.js";
-import { letter, writerOf, type Version } from "./types.js";
+import { PartText } from "./part-text.js";
+import { writerOf, type Version } from "./types.js";
 
 /** What all rows of a table share. */
 export interface Table {
   readonly versions: readonly Version[];
   readonly comparer: Comparer;
-  readonly orders: ReadonlyMap<Part, Group>;
   readonly isText: boolean;
   /** Whether there is a column for the ancestor. */
   readonly hasBefore: boolean;
@@ -22,6 +20,12 @@ export interface Table {
   readonly isLocked: boolean;
   /** `choice`: the place of a version, or what the person has typed. Undefined takes the choice back. */
   readonly choose: (part: Part, choice: number | string | undefined) => void;
+}
+
+/** A value of a part, and the places of the versions that have it. */
+interface Candidate {
+  readonly value: PartValue;
+  readonly places: readonly number[];
 }
 
 interface Props extends Row {
@@ -56,8 +60,8 @@ export function PartRow(props: Props) {
   const head = (
     <th scope="row" style={indent(within.length)}>
       <span class="sr">{within.join(" ")} </span>
-      <span>{part.name || (isText ? "the text" : "the value")}</span>
-      {part.state === "unknown" && <small>unknown who changed it</small>}
+      <span>{part.name || (part.id === "" ? "the value" : '""')}</span>
+      {part.state === "unknown" && <small>change not known</small>}
       {part.state === "ruled" && <small>by the rule {part.rule}</small>}
     </th>
   );
@@ -109,10 +113,10 @@ function Side(props: Props & Candidate) {
   const who = (
     <>
       <span class="sr">
-        {nameOf(props)} of version {names(places.map(letter))}:
+        {nameOf(props)} of version {names(places.map(letterOf))}:
       </span>
       <span class="who">
-        {places.length === 1 && <kbd aria-hidden="true">{letter(at)}</kbd>}
+        {places.length === 1 && <kbd aria-hidden="true">{letterOf(at)}</kbd>}
         {names(
           places.map((place) => writerOf(table.versions, place)),
           3,
@@ -157,7 +161,6 @@ function Result(props: Props) {
     wantsFocus.current = false;
   });
   if (table.isLocked) return <td class="result" />;
-  const isOrder = table.orders.has(part);
   const edit = (): void => {
     wantsFocus.current = true;
     table.choose(part, typed === undefined ? (value ?? part.ancestor ?? "") : undefined);
@@ -182,13 +185,18 @@ function Result(props: Props) {
         ) : (
           <Value {...props} value={value} />
         )}
-        {!isOrder && (
+        {!part.isOrder && (
           <button type="button" class="link" onClick={edit}>
             {typed === undefined ? "Edit" : "Cancel"}
             <span class="sr"> {nameOf(props)}</span>
           </button>
         )}
       </div>
+      {part.joined !== undefined && typed === undefined && (
+        <button type="button" class="link" onClick={() => table.choose(part, part.joined)}>
+          Join the lists<span class="sr"> of {nameOf(props)}</span>
+        </button>
+      )}
       {typed !== undefined && isWrong && <small class="left">Not JSON yet. A text needs "quotes".</small>}
     </td>
   );
@@ -196,11 +204,16 @@ function Result(props: Props) {
 
 function Value({ part, table, value, beside }: Props & { value: PartValue; beside?: PartValue | undefined }) {
   if (value === null || value === "") return <em>{part.ancestor ? "removed" : "not there"}</em>;
-  const list = table.orders.get(part);
-  if (list !== undefined) return <PartText text={orderInWords(value, list)} isJson={false} />;
   return <PartText text={value} isJson={!table.isText} beside={beside ?? undefined} comparer={table.comparer} />;
 }
 
 function nameOf({ within, part }: Row): string {
   return [...within, part.name].join(" ") || "the value";
+}
+
+/** Each different value once. */
+function candidatesOf({ values }: Part): readonly Candidate[] {
+  const places = new Map<PartValue, number[]>();
+  for (const [at, value] of values.entries()) places.set(value, [...(places.get(value) ?? []), at]);
+  return Array.from(places, ([value, each]) => ({ value, places: each }));
 }

@@ -1,5 +1,5 @@
 /** The value of a part. The words in which it differs are marked, and a long one is shortened until it is asked for. */
-import { laidOut, type Comparer, type Group, type TextPart } from "@kvorum/core/checks";
+import { laidOut, type Comparer, type TextPart } from "@kvorum/core/checks";
 import { useMemo, useState } from "preact/hooks";
 import { count } from "../../parts/text.js";
 
@@ -65,10 +65,4 @@ function shortened(pieces: readonly TextPart[]): readonly TextPart[] {
     room -= cut.text.length;
   }
   return short;
-}
-
-/** `order`: the ids of the list's elements, as JSON. */
-export function orderInWords(order: string, { parts }: Group): string {
-  const names = new Map(parts.map(({ id, name }) => [id, name]));
-  return (JSON.parse(order) as string[]).flatMap((id) => names.get(id) ?? []).join(", ");
 }

@@ -1,26 +1,22 @@
 /** The whole result as a text. It follows the picks until the person writes in it. */
-import { assembled, isQuestion, laidOut, type MergeView, type Part, type Picks } from "@kvorum/core/checks";
+import { letterOf, draftOf, type MergeView, type Picks } from "@kvorum/core/checks";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { Icon } from "../../parts/icon.js";
 import { names } from "../../parts/text.js";
-import { based, jsonProblem, unseenBy, type Draft } from "./draft.js";
-import { candidatesOf, ordersOf } from "./parts.js";
-import { letter, type ChoiceProps, type Version } from "./types.js";
+import { based, unseenBy } from "./draft.js";
+import type { ChoiceProps } from "./types.js";
 
-/** What stands around the candidates of a question in the text, much as in Git. */
-const [OPENS, DIVIDES, CLOSES] = ["<<<<<<< to decide:", "======= or", ">>>>>>> to decide"];
 const LINES_MAX = 20;
 
 interface Props extends ChoiceProps {
   readonly view: MergeView;
-  readonly parts: readonly Part[];
   readonly picks: Picks;
   readonly takesFocus: boolean;
 }
 
-export function ResultEditor({ shown: { siblings }, draft, setDraft, view, parts, picks, takesFocus }: Props) {
+export function ResultEditor({ shown: { siblings }, draft, setDraft, view, picks, takesFocus }: Props) {
   const { text: own } = draft;
-  const merged = useMemo(() => resultText(view, parts, picks), [view, picks]);
+  const merged = useMemo(() => draftOf(view, picks, siblings), [view, picks]);
   const text = own?.value ?? merged;
   const unseen = own === undefined ? [] : unseenBy(own, siblings);
   const write = (value: string): void => setDraft({ ...draft, text: based(value, siblings) });
@@ -55,7 +51,7 @@ export function ResultEditor({ shown: { siblings }, draft, setDraft, view, parts
         <p class="news" role="status">
           <Icon shape="open" />
           <span>
-            <strong>You began this text before {names(unseen.map(letter))} arrived.</strong> Add what it lacks.
+            <strong>You began this text before {names(unseen.map(letterOf))} arrived.</strong> Add what it lacks.
           </span>
           <button type="button" class="link" onClick={() => write(text)}>
             It has all that I want
@@ -64,38 +60,4 @@ export function ResultEditor({ shown: { siblings }, draft, setDraft, view, parts
       )}
     </div>
   );
-}
-
-/** Why the person's own text cannot be saved yet. */
-export function textProblem(
-  text: NonNullable<Draft["text"]>,
-  { kind }: MergeView,
-  versions: readonly Version[],
-): string | undefined {
-  if (unseenBy(text, versions).length > 0) return "Your text is older than a version";
-  const isLeft = (mark: string): boolean =>
-    text.value.includes(mark) && !versions.some(({ value }) => value.includes(mark));
-  const mark = [OPENS, DIVIDES, CLOSES].find(isLeft);
-  if (mark !== undefined) return `The result still has the mark ${mark.slice(0, 7)}`;
-  const problem = kind === "json" ? jsonProblem(text.value) : undefined;
-  return problem && `The result is not JSON: ${problem}`;
-}
-
-function resultText({ kind, root }: MergeView, parts: readonly Part[], picks: Picks): string {
-  const orders = ordersOf(root);
-  const all = new Map(picks);
-  for (const part of parts) {
-    if (!isQuestion(part) || picks.has(part.id) || orders.has(part)) continue;
-    all.set(part.id, { value: kind === "json" ? JSON.stringify(`${OPENS} pick above, or write here`) : marked(part) });
-  }
-  const text = assembled(root, all) ?? "";
-  return kind === "json" ? laidOut(text, "  ") : text;
-}
-
-function marked(part: Part): string {
-  const sides = candidatesOf(part).map(({ places, value }, at) => {
-    const lines = value === null || value === "" || value.endsWith("\n") ? (value ?? "") : `${value}\n`;
-    return `${at === 0 ? OPENS : DIVIDES} ${names(places.map(letter))}\n${lines}`;
-  });
-  return `${sides.join("")}${CLOSES}\n`;
 }

@@ -1,5 +1,6 @@
 /** Resolves many conflicts by a rule. Shows first what the rule would write, and then writes that and nothing else. */
 import { useState } from "preact/hooks";
+import { jsonProblem } from "@kvorum/core/checks";
 import { useResource } from "../../data/resource.js";
 import { Dialog } from "../../parts/dialog.js";
 import { Loaded, Trouble } from "../../parts/states.js";
@@ -9,10 +10,10 @@ import { PartText } from "./part-text.js";
 import { idOf } from "./types.js";
 
 const rules = [
-  ["merge", "Merge the changes", "Keeps every change, and leaves a key that has a question."],
-  ["newest", "Take the version that was saved last", "Drops the changes of the others."],
-  ["union", "Join lists", "All else must be equal."],
-  ["higher", "Take the higher number", "One version must have all the higher ones."],
+  ["merge", "Merge the changes", "and leave each key that has a question"],
+  ["union", "Merge, and join lists", "where several writers changed one"],
+  ["higher", "Merge, and take the higher number", "where several writers changed one"],
+  ["newest", "Take the version that was saved last", "and drop the changes of the others"],
 ] as const;
 
 interface Props {
@@ -55,7 +56,7 @@ export function Rules({ bucket, age, close, changed }: Props) {
           <label key={name} class="check">
             <input type="radio" name="rule" checked={rule === name} onChange={() => setRule(name)} />
             <span>
-              {words} <small>{more}</small>
+              <strong>{words}</strong> {more}
             </span>
           </label>
         ))}
@@ -111,5 +112,9 @@ function Rulings({ title, of }: { readonly title: string; readonly of: readonly 
 
 function Outcome({ why, value, encoding }: Ruling) {
   if (why !== undefined || value === undefined) return <small>{why ?? "is deleted"}</small>;
-  return encoding === "base64" ? <small>a file</small> : <PartText text={value} isJson={false} />;
+  return encoding === "base64" ? (
+    <small>a file</small>
+  ) : (
+    <PartText text={value} isJson={/^[[{]/.test(value) && jsonProblem(value) === undefined} />
+  );
 }

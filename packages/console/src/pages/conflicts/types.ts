@@ -1,5 +1,5 @@
 /** The documents of the conflict inbox; docs/guide/inbox.md describes the requests. */
-import type { Choice, MergeView } from "@kvorum/core/checks";
+import { letterOf, type Choice, type MergeView } from "@kvorum/core/checks";
 import type { ComponentChildren } from "preact";
 import type { Resolution } from "../../data/decisions.js";
 import type { Draft } from "./draft.js";
@@ -73,12 +73,6 @@ export function idOf({ bucket, key }: Pick<ListedConflict, "bucket" | "key">): s
   return `${bucket}/${key}`;
 }
 
-/** A, B, …, Z, AA. */
-export function letter(at: number): string {
-  const last = String.fromCharCode(65 + (at % 26));
-  return at < 26 ? last : letter(Math.floor(at / 26) - 1) + last;
-}
-
 /** The versions A to D have a key of the keyboard; E opens the editor. */
 export const LETTER_KEYS = 4;
 
@@ -86,7 +80,7 @@ export const LETTER_KEYS = 4;
 export function writerOf(versions: readonly Version[], at: number): string {
   const writer = versions[at]?.origin.writer;
   const isOnlyOne = versions.filter(({ origin }) => origin.writer === writer).length === 1;
-  return writer !== undefined && isOnlyOne ? writer : `version ${letter(at)}`;
+  return writer !== undefined && isOnlyOne ? writer : `version ${letterOf(at)}`;
 }
 
 /** What each way to choose among versions is given. */

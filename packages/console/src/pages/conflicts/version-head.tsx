@@ -1,6 +1,7 @@
 /** Whose version it is: its letter, the writer, the time and the node. */
+import { letterOf } from "@kvorum/core/checks";
 import { clockTime } from "../../parts/time.js";
-import { letter, type Version } from "./types.js";
+import type { Version } from "./types.js";
 
 export function VersionHead({
   version,
@@ -14,7 +15,7 @@ export function VersionHead({
   const { origin, timestamp, deleted, expires } = version;
   return (
     <div class="version-head">
-      <span class="letter">{letter(at)}</span>
+      <span class="letter">{letterOf(at)}</span>
       <strong class="cut">{origin.writer ?? "no name given"}</strong>
       <small>
         <span>
@@ -25,7 +26,7 @@ export function VersionHead({
         </span>
         {takeAll !== undefined && (
           <button type="button" class="link" onClick={takeAll}>
-            Take all<span class="sr"> of version {letter(at)}</span>
+            Take all<span class="sr"> of version {letterOf(at)}</span>
           </button>
         )}
       </small>

@@ -2,11 +2,12 @@
  * For images, files and deletes, the person chooses one version as a whole. Images are shown, other values are
  * described by type and size and can be downloaded.
  */
+import { letterOf } from "@kvorum/core/checks";
 import { useKeys } from "../../app/keys.js";
 import { Content } from "../../parts/content.js";
 import { based, takenOf } from "./draft.js";
 import { SaveBar } from "./save-bar.js";
-import { letter, LETTER_KEYS, type ChoiceProps } from "./types.js";
+import { LETTER_KEYS, type ChoiceProps } from "./types.js";
 import { VersionHead } from "./version-head.js";
 
 export function WholeChoice(props: ChoiceProps) {
@@ -17,7 +18,7 @@ export function WholeChoice(props: ChoiceProps) {
   useKeys(
     siblings
       .slice(0, LETTER_KEYS)
-      .map(({ dot }, at) => ({ keys: letter(at).toLowerCase(), label: "pick", shown: true, run: () => take(dot) })),
+      .map(({ dot }, at) => ({ keys: letterOf(at).toLowerCase(), label: "pick", shown: true, run: () => take(dot) })),
   );
   const save = (): void => {
     if (taken !== undefined) void decide({ kind: "take", from: taken });
@@ -34,7 +35,7 @@ export function WholeChoice(props: ChoiceProps) {
             <div class={`side ${taken === undefined ? "open" : taken === at ? "picked" : "passed"}`}>
               <label>
                 <input type="radio" name="whole" checked={taken === at} onChange={() => take(version.dot)} />
-                {version.deleted ? "Delete the key" : `Take version ${letter(at)}`}
+                {version.deleted ? "Delete the key" : `Take version ${letterOf(at)}`}
               </label>
             </div>
             {version.deleted ? <p class="dim">The key was deleted.</p> : <Content of={version} name={key} />}

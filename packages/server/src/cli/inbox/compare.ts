@@ -1,9 +1,9 @@
 /** Shows the versions of a key at a terminal: who wrote them, and those that cannot be merged with type and size. */
+import { letterOf } from "@kvorum/core/checks";
 import { Differences } from "../differences.js";
 import { formatTime, plural, printable, type Colours } from "../output.js";
 import { valuePreview } from "../sibling-view.js";
 import type { Conflict, Version } from "./inbox-api.js";
-import { letterOf } from "./letters.js";
 
 const VALUE_CHARS_MAX = 2_000;
 

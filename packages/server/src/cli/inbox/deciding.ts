@@ -1,7 +1,14 @@
 /** The ways in which a person comes from a merge to a result: by answering its questions, and in an editor. */
-import { choiceOfPicks, valueOfPart, type Choice, type PartPick, type Row } from "@kvorum/core/checks";
+import {
+  draftOf,
+  resultOfDraft,
+  choiceOfPicks,
+  valueOfPart,
+  type Choice,
+  type PartPick,
+  type Row,
+} from "@kvorum/core/checks";
 import type { Answers } from "./answers.js";
-import { draftOf, resultOfDraft } from "./draft.js";
 import { edited } from "./editor.js";
 import type { MergeDisplay } from "./merge-display.js";
 import { askPick } from "./picking.js";

@@ -1,11 +1,6 @@
 /** Versions are called A, B, C, as in the console. Each has a colour of its own, and none is the colour of an error. */
+import { letterOf } from "@kvorum/core/checks";
 import type { Colours } from "../output.js";
-
-/** A, B, …, Z, AA. */
-export function letterOf(at: number): string {
-  const last = String.fromCharCode(65 + (at % 26));
-  return at < 26 ? last : letterOf(Math.floor(at / 26) - 1) + last;
-}
 
 /**
  * The version that an answer names: `B`, and also `b` for the first four, whose small letters are no commands. Undefined for any other answer.

@@ -1,7 +1,7 @@
 /** Asks a person about one change of a merge: which version the result shall have there, or which other value. */
-import { laidOut, type MergeView, type Part, type PartPick } from "@kvorum/core/checks";
+import { jsonProblem, letterOf, laidOut, type MergeView, type Part, type PartPick } from "@kvorum/core/checks";
 import type { Answers } from "./answers.js";
-import { letterOf, versionNamed } from "./letters.js";
+import { versionNamed } from "./letters.js";
 
 /** Undefined if the person enters `q` or gives no answer. `place`: such as `1 of 3: `. */
 export async function askPick(
@@ -28,17 +28,8 @@ export async function askPick(
     if (!answer.startsWith("=")) continue;
     const typed = answer.replace(/^= ?/, "");
     if (kind === "text") return { value: values.every(isEnded) ? `${typed}\n` : typed };
-    if (isJson(typed)) return { value: laidOut(typed, "") };
+    if (jsonProblem(typed) === undefined) return { value: laidOut(typed, "") };
     answers.io.stderr.write(`  That is not JSON. A text needs quotation marks: = "paid"\n`);
-  }
-}
-
-export function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
   }
 }
 

@@ -2,6 +2,7 @@
  * `kvorum resolve` at a terminal: shows one conflict after the other, with its reason and its merge, or that of one key. A decision replaces only the
  * versions that were shown. It can be undone until the command ends, and afterwards with `--undo` or in the console.
  */
+import { letterOf } from "@kvorum/core/checks";
 import { CliError, problemLine } from "../exit.js";
 import { ConnectionError } from "../http-client.js";
 import type { KvorumApi } from "../api.js";
@@ -13,7 +14,7 @@ import { dialogView, wholeVersions, writersOf } from "./compare.js";
 import { Deciding, numbersOf, type Chosen } from "./deciding.js";
 import { viewHere } from "./earlier-node.js";
 import { InboxApi, type Conflict, type Name, type PastDecision } from "./inbox-api.js";
-import { letterOf, versionNamed } from "./letters.js";
+import { versionNamed } from "./letters.js";
 import { MergeDisplay } from "./merge-display.js";
 
 const DAY_MS = 24 * 3_600_000;

@@ -3,6 +3,7 @@
  * read is not stored, so none is given.
  */
 import { stampMs, type ConflictStory, type Sibling } from "@kvorum/core";
+import { letterOf } from "@kvorum/core/checks";
 
 export interface ReasonText {
   /** One sentence. */
@@ -62,12 +63,6 @@ function nameOf(versions: readonly Sibling[], at: number): string {
   const isOnlyOne = versions.filter(({ origin }) => origin.writer === writer).length === 1;
   if (writer !== undefined && isOnlyOne) return writer;
   return `the writer of version ${letterOf(at)}`;
-}
-
-/** A, B, …, Z, AA, AB, … */
-export function letterOf(at: number): string {
-  const last = String.fromCharCode(65 + (at % 26));
-  return at < 26 ? last : letterOf(Math.floor(at / 26) - 1) + last;
 }
 
 function allOf(count: number): string {

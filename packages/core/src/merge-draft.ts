@@ -1,21 +1,18 @@
 /**
- * The file that a person edits: the result of a merge, in which each open question is marked as Git marks a conflict.
+ * The text that a person edits, in the console or at a terminal: the result of a merge, in which each open question is marked as Git marks a conflict.
  * It has line feeds only; the result gets the line ends of a version back.
  */
-import { randomUUID } from "node:crypto";
-import {
-  STRING_OR_NUMBER,
-  assembled,
-  indentOf,
-  laidOut,
-  rowsOf,
-  valueOfPart,
-  withPlainLineEnds,
-} from "@kvorum/core/checks";
-import type { Choice, MergeView, Part, PartValue, Picks } from "@kvorum/core/checks";
-import type { Version } from "./inbox-api.js";
-import { letterOf } from "./letters.js";
-import { isJson } from "./picking.js";
+import { indentOf, laidOut } from "./json-layout.js";
+import { jsonProblem, STRING_OR_NUMBER } from "./json-text.js";
+import { withPlainLineEnds } from "./line-ends.js";
+import { assembled, letterOf, rowsOf, valueOfPart } from "./merge-view.js";
+import type { MergeView, Part, PartValue, Picks } from "./merge-view.js";
+import type { Choice } from "./write-back.js";
+
+interface Version {
+  readonly value: string;
+  readonly origin: { readonly writer?: string | undefined };
+}
 
 export function draftOf(merge: MergeView, picks: Picks, versions: readonly Version[]): string {
   // An order that is still open stays as it is, and the person can move the elements.
@@ -28,7 +25,8 @@ export function draftOf(merge: MergeView, picks: Picks, versions: readonly Versi
   if (merge.kind === "text") return ended(filled((part) => marked(part, versions, (value) => ended(value ?? ""))));
 
   // The JSON is laid out with a string in the place of each question. Then the line of that string becomes the marks.
-  const standIn = randomUUID();
+  // No value can contain that string, because JSON allows no control character in one.
+  const standIn = "\u0001";
   const indent = indentOf(versions[merge.like]?.value ?? "") ?? "  ";
   const text = `${laidOut(
     filled((_, at) => `"${standIn} ${at}"`),
@@ -58,24 +56,27 @@ function marked(part: Part, versions: readonly Version[], linesOf: (value: PartV
 
 export type Edited = { readonly ok: true; readonly choice: Choice } | { readonly ok: false; readonly why: string };
 
-/** Returns what the person has chosen with the edited file, or the reason why it cannot be saved. */
-export function resultOfDraft(saved: string, { kind, like: from }: MergeView, versions: readonly Version[]): Edited {
-  let text = withPlainLineEnds(saved);
-  if (text.trim() === "") return { ok: false, why: "The file is empty, and nothing was changed" };
-  const texts = versions.map(({ value }) => withPlainLineEnds(value));
+/** Why the edited text cannot be saved; undefined if it can. */
+export function draftProblem(saved: string, { kind }: MergeView, versions: readonly Version[]): string | undefined {
+  const text = withPlainLineEnds(saved);
+  if (text.trim() === "") return "The result is empty";
   const marks = text.match(/^(<{7}|\|{7}|={7}|>{7})( .*)?$/gm) ?? [];
   // A version may itself contain such a line, and a line of equal signs may be a new heading's.
   const isMark = (mark: string): boolean =>
-    mark !== "=======" && !texts.some((each) => each.split("\n").includes(mark));
-  if (marks.some(isMark)) return { ok: false, why: "A place is still marked with <<<<<<< and >>>>>>>" };
-  if (kind === "json") {
-    if (!isJson(text)) text = withoutLastCommas(text);
-    try {
-      JSON.parse(text);
-    } catch (error) {
-      return { ok: false, why: `It is not JSON: ${(error as Error).message}` };
-    }
-  }
+    mark !== "=======" && !versions.some(({ value }) => withPlainLineEnds(value).split("\n").includes(mark));
+  if (marks.some(isMark)) return "A place is still marked with <<<<<<< and >>>>>>>";
+  const problem = kind === "json" ? jsonProblem(withoutLastCommas(text)) : undefined;
+  return problem && `It is not JSON: ${problem}`;
+}
+
+/** Returns what the person has chosen with the edited text, or the reason why it cannot be saved. */
+export function resultOfDraft(saved: string, merge: MergeView, versions: readonly Version[]): Edited {
+  const why = draftProblem(saved, merge, versions);
+  if (why !== undefined) return { ok: false, why };
+  const { kind, like: from } = merge;
+  const plain = withPlainLineEnds(saved);
+  const text = kind === "json" ? withoutLastCommas(plain) : plain;
+  const texts = versions.map(({ value }) => withPlainLineEnds(value));
   const essence = (value: string): string => (kind === "json" ? laidOut(value, "") : ended(value));
   const same = texts.map(essence).indexOf(essence(text));
   if (same !== -1) return { ok: true, choice: { kind: "take", from: same } };
@@ -87,6 +88,7 @@ export function resultOfDraft(saved: string, { kind, like: from }: MergeView, ve
 
 /** A person who keeps the side without the last field leaves a comma behind, in a line that was not marked. */
 function withoutLastCommas(json: string): string {
+  if (jsonProblem(json) === undefined) return json;
   const stringOrComma = new RegExp(`${STRING_OR_NUMBER.source}|,(?=\\s*[}\\]])`, "g");
   return json.replace(stringOrComma, (found) => (found === "," ? "" : found));
 }
