@@ -163,9 +163,7 @@ export class Walk {
       // Where an element was put when it was added is no change of the order.
       const isNew = (key: string): boolean =>
         element(key).some(
-          ({ at: { node } }) =>
-            node?.entry?.isExact === true &&
-            sides.some(({ version }) => !coversAll(version.clock, node.entry?.marks ?? [])),
+          ({ at: { entry } }) => entry.isExact && sides.some(({ version }) => !coversAll(version.clock, entry.marks)),
         );
       const added = new Set(all.filter(isNew));
       const settled = (ids: Json | undefined): string[] =>

@@ -1,0 +1,164 @@
+/**
+ * Judges merges (I272). It knows every write of one key, what its writer had read, and the paths that it changed, and it
+ * knows nothing of dots, clocks and records. The *heads* of a path are its changes that no other change of it has seen.
+ */
+import type { Merge } from "@kvorum/core";
+import { leavesOf } from "../workload/documents.js";
+
+/** Sets of writes are bits. */
+type Writes = bigint;
+
+interface Change {
+  readonly write: number;
+  readonly value: unknown;
+}
+
+const COUNTER = "/count";
+const NEWEST = "/seen";
+const MAX = "/best";
+
+const has = (writes: Writes, write: number): boolean => ((writes >> BigInt(write)) & 1n) === 1n;
+const isWithin = (path: string, outer: string): boolean => 
+  path.startsWith(outer) && (path.length === outer.length || path[outer.length] === "/");
+const valuesOf = (changes: readonly Change[]): Set<unknown> => new Set(changes.map(({ value }) => value));
+
+export class MergeOracle {
+  /** Merges of several versions, those among them that asked a question without need, and those that knew the ancestor. */
+  readonly counts = { merges: 0, needless: 0, ancestors: 0 };
+  /** For each write, itself and all that it has seen. */
+  readonly #pasts: Writes[] = [];
+  readonly #added: number[] = [];
+  readonly #changes = new Map<string, Change[]>();
+  /** Paths about which the oracle can say no more, because a merge has used the property's exception there. */
+  readonly #excused = new Set<string>();
+
+  constructor(
+    private readonly report: (invariant: string, what: string) => void,
+    /** Whether every write has a record. Then no sum may be open. */
+    private readonly isTyped: boolean,
+  ) {}
+
+  /** The number that the next write gets. */
+  get next(): number {
+    return this.#pasts.length;
+  }
+
+  /** Notes a write whose writer had read the writes `read`, and was shown `merge`. A decision is a change. */
+  wrote(read: readonly number[], merge: Merge | undefined, document: unknown): void {
+    const write = this.next;
+    const past = this.#pastOf(read);
+    this.#pasts.push(past | (1n << BigInt(write)));
+    const [before, after] = [leavesOf(merge?.value), leavesOf(document)];
+    const open = merge?.open.filter(({ order }) => order === undefined) ?? [];
+    for (const path of new Set([...this.#changes.keys(), ...after.keys()])) {
+      const isDecided = open.some((each) => isWithin(path, each.path)) && this.#heads(path, past).length > 0;
+      if (!isDecided && before.get(path) === after.get(path)) continue;
+      this.#changes.set(path, [...(this.#changes.get(path) ?? []), { write, value: after.get(path) }]);
+    }
+    if (open.some(({ path }) => path === COUNTER)) this.#excused.add(COUNTER);
+    this.#added.push(Number(after.get(COUNTER)) - Number(before.get(COUNTER) ?? 0));
+  }
+
+  /** Checks the merge of the writes `read`. */
+  judge(read: readonly number[], merge: Merge): void {
+    if (read.length < 2) return;
+    const past = this.#pastOf(read);
+    const leaves = leavesOf(merge.value);
+    for (const path of this.#changes.keys()) {
+      const isOpen = merge.open.some((open) => open.order === undefined && isWithin(path, open.path));
+      if (this.#isExcused(path)) continue;
+      if (path === COUNTER) this.#judgeSum(read, isOpen ? undefined : leaves.get(path));
+      else if (!isOpen) this.#judgePath(read, path, leaves.get(path));
+    }
+    const ancestor = merge.ancestor();
+    if (ancestor !== undefined) this.#judgeAncestor(read, leavesOf(ancestor.value));
+    this.counts.merges++;
+    if (ancestor !== undefined) this.counts.ancestors++;
+    if (merge.open.some(({ path }) => !this.#isConflict(path, past))) this.counts.needless++;
+  }
+
+  #judgeSum(read: readonly number[], value: unknown): void {
+    const sum = this.#sumOf(this.#pastOf(read));
+    if (value === sum || (value === undefined && !this.isTyped)) return;
+    this.report("a-sum-is-exact", `the merge of ${read.join()} has the sum ${String(value)} instead of ${sum}`);
+  }
+
+  #judgePath(read: readonly number[], path: string, value: unknown): void {
+    const heads = this.#heads(path, this.#pastOf(read));
+    const lost = heads.filter((head) => head.value !== value);
+    if (lost.length === 0 && (heads.length > 0 || value === undefined)) return;
+    if (this.#isRuled(path, heads, value, read)) return;
+    if (lost.length > 0 && lost.every((head) => this.#restores(read, path, head))) return void this.#excused.add(path);
+    const wanted = heads.map((head) => `${String(head.value)} by ${head.write}`).join(", ");
+    this.report("no-change-is-lost", `the merge of ${read.join()} has ${String(value)} at ${path}, after ${wanted}`);
+  }
+
+  #isRuled(path: string, heads: readonly Change[], value: unknown, read: readonly number[]): boolean {
+    if (heads.length < 2) return false;
+    const isElement = isWithin(path, "/tags") && value !== undefined;
+    if (!isElement && path !== MAX && path !== NEWEST) return false;
+    // A version that holds the result of a rule has forgotten the losers. It still holds the winner if that is replaced.
+    const isRuledAgain = read.some((write) => this.#heads(path, this.#pastOf([write])).length > 1);
+    if (isRuledAgain) return valuesOf(this.#changes.get(path) ?? []).has(value);
+    return path === MAX ? value === Math.max(...heads.map((head) => Number(head.value))) : valuesOf(heads).has(value);
+  }
+
+  /** The exception: a change that restored the value of a common ancestor may count as none. */
+  #restores(read: readonly number[], path: string, head: Change): boolean {
+    const pasts = read.map((write) => this.#pastOf([write]));
+    return pasts.some((own) =>
+      pasts.some(
+        (other) => has(own, head.write) && !has(other, head.write) && this.#couldHold(path, own & other, head.value),
+      ),
+    );
+  }
+
+  #judgeAncestor(read: readonly number[], leaves: ReadonlyMap<string, unknown>): void {
+    const common = read.slice(0, 2).reduce((both, write) => both & this.#pastOf([write]), -1n);
+    for (const path of new Set([...this.#changes.keys(), ...leaves.keys()])) {
+      const value = leaves.get(path);
+      const isRight = path === COUNTER ? (value ?? 0) === this.#sumOf(common) : this.#couldHold(path, common, value);
+      if (isRight || this.#isExcused(path) || ((path === MAX || path === NEWEST) && this.#heads(path, common).length > 1)) continue;
+      this.report("an-ancestor-is-right", `the ancestor of ${read.join()} has ${String(value)} at ${path}`);
+    }
+  }
+
+  /** The heads of a path differ, or one removed what another has changed below it. */
+  #isConflict(outer: string, past: Writes): boolean {
+    const removals = this.#heads(outer, past).filter(({ value }) => value === undefined);
+    return [...this.#changes.keys()].some((path) => {
+      if (!isWithin(path, outer)) return false;
+      const heads = this.#heads(path, past);
+      const isUnseen = ({ write }: Change): boolean => removals.some((removal) => !has(this.#pastOf([removal.write]), write));
+      return this.#isExcused(path) || (path === outer ? valuesOf(heads).size > 1 : heads.some(isUnseen));
+    });
+  }
+
+  #couldHold(path: string, past: Writes, value: unknown): boolean {
+    const heads = this.#heads(path, past);
+    return heads.length === 0 ? value === undefined : valuesOf(heads).has(value);
+  }
+
+  #isExcused(path: string): boolean {
+    return [...this.#excused].some((excused) => isWithin(path, excused));
+  }
+
+  #heads(path: string, past: Writes): Change[] {
+    const heads: Change[] = [];
+    let seen = 0n;
+    for (const change of this.#changes.get(path)?.toReversed() ?? []) {
+      if (!has(past, change.write) || has(seen, change.write)) continue;
+      heads.push(change);
+      seen |= this.#pastOf([change.write]);
+    }
+    return heads;
+  }
+
+  #sumOf(past: Writes): number {
+    return this.#added.reduce((sum, added, write) => sum + (has(past, write) ? added : 0), 0);
+  }
+
+  #pastOf(writes: readonly number[]): Writes {
+    return writes.reduce((past, write) => past | (this.#pasts[write] as Writes), 0n);
+  }
+}
