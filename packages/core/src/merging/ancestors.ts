@@ -25,12 +25,13 @@ export class Ancestors {
 
   /** The same for all pairs of these sides; undefined if one is not known, or if they differ. */
   common(site: Site, sides: readonly Side[]): Held | undefined {
-    const clocks = sides.map(({ version }) => version.clock);
-    const cuts = new Set(clocks.flatMap((a, at) => clocks.slice(0, at).map((b) => this.#cutOf(a, b))));
     let common: Held | undefined;
-    for (const cut of cuts) {
-      const old = cut.oldAt(site);
-      if (typeof old !== "object" || !sameJson((common ??= old).value, old.value)) return undefined;
+    for (const a of sides) {
+      for (const b of sides) {
+        if (b === a) break;
+        const old = this.between(site, a.version.clock, b.version.clock);
+        if (typeof old !== "object" || !sameJson((common ??= old).value, old.value)) return undefined;
+      }
     }
     return common;
   }
@@ -53,9 +54,9 @@ export class Ancestors {
 
 /** The value as it was after some events. */
 class Cut {
-  readonly #olds = new WeakMap<Site, Old>();
-  readonly #replaced = new WeakMap<Site, Old>();
-  readonly #parts = new WeakMap<Held, Map<Shape, Parts | undefined>>();
+  readonly #olds = new Map<Site, Old>();
+  readonly #replaced = new Map<Site, Old>();
+  readonly #parts = new Map<Held, Map<Shape, Parts | undefined>>();
 
   /** `isWitness`: for each version, whether it has seen the events. Undefined if some of the events may be missing. */
   constructor(

@@ -24,7 +24,7 @@ export function changedPaths(root: Site, ancestors: Ancestors, count: number): C
     for (const side of site.sides) {
       const { value } = side.at;
       const isChanged = ancestor === undefined ? isOther || hasUnseenEntry(side, shared) : !same(value, ancestor.value);
-      if (isChanged) changed[side.index]?.push({ ...placeOf(site), value, ancestor });
+      if (isChanged) changed[side.index]?.push(Object.assign(placeOf(site), { value, ancestor }));
     }
   };
 
@@ -38,7 +38,7 @@ export function changedPaths(root: Site, ancestors: Ancestors, count: number): C
     if (isKeyed(shape)) note(site.order(shape), (a, b) => inSameOrder(keysOf(a), keysOf(b)));
     const tokens = new Set(levels.flatMap(({ at }) => [...(at.node?.children?.keys() ?? [])]));
     tokens.delete(ORDER);
-    for (const key of interleaved(levels.map(({ parts }) => parts?.keys() ?? []))) {
+    for (const key of interleaved(levels.map(({ parts }) => [...(parts?.keys() ?? [])]))) {
       const child = site.below(shape, key);
       if (tokens.size > 0) tokens.delete(child.trail.token);
       // What all versions have added is new in each, even if only an entry above says so.

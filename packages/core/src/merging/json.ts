@@ -78,6 +78,7 @@ export function sameJson(a: Json | undefined, b: Json | undefined): boolean {
 
 /** JSON text that is equal exactly for values that are {@link sameJson}. */
 export function canonicalJson(value: Json): string {
+  if (typeof value === "string") return JSON.stringify(value);
   if (isJsonNumber(value)) return canonicalNumber(value);
   if (isJsonList(value)) return `[${value.map(canonicalJson).join(",")}]`;
   if (!isJsonObject(value)) return JSON.stringify(value);

@@ -4,6 +4,7 @@ import { addDecimals } from "./decimal.js";
 import { isJsonObject, printJson, sameJson, type Json } from "./json.js";
 import { mergeForWrite } from "./merge.js";
 import { checksumOf, withReceipts } from "./record/codec.js";
+import { narrowed } from "./narrowing.js";
 import { Cursor, isCountable } from "./record/cursor.js";
 import { fitted, recordBytesMax } from "./record/fitting.js";
 import { NO_MARKS, OWN, OWN_PAST, OWN_STAMP, unionOf } from "./record/marks.js";
@@ -57,7 +58,11 @@ function changedRecord(
   const { text, changes = "digests" } = options;
   const only = versions.length === 1 ? versions[0] : undefined;
   if (only?.contentType === written.contentType && equalBytes(only.value, written.value)) return recordOf(only, text);
-  const next = contentOf(written, text);
+  const few =
+    only?.contentType === "application/json" && written.contentType === only.contentType
+      ? narrowed(only.value, written.value, RulesAt.root(rules), text)
+      : undefined;
+  const next = few === undefined ? contentOf(written, text) : ({ kind: "json", value: few[1] } as const);
   if (next.kind === "bytes") return undefined;
   const trail = Trail.root(RulesAt.root(rules), text);
   if (versions.length === 0) return created(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options.receipt);
@@ -67,7 +72,7 @@ function changedRecord(
     const merged = mergeForWrite(versions, next.kind, rules, options);
     base = merged?.node && Cursor.root(merged.draft, merged.node);
   } else {
-    const content = contentOf(only, text);
+    const content = few === undefined ? contentOf(only, text) : ({ kind: "json", value: few[0] } as const);
     base = content.kind === next.kind ? Cursor.root(content.value, recordOf(only, text)) : undefined;
   }
   const recorder = new Recorder(written, changes, next.kind === "text", options.receipt);

@@ -33,16 +33,19 @@ export function possibleShapes(values: readonly (Json | undefined)[], rule: Merg
 
 /** Undefined if the value does not have this shape. */
 export function partsIn(value: Json | undefined, shape: Shape): Parts | undefined {
-  if (shape === "{}") return isJsonObject(value) ? new Map(Object.entries(value)) : undefined;
-  if (!isJsonList(value)) return undefined;
-  if (shape === "[]") return new Map(value.map((element) => [canonicalJson(element), element]));
   const parts = new Map<string, Json>();
+  if (shape === "{}") {
+    if (!isJsonObject(value)) return undefined;
+    for (const name of Object.keys(value)) parts.set(name, value[name] as Json);
+    return parts;
+  }
+  if (!isJsonList(value)) return undefined;
   for (const element of value) {
     const id = identityIn(element, shape);
-    if (typeof id !== "string" && !isJsonNumber(id)) return undefined;
-    parts.set(canonicalJson(id), element);
+    if (shape !== "[]" && typeof id !== "string" && !isJsonNumber(id)) return undefined;
+    parts.set(canonicalJson(id as Json), element);
   }
-  return parts.size === value.length ? parts : undefined;
+  return shape === "[]" || parts.size === value.length ? parts : undefined;
 }
 
 export function identityIn(element: Json, shape: Shape): Json | undefined {
@@ -66,32 +69,40 @@ export function putTogether(shape: Shape, parts: readonly (readonly [string, Jso
 }
 
 /** All keys in the order of the first list that has them. A new key follows its predecessor, behind other new ones. */
-export function interleaved(lists: readonly Iterable<string>[]): string[] {
-  let all: string[] = [];
-  for (const list of lists) {
-    const known = new Set(all);
-    const first: string[] = [];
-    const followers = new Map<string, string[]>();
-    let group = first;
-    for (const key of list) {
-      if (known.has(key)) followers.set(key, (group = []));
-      else group.push(key);
-    }
-    const groups: (readonly string[] | string)[] = [];
-    let waiting = first;
-    for (const key of all) {
-      const next = followers.get(key);
-      if (next !== undefined) groups.push(waiting);
-      groups.push(key);
-      waiting = next ?? waiting;
-    }
-    all = [...groups, waiting].flat();
+export function interleaved(lists: readonly (readonly string[])[]): readonly string[] {
+  return lists.reduce((all, list) => (all.length === 0 ? list : isStartOf(list, all) ? all : woven(all, list)), []);
+}
+
+function isStartOf(start: readonly string[], list: readonly string[]): boolean {
+  return start.every((key, at) => key === list[at]);
+}
+
+function woven(known: readonly string[], list: readonly string[]): string[] {
+  const [isKnown, isListed] = [new Set(known), new Set(list)];
+  /** The new keys behind each known one, and at the start. */
+  const followers = new Map<string | undefined, string[]>();
+  let last: string | undefined;
+  for (const key of list) {
+    if (isKnown.has(key)) last = key;
+    else if (followers.get(last)?.push(key) === undefined) followers.set(last, [key]);
   }
+  const all: string[] = [];
+  const addFollowers = (): void => followers.get(last)?.forEach((key) => all.push(key));
+  last = undefined;
+  for (const key of known) {
+    if (isListed.has(key)) {
+      addFollowers();
+      last = key;
+    }
+    all.push(key);
+  }
+  addFollowers();
   return all;
 }
 
 /** Whether the keys that both lists have are in the same order. */
 export function inSameOrder(a: readonly string[], b: readonly string[]): boolean {
+  if (isStartOf(a, b) || isStartOf(b, a)) return true;
   const places = new Map(a.map((key, at) => [key, at]));
   let last = -1;
   return b.every((key) => {
@@ -114,7 +125,7 @@ export function partsOf(
   const apart = present.length === 0 ? undefined : takeApart(present, rule);
   if (apart === undefined) return undefined;
   const parts = values.map((value) => (value === undefined ? undefined : apart.parts[present.indexOf(value)]));
-  return interleaved(apart.parts.map((each) => each.keys())).map((key) => {
+  return interleaved(apart.parts.map((each) => [...each.keys()])).map((key) => {
     const found = parts.map((each) => each?.get(key));
     return { step: stepTo(apart.shape, key, found.find((part) => part !== undefined) as Json), values: found };
   });

@@ -108,7 +108,7 @@ export class Walk {
       const { node } = this.#made(draft, sides);
       return { value: undefined, draft, node: { ...(node as ChangeNode), open: "here" } };
     }
-    const open = { ...placeOf(site), kind, ancestor: ancestors.common(site, sides), candidates };
+    const open = Object.assign(placeOf(site), { kind, ancestor: ancestors.common(site, sides), candidates });
     const decided = decide?.(open);
     if (decided !== undefined) return plain(decided.value, undefined);
     this.open.push(open);
@@ -123,7 +123,7 @@ export class Walk {
     const { isRecorded } = this.options;
     const nodes = new Map<string, ChangeNode | undefined>();
 
-    let orders: Iterable<string>[] = parts.map((each) => each.keys());
+    let orders = parts.map((each) => [...each.keys()]);
     if (isKeyed(shape)) {
       const order = site.order(shape);
       const { draft, node } = this.#mergeOrder(order, within(order), (key) => within(site.below(shape, key)));

@@ -18,7 +18,7 @@ const NEWEST = "/seen";
 const MAX = "/best";
 
 const has = (writes: Writes, write: number): boolean => ((writes >> BigInt(write)) & 1n) === 1n;
-const isWithin = (path: string, outer: string): boolean => 
+const isWithin = (path: string, outer: string): boolean =>
   path.startsWith(outer) && (path.length === outer.length || path[outer.length] === "/");
 const valuesOf = (changes: readonly Change[]): Set<unknown> => new Set(changes.map(({ value }) => value));
 
@@ -118,7 +118,12 @@ export class MergeOracle {
     for (const path of new Set([...this.#changes.keys(), ...leaves.keys()])) {
       const value = leaves.get(path);
       const isRight = path === COUNTER ? (value ?? 0) === this.#sumOf(common) : this.#couldHold(path, common, value);
-      if (isRight || this.#isExcused(path) || ((path === MAX || path === NEWEST) && this.#heads(path, common).length > 1)) continue;
+      if (
+        isRight ||
+        this.#isExcused(path) ||
+        ((path === MAX || path === NEWEST) && this.#heads(path, common).length > 1)
+      )
+        continue;
       this.report("an-ancestor-is-right", `the ancestor of ${read.join()} has ${String(value)} at ${path}`);
     }
   }
@@ -129,7 +134,8 @@ export class MergeOracle {
     return [...this.#changes.keys()].some((path) => {
       if (!isWithin(path, outer)) return false;
       const heads = this.#heads(path, past);
-      const isUnseen = ({ write }: Change): boolean => removals.some((removal) => !has(this.#pastOf([removal.write]), write));
+      const isUnseen = ({ write }: Change): boolean =>
+        removals.some((removal) => !has(this.#pastOf([removal.write]), write));
       return this.#isExcused(path) || (path === outer ? valuesOf(heads).size > 1 : heads.some(isUnseen));
     });
   }

@@ -38,7 +38,9 @@ export function edited(rng: Rng, old: Json | undefined, serial: number): Documen
     () => (document["best"] = rng.below(100) * 1000 + serial),
     () => {
       const tag = rng.pick(SKUS);
-      document.tags = document.tags.includes(tag) ? document.tags.filter((each) => each !== tag) : [...document.tags, tag];
+      document.tags = document.tags.includes(tag)
+        ? document.tags.filter((each) => each !== tag)
+        : [...document.tags, tag];
     },
     () => {
       if (rng.chance(0.15)) delete document.home;

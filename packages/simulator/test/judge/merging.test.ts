@@ -48,12 +48,15 @@ function play(seed: number, writers: Writers, found: string[]): MergeOracle["cou
     if (result !== undefined) oracle.judge(writes, result);
     if (result !== undefined && writes.length > 1) {
       const again = merge(read.versions.toReversed());
-      const shown = ({ draft, open }: Merge): string => JSON.stringify([draft, open.map(({ path, kind }) => [path, kind])]);
+      const shown = ({ draft, open }: Merge): string =>
+        JSON.stringify([draft, open.map(({ path, kind }) => [path, kind])]);
       if (shown(again) !== shown(result)) report("order-makes-no-difference", writes.join());
     }
 
     const decide = ({ candidates }: Merge["open"][number]) => rng.pick(candidates);
-    const decided = result?.open.length ? mergeVersions(read.versions, DOCUMENT_RULES, { text, decide }).value : result?.value;
+    const decided = result?.open.length
+      ? mergeVersions(read.versions, DOCUMENT_RULES, { text, decide }).value
+      : result?.value;
     const document = edited(rng, decided, oracle.next);
     for (let left = writers.ballast ?? 0; left > 0; left--) document[`ballast${rng.below(60)}`] = oracle.next;
     const versions = writers.recorded?.(read, held) ?? read.versions;
@@ -107,7 +110,11 @@ describe("the oracle finds", { timeout: 60_000 }, () => {
     ["a missing record that is read as no change", "no-change-is-lost", { plain: 0.5, merge: deciding(0, false) }],
     ["removals from a set that don't hold", "no-change-is-lost", { plain: 0, merge: withRule("/tags", "union") }],
     ["a sum that takes the larger number", "a-sum-is-exact", { plain: 0, merge: withRule("/count", "max") }],
-    ["a record of something else than was read", "no-change-is-lost", { plain: 0, recorded: (_, held) => held.versions }],
+    [
+      "a record of something else than was read",
+      "no-change-is-lost",
+      { plain: 0, recorded: (_, held) => held.versions },
+    ],
     [
       "an ancestor that is one of the versions",
       "an-ancestor-is-right",
@@ -115,7 +122,8 @@ describe("the oracle finds", { timeout: 60_000 }, () => {
     ],
   ])("%s", (_, invariant, writers) => {
     const found: string[] = [];
-    for (let seed = 1; seed <= 20 && !found.some((each) => each.startsWith(invariant)); seed++) play(seed, writers, found);
+    for (let seed = 1; seed <= 20 && !found.some((each) => each.startsWith(invariant)); seed++)
+      play(seed, writers, found);
     expect(found.join("\n")).toContain(invariant);
   });
 

@@ -25,11 +25,20 @@ export function sameMarks(a: Marks, b: Marks): boolean {
 }
 
 export function unionOf(all: readonly Marks[]): Marks {
-  const distinct = all.filter((marks, at) => marks.length > 0 && marks !== all[at - 1]);
-  if (distinct.length < 2) return distinct[0] ?? NO_MARKS;
-  if (distinct.includes(OWN)) return OWN;
-  const dots = [...new Set(distinct.flat())].sort(compareDots);
-  return dots.filter(
-    ({ actor }, at) => at === dots.length - 1 || compareActors(actor, (dots[at + 1] as Dot).actor) !== 0,
-  );
+  return all.reduce(unionOfTwo, NO_MARKS);
+}
+
+function unionOfTwo(a: Marks, b: Marks): Marks {
+  if (a === b || b.length === 0 || a === OWN) return a;
+  if (a.length === 0 || b === OWN) return b;
+  const union: Dot[] = [];
+  for (let i = 0, j = 0; i < a.length || j < b.length;) {
+    const x = a[i] as Dot;
+    const y = b[j] as Dot;
+    const order = i === a.length ? 1 : j === b.length ? -1 : compareActors(x.actor, y.actor);
+    union.push(order < 0 || (order === 0 && x.n >= y.n) ? x : y);
+    if (order <= 0) i++;
+    if (order >= 0) j++;
+  }
+  return union;
 }

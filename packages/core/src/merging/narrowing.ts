@@ -1,0 +1,149 @@
+/**
+ * Most updates change a few values and leave all names in place. For those, one pass over the bytes finds what differs,
+ * and only that is parsed. Recording the narrowed values gives the same entries as recording the whole ones.
+ */
+import type { TextCodec } from "../base/bytes.js";
+import { isJsonObject, parseJson, type Json } from "./json.js";
+import type { RulesAt } from "./rules.js";
+import { isKeyed, takeApart, type Parts } from "./shapes.js";
+
+/** The old value and the new one. */
+type Pair = readonly [Json, Json];
+
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const COMMA = 0x2c;
+const COLON = 0x3a;
+const OPEN_LIST = 0x5b;
+const CLOSE_LIST = 0x5d;
+const OPEN_OBJECT = 0x7b;
+const CLOSE_OBJECT = 0x7d;
+/** Deeper values are parsed as wholes, and so are elements, whose identities are needed. */
+const DEPTH_MAX = 8;
+
+/** Two JSON objects without the members and elements that are equal. Undefined if one was added, removed or moved. */
+export function narrowed(old: Uint8Array, next: Uint8Array, rules: RulesAt, text: TextCodec): Pair | undefined {
+  if (old[0] !== OPEN_OBJECT || next[0] !== OPEN_OBJECT) return undefined;
+  const scan = new Scan(old, next, text);
+  const pair = scan.parts(0);
+  return pair && scan.isAtEnd && scan.isFaithful(pair[0], pair[1], rules) ? pair : undefined;
+}
+
+class Scan {
+  /** The place in the old bytes, and how far the same place in the new ones is ahead. */
+  #at = 0;
+  #shift = 0;
+  /** The lists of which only some elements were taken. */
+  readonly #thinned: Json[] = [];
+
+  constructor(
+    private readonly old: Uint8Array,
+    private readonly next: Uint8Array,
+    private readonly text: TextCodec,
+  ) {}
+
+  get isAtEnd(): boolean {
+    const { old, next } = this;
+    return old.length + this.#shift === next.length && this.#isSameUpTo(old.length);
+  }
+
+  /** Moves past the object or the list that begins here in both, and returns the parts that differ. */
+  parts(depth: number): Pair | undefined {
+    const { old } = this;
+    const isList = old[this.#at++] === OPEN_LIST;
+    const olds: [string, Json][] = [];
+    const nexts: [string, Json][] = [];
+    for (let isLast = false; !isLast; isLast = old[this.#at++] !== COMMA) {
+      const start = this.#at;
+      const end = endOfPart(old, start);
+      if (this.#isSameUpTo(end + 1)) {
+        this.#at = end;
+        continue;
+      }
+      const from = isList ? start : endOfPart(old, start, COLON) + 1;
+      if (from > end || !this.#isSameUpTo(from)) return undefined;
+      const name = isList ? "" : this.#parsed(old, start, from - 1);
+      this.#at = from;
+      const pair = this.#differing(end, isList ? DEPTH_MAX : depth);
+      if (typeof name !== "string" || pair === undefined || !this.#isSameUpTo(end + 1)) return undefined;
+      this.#at = end;
+      olds.push([name, pair[0]]);
+      nexts.push([name, pair[1]]);
+    }
+    if (!isList) return [Object.fromEntries(olds), Object.fromEntries(nexts)];
+    const elements = olds.map(([, element]) => element);
+    this.#thinned.push(elements);
+    return [elements, nexts.map(([, element]) => element)];
+  }
+
+  /** Moves past the values that begin here. The old one ends at `end`. */
+  #differing(end: number, depth: number): Pair | undefined {
+    const { old, next } = this;
+    while (isSpace(old[this.#at]) && this.#isSameUpTo(this.#at + 1)) this.#at++;
+    const [from, shift] = [this.#at, this.#shift];
+    const first = old[from];
+    const hasParts = first === OPEN_OBJECT || (first === OPEN_LIST && firstAfterSpace(old, from + 1) === OPEN_OBJECT);
+    if (depth < DEPTH_MAX && hasParts && first === next[from + shift]) {
+      const pair = this.parts(depth + 1);
+      if (pair !== undefined) return pair;
+    }
+    const nextEnd = endOfPart(next, from + shift);
+    const [was, is] = [this.#parsed(old, from, end), this.#parsed(next, from + shift, nextEnd)];
+    this.#at = end;
+    this.#shift = nextEnd - end;
+    return was === undefined || is === undefined ? undefined : [was, is];
+  }
+
+  /** Whether the thinned lists have identities, and the same ones on both sides. Other lists are compared as wholes. */
+  isFaithful(old: Json, next: Json, rules: RulesAt): boolean {
+    if (this.#thinned.length === 0) return true;
+    if (isJsonObject(old) && isJsonObject(next)) {
+      return Object.keys(old).every((name) =>
+        this.isFaithful(old[name] as Json, next[name] ?? null, rules.below(name)),
+      );
+    }
+    if (!this.#thinned.includes(old)) return true;
+    const apart = takeApart([old, next], rules.rule);
+    if (apart === undefined || !isKeyed(apart.shape)) return false;
+    const [before, after] = (apart.parts as Parts[]).map((parts) => [...parts.keys()]) as [string[], string[]];
+    return before.every((key, at) => key === after[at]);
+  }
+
+  #isSameUpTo(end: number): boolean {
+    const { old, next } = this;
+    const shift = this.#shift;
+    if (end > old.length || end + shift > next.length) return false;
+    for (let at = this.#at; at < end; at++) if (old[at] !== next[at + shift]) return false;
+    return true;
+  }
+
+  #parsed(bytes: Uint8Array, from: number, end: number): Json | undefined {
+    const source = this.text.decode(bytes, from, end);
+    const parsed = source.includes("\ufffd") ? undefined : parseJson(source);
+    return parsed?.ok === true ? parsed.value : undefined;
+  }
+}
+
+/** The place of the comma or the bracket that ends the member or the element, or of `stop`. */
+function endOfPart(bytes: Uint8Array, start: number, stop = COMMA): number {
+  const { length } = bytes;
+  let depth = 0;
+  for (let at = start; at < length; at++) {
+    const byte = bytes[at];
+    if (byte === QUOTE) {
+      for (at++; at < length && bytes[at] !== QUOTE; at++) if (bytes[at] === BACKSLASH) at++;
+    } else if (byte === OPEN_OBJECT || byte === OPEN_LIST) depth++;
+    else if (byte === CLOSE_OBJECT || byte === CLOSE_LIST ? depth-- === 0 : byte === stop && depth === 0) return at;
+  }
+  return length;
+}
+
+function isSpace(byte: number | undefined): boolean {
+  return byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
+}
+
+function firstAfterSpace(bytes: Uint8Array, from: number): number | undefined {
+  let at = from;
+  while (isSpace(bytes[at])) at++;
+  return bytes[at];
+}
