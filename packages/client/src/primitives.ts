@@ -43,7 +43,7 @@ export const nodeText: TextCodec = {
 const sha256 = (bytes: Uint8Array): string => crypto.hash("sha256", bytes, "binary");
 
 /** SHA-256 of key, bytes, key. With the key on both sides and only 16 of 32 bytes published, an attacker cannot extend a known hash. */
-function keyedHash(key: Uint8Array, bytes: Uint8Array): Uint8Array {
+export function keyedHash(key: Uint8Array, bytes: Uint8Array): Uint8Array {
   const size = key.length * 2 + bytes.length;
   const joined = size <= hashed.length ? hashed.subarray(0, size) : new Uint8Array(size);
   joined.set(key, 0);

@@ -5,6 +5,7 @@
 
 export const rarePaths = [
   "siblings read",
+  "a merge was judged",
   "retried",
   "sent again after it was done",
   "a repeat found its first attempt",

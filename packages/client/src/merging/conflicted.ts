@@ -6,12 +6,12 @@ import { mergeVersions, printJson, type MergeRules, type Sibling as StoredSiblin
 import type { Codec } from "../codecs/codec.js";
 import { utf8 } from "../codecs/utf8.js";
 import type { KeyTrouble, Unmerged } from "../errors.js";
-import { nodeText } from "../primitives.js";
+import { keyedHash, nodeText } from "../primitives.js";
 import type { History } from "../resolvers/resolver.js";
 import type { Sibling } from "../sibling.js";
 import { mergeText } from "./text.js";
 
-export const MERGING = { text: nodeText, mergeText } as const;
+export const MERGING = { text: nodeText, keyedHash, mergeText } as const;
 
 /** By the clock of each sibling, which a shallow copy keeps. */
 const reads = new WeakMap<object, Conflicted<unknown>>();

@@ -37,6 +37,6 @@ export function recordOf(
   written: Pick<MergeVersion, "value" | "contentType">,
 ): Uint8Array | undefined {
   const { merge = NO_RULES, changes } = read.merging;
-  const { text, mergeText } = MERGING;
-  return recordChanges(read.versions, written, joinedRules(merge, rules), { text, mergeText, changes });
+  const { text, keyedHash, mergeText } = MERGING;
+  return recordChanges(read.versions, written, joinedRules(merge, rules), { text, keyedHash, mergeText, changes });
 }

@@ -105,7 +105,7 @@ export const limits = /* @__PURE__ */ (() =>
     /** How deeply JSON may be nested where Kvorum looks into it: to import, compare or merge it. A put stores any bytes. */
     jsonDepthMax: 256,
     /** The merge rules of a bucket, as JSON. */
-    mergeRulesCharsMax: 4096,
+    mergeRulesBytesMax: 3072,
     /**
      * A coordinator makes the change record of a write that brings none, if the new value and the values that its writer
      * had read are at most so large.

@@ -37,9 +37,9 @@ function read(site: Site, { kept, since }: Earlier, next: Json | undefined): Old
   if (kept.kind === "plain") return plain(kept);
   const salt = site.trail.salt(since);
   if (kept.kind === "lines") return typeof next === "string" ? textOf(site, kept.lines, salt, next) : undefined;
-  const { text } = site.trail;
+  const { hashing } = site.trail;
   const held = site.sides.find(
-    ({ at: { value } }) => value !== undefined && equalBytes(digestOf(value, salt, text), kept.digest),
+    ({ at: { value } }) => value !== undefined && equalBytes(digestOf(value, salt, hashing), kept.digest),
   );
   const value = held === undefined ? shared(site, kept, sealedAt(site), salt) : held.at.value;
   return value === undefined ? "other" : { value };
@@ -59,7 +59,7 @@ function sealedAt({ sides }: Site): Sealed[] {
 
 function shared({ trail }: Site, sealed: Sealed, others: readonly Sealed[], salt: string): Json | undefined {
   for (const other of others) {
-    const value = unseal(sealed, other, salt, trail.text);
+    const value = unseal(sealed, other, salt, trail.hashing);
     if (value !== undefined) return value;
   }
   return undefined;
@@ -70,7 +70,7 @@ function textOf(site: Site, kept: readonly (KeptValue | Copy)[], salt: string, n
   const own = new Set(lines);
   const everywhere = new Set(site.sides.flatMap(({ at }) => (typeof at.value === "string" ? linesOf(at.value) : [])));
   const held = new Map<string, string>();
-  for (const line of everywhere) if (!own.has(line)) held.set(digestOf(line, salt, site.trail.text).join(), line);
+  for (const line of everywhere) if (!own.has(line)) held.set(digestOf(line, salt, site.trail.hashing).join(), line);
   const shares = new Map<string, Sealed[]>();
   for (const each of sealedAt(site)) {
     const same = shares.get(each.digest.join()) ?? [];

@@ -9,7 +9,7 @@ import { Cursor } from "./record/cursor.js";
 import { Trail } from "./record/trail.js";
 import { RulesAt, type MergeRules } from "./rules.js";
 import { Site } from "./site.js";
-import type { Merge, MergeOptions, MergeVersion } from "./types.js";
+import type { Hashing, Merge, MergeOptions, MergeVersion } from "./types.js";
 import { contentOf, isFirst, recordOf } from "./values.js";
 import { Walk, type Outcome } from "./walk.js";
 
@@ -31,7 +31,7 @@ interface Prepared {
 /** Merges the versions of one read, of which at least one has a value. Their order makes no difference. */
 export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRules, options: MergeOptions): Merge {
   const placed = oldestFirst(versions);
-  const prepared = prepare(placed, rules, options.text);
+  const prepared = prepare(placed, rules, options);
   if (typeof prepared === "string") return unmerged(placed, versions.length, prepared, rules);
 
   const { kind, root, ancestors, like } = prepared;
@@ -59,11 +59,12 @@ export function mergeForWrite(
   versions: readonly MergeVersion[],
   kind: "json" | "text",
   rules: MergeRules,
-  { text, mergeText }: MergeOptions,
+  options: MergeOptions,
 ): Outcome | undefined {
-  const prepared = prepare(oldestFirst(versions), rules, text);
+  const prepared = prepare(oldestFirst(versions), rules, options);
   if (typeof prepared === "string" || prepared.kind !== kind) return undefined;
   const { root, ancestors } = prepared;
+  const { mergeText } = options;
   return new Walk({ ancestors, mergeText, isText: kind === "text", isRecorded: true }).merge(root, root.sides);
 }
 
@@ -79,7 +80,8 @@ function oldestFirst(versions: readonly MergeVersion[]): Placed[] {
 }
 
 /** Returns the reason if the versions can't be merged. */
-function prepare(placed: readonly Placed[], rules: MergeRules, text: TextCodec): Prepared | string {
+function prepare(placed: readonly Placed[], rules: MergeRules, hashing: Hashing): Prepared | string {
+  const { text } = hashing;
   const sides = [];
   let newest;
   for (const { version, index } of placed) {
@@ -90,7 +92,7 @@ function prepare(placed: readonly Placed[], rules: MergeRules, text: TextCodec):
     sides.push({ version, index, at: Cursor.root(content.value, recordOf(version, text)) });
   }
   const { kind, source } = newest as NonNullable<typeof newest>;
-  const root = new Site(Trail.root(RulesAt.root(rules), text), sides);
+  const root = new Site(Trail.root(RulesAt.root(rules), hashing), sides);
   return { kind, root, ancestors: new Ancestors(placed.map(({ version }) => version)), like: source };
 }
 

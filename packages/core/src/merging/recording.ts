@@ -64,7 +64,7 @@ function changedRecord(
       : undefined;
   const next = few === undefined ? contentOf(written, text) : ({ kind: "json", value: few[1] } as const);
   if (next.kind === "bytes") return undefined;
-  const trail = Trail.root(RulesAt.root(rules), text);
+  const trail = Trail.root(RulesAt.root(rules), options);
   if (versions.length === 0) return created(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options.receipt);
 
   let base: Cursor | undefined;
@@ -156,7 +156,7 @@ class Recorder {
     const keep = (part: Json): KeptValue =>
       isReadable
         ? { kind: "plain", json: printJson(part) }
-        : seal(part, salt, trail.text, () => this.#sharePoint(), recordBytesMax(this.written.value.length));
+        : seal(part, salt, trail.hashing, () => this.#sharePoint(), recordBytesMax(this.written.value.length));
     return isByLines ? { kind: "lines", lines: keptLines(value, next, keep) } : keep(value);
   }
 

@@ -38,9 +38,9 @@ export function mergeRulesProblem(rules: unknown): string | undefined {
       return `the merge rule for ${JSON.stringify(path)} must be one of ${mergeRuleNames.join(", ")}, or {"by":"FIELD"} for a list${typeof rule === "string" ? `, not ${JSON.stringify(rule)}` : ""}`;
     }
   }
-  const size = JSON.stringify(rules).length;
-  if (size <= limits.mergeRulesCharsMax) return undefined;
-  return `the merge rules take ${size} characters as JSON, and the limit is ${limits.mergeRulesCharsMax}`;
+  const size = encodeURIComponent(JSON.stringify(rules)).replace(/%../g, "x").length;
+  if (size <= limits.mergeRulesBytesMax) return undefined;
+  return `the merge rules take ${size} bytes as JSON, and the limit is ${limits.mergeRulesBytesMax}`;
 }
 
 function isRule(rule: unknown): boolean {

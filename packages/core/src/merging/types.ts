@@ -1,6 +1,6 @@
 /** What a merge takes and returns. */
-import type { TextCodec } from "../base/bytes.js";
 import type { Stamp } from "../base/hlc.js";
+import type { Primitives } from "../base/primitives.js";
 import type { Dot } from "../versions/actor.js";
 import type { VersionVector } from "../versions/version-vector.js";
 import type { Json } from "./json.js";
@@ -61,8 +61,9 @@ export interface ChangedPath extends Place, Held {
   readonly ancestor: Held | undefined;
 }
 
-export interface MergeOptions {
-  readonly text: TextCodec;
+export type Hashing = Pick<Primitives, "text" | "keyedHash">;
+
+export interface MergeOptions extends Hashing {
   /** Without it, texts that several versions changed are conflicts. */
   readonly mergeText?: MergeText | undefined;
   /** Is asked about each path that would stay open. Undefined leaves it open. */
@@ -89,7 +90,7 @@ export interface Merge {
   changed(): readonly (readonly ChangedPath[])[];
 }
 
-export interface RecordOptions extends Pick<MergeOptions, "text" | "mergeText"> {
+export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "mergeText"> {
   /** Default: `digests`. */
   readonly changes?: ChangesSetting | undefined;
   /** 8 bytes that are the same for all attempts of the write. With them, its changes of counters get receipts (decision 64). */

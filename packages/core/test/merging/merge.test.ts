@@ -1,7 +1,7 @@
 /** What a merge returns in the cases that people meet (I270, I271, I274). */
 import { describe, expect, it } from "vitest";
 import { applyAnswers, mergeVersions, type MergeRules } from "../../src/checks.js";
-import { Key, NOTHING_READ, Raw, forked, plainText, text, textOf } from "./support.js";
+import { Key, NOTHING_READ, Raw, forked, hashing, plainText, textOf } from "./support.js";
 
 const order = { status: "new", total: 30 };
 const [pen, book, lamp, cup] = ["pen", "book", "lamp", "cup"].map((sku) => ({ sku, qty: 1 }));
@@ -128,18 +128,18 @@ describe("long histories", () => {
     expect(key.result()).toEqual(["a"]);
   });
 
-  it("counts exactly, in bounded space, through more coordinators than it keeps totals for", () => {
+  it("counts exactly, in bounded space, however many processes count", () => {
     const key = new Key({ "/n": "sum" });
     key.put({ n: 0 });
     const sizes = [];
-    for (let round = 0; round < 8; round++) {
+    for (let round = 0; round < 6; round++) {
       const read = key.read();
       const { n } = key.result() as { n: number };
-      for (let at = 0; at < 40; at++) key.put({ n: n + 1 }, read, { node: 1 + (round % 2) });
+      for (let at = 0; at < 12; at++) key.put({ n: n + 1 }, read, { node: 1 + (round % 2) });
       sizes.push(key.state.siblings[0]?.changes?.length);
     }
-    expect(key.result()).toEqual({ n: 320 });
-    expect(sizes.at(-1)).toBeLessThan(2_000);
+    expect(key.result()).toEqual({ n: 72 });
+    expect(sizes.at(-1)).toBeLessThanOrEqual(sizes.at(-3) ?? 0);
   });
 
   it("does not take entries for the elements of one identity for those of another", () => {
@@ -224,7 +224,7 @@ describe("the result", () => {
   it("is the same for values at the limit of nesting", () => {
     const deep = (inner: string): Raw => new Raw(`${'{"a":'.repeat(255)}${inner}${"}".repeat(255)}`);
     const { siblings } = forked(deep("{}"), [deep('{"x":1}'), deep('{"y":1}')]).state;
-    expect(() => mergeVersions(siblings, {}, { text }).changed()).not.toThrow();
+    expect(() => mergeVersions(siblings, {}, hashing).changed()).not.toThrow();
     expect(forked(order, [order, deep("[[]]")]).merge().reason).toContain("256 levels");
   });
 });

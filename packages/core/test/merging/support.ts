@@ -8,7 +8,7 @@ import type { Sibling } from "../../src/versions/sibling.js";
 import { write } from "../../src/versions/write.js";
 import { testPrimitives } from "../primitives.js";
 
-export const { text } = testPrimitives;
+export const hashing = testPrimitives;
 
 export interface Read {
   readonly versions: readonly Sibling[];
@@ -63,7 +63,7 @@ export class Key {
     const { source, contentType } = value instanceof Raw ? value : new Raw(JSON.stringify(value) ?? "");
     const written = { value: bytesOf(source), contentType };
     const hasRead = !read.context.vector.isEmpty;
-    const options = { text, mergeText, changes: this.changes };
+    const options = { ...hashing, mergeText, changes: this.changes };
     const changes =
       plain || !hasRead || value === undefined ? undefined : recordChanges(read.versions, written, this.rules, options);
     const done = write(this.state, {
@@ -96,7 +96,7 @@ export class Key {
   }
 
   merge(options: Partial<MergeOptions> = {}): Merge {
-    return mergeVersions(this.state.siblings, this.rules, { text, mergeText, ...options });
+    return mergeVersions(this.state.siblings, this.rules, { ...hashing, mergeText, ...options });
   }
 
   /** The merged value, or the kinds of the open paths. */

@@ -28,6 +28,8 @@ export interface RunConfig extends WorldShape {
   readonly batchShare?: number;
   /** How many administrators change the settings of a bucket meanwhile (workload/administrators.ts). */
   readonly administrators?: number;
+  /** How many programs edit and merge documents meanwhile (workload/editors.ts). */
+  readonly editors?: number;
   /** One member sends invalid messages to the others (run/erring.ts). */
   readonly errs?: boolean;
   /** One more member joins when the clients have finished. */
@@ -78,6 +80,7 @@ function drawAny(rng: Rng): RunConfig {
     ownShare: rng.fork("own").pick([0, 0, 0.5, 1]),
     batchShare: rng.fork("batches").pick([0, 0, 0.3]),
     administrators: rng.fork("administrators").pick([0, 0, 0, 1, 3]),
+    editors: rng.fork("editors").pick([0, 0, 0, 3]),
     lateJoin: rng.chance(0.2),
   };
 }

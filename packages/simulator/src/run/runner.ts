@@ -8,6 +8,7 @@ import { watchForBugs } from "../check/bugs.js";
 import { Judge } from "../check/judge.js";
 import { Administrators } from "../workload/administrators.js";
 import { Clients } from "../workload/clients.js";
+import { Editors } from "../workload/editors.js";
 import { SimulatedWorld } from "../world/simulated-world.js";
 import { Atlas } from "./atlas.js";
 import { ErringMember } from "./erring.js";
@@ -47,6 +48,7 @@ class Run {
   readonly injector: Injector;
   readonly violations = new Violations();
   readonly #administrators: Administrators | undefined;
+  readonly #editors: Editors;
   readonly #isFounded: boolean;
   readonly #erring: ErringMember | undefined;
 
@@ -65,6 +67,7 @@ class Run {
     // A member that errs can falsify what the others publish.
     if (this.#isFounded && config.errs !== true && (config.administrators ?? 0) > 0)
       this.#administrators = new Administrators(this.world, (...violation) => this.violations.report(...violation));
+    this.#editors = new Editors(this.clients, (...violation) => this.violations.report(...violation));
     this.judge = new Judge(this.world, config, this.clients, this.#erring?.holds);
     this.injector = new Injector(this.world, plan, new Atlas(this.world, leastCopies(script), isSloppy(script)));
   }
@@ -96,8 +99,11 @@ class Run {
     this.clients.start();
     this.#erring?.start();
     this.#administrators?.start(this.script.config.administrators ?? 0);
-    const isOver = (): boolean => this.clients.finished && this.#erring?.clients.finished !== false;
-    if (!this.world.until(isOver, this.script.config.activeMs + CLIENTS_END_MS)) {
+    const { errs, editors = 0, activeMs } = this.script.config;
+    if (errs !== true) this.#editors.start(editors, activeMs);
+    const isOver = (): boolean =>
+      this.clients.finished && this.#editors.finished && this.#erring?.clients.finished !== false;
+    if (!this.world.until(isOver, activeMs + CLIENTS_END_MS)) {
       this.violations.report("clients-end", "a client still waits for something that must have answered or timed out");
     }
   }

@@ -1,7 +1,7 @@
 /** Random histories of one document on three replicas, with splits and old contexts, judged by the oracle (I272). */
 import { describe, expect, it } from "vitest";
 import { count } from "../../../core/test/counts.js";
-import { Key, NOTHING_READ, text, type Read } from "../../../core/test/merging/support.js";
+import { Key, NOTHING_READ, hashing, type Read } from "../../../core/test/merging/support.js";
 import { Rng } from "../../../core/src/base/rng.js";
 import { mergeVersions, type Merge, type MergeRules } from "../../../core/src/checks.js";
 import { contextOf } from "../../../core/src/versions/context.js";
@@ -22,7 +22,7 @@ interface Writers {
 }
 
 const merged = (versions: readonly Sibling[], rules: MergeRules = DOCUMENT_RULES): Merge =>
-  mergeVersions(versions, rules, { text });
+  mergeVersions(versions, rules, hashing);
 const STEPS = 60;
 
 function play(seed: number, writers: Writers, found: string[]): MergeOracle["counts"] {
@@ -55,7 +55,7 @@ function play(seed: number, writers: Writers, found: string[]): MergeOracle["cou
 
     const decide = ({ candidates }: Merge["open"][number]) => rng.pick(candidates);
     const decided = result?.open.length
-      ? mergeVersions(read.versions, DOCUMENT_RULES, { text, decide }).value
+      ? mergeVersions(read.versions, DOCUMENT_RULES, { ...hashing, decide }).value
       : result?.value;
     const document = edited(rng, decided, oracle.next);
     for (let left = writers.ballast ?? 0; left > 0; left--) document[`ballast${rng.below(60)}`] = oracle.next;
@@ -75,13 +75,12 @@ function run(histories: number, writers: Writers): { found: string[]; needless: 
     all.reduce((sum, counts) => sum + counts[name], 0),
   );
   expect(merges).toBeGreaterThan(histories * 5);
-  if (process.env["KVORUM_TEST_LONG"]) console.log(writers, { merges, needless, ancestors });
   return { found, needless: needless / merges, ancestors: ancestors / merges };
 }
 
 describe("no change is lost", { timeout: count(60_000, 3_600_000) }, () => {
   it("with typed writers, who are seldom asked without need", () => {
-    const { found, needless } = run(count(30, 300), { plain: 0 });
+    const { found, needless } = run(count(30, 2_000), { plain: 0 });
     expect(found.slice(0, 3)).toEqual([]);
     expect(needless).toBeLessThanOrEqual(0.02);
   });
@@ -91,7 +90,7 @@ describe("no change is lost", { timeout: count(60_000, 3_600_000) }, () => {
     ["if a third of the writes have no record", { plain: 1 / 3 }],
     ["without any records", { plain: 1 }],
   ])("%s", (_, writers) => {
-    expect(run(count(10, 150), writers).found.slice(0, 3)).toEqual([]);
+    expect(run(count(6, 500), writers).found.slice(0, 3)).toEqual([]);
   });
 });
 
@@ -100,7 +99,7 @@ describe("the oracle finds", { timeout: 60_000 }, () => {
     mergeVersions(
       versions.map((version) => (strip ? { ...version, changes: undefined } : version)),
       DOCUMENT_RULES,
-      { text, decide: ({ kind, candidates }) => (kind === "unknown" ? candidates.at(at) : undefined) },
+      { ...hashing, decide: ({ kind, candidates }) => (kind === "unknown" ? candidates.at(at) : undefined) },
     );
   const withRule = (path: string, rule: MergeRules[string]) => (versions: readonly Sibling[]) =>
     merged(versions, { ...DOCUMENT_RULES, [path]: rule });

@@ -4,53 +4,54 @@
  * secret", 1979). The line's slope follows from the value. So two writers that replace the same value hold two points of
  * the same line, without knowing of each other.
  */
-import { Writer, equalBytes, u32At, type TextCodec } from "../../base/bytes.js";
+import { Writer, equalBytes, u32At } from "../../base/bytes.js";
 import { noText } from "../../base/no-text.js";
 import { canonicalJson, parseJson, printJson, type Json } from "../json.js";
+import type { Hashing } from "../types.js";
 import type { Sealed } from "./record.js";
-import { sha256 } from "./sha256.js";
 
 export const DIGEST_BYTES = 8;
 
+/** The keys are no secrets. They only make a value's digest and its slope independent of each other. */
+const DIGEST_KEY = /* @__PURE__ */ Uint8Array.of(1);
+const SLOPE_KEY = /* @__PURE__ */ Uint8Array.of(2);
 const scratch = /* @__PURE__ */ new Uint8Array(4096);
 
-/** The digest is the start of this hash, and the rest is the key of the slope. */
-export function hashOf(salted: string, text: TextCodec): Uint8Array {
-  const room = salted.length * 3 <= scratch.length ? scratch : new Uint8Array(salted.length * 3);
-  return sha256(room, text.encodeInto(salted, room, 0));
+/** Valid until the next call. */
+function bytesOf(source: string, { text }: Hashing): Uint8Array {
+  const room = source.length * 3 <= scratch.length ? scratch : new Uint8Array(source.length * 3);
+  return room.subarray(0, text.encodeInto(source, room, 0));
 }
 
-export function digestOf(value: Json, salt: string, text: TextCodec): Uint8Array {
-  return hashOf(salt + canonicalJson(value), text).slice(0, DIGEST_BYTES);
+export function digestOf(value: Json, salt: string, hashing: Hashing): Uint8Array {
+  return hashing.keyedHash(DIGEST_KEY, bytesOf(salt + canonicalJson(value), hashing)).slice(0, DIGEST_BYTES);
 }
 
 /** `x`: not 0, and different for each writer. Values of more than `charsMax` characters get no share. */
-export function seal(value: Json, salt: string, text: TextCodec, x: () => number, charsMax: number): Sealed {
+export function seal(value: Json, salt: string, hashing: Hashing, x: () => number, charsMax: number): Sealed {
+  const { keyedHash } = hashing;
   const canonical = canonicalJson(value);
-  const hash = hashOf(salt + canonical, text);
-  const digest = hash.slice(0, DIGEST_BYTES);
+  const salted = bytesOf(salt + canonical, hashing);
+  const digest = keyedHash(DIGEST_KEY, salted).slice(0, DIGEST_BYTES);
   if (canonical.length > charsMax) return { kind: "sealed", digest, share: undefined };
 
-  const json = typeof value === "object" ? printJson(value) : canonical;
-  const bytes = json.length * 3 + 4 <= scratch.length ? scratch : new Uint8Array(json.length * 3 + 4);
-  const length = text.encodeInto(json, bytes, 0);
+  const key = keyedHash(SLOPE_KEY, salted);
   // JSON may end with spaces, which fill the last word.
-  bytes.fill(0x20, length, length + 4);
-  const share = new Writer(noText, length + 7);
+  const bytes = bytesOf(`${typeof value === "object" ? printJson(value) : canonical}   `, hashing);
+  const share = new Writer(noText, bytes.length + 4);
   const point = x();
   share.u32(point);
-  let slopes = hash;
-  for (let at = 0, next = DIGEST_BYTES; at < length; at += 4, next += 4) {
-    // Each further hash includes the digest and the key, so no slope reveals another.
-    if (next === slopes.length)
-      [slopes, next] = [sha256(Uint8Array.of(...hash, at >>> 16, at >>> 8, at)), DIGEST_BYTES];
-    share.u32(u32At(bytes, at) ^ times(point, u32At(slopes, next)));
+  let slopes = key;
+  for (let at = 0; at + 4 <= bytes.length; at += 4) {
+    const place = at % key.length;
+    if (place === 0) slopes = keyedHash(key, Uint8Array.of(at >>> 24, at >>> 16, at >>> 8, at));
+    share.u32(u32At(bytes, at) ^ times(point, u32At(slopes, place)));
   }
   return { kind: "sealed", digest, share: share.take() };
 }
 
 /** The value that both have sealed; undefined if their shares don't give it. */
-export function unseal(a: Sealed, b: Sealed, salt: string, text: TextCodec): Json | undefined {
+export function unseal(a: Sealed, b: Sealed, salt: string, hashing: Hashing): Json | undefined {
   const [one, other] = [a.share, b.share];
   if (one === undefined || other?.length !== one.length || !equalBytes(a.digest, b.digest)) return undefined;
   const distance = u32At(one, 0) ^ u32At(other, 0);
@@ -59,8 +60,8 @@ export function unseal(a: Sealed, b: Sealed, salt: string, text: TextCodec): Jso
   const bytes = new Writer(noText, one.length);
   for (let at = 4; at < one.length; at += 4)
     bytes.u32(u32At(one, at) ^ times(factor, u32At(one, at) ^ u32At(other, at)));
-  const parsed = parseJson(text.decode(bytes.view(), 0, bytes.length));
-  return parsed.ok && equalBytes(digestOf(parsed.value, salt, text), a.digest) ? parsed.value : undefined;
+  const parsed = parseJson(hashing.text.decode(bytes.view(), 0, bytes.length));
+  return parsed.ok && equalBytes(digestOf(parsed.value, salt, hashing), a.digest) ? parsed.value : undefined;
 }
 
 /** The product in GF(2^32), modulo x^32 + x^7 + x^3 + x^2 + 1. */

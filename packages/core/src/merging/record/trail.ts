@@ -1,13 +1,13 @@
 /** A path as records know it: its rules, its token, and what may stay readable there (decision 62). */
 import { encodeBase64url } from "../../base/base64url.js";
-import type { TextCodec } from "../../base/bytes.js";
 import { formatDot } from "../../versions/actor.js";
 import { JsonNumber } from "../decimal.js";
 import { canonicalJson, isJsonList, type Json } from "../json.js";
 import type { Step } from "../paths.js";
 import type { RulesAt } from "../rules.js";
+import type { Hashing } from "../types.js";
 import type { Marks } from "./marks.js";
-import { DIGEST_BYTES, hashOf } from "./sealing.js";
+import { digestOf } from "./sealing.js";
 
 /** The token of a list's order. */
 export const ORDER = "#";
@@ -24,7 +24,7 @@ export class Trail {
 
   /** `step` is missing at the root, for the order of a list, and where only the token is known. */
   private constructor(
-    readonly text: TextCodec,
+    readonly hashing: Hashing,
     readonly rules: RulesAt,
     readonly parent?: Trail,
     readonly step?: Step,
@@ -33,16 +33,16 @@ export class Trail {
     this.#token = token;
   }
 
-  static root(rules: RulesAt, text: TextCodec): Trail {
-    return new Trail(text, rules, undefined, undefined, "");
+  static root(rules: RulesAt, hashing: Hashing): Trail {
+    return new Trail(hashing, rules, undefined, undefined, "");
   }
 
   below(step: Step): Trail {
-    return new Trail(this.text, this.rules.below(step), this, step);
+    return new Trail(this.hashing, this.rules.below(step), this, step);
   }
 
   belowToken(token: string): Trail {
-    return new Trail(this.text, this.rules, this, undefined, token);
+    return new Trail(this.hashing, this.rules, this, undefined, token);
   }
 
   get steps(): Step[] {
@@ -61,7 +61,7 @@ export class Trail {
         ? ORDINARY_NAME.test(step)
         : !SECRET_NAME.test(step.by ?? "") && isOrdinaryValue(step.id);
     if (isOrdinary && !parent.#isSecret) return (this.#token = key);
-    return (this.#token = `#${encodeBase64url(hashOf(JSON.stringify(key), this.text).subarray(0, DIGEST_BYTES))}`);
+    return (this.#token = `#${encodeBase64url(digestOf(key, "", this.hashing))}`);
   }
 
   /** Whether a record may keep this earlier value readable by default. Of a whole value, not even the name is known here. */

@@ -50,8 +50,8 @@ function compared(node: ExtensionParts, write: Extended, held: KeyState): Uint8A
   if (read.some((version) => isExpired(version, nowMs))) return undefined;
   if (read.reduce((bytes, version) => bytes + version.value.length, 0) > limits.recordedReadBytesMax) return undefined;
   const { merge = NO_RULES, changes } = node.buckets.configOf(command.id);
-  const { text, mergeText } = node.states.primitives;
-  return recordChanges(read, { value, contentType }, merge, { text, mergeText, changes });
+  const { text, keyedHash, mergeText } = node.states.primitives;
+  return recordChanges(read, { value, contentType }, merge, { text, keyedHash, mergeText, changes });
 }
 
 /** The held state, and then as many earlier ones as one write may spend time on. */

@@ -70,7 +70,12 @@ export class PatchRound {
     replica.operations.rememberFrom(key.hash, this.#state);
     const { merge = {}, changes } = buckets.configOf(key.id);
     this.#rules = merge;
-    this.#options = { text: primitives.text, mergeText: primitives.mergeText, changes };
+    this.#options = {
+      text: primitives.text,
+      keyedHash: primitives.keyedHash,
+      mergeText: primitives.mergeText,
+      changes,
+    };
   }
 
   /** Large values take long, and each is kept for its answer. So further patches must wait for the next round. */

@@ -33,7 +33,7 @@ function reader(cluster: TestCluster, key: string) {
     expect(cluster.put(name, key, value, { ...JSON_TO_ALL, context, ...more })).toMatchObject({ ok: true });
     const written = versionsAt(cluster, "n2", key).find((each) => cluster.text(each.value) === value) as Sibling;
     const { merge = {}, changes } = cluster.node(name).bucketConfig("b");
-    return { made: written.changes, due: recordChanges(read, written, merge, { text: testPrimitives.text, changes }) };
+    return { made: written.changes, due: recordChanges(read, written, merge, { ...testPrimitives, changes }) };
   };
 }
 

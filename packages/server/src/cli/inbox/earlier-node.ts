@@ -2,7 +2,7 @@
  * A node of release 0.1 does not merge. The command line then runs the node's code itself, on what such a node tells of
  * the versions: values and clocks, but no change records.
  */
-import { nodeText } from "@kvorum/client/internal";
+import { keyedHash, nodeText } from "@kvorum/client/internal";
 import { VersionVector, parseDot, stampAt, type Sibling } from "@kvorum/core";
 import type { MergeView, WriteBack } from "@kvorum/core/checks";
 import { mergeView } from "../../doors/conflicts/merge-view.js";
@@ -13,12 +13,12 @@ import type { SiblingView } from "../api.js";
 type Told = SiblingView & { readonly deleted?: boolean };
 
 export function viewHere(versions: readonly Told[]): MergeView | undefined {
-  return mergeView(mergerWith({}, nodeText), versions.map(siblingOf));
+  return mergeView(mergerWith({}, { text: nodeText, keyedHash }), versions.map(siblingOf));
 }
 
 export function decideHere(way: Way, versions: readonly Told[]): WriteBack | Undecided {
   const oldestFirst = versions.toSorted((a, b) => a.timestamp - b.timestamp);
-  return decide(mergerWith({}, nodeText), way, oldestFirst.map(siblingOf));
+  return decide(mergerWith({}, { text: nodeText, keyedHash }), way, oldestFirst.map(siblingOf));
 }
 
 function siblingOf({

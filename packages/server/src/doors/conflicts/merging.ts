@@ -1,7 +1,7 @@
 /** Merges versions and records changes, with the settings of a bucket. */
 import { mergeText } from "@kvorum/client/internal";
 import { EMPTY_STATE, mergeVersions, peekContext, recordChanges, versionsOf } from "@kvorum/core";
-import type { KeyState, Merge, MergeOptions, MergeRules, MergeVersion } from "@kvorum/core";
+import type { Hashing, KeyState, Merge, MergeOptions, MergeRules, MergeVersion } from "@kvorum/core";
 import type { KeyWrite, NodeKeys } from "./node-keys.js";
 
 export interface Merger {
@@ -12,11 +12,11 @@ export interface Merger {
 const NO_RULES: MergeRules = {};
 
 export function mergerOf({ node, primitives }: NodeKeys, bucket: string): Merger {
-  return mergerWith(node.bucketConfig(bucket).merge ?? NO_RULES, primitives.text);
+  return mergerWith(node.bucketConfig(bucket).merge ?? NO_RULES, primitives);
 }
 
-export function mergerWith(rules: MergeRules, text: MergeOptions["text"]): Merger {
-  return { rules, merge: (versions, decide) => mergeVersions(versions, rules, { text, mergeText, decide }) };
+export function mergerWith(rules: MergeRules, { text, keyedHash }: Hashing): Merger {
+  return { rules, merge: (versions, decide) => mergeVersions(versions, rules, { text, keyedHash, mergeText, decide }) };
 }
 
 /**
@@ -29,11 +29,11 @@ export function changesOf(
   state: KeyState,
   { value, contentType = "", context }: KeyWrite,
 ): Uint8Array | undefined {
-  const { text } = keys.primitives;
+  const { text, keyedHash } = keys.primitives;
   const seen = context.length === 0 ? undefined : peekContext(text, context)?.vector;
   if (value === undefined || seen === undefined || keys.keepsLastWrite(bucket)) return undefined;
   const read = versionsOf(state).filter(({ dot }) => seen.covers(dot));
   if (!read.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector).dominates(seen)) return undefined;
   const { merge: rules = NO_RULES, changes } = keys.node.bucketConfig(bucket);
-  return recordChanges(read, { value, contentType }, rules, { text, mergeText, changes });
+  return recordChanges(read, { value, contentType }, rules, { text, keyedHash, mergeText, changes });
 }

@@ -212,7 +212,7 @@ function answerRead(exchange: Exchange, names: KeyNames, got: Got, form: Sibling
 }
 
 function mergeOf({ door }: Exchange, { bucket }: KeyNames, siblings: readonly Sibling[]): Merge {
-  return mergeVersions(siblings, door.node.bucketConfig(bucket).merge ?? {}, { text: door.primitives.text, mergeText });
+  return mergeVersions(siblings, door.node.bucketConfig(bucket).merge ?? {}, { ...door.primitives, mergeText });
 }
 
 function newestOf(siblings: readonly Sibling[]): Sibling {
