@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { follow } from "./support/guide.js";
 import { Http, kv } from "./support/http.js";
 import { freePortBase } from "./support/node.js";
-import { kvorum, spawnKvorum } from "./support/program.js";
+import { spawnKvorum } from "./support/program.js";
 import { until } from "./support/until.js";
 
 const run = promisify(execFile);

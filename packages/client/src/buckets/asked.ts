@@ -44,6 +44,7 @@ export function writingOf(each: PutOptions, bucket: BucketDefaults, contentType:
     operationId: undefined,
     attempt: undefined,
     own: undefined,
+    changes: undefined,
     group: undefined,
   };
 }

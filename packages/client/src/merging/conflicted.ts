@@ -36,6 +36,7 @@ export class Conflicted<T> {
     readonly codec: Codec<T>,
     readonly isAsync: boolean,
   ) {
+    if (stored.length === 1) return;
     for (const { clock } of trouble.siblings) reads.set(clock, this as Conflicted<unknown>);
   }
 
