@@ -160,6 +160,8 @@ module.exports = {
   options: {
     doNotFollow: { path: "node_modules" },
     exclude: { path: "/dist/|/test/" },
+    // Some packages name their files only in `exports`.
+    enhancedResolveOptions: { exportsFields: ["exports"], conditionNames: ["import", "node", "default"] },
     tsPreCompilationDeps: true,
     // Packages resolve to each other's sources: built files would hide who imports whom.
     tsConfig: { fileName: "tsconfig.test.json" },

@@ -45,7 +45,8 @@ export class OwnWritesTransport extends TransportAround {
 
   override put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     const name = `${bucket}/${key}`;
-    const isAlone = options.context === undefined && options.ifAbsent !== true && options.patch === undefined;
+    if (options.patch !== undefined) return this.#patch(bucket, key, value, options);
+    const isAlone = options.context === undefined && options.ifAbsent !== true;
     if (this.#read?.delete(bucket, key) === true && isAlone) this.#warn(name);
     const each = isAlone ? { ...options, own: this.#writes.get(name)?.context ?? NO_CONTEXT } : options;
     return this.#noteWrite(name, this.inner.put(bucket, key, value, each));
@@ -57,9 +58,18 @@ export class OwnWritesTransport extends TransportAround {
     return this.#noteWrite(name, this.inner.delete(bucket, key, options));
   }
 
-  #noteWrite(name: string, writing: Promise<WriteResult>): Promise<WriteResult> {
+  /** A patch that was sent before is answered with the key as it is now. That context may cover later writes of others, so it is not noted. */
+  #patch(bucket: string, key: string, patch: Uint8Array, options: PutOptions): Promise<WriteResult> {
+    const { trace = { target: undefined, retries: 0, hedged: false }, idempotencyKey } = options;
+    this.#read?.delete(bucket, key);
+    const writing = this.inner.put(bucket, key, patch, { ...options, trace });
+    return this.#noteWrite(`${bucket}/${key}`, writing, () => idempotencyKey === undefined && trace.retries === 0);
+  }
+
+  #noteWrite(name: string, writing: Promise<WriteResult>, isOwn?: () => boolean): Promise<WriteResult> {
     const place = ++this.#begun;
     return writing.then((result) => {
+      if (isOwn?.() === false) return result;
       const known = this.#writes.get(name);
       // Two writes at the same time may end in the other order; the later one has the earlier one's context or is recognised with it.
       if (known === undefined || known.place < place) this.#writes.set(name, { context: result.context, place });

@@ -294,6 +294,17 @@ describe("patch", () => {
       expect((await bucket.patch("k", patch, { idempotencyKey: "order 17" })).value.stock).toBe(4);
   });
 
+  test("is replaced by a later put, which spares what others wrote before a retry was answered", async () => {
+    const { kv, bucket } = await forked<Fields>(order, []);
+    await bucket.patch("k", { total: 1 });
+    expect((await bucket.put("k", paid)).siblings).toBe(1);
+    await bucket.patch("k", { total: 2 }, { idempotencyKey: "once" });
+    // This stands for another client: a patch with an idempotency key is not noted as one's own.
+    await kv.bucket(bucket.name, { codec: json() }).patch("k", { by: "other" }, { idempotencyKey: "other" });
+    await bucket.patch("k", { total: 2 }, { idempotencyKey: "once" });
+    expect((await bucket.put("k", noted)).siblings).toBe(2);
+  });
+
   test("says why it is refused", async () => {
     const { kv, bucket } = await forked<Fields>(order, [paid, cancelled], { settings });
     expect(await rejection(bucket.patch("k", { total: 1 }))).toMatchObject({
