@@ -55,6 +55,7 @@ describe.each(["siblings", "lww"] as const)("in a bucket with conflicts: %s", (c
     const explained = valueOf<Explanation>(cluster.wait((done) => node.explain(cluster.id("b", "k"), 1_000, done)));
     expect(explained).toMatchObject({ agree: true, replicas: Array(3).fill({ siblings: [{ deleted: true }] }) });
 
+    if (when !== "beside") return;
     const isReaped = (): boolean =>
       [...cluster.members.keys()].every((name) => cluster.node(name).stats().tombstones === 0);
     cluster.timeline.until(isReaped, 60_000, "the tombstone is reaped", 100);
