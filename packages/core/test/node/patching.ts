@@ -52,7 +52,7 @@ export function merged(cluster: TestCluster): unknown {
   const read = (): Outcome<Got> => cluster.get("n1", KEY, { r: "all", sloppy: false });
   cluster.timeline.until(() => read().ok, 20_000, "all owners answer", 200);
   const { siblings } = cluster.stateOf(read());
-  const { value, open } = mergeVersions(siblings, RULES, { text: testPrimitives.text });
+  const { value, open } = mergeVersions(siblings, RULES, testPrimitives);
   return open.length === 0 ? value : open;
 }
 
