@@ -66,10 +66,9 @@ test.for([
   await page.getByText("Nothing waits for a decision").waitFor();
   await node().put(key, '{"book":1}');
   await node().put(key, '{"book":2}');
-  await page.getByRole("link", { name: /a\/b/ }).click();
   await page.getByRole("radio", { name: /book of version B/ }).click();
   await page.getByRole("button", { name: /Save result/ }).click();
-  await page.getByText("The key has one version").waitFor();
+  await page.getByText("Nothing waits for a decision").waitFor();
   expect((await node().get(key)).body.toString()).toBe('{"book":2}');
   const event = await page.evaluate(`new Promise((resolve) =>
     new EventSource("v1/events").addEventListener("cluster", ({ data }) => resolve(data)))`);
