@@ -6,7 +6,7 @@ export interface Primitives {
   /** XXH64, as an unsigned 64-bit integer. */
   hash64(bytes: Uint8Array, seed?: bigint): bigint;
   /** A keyed hash of 16 bytes, which can't be computed without the key. */
-  keyedHash(key: Uint8Array, bytes: Uint8Array): Uint8Array;
+  keyedHash(this: void, key: Uint8Array, bytes: Uint8Array): Uint8Array;
   /** Merges changes of a text by lines; undefined if they overlap. Without it, a node takes such changes for a conflict. */
   readonly mergeText?: ((ancestor: string, texts: readonly string[]) => string | undefined) | undefined;
 }
