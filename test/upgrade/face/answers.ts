@@ -111,16 +111,19 @@ function* routesOf(document: Json): Generator<string> {
             .reduce((inner, name) => inner[name], document),
         );
 
-  function* schemaLines(given: Json, path: string, isAnswer: boolean): Generator<string> {
+  /** `above`: the schemas around this one. One that contains itself is listed once. */
+  function* schemaLines(given: Json, path: string, isAnswer: boolean, above: readonly Json[] = []): Generator<string> {
     const schema = resolved(given);
-    if (schema === undefined) return;
+    if (schema === undefined || above.includes(schema)) return;
+    const around = [...above, schema];
     yield path;
     for (const type of [schema.type ?? []].flat()) yield `${path} as ${type}`;
     for (const value of schema.enum ?? (schema.const === undefined ? [] : [schema.const])) yield `${path} = ${value}`;
-    for (const part of [schema.oneOf, schema.anyOf, schema.allOf].flat()) yield* schemaLines(part, path, isAnswer);
-    yield* schemaLines(schema.items, `${path}[]`, isAnswer);
+    for (const part of [schema.oneOf, schema.anyOf, schema.allOf].flat())
+      yield* schemaLines(part, path, isAnswer, around);
+    yield* schemaLines(schema.items, `${path}[]`, isAnswer, around);
     for (const [name, part] of Object.entries(schema.properties ?? {}))
-      yield* schemaLines(part, `${path}.${name}`, isAnswer);
+      yield* schemaLines(part, `${path}.${name}`, isAnswer, around);
     if (isAnswer) for (const name of schema.required ?? []) yield `${path}.${name} always`;
   }
 
