@@ -133,7 +133,7 @@ async function interactions(browser: Browser): Promise<void> {
     const found = page.getByRole("link", { name: key, exact: true });
     await timed("data: open a key", () => found.click(), ".value-form textarea");
     await timed("cluster", () => nav("Cluster"), ".ring .held");
-    await timed("traffic", () => nav("Traffic"), ".chart");
+    await timed("traffic", () => nav("Traffic"), ".page:has(.chart) h1", "Traffic");
   }
   const p95 = (all: number[]): number => all.toSorted((a, b) => a - b)[Math.ceil(0.95 * all.length) - 1] ?? NaN;
   console.log(

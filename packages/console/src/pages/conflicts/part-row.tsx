@@ -115,7 +115,7 @@ function Side(props: Props & Candidate) {
       <span class="sr">
         {nameOf(props)} of version {names(places.map(letterOf))}:
       </span>
-      <span class="who">
+      <span class="writers">
         {places.length === 1 && <kbd aria-hidden="true">{letterOf(at)}</kbd>}
         {names(
           places.map((place) => writerOf(table.versions, place)),

@@ -50,7 +50,7 @@ export function Rules({ bucket, age, close, changed }: Props) {
   };
   return (
     <Dialog title={`Settle conflicts of ${bucket === "" ? "all buckets" : bucket} by a rule`} close={close} isWide>
-      <fieldset class="rules" disabled={isBusy}>
+      <fieldset class="rule-choice" disabled={isBusy}>
         <legend class="sr">Rule</legend>
         {rules.map(([name, words, more]) => (
           <label key={name} class="check">
