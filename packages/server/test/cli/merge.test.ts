@@ -142,6 +142,15 @@ describe.each([
   });
 });
 
+test("I297: two people who decide a question differently have a conflict about it alone", async () => {
+  const context = await fork('{"n":1,"a":1}', '{"n":2,"a":2}', '{"n":3,"a":1}');
+  for (const decided of ['{"n":2,"a":2}', '{"n":3,"a":2}']) {
+    const body = JSON.stringify({ context, value: decided });
+    await door.ask("POST", `/v1/conflicts/${bucket}/k/resolve`, { headers: { "content-type": "application/json" }, body });
+  }
+  expect((await resolve("--merge")).json).toMatchObject({ paths: [{ path: "/n", kind: "conflict" }] });
+});
+
 test("I297: after an undo, a restored old value does not pass for a change", async () => {
   await fork('{"status":"new"}', '{"status":"paid"}', '{"status":"new","note":"gift"}');
   await resolve("--merge");

@@ -3,7 +3,7 @@
  * questions. A conflict that a rule cannot resolve without losing data remains, and the reason is reported.
  */
 import { compareDecimals, canonicalJson, isJsonList, isJsonNumber, parseJson, sameJson } from "@kvorum/core";
-import type { Held, Json, Merge, OpenPath, Sibling } from "@kvorum/core";
+import type { Held, Json, Merge, MergeVersion, OpenPath, Sibling } from "@kvorum/core";
 import { writeBack, type WriteBack } from "@kvorum/core/checks";
 import { valueDocument } from "../http/envelope.js";
 import { shownVersion } from "./decision-writes.js";
@@ -48,8 +48,8 @@ export function decide(merger: Merger, way: Way, versions: readonly Sibling[]): 
 
 const NO_TEXT = { ok: false, reason: "is not text" } as const;
 
-function asJson({ changes: _, ...version }: Sibling): Sibling {
-  return { ...version, contentType: "application/json" };
+function asJson(version: MergeVersion): MergeVersion {
+  return { ...version, contentType: "application/json", changes: undefined };
 }
 
 function answer(way: Way, { kind, candidates, order }: OpenPath): Held | undefined {

@@ -15,7 +15,9 @@ export function liveDocuments(options: Omit<KeysOptions, "timeoutMs">): Readonly
     counts: () =>
       countOpen(new NodeKeys({ ...options, timeoutMs: COUNT_MS })).then(
         (conflicts) => ({ conflicts }),
-        (error: unknown) => void log("debug", "the conflicts were not counted", { why: String(error) }),
+        (error: unknown) => {
+ log("debug", "the conflicts were not counted", { why: String(error) });
+ return undefined; },
       ),
   };
 }
