@@ -43,6 +43,17 @@ async function change({ http }: KvorumNode, key: string, value: object): Promise
   expect((await http.put(`${path}?w=1`, JSON.stringify(value), headers)).status).toBe(204);
 }
 
+it("today's command line merges the siblings of a node that cannot merge", async () => {
+  const { http } = cluster().node(0);
+  for (const value of ['{"a":1}', '{"b":2}'])
+    await http.put("/v1/kv/shop/both", value, { "content-type": "application/json" });
+  const { code, stderr } = await kvorum(["resolve", "shop", "both", "--merge", "--url", http.url], {
+    cwd: cluster().folder,
+  });
+  expect([code, stderr]).toEqual([0, expect.stringContaining("2 became one")]);
+  expect(await http.json("/v1/kv/shop/both")).toEqual({ a: 1, b: 2 });
+});
+
 it("versions get records only once no member runs it, and then it stays outside", async () => {
   const [first, second] = [cluster().node(0), cluster().node(1)];
   const old = (await import(/* @vite-ignore */ pathToFileURL(release.client).href)) as typeof today;

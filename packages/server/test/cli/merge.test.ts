@@ -1,13 +1,12 @@
 /** `kvorum resolve --merge` on a real node in memory: the cases that every entrance must merge alike, and what scripts rely on. */
-import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { json, resolvers } from "@kvorum/client";
 import { limits } from "@kvorum/core";
 import { mergeCases, typedEntrance, type Entrance } from "../../../../test/support/merge-cases.js";
 import { Kvorum, stackOver } from "../../../client/src/kvorum.js";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
 import { NodeTransport } from "../../../client/src/transports/node-transport.js";
-import { KvorumApi, type Envelope } from "../../src/cli/api.js";
-import { problemError } from "../../src/cli/exit.js";
+import type { Envelope } from "../../src/cli/api.js";
 import { openDoor, type Harness } from "../http/harness.js";
 import { runCli, type CliRun } from "./run-cli.js";
 
@@ -146,7 +145,10 @@ test("I297: two people who decide a question differently have a conflict about i
   const context = await fork('{"n":1,"a":1}', '{"n":2,"a":2}', '{"n":3,"a":1}');
   for (const decided of ['{"n":2,"a":2}', '{"n":3,"a":2}']) {
     const body = JSON.stringify({ context, value: decided });
-    await door.ask("POST", `/v1/conflicts/${bucket}/k/resolve`, { headers: { "content-type": "application/json" }, body });
+    await door.ask("POST", `/v1/conflicts/${bucket}/k/resolve`, {
+      headers: { "content-type": "application/json" },
+      body,
+    });
   }
   expect((await resolve("--merge")).json).toMatchObject({ paths: [{ path: "/n", kind: "conflict" }] });
 });
@@ -161,17 +163,4 @@ test("I297: after an undo, a restored old value does not pass for a change", asy
   // The inbox still has the records of the versions as they were first written.
   await resolve("--merge");
   expect(JSON.parse(await value())).toEqual({ status: "paid", note: "gift" });
-});
-
-test("if the node is of release 0.1, which refuses to merge, the command merges", async () => {
-  await put('{"a":1}', null);
-  await put('{"b":1}', null);
-  const refusing = vi.spyOn(KvorumApi.prototype, "submit").mockImplementationOnce(() => {
-    throw problemError(
-      { type: "urn:kvorum:bad-parameter", title: "", detail: 'there is no "merge" here; known are context' },
-      400,
-    );
-  });
-  await resolve("--merge").finally(() => refusing.mockRestore());
-  expect(JSON.parse(await value())).toEqual({ a: 1, b: 1 });
 });

@@ -32,11 +32,11 @@ export function decide(merger: Merger, way: Way, versions: readonly Sibling[]): 
   const last = versions.length - 1;
   if (way === "newest") return writeBack(shown, { kind: "take", from: last });
   const parsed = shown.map(({ value, encoding }) => (encoding === "utf8" ? parseJson(value) : NO_TEXT));
-  let merge = merger.merge(versions);
-  if (merge.bytes === undefined && parsed.every(({ ok }) => ok)) {
+  // The whole value is answered in a second merge, because it may be a text, of which an answer would lose changes.
+  let merge = merger.merge(versions, (open) => (open.path === "" ? undefined : answer(way, open)));
+  if (merge.open.some(({ path }) => path === "") && parsed.every(({ ok }) => ok)) {
     // Scripts store JSON under other content types too. The records of such versions are about lines.
-    const typed = merge.kind === "json" ? versions : versions.map(asJson);
-    if (typed !== versions || way !== "merge") merge = merger.merge(typed, (open) => answer(way, open));
+    merge = merger.merge(merge.kind === "json" ? versions : versions.map(asJson), (open) => answer(way, open));
   }
   if (merge.bytes === undefined) return undecided(merge, parsed.find((each) => !each.ok)?.reason);
   const result = valueDocument(merge.bytes);

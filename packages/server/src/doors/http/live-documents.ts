@@ -16,8 +16,9 @@ export function liveDocuments(options: Omit<KeysOptions, "timeoutMs">): Readonly
       countOpen(new NodeKeys({ ...options, timeoutMs: COUNT_MS })).then(
         (conflicts) => ({ conflicts }),
         (error: unknown) => {
- log("debug", "the conflicts were not counted", { why: String(error) });
- return undefined; },
+          log("debug", "the conflicts were not counted", { why: String(error) });
+          return undefined;
+        },
       ),
   };
 }
