@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { connect, type Kvorum } from "@kvorum/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { count } from "../packages/core/test/counts.js";
 import { useCluster } from "./support/cluster.js";
 import { expectProblem } from "./support/expect-problem.js";
 import { contextOf, ENVELOPE, jsonOf, kv, type Headers, type Http, type Reply } from "./support/http.js";
@@ -65,9 +66,9 @@ function patching(bucket: string): Entrance {
 describe.each([
   ["PUT", putting],
   ["PATCH", patching],
-])("siblings that were written with %s", (method, entrance) => {
-  // The thousand writes of that history are all the typed client's, so once is enough.
-  const cases = mergeCases.filter(({ name }) => method === "PUT" || !name.startsWith("a typed writer"));
+])("siblings that were written with %s", (_, entrance) => {
+  // The thousand writes of that history are all the typed client's, whose own test plays it in every run.
+  const cases = mergeCases.filter(({ name }) => count(0, 1) === 1 || !name.startsWith("a typed writer"));
 
   it.each(cases)("$name", async ({ play, result }) => {
     const bucket = randomUUID();

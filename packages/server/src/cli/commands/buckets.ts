@@ -62,7 +62,7 @@ export function addBucketCommands(program: Command, cli: Cli): void {
     .option(
       "--merge <path=rule>",
       `the merge rule at a path, beside the others: ${mergeRuleNames.join(", ")}, by:FIELD for a list, or none; can be repeated`,
-      (text, earlier: readonly RuleChange[] = []) => [...earlier, ruleChangeOf(text)],
+      (text, earlier: readonly RuleChange[] | undefined) => [...(earlier ?? []), ruleChangeOf(text)],
     )
     .addOption(
       new Option("--changes <what>", "what a version keeps of the values that it replaced").choices(changesSettings),
