@@ -132,7 +132,10 @@ it.each(runs)(
         () => (rng.chance(0.5) ? cluster.kill(victim) : cluster.cutPower(victim)),
       ];
       const repairs = [() => split(cluster, side, "heal"), () => cluster.restart(victim)];
-      for (const step of [...rng.shuffle(faults), ...rng.shuffle(repairs)]) (some(), step());
+      for (const step of [...rng.shuffle(faults), ...rng.shuffle(repairs)]) {
+        some();
+        step();
+      }
       cluster.settle();
     }
     // Fallbacks hand over what they keep.

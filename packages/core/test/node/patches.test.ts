@@ -1,8 +1,12 @@
 /** Patches at their coordinator: how they share rounds, what they keep, and what they refuse (I290, I291). */
 import { expect, it } from "vitest";
+import { openAccess } from "../../src/access/access-control.js";
 import type { Outcome } from "../../src/base/failure.js";
+import { ClientGate } from "../../src/node/access/client-gate.js";
+import type { Link } from "../../src/ports/network.js";
 import type { PutDone } from "../../src/wire/messages.js";
-import type { TestCluster } from "./cluster.js";
+import { testPrimitives } from "../primitives.js";
+import { TestCluster } from "./cluster.js";
 import { beginPatch, clusterWithRules, KEY, merged, ONE_MORE, patch, shown, split, type Asked } from "./patching.js";
 
 function together(cluster: TestCluster, patches: readonly (readonly [string, Asked?])[]): Outcome<PutDone>[] {
@@ -58,7 +62,11 @@ it("a retry does not undo later patches, also after all owners have restarted", 
   const cluster = clusterWithRules(4);
   patch(cluster, "n1", '{"status":"paid"}', { name: "pay" });
   for (const node of ["n2", "n3", "n4"]) patch(cluster, node, `{"status":"${node}"}`);
-  for (const node of cluster.members.keys()) (cluster.kill(node), cluster.restart(node), cluster.settle());
+  for (const node of cluster.members.keys()) {
+    cluster.kill(node);
+    cluster.restart(node);
+    cluster.settle();
+  }
   for (const node of cluster.members.keys()) {
     expect(patch(cluster, node, '{"status":"paid"}', { name: "pay" })).toBe('{"status":"n4"}');
     expect(patch(cluster, node, '{"status":"lost"}', { name: "pay" })).toBe("idempotency-mismatch");
@@ -108,5 +116,17 @@ it("an element that one side of a split removes stays removed", () => {
   for (const tag of "cde") patch(cluster, "n2", `{"add":{"/tags":["${tag}"]}}`);
   split(cluster, ["n1"], "heal");
   cluster.settle();
-  expect(merged(cluster)).toEqual({ tags: [..."bcde"] });
+  expect(merged(cluster)).toEqual({ tags: ["b", "c", "d", "e"] });
+});
+
+it("a client needs the rights to read and to write for a patch, whose answer shows the value", () => {
+  const passes = (rights: readonly string[], asked: Asked): boolean => {
+    const caller = { name: "c", isValid: true, buckets: undefined, may: (right: string) => rights.includes(right) };
+    const access = { ...openAccess, isRequired: true, identify: () => caller };
+    const gate = new ClientGate({ access, primitives: testPrimitives, log: () => {} } as never);
+    return "kind" in gate.pass(new TestCluster(1).putCommand(KEY, "{}", asked), { hello: { name: "c" } } as Link);
+  };
+  const asPatch = { patch: { r: undefined } };
+  expect([passes(["write"], {}), passes(["write"], asPatch), passes(["read"], asPatch)]).toEqual([true, false, false]);
+  expect(passes(["read", "write"], asPatch)).toBe(true);
 });

@@ -154,7 +154,7 @@ export class PatchRound {
     const value = this.#patched(patch, merge);
     if (!value.ok) return value;
     const { request, command, plan, copies } = order;
-    const written = { value: value.value, contentType: merge?.contentType ?? "application/json" };
+    const written = { value: value.value, contentType: typeAfter(merge) };
     const receipts = { receipt, isSettled: this.#last === undefined ? this.settled?.isSettled : undefined };
     const changes =
       plan.mode === "lww"
@@ -215,6 +215,11 @@ function withReplaced(siblings: readonly Sibling[], dot: Dot, replaced: Uint8Arr
     const { replaced: _, ...rest } = sibling;
     return replaced === undefined ? rest : { ...rest, replaced };
   });
+}
+
+/** JSON that was stored as text or bytes gets the type of JSON: a patch can leave a number, which would not be taken for JSON. */
+function typeAfter(merge: Merge | undefined): string {
+  return merge !== undefined && /json/i.test(merge.contentType) ? merge.contentType : "application/json";
 }
 
 function expiryOf(versions: readonly Sibling[]): number | undefined {
