@@ -39,7 +39,9 @@ ended() {
   times+=("$(printf '%-10s %4d s' "$name" "$seconds")")
   ((status == 0)) && return
   printf '%s\n' "${times[@]}"
-  echo "FAILED: the step '$name' ($*) ended with $status" >&2
+  # Once more at the end, because that is what a CI shows first.
+  sed 's/\x1b\[[0-9;]*m//g' "$scratch/$name" | grep -A 9 '^ FAIL ' | grep . | head -n 20
+  echo "FAILED: the step '$name' (${*:1:4}) ended with $status" >&2
   exit 1
 }
 
@@ -48,7 +50,7 @@ step() {
   local name=$1 begun=$SECONDS
   shift
   echo "── $name: $*"
-  "$@"
+  "$@" 2>&1 | tee "$scratch/$name"
   ended "$name" "$?" "$((SECONDS - begun))" "$@"
 }
 
@@ -82,13 +84,15 @@ all_ended() {
 bash test/programs.sh >"$scratch/programs" 2>&1 &
 installing=$!
 programs_are_there() {
-  wait "$installing" || { cat "$scratch/programs"; return 1; }
+  local begun=$SECONDS
+  wait "$installing" || { cat "$scratch/programs"; false; }
+  ended programs "$?" "$((SECONDS - begun))" test/programs.sh
 }
 # What is tested from outside, and what tests of one package see of another, is what was built.
 step build npm run --silent build
 if [[ $mode == more ]]; then
   step sim npm run --silent sim -- "${sim[@]}"
-  step programs programs_are_there
+  programs_are_there
   step outside vitest run --project outside "${more[@]/#/test/}"
 else
   begun=$SECONDS
@@ -99,7 +103,7 @@ else
   all_ended "$begun"
   step unit vitest run --project unit --project general-path
   step sim npm run --silent sim -- "${sim[@]}"
-  step programs programs_are_there
+  programs_are_there
   without=()
   [[ $mode == long ]] || for file in "${more[@]}"; do without+=("--exclude=test/$file.test.ts"); done
   # It installs Kubernetes.
