@@ -1,7 +1,7 @@
 /** Makes the change record of a write: the record of what its writer had read, and an entry for each path that differs. */
 import { equalBytes } from "../base/bytes.js";
 import { addDecimals } from "./decimal.js";
-import { isJsonObject, printJson, sameJson, type Json } from "./json.js";
+import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } from "./json.js";
 import { mergeForWrite } from "./merge.js";
 import { checksumOf, withReceipts } from "./record/codec.js";
 import { narrowed } from "./narrowing.js";
@@ -79,6 +79,13 @@ function changedRecord(
   return base && recorder.changed(trail, base, next.value);
 }
 
+function hasAllPaths(value: Json | undefined, other: Json | undefined): boolean {
+  if (other === undefined) return true;
+  if (isJsonList(other)) return sameJson(value, other);
+  if (!isJsonObject(other)) return value !== undefined;
+  return isJsonObject(value) && Object.keys(other).every((name) => hasAllPaths(memberOf(value, name), other[name]));
+}
+
 /** Also those that earlier writes kept under another setting. */
 function forgetValues(node: ChangeNode): void {
   if (node.entry?.earlier.some(({ kept }) => kept.kind !== "absent" && kept.kind !== "open") === true) {
@@ -140,7 +147,9 @@ class Recorder {
     if (kept !== undefined && older !== undefined && old.node?.children === undefined) earlier.push(older);
 
     const hadParts = typeof old.value === "object" && !old.isWhole;
-    const removals = isAbsent || hadParts ? OWN : (own?.removals ?? NO_MARKS);
+    // A decision that keeps all that the candidates had removes nothing, so it is in no conflict with later additions.
+    const isKeptWhole = old.node?.candidates?.every((candidate) => hasAllPaths(next, candidate)) === true;
+    const removals = isAbsent || (hadParts && !isKeptWhole) ? OWN : (own?.removals ?? NO_MARKS);
     const tally = trail.rules.rule === "sum" && !isOpen ? counted(old, next, this.receipt) : undefined;
     const node = leafOf({ marks: OWN, removals, isExact: true, isAbsent, stamp: OWN_STAMP, earlier, tally });
     return kept === ABSENT && tally === undefined ? created(trail, node, next, this.receipt) : node;

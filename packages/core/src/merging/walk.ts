@@ -5,7 +5,7 @@ import { combined, summed } from "./combining.js";
 import { canonicalJson, isJsonList, isJsonNumber, sameJson, type Json } from "./json.js";
 import { Judge, withoutSuperseded, type Same } from "./judging.js";
 import { pointerOf } from "./paths.js";
-import { joinEqual, joinParts, joinWholes } from "./record/joining.js";
+import { joinEqual, joinParts, joinWholes, takenAmong } from "./record/joining.js";
 import { coversAll } from "./record/marks.js";
 import { leafOf, type ChangeNode, type Tally } from "./record/record.js";
 import { ORDER } from "./record/trail.js";
@@ -39,7 +39,10 @@ export class Walk {
   merge(site: Site, taking: readonly Side[]): Outcome {
     const sides = withoutSuperseded(taking);
     const [first] = sides as [Side];
-    if (sides.length === 1) return plain(first.at.value, first.at.node);
+    if (sides.length === 1) {
+      const others = taking.map(({ at }) => at);
+      return plain(first.at.value, this.options.isRecorded ? takenAmong(first.at, others) : undefined);
+    }
     const { rules } = site.trail;
     const isEqual = sides.every(({ at }) => sameJson(at.value, first.at.value));
     // Equal numbers may hide changes: 10 became 9 twice.
@@ -106,7 +109,8 @@ export class Walk {
     const draft = candidates.findLast(({ value }) => value !== undefined)?.value;
     if (isRecorded) {
       const { node } = this.#made(draft, sides);
-      return { value: undefined, draft, node: { ...(node as ChangeNode), open: "here" } };
+      const values = candidates.map(({ value }) => value);
+      return { value: undefined, draft, node: { ...(node as ChangeNode), open: "here", candidates: values } };
     }
     const open = Object.assign(placeOf(site), { kind, ancestor: ancestors.common(site, sides), candidates });
     const decided = decide?.(open);

@@ -20,6 +20,7 @@ const MAX = "/best";
 const has = (writes: Writes, write: number): boolean => ((writes >> BigInt(write)) & 1n) === 1n;
 const isWithin = (path: string, outer: string): boolean =>
   path.startsWith(outer) && (path.length === outer.length || path[outer.length] === "/");
+const hasRule = (path: string): boolean => path === MAX || path === NEWEST || isWithin(path, "/tags");
 const valuesOf = (changes: readonly Change[]): Set<unknown> => new Set(changes.map(({ value }) => value));
 
 export class MergeOracle {
@@ -95,8 +96,8 @@ export class MergeOracle {
 
   #isRuled(path: string, heads: readonly Change[], value: unknown, read: readonly number[]): boolean {
     if (heads.length < 2) return false;
-    const isElement = isWithin(path, "/tags") && value !== undefined;
-    if (!isElement && path !== MAX && path !== NEWEST) return false;
+    // Only by `newest` can a removal win.
+    if (!hasRule(path) || (value === undefined && path !== NEWEST)) return false;
     // A version that holds the result of a rule has forgotten the losers. It still holds the winner if that is replaced.
     const isRuledAgain = read.some((write) => this.#heads(path, this.#pastOf([write])).length > 1);
     if (isRuledAgain) return valuesOf(this.#changes.get(path) ?? []).has(value);
@@ -118,12 +119,7 @@ export class MergeOracle {
     for (const path of new Set([...this.#changes.keys(), ...leaves.keys()])) {
       const value = leaves.get(path);
       const isRight = path === COUNTER ? (value ?? 0) === this.#sumOf(common) : this.#couldHold(path, common, value);
-      if (
-        isRight ||
-        this.#isExcused(path) ||
-        ((path === MAX || path === NEWEST) && this.#heads(path, common).length > 1)
-      )
-        continue;
+      if (isRight || this.#isExcused(path) || (hasRule(path) && this.#heads(path, common).length > 1)) continue;
       this.report("an-ancestor-is-right", `the ancestor of ${read.join()} has ${String(value)} at ${path}`);
     }
   }

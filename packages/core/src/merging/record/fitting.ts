@@ -2,7 +2,7 @@
 import type { TextCodec } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import { encodeRecord, type NodeSize } from "./codec.js";
-import { NO_MARKS, OWN, unionOf, type Marks } from "./marks.js";
+import { NO_MARKS, OWN, OWN_STAMP, unionOf, type Marks } from "./marks.js";
 import { NO_EARLIER, boundOf, type ChangeNode, type Earlier, type Entry, type KeptValue } from "./record.js";
 
 /** Longer lists of marks are replaced by the dots of the versions that were read. */
@@ -99,10 +99,16 @@ function placesIn(root: ChangeNode, sizes: ReadonlyMap<ChangeNode, NodeSize>): P
 
 /** Takes the first of these steps that is possible, for about `bytes` bytes. False if none is. */
 function cut(places: readonly Place[], bytes: number, limit: number, mayDropCounted: boolean): boolean {
-  // The newest earlier values may have half of the room: they judge the writers that have no record.
+  // Earlier values judge the writers that have no record. This write's may have half of the room, and older ones what is
+  // left of a quarter.
   let room = limit / 2;
+  const isSpare = ({ size, node }: Place): boolean => {
+    if (size.earlier > room - (node.entry?.stamp === OWN_STAMP ? 0 : limit / 4)) return true;
+    room -= size.earlier;
+    return false;
+  };
   const keeping = places.filter(({ size }) => size.earlier > 0).sort(newestEntryFirst);
-  const spare = keeping.filter(({ size }) => size.earlier > room || (room -= size.earlier) < 0).reverse();
+  const spare = keeping.filter(isSpare).reverse();
   const protectedNodes = new Set(keeping);
   // Children come before their parents, because none is newer and each is deeper.
   const entries = places

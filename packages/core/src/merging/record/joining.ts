@@ -11,6 +11,19 @@ interface Joined {
   readonly at: Cursor;
 }
 
+/**
+ * The record of a value that is taken from one side. The entries above it will be joined with those of the others. So
+ * where these differ, it gets an entry of its own for what they said.
+ */
+export function takenAmong({ value, node, above }: Cursor, others: readonly Cursor[]): ChangeNode | undefined {
+  const { marks, stamp, earlier } = above.entry;
+  if (value === undefined || node?.entry !== undefined) return node;
+  if (others.every((other) => sameMarks(other.above.entry.marks, marks))) return node;
+  const isCreated = earlier[0]?.kept.kind === "absent";
+  const entry = isCreated ? { ...above.entry, earlier: earlier.slice(0, 1) } : boundOf(marks, NO_MARKS, stamp);
+  return { entry, shape: node?.shape, children: node?.children };
+}
+
 /** The entry of a value that was made of all these values as wholes. */
 export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): Entry {
   const marks = unionOf(cursors.map((at) => at.marks));

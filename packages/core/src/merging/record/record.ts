@@ -1,6 +1,7 @@
 /** A version's change record: a tree of the paths that were changed, by whom, and what stood there before (decision 62). */
 import type { Dot } from "../../versions/actor.js";
 import type { Decimal } from "../decimal.js";
+import type { Json } from "../json.js";
 import type { Shape } from "../shapes.js";
 import { NO_MARKS, type Marks } from "./marks.js";
 
@@ -14,6 +15,8 @@ export interface ChangeNode {
   children: Map<string, ChangeNode> | undefined;
   /** Only between a merge and the write that follows it: this path, or one below it, has no merged value. */
   open?: "here" | "below";
+  /** With `here`: the values among which the writer decides. */
+  candidates?: readonly (Json | undefined)[];
 }
 
 export interface Entry {
