@@ -63,6 +63,13 @@ module.exports = {
       to: { pathNot: "^packages/core/src/($1|base)/" },
     },
     {
+      name: "merging-imports-only-versions-and-base",
+      comment: "and the helpers for JSON text, so that clients and the console can use it without a node",
+      severity: "error",
+      from: { path: "^packages/core/src/merging/" },
+      to: { pathNot: "^packages/core/src/(merging/|versions/|base/|json-text\\.ts$)" },
+    },
+    {
       name: "wire-and-ports-import-only-base",
       comment: "and each other",
       severity: "error",

@@ -1,4 +1,4 @@
-/** What a merge returns in the cases that people meet (I270, I271, I274). */
+/** What a merge returns in the cases that people meet (I270, I271). */
 import { describe, expect, it } from "vitest";
 import { applyAnswers, mergeVersions, type MergeRules } from "../../src/checks.js";
 import { Key, NOTHING_READ, Raw, forked, hashing, plainText, textOf } from "./support.js";

@@ -1,7 +1,10 @@
 /** Each hash tree agrees with the data on disk (known disaster 24): the checker computes the roots again from the records alone. */
 import { decodeRecord, NO_DIGEST, shareOf, Sum, treeDigest, WRONG_TREE } from "@kvorum/core";
+import { DOCUMENT_KEYS } from "../workload/documents.js";
 import type { Bench, Checker } from "./checker.js";
-import type { FinalKey, Finals } from "./finals.js";
+import type { FinalKey } from "./finals.js";
+
+type Named = Pick<FinalKey, "bucket" | "key">;
 
 export function trees(bench: Bench): Checker {
   return {
@@ -10,12 +13,12 @@ export function trees(bench: Bench): Checker {
       bench.report("trees-equal-the-data", `${event.node} found its own tree to be another than its store`);
     },
     end: ({ keys }) => {
-      for (const name of bench.world.names) compare(bench, name, keys);
+      for (const name of bench.world.names) compare(bench, name, [...keys, ...DOCUMENT_KEYS]);
     },
   };
 }
 
-function compare(bench: Bench, name: string, keys: Finals["keys"]): void {
+function compare(bench: Bench, name: string, keys: readonly Named[]): void {
   const node = bench.world.node(name);
   if (node === undefined) return;
   const { partitions } = node.digests();
@@ -30,8 +33,8 @@ function compare(bench: Bench, name: string, keys: Finals["keys"]): void {
   }
 }
 
-function byPartition({ world }: Bench, keys: readonly FinalKey[]): Map<number, FinalKey[]> {
-  const found = new Map<number, FinalKey[]>();
+function byPartition({ world }: Bench, keys: readonly Named[]): Map<number, Named[]> {
+  const found = new Map<number, Named[]>();
   for (const final of keys) {
     const { partition } = world.keyOf(final.bucket, final.key);
     found.set(partition, [...(found.get(partition) ?? []), final]);
@@ -40,7 +43,7 @@ function byPartition({ world }: Bench, keys: readonly FinalKey[]): Map<number, F
 }
 
 /** Undefined if a record cannot be read: the tree still contains its digest, which the index remembers. A sole owner's record stays unreadable. */
-function rootOf({ world }: Bench, name: string, keys: readonly FinalKey[]): string | undefined {
+function rootOf({ world }: Bench, name: string, keys: readonly Named[]): string | undefined {
   const sum = new Sum();
   for (const { bucket, key } of keys) {
     const { hash } = world.keyOf(bucket, key);

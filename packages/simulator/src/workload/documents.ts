@@ -3,6 +3,10 @@ import type { Json, MergeRules, Rng } from "@kvorum/core";
 
 export const DOCUMENT_RULES: MergeRules = { "/count": "sum", "/tags": "set", "/seen": "newest", "/best": "max" };
 
+export const DOCUMENT_BUCKET = "documents";
+/** All writers of the first have records, and only some of the second. */
+export const DOCUMENT_KEYS = ["typed", "mixed"].map((key) => ({ bucket: DOCUMENT_BUCKET, key }));
+
 interface Line {
   readonly sku: string;
   qty?: Json;

@@ -6,10 +6,9 @@ import { formatDot, live, mergeVersions, operationTag, recordChanges } from "@kv
 import type { GetCommand, Merge, Message, MergeOptions, PutCommand, Rng, Sibling } from "@kvorum/core";
 import { MergeOracle } from "../check/merge-oracle.js";
 import type { Company } from "./company.js";
-import { DOCUMENT_RULES, edited } from "./documents.js";
+import { DOCUMENT_BUCKET, DOCUMENT_KEYS, DOCUMENT_RULES, edited } from "./documents.js";
 
-const BUCKET = "documents";
-const EDITS = 8;
+const EDITS = 10;
 const ATTEMPTS = 3;
 const TIMEOUT_MS = 400;
 /** The content type has the number of the write, which the oracle needs and the merge ignores. */
@@ -39,9 +38,12 @@ export class Editors {
     readonly all: Company,
     report: (invariant: string, what: string) => void,
   ) {
-    this.#subjects = [true, false].map((isTyped) => {
-      const key = isTyped ? "typed" : "mixed";
-      const oracle = new MergeOracle((invariant, what) => report(invariant, `${BUCKET}/${key}: ${what}`), isTyped);
+    this.#subjects = DOCUMENT_KEYS.map(({ key }) => {
+      const isTyped = key === "typed";
+      const oracle = new MergeOracle(
+        (invariant, what) => report(invariant, `${DOCUMENT_BUCKET}/${key}: ${what}`),
+        isTyped,
+      );
       return { key, isTyped, oracle, dots: new Map(), isDoubled: false };
     });
   }
@@ -58,7 +60,7 @@ export class Editors {
         if (left === 0) return void this.#active--;
         this.all.world.after(rng.below((2 * activeMs) / EDITS), () =>
           this.#read(place, this.#subjects[Number(rng.chance(0.3))] as Subject, (read) => {
-            const used = rng.chance(0.25) ? last : read;
+            const used = rng.chance(0.4) ? last : read;
             last = read ?? last;
             if (used === undefined) edit(left - 1);
             else this.#write(place, rng, used, () => edit(left - 1));
@@ -72,7 +74,7 @@ export class Editors {
 
   #read(place: number, subject: Subject, done: (read: Read | undefined) => void): void {
     const { world, lens } = this.all;
-    const id = world.keyOf(BUCKET, subject.key).id;
+    const id = world.keyOf(DOCUMENT_BUCKET, subject.key).id;
     this.#ask(place, place, { kind: "get", id, r: "one", sloppy: true, local: false, hops: 0 }, (reply) => {
       if (reply?.kind !== "got") return done(undefined);
       const state = lens.state(reply.body);
@@ -107,7 +109,7 @@ export class Editors {
     };
     const isRecorded = versions.length > 0 && (subject.isTyped || rng.chance(0.5));
     const changes = isRecorded ? recordChanges(versions, written, DOCUMENT_RULES, primitives) : undefined;
-    const id = world.keyOf(BUCKET, subject.key).id;
+    const id = world.keyOf(DOCUMENT_BUCKET, subject.key).id;
     const write = {
       kind: "put",
       id,
