@@ -64,10 +64,17 @@ module.exports = {
     },
     {
       name: "merging-imports-only-versions-and-base",
-      comment: "and the helpers for JSON text, so that clients and the console can use it without a node",
+      comment: "so that clients and the console can use it without a node",
       severity: "error",
       from: { path: "^packages/core/src/merging/" },
-      to: { pathNot: "^packages/core/src/(merging/|versions/|base/|json-text\\.ts$)" },
+      to: { pathNot: "^packages/core/src/(merging|versions|base)/" },
+    },
+    {
+      name: "deciding-imports-only-merging-and-base",
+      comment: "the console runs it in a browser",
+      severity: "error",
+      from: { path: "^packages/core/src/deciding/" },
+      to: { pathNot: "^packages/core/src/(deciding|merging|base)/" },
     },
     {
       name: "wire-and-ports-import-only-base",

@@ -3,13 +3,13 @@
  * HTTP request must not load the whole core for them.
  */
 export { tokenIdOf } from "./access/token.js";
-export * from "./comparer.js";
-export * from "./json-layout.js";
-export * from "./json-text.js";
-export * from "./line-ends.js";
-export * from "./merge-draft.js";
-export * from "./merge-view.js";
-export * from "./write-back.js";
+export * from "./deciding/comparer.js";
+export * from "./deciding/json-layout.js";
+export * from "./base/json-text.js";
+export * from "./deciding/line-ends.js";
+export * from "./deciding/merge-draft.js";
+export * from "./deciding/merge-view.js";
+export * from "./deciding/write-back.js";
 export * from "./base/closest.js";
 export * from "./base/duration.js";
 export * from "./base/limits.js";

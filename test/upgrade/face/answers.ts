@@ -87,7 +87,7 @@ function* fieldsOf(value: unknown, path: string): Generator<string> {
   if (path !== "") yield path;
   if (value === null) return;
   if (typeof value !== "object") {
-    yield path.endsWith(".type") ? `${path} ${String(value)}` : `${path} as ${typeof value}`;
+    yield path.endsWith(".type") ? `${path} ${value as string}` : `${path} as ${typeof value}`;
   } else if (Array.isArray(value)) {
     yield `${path}[]`;
     for (const item of value) yield* fieldsOf(item, `${path}[]`);

@@ -1,5 +1,5 @@
 /** JSON values whose numbers keep their digits: reading, comparing and writing them. */
-import { STRING_OR_NUMBER, nestingProblem } from "../json-text.js";
+import { STRING_OR_NUMBER, nestingProblem } from "../base/json-text.js";
 import { JsonNumber, canonicalNumber, numberOf } from "./decimal.js";
 
 /** What `JSON.parse` returns, but with a {@link JsonNumber} for each number that JavaScript would write differently. */

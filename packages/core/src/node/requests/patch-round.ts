@@ -22,7 +22,7 @@ import { decodePast, encodePast, type PastOperation } from "../../versions/past-
 import { findOperation } from "../../versions/retries.js";
 import type { Sibling } from "../../versions/sibling.js";
 import { NO_CHANGES, type PutDone } from "../../wire/command-messages.js";
-import { lastExpiry } from "../../write-back.js";
+import { lastExpiry } from "../../deciding/write-back.js";
 import { recordOf, type Change, type Held } from "../replica/held.js";
 import type { Parsed } from "../replica/states.js";
 import { timedReadRefusal } from "./clock-check.js";

@@ -1,8 +1,8 @@
 /** What a decision writes: which type and expiry it has, and that an edited text keeps its line ends. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { withLineEndsOf, withPlainLineEnds } from "../src/line-ends.js";
-import { writeBack, type ShownVersion } from "../src/write-back.js";
+import { withLineEndsOf, withPlainLineEnds } from "../../src/deciding/line-ends.js";
+import { writeBack, type ShownVersion } from "../../src/deciding/write-back.js";
 
 const version = (value: string, contentType: string, expires?: number): ShownVersion => ({
   value,

@@ -1,5 +1,5 @@
 /** Looks at JSON as text, for what `JSON.parse` does not tell: the digits of its numbers, and how deeply it is nested. */
-import { limits } from "./base/limits.js";
+import { limits } from "./limits.js";
 
 /** Finds the strings and numbers of well-formed JSON. */
 export const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;

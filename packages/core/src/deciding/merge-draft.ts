@@ -3,7 +3,7 @@
  * It has line feeds only; the result gets the line ends of a version back.
  */
 import { indentOf, laidOut } from "./json-layout.js";
-import { jsonProblem, STRING_OR_NUMBER } from "./json-text.js";
+import { jsonProblem, STRING_OR_NUMBER } from "../base/json-text.js";
 import { withPlainLineEnds } from "./line-ends.js";
 import { assembled, letterOf, rowsOf, valueOfPart } from "./merge-view.js";
 import type { MergeView, Part, PartValue, Picks } from "./merge-view.js";

@@ -1,6 +1,6 @@
 /** The work of comparing versions is bounded, and the pieces are always the whole text. */
 import { expect, test } from "vitest";
-import { Comparer } from "../src/comparer.js";
+import { Comparer } from "../../src/deciding/comparer.js";
 
 test("all comparisons of a conflict share one bound", () => {
   let steps = 0;
