@@ -48,7 +48,7 @@ const otherWords: Readonly<Record<string, string>> = {
   start: "run serve server",
   config: "settings env",
   put: "set add insert write store save update create",
-  patch: "change a part of a JSON value",
+  patch: "increment incr modify edit",
   get: "cat read show fetch view",
   delete: "del rm unset erase",
   keys: "ls list dir scan",
