@@ -13,7 +13,13 @@ export function trees(bench: Bench): Checker {
       bench.report("trees-equal-the-data", `${event.node} found its own tree to be another than its store`);
     },
     end: ({ keys }) => {
-      for (const name of bench.world.names) compare(bench, name, [...keys, ...DOCUMENT_KEYS]);
+      for (const name of bench.world.names) {
+        // Without editors, the documents' partitions may be those of a member that errs, which are not judged.
+        const documents = DOCUMENT_KEYS.filter(
+          ({ bucket, key }) => bench.world.stored(name, bucket, key) !== undefined,
+        );
+        compare(bench, name, [...keys, ...documents]);
+      }
     },
   };
 }
