@@ -13,8 +13,8 @@ import { Slab } from "./slab.js";
 import { UndoLog } from "./undo-log.js";
 
 export interface WriterOptions extends BatchWriterOptions {
-  /** Runs `run` later, so that all batches that arrive until then share a group. */
-  readonly defer: (run: () => void) => void;
+  /** Runs `run` later, so that all batches that arrive until then share a group. `lastBatches`: how many the last group had. */
+  readonly defer: (run: () => void, lastBatches: number) => void;
   /** Asks whether a group of this size that writes values may be written. The answer may wait for a merge to free space. */
   readonly hasRoom: (bytes: number, done: (hasRoom: boolean) => void) => void;
   /** Called after each group, so that the compactor can look for work. */
@@ -48,6 +48,7 @@ export class LogWriter {
   #pending: Group | undefined;
   #flushing: Group | undefined;
   #isScheduled = false;
+  #lastBatches = 0;
   /** Two sets of buffers: one group is filled while the other is flushed. */
   readonly #buffers: Buffers[] = [newBuffers(), newBuffers()];
   #onIdle: (() => void) | undefined;
@@ -128,7 +129,7 @@ export class LogWriter {
     this.#options.defer(() => {
       this.#isScheduled = false;
       if (this.#flushing === undefined) this.#flush();
-    });
+    }, this.#lastBatches);
   }
 
   #flush(): void {
@@ -136,6 +137,7 @@ export class LogWriter {
     if (group === undefined || this.#doubtful !== undefined) return;
     this.#pending = undefined;
     this.#flushing = group;
+    this.#lastBatches = group.settles.length;
     const { file } = group.segment;
     assert(file !== undefined, "a segment that is written to has its file");
     // All groups of the previous segment have settled, so it can be closed.

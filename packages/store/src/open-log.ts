@@ -24,7 +24,7 @@ export interface LogOptions {
   /** Draws an unpredictable number for a new store. */
   readonly salt: () => bigint;
   /** Runs `run` after the current turn of the event loop, or still later. All batches that arrive until then are flushed together. */
-  readonly defer: (run: () => void) => void;
+  readonly defer: (run: () => void, lastBatches: number) => void;
   readonly pace: Pace;
   readonly segmentBytes: number;
   /** The size of segments while the store is small. By default all have `segmentBytes`. */

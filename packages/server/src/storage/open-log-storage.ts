@@ -6,6 +6,7 @@ import { limits, type Primitives } from "@kvorum/core";
 import { openLog, run, type LogOptions, type LogStorage, type OpenLog, type Pace } from "@kvorum/store";
 import { PRIVATE_FOLDER } from "../data-folder/private.js";
 import { syncFolder } from "../data-folder/sync-folder.js";
+import { gatherBatches } from "./gather-batches.js";
 import { NodeDisk } from "./node-disk.js";
 
 /** On small disks, segments are smaller than usual, so that at least this many fit and merging has enough space. */
@@ -31,8 +32,7 @@ export async function openLogStorage({ path, primitives, sizes }: LogStorageOpti
     ...{ cacheBytes: limits.storeCacheBytes, spaceTarget: limits.storeSpaceTarget },
     segmentBytesMin: limits.segmentBytesMin,
     salt: () => new DataView(getRandomValues(new Uint8Array(8)).buffer).getBigUint64(0),
-    // Waiting for further batches would save processor time, but lengthen the median (docs/performance.md).
-    defer: setImmediate,
+    defer: gatherBatches(),
     ...sizes,
   };
   const opened = await new Promise<OpenLog>((resolve) => run(openLog(options), resolve));

@@ -6,7 +6,7 @@
  * Usually a group is what arrives in one turn of the event loop. A busy node with many open requests waits for half of
  * their usual number, so that it gathers one half while the other one runs.
  */
-import { watchUtilization } from "./utilization.js";
+import { watchUtilization } from "../../utilization.js";
 
 type Step = () => void;
 
