@@ -73,8 +73,10 @@ async function contender(client: typeof today, cluster: Cluster, name: string, c
   const orders = kv.bucket(name, { codec: client.json<typeof order>(), resolve: client.resolvers.manual() });
   const blobs = kv.bucket(name, { codec: client.bytes(), resolve: client.resolvers.manual() });
   const calls = {
-    // The fields change in turn, so that the records are as full as those of a key in use.
-    "update of 1 KiB of JSON": (n: number) =>
+    "update of 1 KiB of JSON, always the same field": (n: number) =>
+      orders.update(`visited ${n % KEYS}`, (old = order) => ({ ...old, visits: old.visits + 1 })),
+    // The records become full, so that writes also have to drop entries.
+    "update of 1 KiB of JSON, 13 fields in turn": (n: number) =>
       orders.update(`order ${n % KEYS}`, (old = order) => ({
         ...old,
         visits: old.visits + 1,
@@ -113,8 +115,8 @@ const base = await (flags.before === undefined
 const rows = [];
 for (const call of recording.names) {
   const costs = [];
-  // In turns, so that both meet the same machine. The first two rounds warm up.
-  for (let round = -2; round < rounds; round++) {
+  // In turns, so that both meet the same machine. The first rounds warm up.
+  for (let round = -3; round < rounds; round++) {
     const cost = { base: await base.micros(call), now: await recording.micros(call) };
     if (round >= 0) costs.push(cost);
   }
