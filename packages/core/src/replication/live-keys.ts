@@ -25,7 +25,8 @@ const SECOND_MS = 1_000;
 
 /**
  * Groups keys by the second in which they expire. A key counts as live until that second is over, and never becomes
- * live again, even if the clock is set back.
+ * live again, even if the clock is set back. After a full disk has undone changes, the numbers are wrong until the next
+ * count, but never negative.
  */
 export class LiveKeys {
   #live = 0;
@@ -55,12 +56,12 @@ export class LiveKeys {
 
   liveAt(nowMs: number): number {
     this.#goTo(Math.floor(nowMs / SECOND_MS));
-    return this.#live;
+    return Math.max(0, this.#live);
   }
 
   deadAt(nowMs: number): number {
     this.#goTo(Math.floor(nowMs / SECOND_MS));
-    return this.#dead;
+    return Math.max(0, this.#dead);
   }
 
   #goTo(second: number): void {
