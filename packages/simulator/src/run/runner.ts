@@ -30,7 +30,8 @@ const CLIENTS_END_MS = 120_000;
 const SETTLE_MS = 60_000;
 const CONVERGE_MS = 120_000;
 const QUIET_MS = 500;
-/** Within this time, a change of settings that has begun is answered and gossiped. */
+/** A change of settings that has begun is answered within the first time, and gossiped within the second. */
+const ANSWERED_MS = 8_000;
 const LAST_CHANGE_MS = 3_000;
 /** The healers are asked to make the judged keys equal. Those that an erring member has spoiled take some rounds more. */
 const SPOILED_QUIET_MS = 10_000;
@@ -130,7 +131,10 @@ class Run {
     world.run(this.#erring === undefined ? QUIET_MS : SPOILED_QUIET_MS);
     // A repair that a fault swallowed counts as in flight until its sender gives it up.
     world.until(() => world.standing.every((name) => (world.node(name)?.statesInFlight ?? 0) === 0), GIVEN_UP_MS);
-    if (this.#administrators !== undefined) world.run(LAST_CHANGE_MS);
+    if (this.#administrators !== undefined) {
+      world.until(() => world.standing.every((name) => !world.node(name)?.stats().requestsInFlight), ANSWERED_MS);
+      world.run(LAST_CHANGE_MS);
+    }
     this.#administrators?.checker.end();
     this.violations.list.push(...judge.verdict());
     for (const what of this.#erring?.unusable() ?? []) this.violations.report("what-was-spoiled-can-be-replaced", what);
