@@ -71,6 +71,13 @@ export class Admission {
     // If this folder is an old copy, the new member would only know what the copy knows, and would confirm it.
     if (boot.isInQuestion)
       return passOn(answer, "overloaded", "this member still asks the others whether its data folder is an old copy");
+    // The new member would take the missing owners for removed, and their partitions for empty.
+    if (membership.memberTable.isIncomplete)
+      return passOn(
+        answer,
+        "overloaded",
+        "this member has lost a part of the membership log, and waits for the others",
+      );
     const problem = memberProblem(join.name) ?? placingProblem(join);
     if (problem !== undefined) return refuse(answer, problem);
     const refusal = access.joinProblem(joiner);
