@@ -2,7 +2,7 @@
  * Programs that read, merge, edit and write JSON documents in a bucket of their own, while the faults strike. Each stays
  * with one member and asks for one copy, so that both sides of a split go on. An oracle judges every merge.
  */
-import { formatDot, live, mergeVersions, operationTag, recordChanges } from "@kvorum/core";
+import { formatDot, live, mergeVersions, NO_CHANGES, operationTag, recordChanges } from "@kvorum/core";
 import type { GetCommand, Merge, Message, MergeOptions, PutCommand, Rng, Sibling } from "@kvorum/core";
 import { MergeOracle } from "../check/merge-oracle.js";
 import type { Company } from "./company.js";
@@ -108,7 +108,9 @@ export class Editors {
       contentType: `${TYPE}${serial}`,
     };
     const isRecorded = versions.length > 0 && (subject.isTyped || rng.chance(0.5));
-    const changes = isRecorded ? recordChanges(versions, written, DOCUMENT_RULES, primitives) : undefined;
+    // Without the rules, the coordinator would record their results as decisions of this writer, and the oracle does not.
+    const unrecorded = versions.length > 1 ? NO_CHANGES : undefined;
+    const changes = isRecorded ? recordChanges(versions, written, DOCUMENT_RULES, primitives) : unrecorded;
     const id = world.keyOf(DOCUMENT_BUCKET, subject.key).id;
     const write = {
       kind: "put",
