@@ -83,7 +83,7 @@ export async function answersOf(program?: string, isFirstRelease = false): Promi
 }
 
 function* fieldsOf(value: unknown, path: string): Generator<string> {
-  // Whatever its value: some fields are null until the node has looked, such as the oldest tombstone.
+  // List the field even if it is null: some fields are null until the node has looked, such as the oldest tombstone.
   if (path !== "") yield path;
   if (value === null) return;
   if (typeof value !== "object") {

@@ -93,8 +93,8 @@ export class Conflicted<T> {
   }
 
   /**
-   * Resolvers are synchronous, and a schema may not be. A resolver that had to wait for the codec is called again when the answer is there, whatever it
-   * returned or threw the first time.
+   * Resolvers are synchronous, and a schema may not be. If a resolver needs an answer that the codec has not given yet, this method
+   * discards its result or error, and calls it again with that answer.
    */
   run(resolve: () => T): T | Promise<T> {
     this.#isResolving = true;

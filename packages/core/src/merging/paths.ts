@@ -20,7 +20,7 @@ function nameOf(step: Step): string {
   return step.by === undefined ? id : `${step.by}=${id}`;
 }
 
-/** The names in a JSON Pointer; undefined if the text is none. */
+/** The names in a JSON Pointer; undefined if the text is not a valid pointer. */
 export function namesOfPointer(pointer: string): string[] | undefined {
   if ((pointer !== "" && !pointer.startsWith("/")) || /~(?![01])/.test(pointer)) return undefined;
   const names = pointer.split("/").slice(1);

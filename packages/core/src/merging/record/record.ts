@@ -44,7 +44,7 @@ export interface Earlier {
 
 export type Kept =
   | { readonly kind: "absent" }
-  /** The path was in conflict, so whatever follows is a decision. */
+  /** The path was in conflict, so the next value written there is a decision. */
   | { readonly kind: "open" }
   | KeptValue
   /** A text, by its lines: `copy` repeats lines of the text that followed it. */
