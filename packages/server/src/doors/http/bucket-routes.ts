@@ -9,7 +9,7 @@ import { order, SMALL } from "./key-work.js";
 import { bucketOf, checkedQuorum, timeoutOf } from "./parameters.js";
 import { ProblemError } from "./problem.js";
 import type { Route } from "./routes.js";
-import { bucketChange, emptyOrder } from "./schemas.js";
+import { bucketChange, emptyOrder } from "./bucket-schemas.js";
 import { parseQuery } from "./target.js";
 import type { Target } from "./target.js";
 

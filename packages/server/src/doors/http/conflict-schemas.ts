@@ -3,7 +3,8 @@ import { conflictReasons, contentKinds, limits, writerProblem } from "@kvorum/co
 import { partStates } from "@kvorum/core/checks";
 import { z } from "zod";
 import { rules } from "../conflicts/history.js";
-import { envelope, type SchemaName } from "./schemas.js";
+import { envelope } from "./key-schemas.js";
+import type { SchemaName } from "./schemas.js";
 import type { overviewDocuments } from "./overview-schemas.js";
 import type { tokenDocuments } from "./token-schemas.js";
 import type { trafficDocuments } from "./traffic-schemas.js";

@@ -1,7 +1,7 @@
 /** The operations of the conflict inbox, as OpenAPI describes them. */
 import { conflictOrders } from "@kvorum/core";
 import { inboxStates } from "../conflicts/inbox.js";
-import { json, jsonContent, problems, read, write, type OperationDescription } from "./openapi-operations.js";
+import { json, jsonContent, problems, read, write, type OperationDescription } from "./openapi-responses.js";
 import * as parameters from "./openapi-parameters.js";
 import type { Parameter } from "./openapi-parameters.js";
 import type { ProblemName } from "./problem.js";

@@ -1,5 +1,5 @@
 /** The operations about tokens, as OpenAPI describes them. */
-import { json, jsonContent, problems, type OperationDescription } from "./openapi-operations.js";
+import { json, jsonContent, problems, type OperationDescription } from "./openapi-responses.js";
 import { memberInPath } from "./openapi-parameters.js";
 
 const tags = ["access"];

@@ -1,5 +1,5 @@
 /** The operations about clients' requests, as OpenAPI describes them. */
-import { json, problems, read, type OperationDescription } from "./openapi-operations.js";
+import { json, problems, read, type OperationDescription } from "./openapi-responses.js";
 import * as parameters from "./openapi-parameters.js";
 import type { Parameter } from "./openapi-parameters.js";
 

@@ -4,7 +4,10 @@
  */
 import { z } from "zod";
 import { conflictOperations } from "./openapi-conflicts.js";
-import { operations } from "./openapi-operations.js";
+import { bucketOperations } from "./openapi-buckets.js";
+import { clusterOperations } from "./openapi-cluster.js";
+import { keyOperations } from "./openapi-keys.js";
+import { nodeOperations } from "./openapi-node.js";
 import { trafficOperations } from "./openapi-traffic.js";
 import { conflictDocuments } from "./conflict-schemas.js";
 import { tokenOperations } from "./openapi-tokens.js";
@@ -54,7 +57,15 @@ export function openApiDocument(): Json {
 
 function pathsOf(): Json {
   const paths: Record<string, Record<string, unknown>> = {};
-  const all = [...operations, ...conflictOperations, ...trafficOperations, ...tokenOperations];
+  const all = [
+    ...keyOperations,
+    ...bucketOperations,
+    ...clusterOperations,
+    ...nodeOperations,
+    ...conflictOperations,
+    ...trafficOperations,
+    ...tokenOperations,
+  ];
   for (const { method, path, ...operation } of all) (paths[path] ??= {})[method] = operation;
   return paths;
 }

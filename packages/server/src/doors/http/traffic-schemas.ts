@@ -1,7 +1,7 @@
 /** The JSON documents about clients' requests, as schemas.ts has the others. Reports of other members are checked by them, too. */
 import { z } from "zod";
 import { sampleFields } from "../traffic/samples.js";
-import { explainedWrite } from "./schemas.js";
+import { explainedWrite } from "./key-schemas.js";
 
 const rate = z.number().nonnegative().meta({ description: "In a second" });
 const timestamp = z.int().nonnegative().meta({ description: "Milliseconds since the epoch" });
