@@ -252,6 +252,7 @@ export function errorOf(failure: Failure): KvorumError {
     case "bad-context":
     case "too-large":
     case "unpatchable":
+    case "kind-fixed":
     case "idempotency-mismatch":
       return new ValidationError(code, detail, { effect, trace });
     default:

@@ -205,7 +205,7 @@ export class NodeTransport implements Transport {
   #idOf(bucket: string, key: string): Uint8Array {
     const problem = bucketProblem(bucket) ?? keyProblem(key);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    return this.#options.api.keyOf(bucket, key).id;
+    return this.#options.api.keyOf(bucket, key, "plain").id;
   }
 }
 

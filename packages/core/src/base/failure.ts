@@ -28,6 +28,7 @@ export const failureCodes = [
   "forbidden",
   "siblings",
   "unpatchable",
+  "kind-fixed",
 ] as const;
 
 export type FailureCode = (typeof failureCodes)[number];

@@ -1,6 +1,7 @@
 /**
  * Identifies a key: its name `bucket/key` in UTF-8, the name's 64-bit hash, and the partition, which is given by the
- * hash's top bits (Dynamo §4.2, §6.2).
+ * hash's top bits (Dynamo §4.2, §6.2). The id also says of which kind the key is, so that no replica needs a bucket's
+ * settings to treat it correctly (decision 69).
  */
 import { high32 } from "./bytes.js";
 import type { Primitives } from "./primitives.js";
@@ -12,7 +13,12 @@ export interface KeyId {
   readonly partition: number;
 }
 
+/** `plain`: a key of an available bucket, which may have siblings. `consistent`: a register. */
+export type KeyKind = "plain" | "consistent";
+
 export const SLASH = 0x2f;
+/** Follows the slash in the id of a register. UTF-8 has no such byte, nor FD and FF, which are kept for further kinds. */
+const CONSISTENT = 0xfe;
 /** Reused by every call: allocating an array for each key would cost more than hashing it. */
 const scratch = new Uint8Array(4096);
 
@@ -21,13 +27,35 @@ export function partitionOf(hash: bigint, partitions: number): number {
   return high32(hash) >>> (1 + Math.clz32(partitions));
 }
 
-export function keyIdOf(primitives: Primitives, partitions: number, bucket: string, key: string): KeyId {
-  const { text } = primitives;
+export function keyIdOf(
+  primitives: Primitives,
+  partitions: number,
+  bucket: string,
+  key: string,
+  kind: KeyKind = "plain",
+): KeyId {
+  return keyIdOfBytes(primitives, partitions, idOf(primitives, bucket, key, kind));
+}
+
+/** With the beginning of a key, the result is the beginning of its id. */
+export function idOf({ text }: Primitives, bucket: string, key: string, kind: KeyKind): Uint8Array {
   const bytesMax = (bucket.length + 1 + key.length) * 3;
   const room = bytesMax <= scratch.length ? scratch : new Uint8Array(bytesMax);
-  const slash = text.encodeInto(bucket, room, 0);
-  room[slash] = SLASH;
-  return keyIdOfBytes(primitives, partitions, room.slice(0, slash + 1 + text.encodeInto(key, room, slash + 1)));
+  let at = text.encodeInto(bucket, room, 0);
+  room[at++] = SLASH;
+  if (kind === "consistent") room[at++] = CONSISTENT;
+  return room.slice(0, at + text.encodeInto(key, room, at));
+}
+
+/** Whether the id is that of a key in a consistent bucket. */
+export function isRegister(id: Uint8Array): boolean {
+  for (let at = 0; at < id.length; at++) if (id[at] === SLASH) return id[at + 1] === CONSISTENT;
+  return false;
+}
+
+/** Where the key's name begins in an id whose first slash is at `slash`. */
+export function keyStartOf(id: Uint8Array, slash: number): number {
+  return id[slash + 1] === CONSISTENT ? slash + 2 : slash + 1;
 }
 
 export function keyIdOfBytes(primitives: Primitives, partitions: number, id: Uint8Array): KeyId {
@@ -39,7 +67,7 @@ export function namesOf(primitives: Primitives, id: Uint8Array): { bucket: strin
   const slash = id.indexOf(SLASH);
   return {
     bucket: primitives.text.decode(id, 0, slash),
-    key: primitives.text.decode(id, slash + 1, id.length),
+    key: primitives.text.decode(id, keyStartOf(id, slash), id.length),
   };
 }
 

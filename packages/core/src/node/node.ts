@@ -3,7 +3,7 @@
  * are ports, so that the same node runs on Node.js and in the simulator (decision 2).
  */
 import { fail, type Outcome } from "../base/failure.js";
-import { keyIdOf, type KeyId } from "../base/key-id.js";
+import { keyIdOf, type KeyId, type KeyKind } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
 import type { Address, NetworkHandler } from "../ports/network.js";
 import type { Placement } from "../ring/placement.js";
@@ -89,7 +89,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const { facts, bucketSweeper: sweeper } = parts;
     const quorum = new AdminQuorum({ environment, facts, peers, membership, placements });
     environment.access.onQuorum = (make, reply, isUrgent) => quorum.change(make, reply, { isUrgent });
-    this.#bucketAdmin = new BucketAdmin({ environment, facts, peers, membership, buckets, sweeper, quorum });
+    this.#bucketAdmin = new BucketAdmin({ environment, facts, peers, membership, buckets, sweeper, quorum, lister });
     sweeper.deleteVersions = (command, done) =>
       this.put(this.request(command.id, { door: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
     const transferService = new TransferService({ environment, storage, placements, replica, stats });
@@ -252,9 +252,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.recordRepair.pending;
   }
 
-  keyOf(bucket: string, key: string): KeyId {
+  keyOf(bucket: string, key: string, kind: KeyKind = this.#parts.buckets.kindOf(bucket)): KeyId {
     const { primitives, identity } = this.#parts.environment;
-    return keyIdOf(primitives, identity.partitions, bucket, key);
+    return keyIdOf(primitives, identity.partitions, bucket, key, kind);
   }
 
   keyOfId(id: Uint8Array): KeyId {
@@ -300,7 +300,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   listKeys(query: KeyQuery, timeoutMs: number, reply: api.Reply<api.KeyPage>): void {
-    this.#intake.takePage(timeoutMs, reply, (leftMs, answer) => this.#lister.list(query, leftMs, answer));
+    this.#intake.takePage(timeoutMs, reply, (leftMs, answer) =>
+      this.#lister.list({ ...query, keyKind: this.#parts.buckets.kindOf(query.bucket) }, leftMs, answer),
+    );
   }
 
   listConflicts(query: api.ConflictQuery, timeoutMs: number, reply: api.Reply<api.ConflictViews>): void {

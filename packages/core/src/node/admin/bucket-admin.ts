@@ -2,17 +2,19 @@
  * The operator's functions for buckets: changes their settings, and deletes them. It also ends this member's deletions
  * when no member needs them any more, so that they take no space for ever (I234).
  */
-import { fail, ok } from "../../base/failure.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { AskFactsKept } from "../../wire/admin-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { BucketChange, BucketConfig, Reply } from "../api/api.js";
+import { consistentProblem } from "../api/bucket-change.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { Membership } from "../membership/membership.js";
+import type { KeyLister } from "../requests/key-lister.js";
 import type { Peers } from "../rpc/peers.js";
 import type { BucketSweeper } from "../tombstones/bucket-sweeper.js";
 import type { AdminQuorum } from "./admin-quorum.js";
@@ -25,8 +27,11 @@ export interface BucketAdminOptions {
   readonly buckets: Buckets;
   readonly sweeper: BucketSweeper;
   readonly quorum: AdminQuorum;
+  readonly lister: Pick<KeyLister, "list">;
 }
 
+/** How long it may take to find out that a bucket has no keys. */
+const EMPTY_CHECK_MS = 5_000;
 /** How many deletions one message asks about. */
 const ASKED_MAX = 4_096;
 /** The rest of a member's room for facts is kept for other changes, above all the removal of a dead member. */
@@ -59,9 +64,39 @@ export class BucketAdmin {
   set(bucket: string, change: BucketChange, reply: Reply<BucketConfig>): void {
     const { quorum, buckets } = this.#options;
     quorum.change<true>(
-      (done) => buckets.set(bucket, change, done),
+      (done) => this.#set(bucket, change, done),
       (outcome) => reply(outcome.ok ? ok(buckets.config(bucket)) : outcome),
     );
+  }
+
+  #set(bucket: string, change: BucketChange, done: Reply<true>): void {
+    const { buckets, lister } = this.#options;
+    const isConsistent = (): boolean => buckets.kindOf(bucket) === "consistent";
+    const refusal = this.#kindRefusal(bucket, change);
+    if (refusal !== undefined) return done(refusal);
+    if (change.consistency !== "consistent" || isConsistent()) return buckets.set(bucket, change, done);
+    lister.list({ bucket, prefix: "", limit: 1 }, EMPTY_CHECK_MS, (page) => {
+      // Another member may have been asked for the same meanwhile.
+      if (isConsistent() || (page.ok && page.value.keys.length === 0)) return buckets.set(bucket, change, done);
+      const detail = `only an empty bucket can become consistent, and ${bucket} has keys; import them into a new bucket, or delete this one first`;
+      done(page.ok ? fail("kind-fixed", detail) : page);
+    });
+  }
+
+  #kindRefusal(bucket: string, change: BucketChange): Outcome<never> | undefined {
+    const { buckets, membership, facts } = this.#options;
+    const isConsistent = buckets.kindOf(bucket) === "consistent";
+    if (!isConsistent && change.consistency !== "consistent") return undefined;
+    if (change.consistency === "available")
+      return fail("kind-fixed", `the bucket ${bucket} is consistent, and stays so until it is deleted`);
+    if (bucket === SYSTEM_BUCKET) return fail("kind-fixed", `${SYSTEM_BUCKET} belongs to the cluster itself`);
+    const named = Object.entries(change).filter(([, value]) => value !== undefined);
+    const problem = consistentProblem({ ...buckets.config(bucket), ...Object.fromEntries(named) });
+    if (problem !== undefined) return fail("bad-parameter", problem);
+    const behind = membership.memberTable.members().filter(({ instance }) => !facts.isCurrent(instance));
+    if (isConsistent || behind.length === 0) return undefined;
+    const names = behind.map(({ name }) => name).join(", ");
+    return fail("bad-parameter", `consistent buckets need release 0.2 or later on every member: upgrade ${names}`);
   }
 
   /** When this answers, members that are up show nothing of the bucket. They remove its records in the background. */

@@ -1,6 +1,6 @@
 /** What the doors (HTTP, the peer protocol, embedding) can ask of a node. Answers come by callback, at most once each. */
 import type { FaultKind, Outcome } from "../../base/failure.js";
-import type { KeyId } from "../../base/key-id.js";
+import type { KeyId, KeyKind } from "../../base/key-id.js";
 import type { ChangesSetting, MergeRules } from "../../merging/rules.js";
 import type { MergeSettings } from "../../merging/settings.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
@@ -15,7 +15,13 @@ import type { Request, RequestOptions } from "./request.js";
 
 export type Reply<T> = (outcome: Outcome<T>) => void;
 
+/** `available`: every write is taken, and concurrent ones are kept. `consistent`: reads and writes are linearizable. */
+export const consistencies = ["available", "consistent"] as const;
+export type Consistency = (typeof consistencies)[number];
+
 export interface BucketConfig extends MergeSettings {
+  /** Absent means `available`. Only an empty bucket becomes `consistent`, and it stays so until it is deleted. */
+  readonly consistency?: Consistency | undefined;
   /** The number of replicas of each key (N). It is fixed when the cluster is founded. */
   readonly n: number;
   /** How many replies a read needs by default (R): a number, `one`, `quorum` or `all`. */
@@ -349,8 +355,8 @@ export interface NodeApi {
   /** Lets a door remove what it keeps about a bucket. The deletion is answered when it calls `done`. */
   afterDeletion?: (bucket: string, done: () => void) => void;
   readonly valueHistory: ValueHistory;
-  /** The address of a key. The caller must have checked both names (base/names.ts). */
-  keyOf(bucket: string, key: string): KeyId;
+  /** The address of a key. The caller must have checked both names (base/names.ts). `kind`: by default that of the bucket. */
+  keyOf(bucket: string, key: string, kind?: KeyKind): KeyId;
   /**
    * The identity of a write for an idempotency key. `attempt` is 1 for the first attempt; undefined means that earlier
    * attempts are possible.

@@ -2,10 +2,13 @@
 import { quorumArgProblem } from "../../base/quorum-arg.js";
 import { ttlProblem } from "../../base/ttl.js";
 import { changesSettings, mergeRulesProblem } from "../../merging/rules.js";
-import type { BucketChange } from "./api.js";
+import { consistencies, type BucketChange, type BucketConfig } from "./api.js";
 
-/** Every setting of a bucket, with its default. Members store and merge each one by its name here. */
-export const defaultBucketSettings: Required<BucketChange> = {
+/**
+ * The settings of a bucket that can change, with their defaults. Members store and merge each one by its name here.
+ * `consistency` is stored in the same way, but only ever as `consistent`, so no change can undo it (I355).
+ */
+export const defaultBucketSettings: Required<Omit<BucketChange, "consistency">> = {
   r: "quorum",
   w: "quorum",
   conflicts: "siblings",
@@ -15,18 +18,18 @@ export const defaultBucketSettings: Required<BucketChange> = {
 };
 
 export function isSettingName(name: string): boolean {
-  return Object.hasOwn(defaultBucketSettings, name);
+  return name === "consistency" || Object.hasOwn(defaultBucketSettings, name);
 }
 
 /** `n` may be there, because the configuration that a program has read contains it. It changes nothing. */
-const NAMES: readonly string[] = ["n", ...Object.keys(defaultBucketSettings)];
+const NAMES: readonly string[] = ["n", ...Object.keys(defaultBucketSettings), "consistency"];
 
 /**
  * Says what is wrong with the change; undefined if it is valid. `n` is the cluster's number of replicas, if the caller
  * knows it.
  */
 export function bucketChangeProblem(change: BucketChange, n?: number): string | undefined {
-  const { r, w, conflicts, ttl, merge, changes } = change;
+  const { r, w, conflicts, ttl, merge, changes, consistency } = change;
   // TypeScript catches it, but plain JavaScript does not.
   const unknown = Object.keys(change).find((name) => !NAMES.includes(name));
   if (unknown !== undefined) return `a bucket has no ${JSON.stringify(unknown)}; known are ${NAMES.join(", ")}`;
@@ -40,5 +43,18 @@ export function bucketChangeProblem(change: BucketChange, n?: number): string | 
   }
   if (changes !== undefined && !changesSettings.includes(changes))
     return `changes is one of ${changesSettings.join(", ")}, not ${JSON.stringify(changes)}`;
+  if (consistency !== undefined && !consistencies.includes(consistency))
+    return `consistency is "available" or "consistent", not ${JSON.stringify(consistency)}`;
   return ttl === undefined || ttl === null ? undefined : ttlProblem(ttl);
+}
+
+/** Says which of these settings a consistent bucket can't have. It can have the defaults, and any TTL. */
+export function consistentProblem({ r, w, conflicts, merge, changes }: BucketConfig): string | undefined {
+  if ((r ?? "quorum") !== "quorum" || (w ?? "quorum") !== "quorum")
+    return 'a consistent bucket always asks a majority of the owners, so its r and w are "quorum"';
+  const noConflicts = "a consistent bucket has no concurrent versions, so";
+  if (conflicts === "lww") return `${noConflicts} it can't have conflicts "lww"`;
+  if (Object.keys(merge ?? {}).length > 0) return `${noConflicts} it can't have merge rules`;
+  const usual = defaultBucketSettings.changes;
+  return (changes ?? usual) === usual ? undefined : `${noConflicts} changes must be left at "${usual}"`;
 }

@@ -1,7 +1,7 @@
 /** The settings and deletions of buckets that are in force on this node, and the changes that it makes to them. */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
-import { BucketNames } from "../../base/key-id.js";
+import { BucketNames, type KeyKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { StorageError } from "../../ports/storage.js";
@@ -78,6 +78,15 @@ export class Buckets {
     return { ...(this.#configs.get(bucket) ?? this.#default) };
   }
 
+  kindOf(bucket: string): KeyKind {
+    return this.#configs.get(bucket)?.consistency === "consistent" ? "consistent" : "plain";
+  }
+
+  /** The bucket that a key's id names. */
+  nameOf(id: Uint8Array): string {
+    return this.#names.of(id);
+  }
+
   /** The mode of the bucket that a key's id (`bucket/key`) names. */
   modeOf(id: Uint8Array): ConflictMode {
     return this.configOf(id).conflicts;
@@ -109,12 +118,14 @@ export class Buckets {
   }
 
   /** Changes the named settings, and answers when that is on this member's disk. */
-  set(bucket: string, change: BucketChange, reply: Reply<true>): void {
+  set(bucket: string, { consistency, ...settings }: BucketChange, reply: Reply<true>): void {
     const { environment, stamp } = this.#options;
     const { identity, injectedBugs } = environment;
     const edit: Edit = (entry) => {
       const isFull = this.#configs.size + this.#arriving >= limits.bucketsConfiguredMax;
       if (isFull && !this.#configs.has(bucket)) return TOO_MANY;
+      const isCreated = consistency === "consistent" && this.kindOf(bucket) === "plain";
+      const change = isCreated ? { ...settings, consistency } : settings;
       // A change that names no setting still makes the bucket appear in the list.
       const named = entryOf(change, NO_STAMP, 0).settings.size > 0 || entry.settings.size > 0;
       const values = injectedBugs.has("settings-published-whole") ? { ...this.config(bucket), ...change } : change;
@@ -217,7 +228,10 @@ export class Buckets {
   }
 
   #configOf(entry: BucketEntry, n: number): BucketConfig {
-    const { ttl, merge, changes, ...others } = { ...defaultBucketSettings, ...(valuesOf(entry) as object) };
+    const values: BucketChange = valuesOf(entry);
+    // Another member may have made a change that does not suit a consistent bucket before it knew that this is one.
+    const suiting = values.consistency === "consistent" ? { consistency: values.consistency, ttl: values.ttl } : values;
+    const { ttl, merge, changes, ...others } = { ...defaultBucketSettings, ...(suiting as object) };
     const config = {
       n,
       ...others,

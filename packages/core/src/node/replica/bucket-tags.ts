@@ -2,7 +2,7 @@
  * Short numbers for the buckets that this node has keys of. The store's index has them beside each key, so that keys
  * are counted by bucket without being read.
  */
-import { BucketNames, SLASH } from "../../base/key-id.js";
+import { BucketNames, keyStartOf, SLASH } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
 import { seal, unseal } from "../../base/sealed.js";
 import { TAG_MAX, type MetaWrite, type ScanFilter, type Storage } from "../../ports/storage.js";
@@ -97,7 +97,7 @@ export class BucketTags {
     const slash = prefix.indexOf(SLASH);
     if (slash < 0) return { tag: () => true, prefix };
     const own = this.#tags.get(this.primitives.text.decode(prefix, 0, slash));
-    const isWholeBucket = slash === prefix.length - 1;
+    const isWholeBucket = keyStartOf(prefix, slash) === prefix.length;
     return { tag: (tag) => tag === own || !this.#names.has(tag), prefix: isWholeBucket ? ANY_KEY : prefix };
   }
 

@@ -133,7 +133,7 @@ export interface CoordinatorParts
   readonly forwarding: ForwardingParts;
   readonly fastPath: FastReadsOptions;
   readonly deadlines: Deadlines;
-  readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "mergingOf">;
+  readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "mergingOf" | "nameOf">;
   readonly replica: Pick<Replica, "read" | "glance">;
   readonly states: States;
 }

@@ -1,6 +1,6 @@
 /** Checks the bucket and key of a command that arrived over the peer protocol. The HTTP interface checks its own. */
 import { MalformedError } from "../../base/bytes.js";
-import { namesOf } from "../../base/key-id.js";
+import { namesOf, SLASH } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem, keyProblem, utf8Length, writerProblem } from "../../base/names.js";
 import { expiresProblem, ttlProblem } from "../../base/ttl.js";
@@ -17,8 +17,7 @@ export function isBlindDelete({ value, context }: PutCommand): boolean {
   return value === undefined && (context.length === 0 || isCurrentContext(context));
 }
 
-const SLASH = 0x2f;
-const ID_BYTES_MAX = limits.bucketBytesMax + 1 + limits.keyBytesMax;
+const ID_BYTES_MAX = limits.bucketBytesMax + 2 + limits.keyBytesMax;
 
 /** Returns a message for people that says what is wrong with the command, or undefined if it is valid. */
 export function commandProblem(primitives: Primitives, command: GetCommand | PutCommand): string | undefined {

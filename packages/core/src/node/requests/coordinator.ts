@@ -16,6 +16,7 @@ import { Forwarding } from "./forwarding.js";
 import { FastReads } from "../fast-path/fast-reads.js";
 import { readKey, repairOwners, type ReadDone, type ReadOrder } from "./get-driver.js";
 import { timedReadRefusal } from "./clock-check.js";
+import { kindRefusal } from "./kind-check.js";
 import { readQuorum, writeQuorum } from "./quorum-plan.js";
 import { recordOf } from "../replica/held.js";
 import type { Copy } from "../replica/states.js";
@@ -61,6 +62,8 @@ export class Coordinator {
 
   get(request: Request, command: GetCommand, done: Reply<Got>): void {
     if (request.isCancelled) return done(CLIENT_GONE);
+    const refusal = kindRefusal(this.node.buckets, request);
+    if (refusal !== undefined) return done(refusal);
     if (command.local) return this.#getLocal(request, done);
     const read = (): void => this.#get(request, command, done);
     if (this.#isOwner(request)) return read();
@@ -95,6 +98,8 @@ export class Coordinator {
 
   put(request: Request, command: PutCommand, reply: Reply<PutDone>): void {
     const { key } = request;
+    const refusal = kindRefusal(this.node.buckets, request);
+    if (refusal !== undefined) return reply(refusal);
     const done = this.#remembering(command, reply);
     if (done === undefined) return;
     const plan = this.#plan(command);

@@ -5,7 +5,7 @@
 import { compareBytes, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { decodeBase64url, encodeBase64url } from "../../base/base64url.js";
 import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
-import { namesOf } from "../../base/key-id.js";
+import { idOf, namesOf, type KeyKind } from "../../base/key-id.js";
 import { readMajority } from "../../quorum/needed.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import type { Listed, ListedKey, ListKeys } from "../../wire/messages.js";
@@ -22,6 +22,8 @@ interface Place {
 
 export interface KeyQuery {
   readonly bucket: string;
+  /** By default, plain. */
+  readonly keyKind?: KeyKind;
   readonly prefix: string;
   readonly limit: number;
   readonly cursor?: string;
@@ -133,9 +135,7 @@ class Listing {
     readonly start: Place,
   ) {
     this.#dueAtMs = lister.node.clock.monotonicMs() + (query.withinMs ?? Infinity);
-    const text = `${query.bucket}/${query.prefix}`;
-    const room = new Uint8Array(text.length * 3);
-    this.#prefix = room.slice(0, lister.node.primitives.text.encodeInto(text, room, 0));
+    this.#prefix = idOf(lister.node.primitives, query.bucket, query.prefix, query.keyKind ?? "plain");
   }
 
   run(place: Place): void {

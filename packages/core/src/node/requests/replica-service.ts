@@ -1,5 +1,6 @@
 /** Answers other members' requests for this node's own copies: states, digests, pages of keys, and numbers of keys. */
 import { compareBytes } from "../../base/bytes.js";
+import { isRegister } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
@@ -151,9 +152,10 @@ export class ReplicaService {
   list(request: MessageOf<"list">, answer: Answer, bodyOf?: (body: Uint8Array) => Uint8Array | undefined): void {
     const keys: MessageOf<"listed">["keys"][number][] = [];
     const nowMs = this.node.clock.wallMs();
+    const wantsRegisters = isRegister(request.prefix);
     let more = false;
     const take = (record: StoredRecord): boolean => {
-      if (!startsWith(record.key, request.prefix)) return true;
+      if (!startsWith(record.key, request.prefix) || isRegister(record.key) !== wantsRegisters) return true;
       if (keys.length >= request.limit) {
         more = true;
         return false;

@@ -43,7 +43,7 @@ export interface RefusedWrite {
 /** It does not compile if a command or a bucket has a field, or a bucket a mode, that is not named here. */
 export function planWrite(
   command: Handled<PutCommand, Deciding | Carried | Patching>,
-  bucket: Handled<BucketConfig, "n" | "r" | "w" | "conflicts" | "ttl" | "merge" | "changes">,
+  bucket: Handled<BucketConfig, "n" | "r" | "w" | "conflicts" | "ttl" | "merge" | "changes" | "consistency">,
   valueBytesMax: number,
 ): WritePlan | RefusedWrite {
   const { value, context, ifAbsent, operation, w = bucket.w, expiresAtMs } = command;

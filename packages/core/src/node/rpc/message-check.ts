@@ -4,7 +4,7 @@
  * that no request asks for. What fails ends the connection: a correct member never sends it.
  */
 import { isUtf8, Reader } from "../../base/bytes.js";
-import { partitionOf, SLASH } from "../../base/key-id.js";
+import { keyStartOf, partitionOf, SLASH } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem, memberProblem } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -23,12 +23,14 @@ export interface MessageCheckOptions {
 /** What is wrong with a key's id (`bucket/key` in UTF-8), or undefined. Called for each request between replicas. */
 export function idProblem(primitives: Primitives, id: Uint8Array): string | undefined {
   const slash = id.indexOf(SLASH);
-  const keyBytes = id.length - slash - 1;
+  const keyStart = keyStartOf(id, slash);
+  const keyBytes = id.length - keyStart;
   const isSized = slash > 0 && slash <= limits.bucketBytesMax && keyBytes > 0 && keyBytes <= limits.keyBytesMax;
   if (!isSized) return `an id of ${id.length} bytes that is not bucket/key`;
   for (let at = 0; at < slash; at++) if (!isBucketByte(id[at] as number)) return "an id whose bucket can't exist";
-  for (let at = slash + 1; at < id.length; at++) {
-    if ((id[at] as number) >= 0x80) return isUtf8(primitives.text, id) ? undefined : "an id that is not UTF-8";
+  for (let at = keyStart; at < id.length; at++) {
+    if ((id[at] as number) >= 0x80)
+      return isUtf8(primitives.text, id.subarray(at)) ? undefined : "an id that is not UTF-8";
   }
   return undefined;
 }

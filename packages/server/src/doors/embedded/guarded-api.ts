@@ -33,7 +33,7 @@ export function guardedApi(
   const bucketOf = (id: Uint8Array): string => primitives.text.decode(id, 0, id.indexOf(SLASH));
   return {
     cluster: () => api.cluster(),
-    keyOf: (bucket, key) => api.keyOf(bucket, key),
+    keyOf: (bucket, key, kind) => api.keyOf(bucket, key, kind),
     bucketConfig: (bucket) => api.bucketConfig(bucket),
     request: (id, options) => api.request(id, options),
     get: (request, command, reply) => {

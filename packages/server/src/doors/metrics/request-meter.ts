@@ -64,7 +64,7 @@ export class RequestMeter {
     };
     return {
       cluster: () => api.cluster(),
-      keyOf: (bucket, key) => api.keyOf(bucket, key),
+      keyOf: (bucket, key, kind) => api.keyOf(bucket, key, kind),
       bucketConfig: (bucket) => api.bucketConfig(bucket),
       request: (id, options) => api.request(id, options),
       get: (request, command, reply) => {

@@ -1,0 +1,21 @@
+/** Refuses a request whose id is of another kind than the keys of its bucket (I356). */
+import { fail, type Outcome } from "../../base/failure.js";
+import { isRegister } from "../../base/key-id.js";
+import { SYSTEM_BUCKET } from "../../base/names.js";
+import type { Request } from "../api/request.js";
+import type { Buckets } from "../membership/buckets.js";
+
+/** The node's own requests are not checked. Nor is one for a register that another member has checked and forwarded. */
+export function kindRefusal(
+  buckets: Pick<Buckets, "configOf" | "nameOf">,
+  { key: { id }, door }: Pick<Request, "key" | "door">,
+): Outcome<never> | undefined {
+  const isConsistent = buckets.configOf(id).consistency === "consistent";
+  if (isRegister(id) === isConsistent || door === "node" || (door === "member" && !isConsistent)) return undefined;
+  const bucket = buckets.nameOf(id);
+  // Not `kind-fixed`: clients of release 0.1 come here, and do not know that code.
+  if (isConsistent)
+    return fail("bad-parameter", `the bucket ${bucket} is consistent: open it with consistentBucket, not with bucket`);
+  if (bucket === SYSTEM_BUCKET) return fail("forbidden", `the registers of ${bucket} belong to the cluster itself`);
+  return fail("kind-fixed", `the bucket ${bucket} is not consistent: it was deleted, or never created as such`);
+}
