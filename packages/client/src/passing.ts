@@ -10,6 +10,7 @@ const passing: ReadonlySet<KvorumErrorCode> = new Set<KvorumErrorCode>([
   "stopping",
   "storage-failed",
   "clock-skew",
+  "transaction-conflict",
 ]);
 
 /** An error of the cluster or the client. `members` is set if the quorum exceeds the number of members; a retry cannot change that. */

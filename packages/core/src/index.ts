@@ -42,6 +42,7 @@ export { Request, type Door, type RequestObserver, type RequestOptions } from ".
 export { clusterIdText } from "./node/api/identity.js";
 export { bucketChangeProblem } from "./node/api/bucket-change.js";
 export type { Access } from "./node/access/access.js";
+export * from "./base/transaction.js";
 export { Node } from "./node/node.js";
 export { injectedBugs, type InjectedBug } from "./node/api/injected-bugs.js";
 export { WRONG_TREE } from "./node/anti-entropy/tree-keeper.js";

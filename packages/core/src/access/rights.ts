@@ -1,4 +1,5 @@
 /** Who may do what: rights, the callers that have them, and the question that every door asks (decision 50). */
+import { isWrite, type Operation } from "../base/transaction.js";
 
 /** All rights. Stored tokens encode a right by its position here, so new ones must be added at the end. */
 export const rights = ["read", "list", "write", "configure", "observe", "operate", "administer", "backup"] as const;
@@ -54,6 +55,15 @@ export function refusalOf(caller: Caller | undefined, needs: Needs, bucket?: str
   if (needs === "credential") return undefined;
   const all = typeof needs === "string" ? [needs] : needs;
   return all.every((right) => caller.may(right, bucket)) ? undefined : "forbidden";
+}
+
+/** Why a caller may not run a transaction: each operation needs `write` or `read` on its own bucket. */
+export function refusalOfTransaction(
+  caller: Caller | undefined,
+  operations: readonly Operation[],
+): Refusal | undefined {
+  const refusals = operations.map((each) => refusalOf(caller, isWrite(each) ? "write" : "read", each.bucket));
+  return refusalOf(caller, "credential") ?? refusals.find((refusal) => refusal !== undefined);
 }
 
 /**

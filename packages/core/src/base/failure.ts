@@ -29,6 +29,7 @@ export const failureCodes = [
   "siblings",
   "unpatchable",
   "kind-fixed",
+  "transaction-conflict",
 ] as const;
 
 export type FailureCode = (typeof failureCodes)[number];

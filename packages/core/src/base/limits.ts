@@ -11,6 +11,11 @@ export const sharedLimits = {
   keyBytesMax: 1024,
   /** The size of a value, unless `--value-bytes-max` says otherwise. */
   valueBytesMax: 1024 * 1024,
+  /** The length of a content type. */
+  contentTypeBytesMax: 255,
+  /** The operations of a transaction, each on a key of its own, and the bytes of the values that it writes, and of those that it reads. */
+  transactionKeysMax: 100,
+  transactionBytesMax: 4 * 1024 * 1024,
   /** The length of the name that a writer may store with a version, in Unicode characters. */
   writerCharsMax: 64,
   /** The longest time to live of a value: a hundred years. */
@@ -45,7 +50,7 @@ export const sharedLimits = {
   /** Frames between members that carry no list and no value, and those that carry a list of keys or partitions. */
   smallFrameBytesMax: 32 * 1024,
   listFrameBytesMax: 4 * 1024 * 1024,
-  clientFrameBytesMax: 4 * 1024 * 1024,
+  clientFrameBytesMax: (4 * 1024 + 256) * 1024,
   /**
    * How many items a list in a message has at most: one for each partition of the largest ring. Then, how many buckets a member names at once, how many values a
    * client writes with one message, and how many writers of a key in conflict are named.
@@ -100,8 +105,6 @@ export const limits = /* @__PURE__ */ (() =>
     ...sharedLimits,
     /** The highest value that an operator may set `valueBytesMax` and `siblingsBytesMax` to. */
     valueBytesCeiling: 16 * 1024 * 1024,
-    /** The length of a content type. */
-    contentTypeBytesMax: 255,
     /** How deeply JSON may be nested where Kvorum looks into it: to import, compare or merge it. A put stores any bytes. */
     jsonDepthMax: 256,
     /** The merge rules of a bucket, as JSON. */

@@ -149,6 +149,10 @@ export class Dispatcher {
       case "get":
       case "put":
         return this.#command(message, link, deadlineMs, answer);
+      case "transact":
+        return api.transact(message, { door: "client", timeoutMs: deadlineMs }, (outcome) =>
+          answer(messageOf(outcome)),
+        );
       case "gossip":
         return membership.receive(message, link);
       case "join":

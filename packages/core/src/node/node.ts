@@ -11,6 +11,7 @@ import type { Ring } from "../ring/ring.js";
 import { FOREIGN_CLUSTER, OWN_PROCESS } from "../wire/handshake.js";
 import type { ClientPuts, ClientPutsSaid } from "../wire/client-messages.js";
 import type { GetCommand, Got, Hello, OperationTag, PutCommand, PutDone } from "../wire/messages.js";
+import type { Transact, Transacted } from "../wire/transaction-messages.js";
 import { writeKindOf } from "../wire/command-messages.js";
 import { operationTag } from "../wire/operation-tag.js";
 import { AdminQuorum } from "./admin/admin-quorum.js";
@@ -291,6 +292,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     request.operation = writeKindOf(command);
     const bytes = (command.value?.length ?? 0) + (command.changes?.length ?? 0);
     this.#intake.takeWrite(request, bytes, reply, (answer) => this.#coordinator.put(request, command, answer));
+  }
+
+  transact(_command: Transact, _options: RequestOptions, reply: api.Reply<Transacted>): void {
+    reply(fail("bad-parameter", "a transaction needs consistent buckets"));
   }
 
   putMany(batch: ClientPuts, timeoutMs: number, reply: api.Reply<ClientPutsSaid>): void {

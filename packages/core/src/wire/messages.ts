@@ -14,6 +14,7 @@ import { reportMessages } from "./report-messages.js";
 import { ringMessages } from "./ring-messages.js";
 import { sharedMessages } from "./shared/shared-messages.js";
 import { startMessages } from "./start-messages.js";
+import { transactionMessages } from "./transaction-messages.js";
 import { transferMessages } from "./transfer-messages.js";
 
 export type * from "./command-messages.js";
@@ -22,6 +23,7 @@ export type * from "./list-messages.js";
 export { conflictOrders, conflictScopes } from "./list-messages.js";
 export type * from "./membership-messages.js";
 export type * from "./replica-messages.js";
+export type { Transact, Transacted } from "./transaction-messages.js";
 export type { Pull, Pulled } from "./transfer-messages.js";
 
 const topics = {
@@ -39,6 +41,7 @@ const topics = {
   ...ringMessages,
   ...sharedMessages,
   ...startMessages,
+  ...transactionMessages,
   ...transferMessages,
 };
 

@@ -6,6 +6,7 @@ import fc from "fast-check";
 import { failureCodes, faultKinds, type Failure } from "../../src/base/failure.js";
 import type { QuorumArg } from "../../src/base/quorum-arg.js";
 import { tracedAnswers, tracedQuestions, type Trace, type TracedCall } from "../../src/base/trace.js";
+import { operationKinds } from "../../src/base/transaction.js";
 import type { Stamp } from "../../src/base/hlc.js";
 import { encodePast, type PastOperation } from "../../src/versions/past-operation.js";
 import { conflictOrders, conflictScopes } from "../../src/wire/messages.js";
@@ -362,6 +363,27 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     entries: list(
       fc.record({ key: bytes(), value: bytes(2_000), operationId: fc.uint8Array({ minLength: 16, maxLength: 16 }) }),
     ),
+  }),
+  transact: fc.record(
+    {
+      kind: kind("transact"),
+      operations: list(
+        fc.record(
+          {
+            ...{ op: fc.constantFrom(...operationKinds), bucket: text, key: text },
+            ...{ ifVersion: text, ifAbsent: fc.constant(true), value: bytes(), contentType: text, ttlSeconds: natural },
+          },
+          { requiredKeys: ["op", "bucket", "key"] },
+        ),
+      ),
+      idempotencyKey: text,
+    },
+    { requiredKeys: ["kind", "operations"] },
+  ),
+  transacted: fc.record({
+    kind: kind("transacted"),
+    failed: list(byte),
+    results: list(fc.record({ version: text, value: bytes(), contentType: text }, { requiredKeys: [] })),
   }),
   "client-puts-said": fc.record({
     kind: kind("client-puts-said"),

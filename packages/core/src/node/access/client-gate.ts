@@ -1,6 +1,6 @@
 /** The one place where the peer port asks whether a client has the right that its message needs (I156). */
 import type { AccessControl } from "../../access/access-control.js";
-import { everyone, refusalOf, refusalTexts, scopeOf, type Caller } from "../../access/rights.js";
+import { everyone, refusalOf, refusalOfTransaction, refusalTexts, scopeOf, type Caller } from "../../access/rights.js";
 import { fail, type Outcome } from "../../base/failure.js";
 import { BucketNames, SLASH } from "../../base/key-id.js";
 import type { Log } from "../../ports/log.js";
@@ -43,7 +43,10 @@ export class ClientGate {
         : { ...message, bucket: scope.bucket ?? "" };
     }
     const bucket = this.#bucketOf(message);
-    const refusal = refusalOf(caller, message.kind === "put" ? rightsFor(message) : needs, bucket);
+    const refusal =
+      message.kind === "transact"
+        ? refusalOfTransaction(caller, message.operations)
+        : refusalOf(caller, message.kind === "put" ? rightsFor(message) : needs, bucket);
     if (refusal !== undefined) return this.#refuse(refusal, message, from);
     if (message.kind === "client-set-bucket" || message.kind === "client-delete-bucket")
       this.#log("info", "audit", { door: "peer", by: caller?.name, name: from.name, message: message.kind, bucket });

@@ -11,6 +11,7 @@ import type { ConflictMode } from "../../versions/key-state.js";
 import type { Sibling } from "../../versions/sibling.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { ConflictOrder, GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
+import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { Request, RequestOptions } from "./request.js";
 
 export type Reply<T> = (outcome: Outcome<T>) => void;
@@ -375,6 +376,9 @@ export interface NodeApi {
   get(request: Request, command: GetCommand, reply: Reply<Got>): void;
   /** Writes or deletes a key. */
   put(request: Request, command: PutCommand, reply: Reply<PutDone>): void;
+
+  /** Runs operations on keys of consistent buckets: all of them at one moment, or none. Checks its input itself. */
+  transact(command: Transact, options: RequestOptions, reply: Reply<Transacted>): void;
 
   /** Writes many small values at once. The results say which keys need a put of their own. */
   putMany(batch: ClientPuts, timeoutMs: number, reply: Reply<ClientPutsSaid>): void;

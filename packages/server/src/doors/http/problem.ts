@@ -54,6 +54,7 @@ export const problemKinds: Readonly<Record<ProblemName, ProblemKind>> = {
   siblings: { status: 409, title: "The key has several versions" },
   "kind-fixed": { status: 409, title: "A bucket's consistency never changes" },
   unpatchable: { status: 422, title: "The patch does not fit the key's value" },
+  "transaction-conflict": { status: 409, title: "Other transactions held the keys for too long" },
   "unsupported-media-type": { status: 415, title: "The Content-Type is not that of a patch" },
   "request-timeout": { status: 408, title: "The request did not arrive in time" },
 };

@@ -1,0 +1,93 @@
+/** What a transaction consists of, and the checks that are the same at every entrance (decision 70). */
+import { fail, type Outcome } from "./failure.js";
+import { sharedLimits } from "./limits.js";
+import { bucketProblem, keyProblem, utf8Length } from "./names.js";
+import { ttlProblem } from "./ttl.js";
+
+/** Append only: the wire encodes them by position. */
+export const operationKinds = ["get", "check", "put", "delete"] as const;
+
+/** One step of a transaction. Each kind may have a condition, and a `check` is nothing else. */
+export interface Operation {
+  readonly op: (typeof operationKinds)[number];
+  readonly bucket: string;
+  readonly key: string;
+  /** The version that the key's value must have, as text. */
+  readonly ifVersion?: string | undefined;
+  /** The key must have no value. */
+  readonly ifAbsent?: boolean | undefined;
+  /** These three belong to a `put`. Without a TTL, that of the bucket applies. */
+  readonly value?: Uint8Array | undefined;
+  readonly contentType?: string | undefined;
+  readonly ttlSeconds?: number | undefined;
+}
+
+/** A `put` gives its new version, a `get` the value that it has found, and a `check` the version. Empty where a key has no value. */
+export interface OperationResult {
+  readonly version?: string | undefined;
+  readonly value?: Uint8Array | undefined;
+  readonly contentType?: string | undefined;
+}
+
+export function isWrite({ op }: Operation): boolean {
+  return op === "put" || op === "delete";
+}
+
+export function valueBytesOf(items: readonly (Operation | OperationResult)[]): number {
+  return items.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+}
+
+/** An error that names the operation by its index. */
+export function operationFailure(
+  index: number,
+  problem: string,
+  code: "bad-parameter" | "too-large" = "bad-parameter",
+): Outcome<never> {
+  return fail(code, `operation ${index}: ${problem}`);
+}
+
+/** Why a transaction is invalid, whatever its buckets hold; undefined if it is valid. */
+export function transactionRefusal(
+  operations: readonly Operation[],
+  valueBytesMax: number,
+): Outcome<never> | undefined {
+  const { transactionKeysMax, transactionBytesMax } = sharedLimits;
+  if (operations.length === 0 || operations.length > transactionKeysMax)
+    return fail("bad-parameter", `a transaction has 1-${transactionKeysMax} operations, not ${operations.length}`);
+  const named = new Map<string, number>();
+  for (const [index, operation] of operations.entries()) {
+    const { bucket, key, value } = operation;
+    const problem = bucketProblem(bucket) ?? keyProblem(key) ?? conditionProblem(operation) ?? valueProblem(operation);
+    if (problem !== undefined) return operationFailure(index, problem);
+    if (value !== undefined && value.length > valueBytesMax)
+      return operationFailure(
+        index,
+        `the value is ${value.length} bytes, and the limit is ${valueBytesMax}`,
+        "too-large",
+      );
+    const earlier = named.get(`${bucket}/${key}`);
+    if (earlier !== undefined)
+      return operationFailure(index, `operation ${earlier} has the same key; a transaction names each key once`);
+    named.set(`${bucket}/${key}`, index);
+  }
+  const bytes = valueBytesOf(operations);
+  if (bytes <= transactionBytesMax) return undefined;
+  return fail("too-large", `the values of the transaction are ${bytes} bytes, and the limit is ${transactionBytesMax}`);
+}
+
+function conditionProblem({ op, ifVersion, ifAbsent = false }: Operation): string | undefined {
+  if (ifVersion !== undefined && ifAbsent) return "a key cannot both have a version and be absent; give one condition";
+  if (op === "check" && ifVersion === undefined && !ifAbsent) return "a check needs a condition: a version, or absence";
+  return undefined;
+}
+
+function valueProblem({ op, value, contentType, ttlSeconds }: Operation): string | undefined {
+  if (op !== "put") {
+    const hasMore = value !== undefined || contentType !== undefined || ttlSeconds !== undefined;
+    return hasMore ? `a ${op} takes no value, content type or TTL` : undefined;
+  }
+  if (value === undefined) return "a put needs a value";
+  if (utf8Length(contentType ?? "") > sharedLimits.contentTypeBytesMax)
+    return `the content type is longer than ${sharedLimits.contentTypeBytesMax} bytes`;
+  return ttlSeconds === undefined ? undefined : ttlProblem(ttlSeconds);
+}

@@ -1,0 +1,95 @@
+/** A client's transaction and its answer (decision 70). Between members, a transaction consists of operations on registers. */
+import type { Reader, Writer } from "../base/bytes.js";
+import { sharedLimits } from "../base/limits.js";
+import { operationKinds, type Operation, type OperationResult } from "../base/transaction.js";
+import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
+import { clientRequest, unserved } from "./descriptor.js";
+
+export interface Transact {
+  readonly kind: "transact";
+  readonly operations: readonly Operation[];
+  /** For ten minutes, a transaction with the same key gets the answer of the first. */
+  readonly idempotencyKey?: string | undefined;
+}
+
+export interface Transacted {
+  readonly kind: "transacted";
+  /** The indexes of the operations whose condition has failed. If there are any, nothing was written. */
+  readonly failed: readonly number[];
+  /** One for each operation if none has failed; otherwise empty. */
+  readonly results: readonly OperationResult[];
+}
+
+function writeOperation(writer: Writer, operation: Operation): void {
+  const { op, bucket, key, ifVersion, ifAbsent, value, contentType, ttlSeconds } = operation;
+  writeOneOf(writer, operationKinds, op);
+  writer.string(bucket);
+  writer.string(key);
+  const has = [ifVersion, value, contentType, ttlSeconds].map((field) => field !== undefined);
+  writeFlags(writer, ...has, ifAbsent === true);
+  if (ifVersion !== undefined) writer.string(ifVersion);
+  if (value !== undefined) writer.blob(value);
+  if (contentType !== undefined) writer.string(contentType);
+  if (ttlSeconds !== undefined) writer.uvarint(ttlSeconds);
+}
+
+function readOperation(reader: Reader): Operation {
+  const names = { op: readOneOf(reader, operationKinds), bucket: reader.string(), key: reader.string() };
+  const has = readFlags(reader, 5);
+  return {
+    ...names,
+    ...(has(0) && { ifVersion: reader.string() }),
+    ...(has(1) && { value: reader.blob() }),
+    ...(has(2) && { contentType: reader.string() }),
+    ...(has(3) && { ttlSeconds: reader.uvarint() }),
+    ...(has(4) && { ifAbsent: true }),
+  };
+}
+
+function writeResult(writer: Writer, { version, value, contentType }: OperationResult): void {
+  writeFlags(writer, version !== undefined, value !== undefined, contentType !== undefined);
+  if (version !== undefined) writer.string(version);
+  if (value !== undefined) writer.blob(value);
+  if (contentType !== undefined) writer.string(contentType);
+}
+
+function readResult(reader: Reader): OperationResult {
+  const has = readFlags(reader, 3);
+  return {
+    ...(has(0) && { version: reader.string() }),
+    ...(has(1) && { value: reader.blob() }),
+    ...(has(2) && { contentType: reader.string() }),
+  };
+}
+
+export const transactionMessages = {
+  transact: /* @__PURE__ */ clientRequest<Transact>({
+    number: 140,
+    size: "any",
+    // And for each operation the rights on its bucket (access/rights.ts, `refusalOfTransaction`).
+    needs: "credential",
+    write(writer, { operations, idempotencyKey }) {
+      writeList(writer, operations, (operation) => writeOperation(writer, operation));
+      writeFlags(writer, idempotencyKey !== undefined);
+      if (idempotencyKey !== undefined) writer.string(idempotencyKey);
+    },
+    read: (reader) => ({
+      kind: "transact",
+      operations: readList(reader, () => readOperation(reader), sharedLimits.transactionKeysMax),
+      ...(readFlags(reader, 1)(0) && { idempotencyKey: reader.string() }),
+    }),
+  }),
+  transacted: /* @__PURE__ */ unserved<Transacted>({
+    number: 141,
+    size: "any",
+    write(writer, { failed, results }) {
+      writeList(writer, failed, (index) => writer.u8(index));
+      writeList(writer, results, (result) => writeResult(writer, result));
+    },
+    read: (reader) => ({
+      kind: "transacted",
+      failed: readList(reader, () => reader.u8(), sharedLimits.transactionKeysMax),
+      results: readList(reader, () => readResult(reader), sharedLimits.transactionKeysMax),
+    }),
+  }),
+};
