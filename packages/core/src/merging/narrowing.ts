@@ -26,47 +26,51 @@ export function narrowed(old: Uint8Array, next: Uint8Array, rules: RulesAt, text
   if (old[0] !== OPEN_OBJECT || next[0] !== OPEN_OBJECT) return undefined;
   const scan = new Scan(old, next, text);
   const pair = scan.parts(0);
-  return pair && scan.isAtEnd && scan.isFaithful(pair[0], pair[1], rules) ? pair : undefined;
+  return pair && scan.isRestSame && scan.isFaithful(pair[0], pair[1], rules) ? pair : undefined;
 }
 
 class Scan {
   /** The place in the old bytes, and how far the same place in the new ones is ahead. */
   #at = 0;
   #shift = 0;
+  /** Where the two next differ, with that shift. */
+  #sameEnd = 0;
   /** The lists of which only some elements were taken. */
   readonly #thinned: Json[] = [];
+  readonly #oldWords: DataView;
+  readonly #nextWords: DataView;
 
   constructor(
     private readonly old: Uint8Array,
     private readonly next: Uint8Array,
     private readonly text: TextCodec,
-  ) {}
-
-  get isAtEnd(): boolean {
-    const { old, next } = this;
-    return old.length + this.#shift === next.length && this.#isSameUpTo(old.length);
+  ) {
+    this.#oldWords = new DataView(old.buffer, old.byteOffset, old.length);
+    this.#nextWords = new DataView(next.buffer, next.byteOffset, next.length);
+    this.#goOnAt(0, 0);
   }
 
-  /** Moves past the object or the list that begins here in both, and returns the parts that differ. */
+  get isRestSame(): boolean {
+    return this.#sameEnd === this.old.length && this.#sameEnd + this.#shift === this.next.length;
+  }
+
+  /** Moves past the object or the list that begins here in both, or past the last difference. Returns the parts that differ. */
   parts(depth: number): Pair | undefined {
     const { old } = this;
     const isList = old[this.#at++] === OPEN_LIST;
     const olds: [string, Json][] = [];
     const nexts: [string, Json][] = [];
-    for (let isLast = false; !isLast; isLast = old[this.#at++] !== COMMA) {
+    for (let isLast = false; !isLast && !this.isRestSame; isLast = old[this.#at++] !== COMMA) {
       const start = this.#at;
-      const end = endOfPart(old, start);
-      if (this.#isSameUpTo(end + 1)) {
-        this.#at = end;
-        continue;
-      }
-      const from = isList ? start : endOfPart(old, start, COLON) + 1;
-      if (from > end || !this.#isSameUpTo(from)) return undefined;
-      const name = isList ? "" : this.#parsed(old, start, from - 1);
-      this.#at = from;
-      const pair = this.#differing(end, isList ? DEPTH_MAX : depth);
-      if (typeof name !== "string" || pair === undefined || !this.#isSameUpTo(end + 1)) return undefined;
-      this.#at = end;
+      this.#at = endOfPart(old, start, this.#sameEnd);
+      if (this.#at < this.#sameEnd) continue;
+      this.#at = isList ? start : endOfPart(old, start, this.#sameEnd, COLON) + 1;
+      if (this.#at > this.#sameEnd) return undefined;
+      const name = isList ? "" : this.#parsed(old, start, this.#at - 1);
+      const pair = this.#differing(isList ? DEPTH_MAX : depth);
+      if (typeof name !== "string" || pair === undefined) return undefined;
+      this.#at = endOfPart(old, this.#at, this.isRestSame ? this.#at : this.#sameEnd);
+      if (this.#at >= this.#sameEnd && !this.isRestSame) return undefined;
       olds.push([name, pair[0]]);
       nexts.push([name, pair[1]]);
     }
@@ -76,21 +80,20 @@ class Scan {
     return [elements, nexts.map(([, element]) => element)];
   }
 
-  /** Moves past the values that begin here. The old one ends at `end`. */
-  #differing(end: number, depth: number): Pair | undefined {
+  /** Moves past the values that begin here. */
+  #differing(depth: number): Pair | undefined {
     const { old, next } = this;
-    while (isSpace(old[this.#at]) && this.#isSameUpTo(this.#at + 1)) this.#at++;
+    while (isSpace(old[this.#at]) && this.#at < this.#sameEnd) this.#at++;
     const [from, shift] = [this.#at, this.#shift];
     const first = old[from];
     const hasParts = first === OPEN_OBJECT || (first === OPEN_LIST && firstAfterSpace(old, from + 1) === OPEN_OBJECT);
-    if (depth < DEPTH_MAX && hasParts && first === next[from + shift]) {
+    if (depth < DEPTH_MAX && hasParts && from < this.#sameEnd) {
       const pair = this.parts(depth + 1);
       if (pair !== undefined) return pair;
     }
-    const nextEnd = endOfPart(next, from + shift);
+    const [end, nextEnd] = [endOfPart(old, from, old.length), endOfPart(next, from + shift, next.length)];
     const [was, is] = [this.#parsed(old, from, end), this.#parsed(next, from + shift, nextEnd)];
-    this.#at = end;
-    this.#shift = nextEnd - end;
+    this.#goOnAt(end, nextEnd - end);
     return was === undefined || is === undefined ? undefined : [was, is];
   }
 
@@ -109,12 +112,15 @@ class Scan {
     return before.every((key, at) => key === after[at]);
   }
 
-  #isSameUpTo(end: number): boolean {
+  #goOnAt(from: number, shift: number): void {
     const { old, next } = this;
-    const shift = this.#shift;
-    if (end > old.length || end + shift > next.length) return false;
-    for (let at = this.#at; at < end; at++) if (old[at] !== next[at + shift]) return false;
-    return true;
+    const end = Math.min(old.length, next.length - shift);
+    let at = from;
+    while (at + 4 <= end && this.#oldWords.getInt32(at, true) === this.#nextWords.getInt32(at + shift, true)) at += 4;
+    while (at < end && old[at] === next[at + shift]) at++;
+    this.#at = from;
+    this.#shift = shift;
+    this.#sameEnd = at;
   }
 
   #parsed(bytes: Uint8Array, from: number, end: number): Json | undefined {
@@ -124,9 +130,8 @@ class Scan {
   }
 }
 
-/** The place of the comma or the bracket that ends the member or the element, or of `stop`. */
-function endOfPart(bytes: Uint8Array, start: number, stop = COMMA): number {
-  const { length } = bytes;
+/** The place of the comma or the bracket that ends the member or the element, or of `stop`. `length` if none comes before that. */
+function endOfPart(bytes: Uint8Array, start: number, length: number, stop = COMMA): number {
   let depth = 0;
   for (let at = start; at < length; at++) {
     const byte = bytes[at];

@@ -1,5 +1,5 @@
 /** The bytes of a change record (docs/formats/changes.md). */
-import { MalformedError, Reader, Writer, u32At, type TextCodec } from "../../base/bytes.js";
+import { CopyPool, MalformedError, Reader, Writer, u32At, type TextCodec } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import { compareActors, type Actor, type Dot } from "../../versions/actor.js";
 import { decimalIn, type Decimal } from "../decimal.js";
@@ -56,6 +56,7 @@ export function checksumOf(bytes: Uint8Array, end: number, seed: number): number
 }
 
 const writers = /* @__PURE__ */ new WeakMap<TextCodec, Writer>();
+const copies = /* @__PURE__ */ new CopyPool();
 
 /** `newest`: the largest stamp of the versions that were read. `valueBytes`: the length of the value that is written. */
 export function encodeRecord(
@@ -72,7 +73,7 @@ export function encodeRecord(
   // Allocating a buffer costs as much as writing a small record, so a small one is used again.
   if (writer.capacity <= 4096) writers.set(text, writer);
   else writers.delete(text);
-  return writer.take();
+  return copies.copy(writer.view());
 }
 
 /** Puts the receipts of `root` in front of its encoded record, in the order of their totals. */

@@ -183,3 +183,15 @@ test("the memory for replaced states is bounded, and only keys with records use 
   expect(bytes).toBeGreaterThan(limits.recentStatesBytesMax / 2);
   expect(bytes).toBeLessThan(limits.recentStatesBytesMax + 2 * state.length);
 });
+
+test("replaced states come back whole, the newest first, also after their memory has been used several times", () => {
+  const recent = new RecentStates();
+  // These share a slot.
+  const hashes = [7n, 7n + 2n ** 20n];
+  const stateOf = (write: number) => new Uint8Array(30_000 + ((write * 7919) % 50_000)).fill(write % 251);
+  for (let write = 0; write < 600; write++)
+    recent.replaced(hashes[write % 2] as bigint, stateOf(write), Uint8Array.of(3));
+  const kept = [...recent.of(7n)];
+  expect(kept.length).toBeGreaterThan(60);
+  expect(kept.every((state, age) => Buffer.compare(state, stateOf(598 - 2 * age)) === 0)).toBe(true);
+});
