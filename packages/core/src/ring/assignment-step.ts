@@ -3,7 +3,7 @@
  * derives the next assignment from the current one, the target owners, and which members have seen and confirmed the
  * current one. It is pure: node/rebalancing/assignment-driver.ts sends and stores.
  */
-import { isSameList, type IsMember, type Assignment } from "./assignment.js";
+import { isSameList, participantsOf, readersOf, type IsMember, type Assignment } from "./assignment.js";
 
 /** What the member that may write the next assignment knows (`authorOf` says which member that is). */
 export interface ChangeView {
@@ -28,6 +28,17 @@ export type Step =
   /** Waiting: all members have seen it, but these new owners have not confirmed their merge. */
   | { readonly kind: "unconfirmed"; readonly by: readonly string[] }
   | { readonly kind: "go"; readonly next: Assignment };
+
+/**
+ * The members that must confirm an assignment before it is replaced: its participants. If all of its readers are gone,
+ * the assignment may have been replaced long ago, and none of those who are left has to know. Then all members must.
+ */
+export function decidersOf(
+  current: Assignment,
+  { members, isMember, needsAll }: { members: readonly string[]; isMember: IsMember; needsAll: boolean },
+): readonly string[] {
+  return needsAll || readersOf(current, isMember).length === 0 ? members : participantsOf(current, isMember);
+}
 
 /**
  * The next assignment comes only after every member that was not removed has seen the current one, so two members are

@@ -72,6 +72,11 @@ export function authorOf(assignment: Assignment, target: readonly string[], isMe
   return assignment.to.find(isMember) ?? assignment.from.find(isMember) ?? target.find(isMember);
 }
 
+/** The old and the new owners, each once. Removed members are left out. */
+export function participantsOf({ from, to }: Assignment, isMember: IsMember): readonly string[] {
+  return [...new Set([...from, ...to])].filter(isMember);
+}
+
 /** The owners that a read asks. Removed members are left out. */
 export function readersOf(assignment: Assignment, isMember: IsMember): readonly string[] {
   return (assignment.phase === 1 ? assignment.from : assignment.to).filter(isMember);

@@ -13,12 +13,17 @@ export interface Placement {
   readonly writes: readonly (readonly string[])[];
   /** All owners in `writes`, each once. */
   readonly all: readonly string[];
+  /** `reads` and `writes` with the removed members: the same on all members, whichever removals they have heard of. */
+  readonly named: Pick<Placement, "reads" | "writes">;
 }
+
+const anyone: IsMember = () => true;
 
 export function placementOf(assignment: Assignment, isMember: IsMember): Placement {
   const writes = writersOf(assignment, isMember);
   const { epoch, phase } = assignment;
   const reads = readersOf(assignment, isMember);
-  const readsRemoved = readersOf(assignment, () => true).length - reads.length;
-  return { epoch, phase, reads, readsRemoved, writes, all: [...new Set(writes.flat())] };
+  const named = { reads: readersOf(assignment, anyone), writes: writersOf(assignment, anyone) };
+  const readsRemoved = named.reads.length - reads.length;
+  return { epoch, phase, reads, readsRemoved, writes, all: [...new Set(writes.flat())], named };
 }

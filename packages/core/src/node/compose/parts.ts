@@ -21,6 +21,7 @@ import { Buckets } from "../membership/buckets.js";
 import { CatchUp } from "../membership/catch-up.js";
 import { ClusterClock } from "../membership/cluster-clock.js";
 import type { FactStore } from "../membership/fact-store.js";
+import { Fence } from "../membership/fence.js";
 import { Membership } from "../membership/membership.js";
 import { Placements } from "../membership/placements.js";
 import { StateFormat } from "../membership/state-format.js";
@@ -85,6 +86,7 @@ export class NodeParts {
   readonly peers: Peers;
   readonly membership: Membership;
   readonly placements: Placements;
+  readonly fence: Fence;
   readonly buckets: Buckets;
   readonly catchUp: CatchUp;
   readonly deleted: DeletedBuckets;
@@ -170,6 +172,7 @@ export class NodeParts {
     this.peers = new Peers({ self, clock, calls, deadlines, calleeOf: (name) => memberTable.callee(name) });
     this.placements = new Placements({ environment, table: assignments, memberTable, synced: options.synced });
     const { peers, placements } = this;
+    this.fence = new Fence({ environment, peers, table: assignments, placements });
 
     // replica
     this.actors = new Actors(identity.instance, options.boot.boot, options.boot.floor, injectedBugs);
@@ -297,6 +300,7 @@ export class NodeParts {
       states,
       budget,
       table: assignments,
+      stateFormat: this.stateFormat,
       synced: options.synced,
       checkpoints: options.checkpoints,
       isKept: (key) => hints.queue.hasHintFor(key),

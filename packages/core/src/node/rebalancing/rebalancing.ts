@@ -5,19 +5,23 @@
  */
 import type { KeyId } from "../../base/key-id.js";
 import { authorOf, isOpen, isSameList } from "../../ring/assignment.js";
+import type { Ring } from "../../ring/ring.js";
 import type { MessageOf } from "../../wire/messages.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { Membership } from "../membership/membership.js";
+import type { StateFormat } from "../membership/state-format.js";
 import { AssignmentDriver } from "./assignment-driver.js";
 import { AssignmentSync } from "./assignment-sync.js";
 import type { Checkpoints } from "./checkpoints.js";
 import { Sweeper } from "./sweeper.js";
 import type { TransferSourceParts } from "./transfer-source.js";
 import { Transfers } from "./transfers.js";
+import { awaitedMembers, type Awaited } from "./waiting.js";
 
 export interface RebalancingOptions extends TransferSourceParts {
   readonly membership: Membership;
   readonly table: AssignmentTable;
+  readonly stateFormat: StateFormat;
   /** Partitions that this instance has merged from every other owner. */
   readonly synced: Set<number>;
   readonly checkpoints: Checkpoints;
@@ -101,6 +105,14 @@ export class Rebalancing {
       if (phase !== 3 || !isSameList(to, ring.owners(partition))) count++;
     }
     return count;
+  }
+
+  /** The members that seem down and without which partitions cannot reach their owners in `ring`. */
+  waitingFor(ring: Ring = this.#options.placements.ring): readonly Awaited[] {
+    const { membership, table, stateFormat } = this.#options;
+    const seemsDown = (name: string): boolean =>
+      membership.memberTable.isMember(name) && membership.seemsOf(name) === "down";
+    return awaitedMembers({ ring, table, needsAll: !stateFormat.isKnownToAll, seemsDown });
   }
 
   /** Whether this node owns no partition and takes part in no change, so that it may leave. */

@@ -1,0 +1,36 @@
+/** Says for which members that seem down the changes of owners wait. */
+import { decidersOf } from "../../ring/assignment-step.js";
+import { isSameList } from "../../ring/assignment.js";
+import type { Ring } from "../../ring/ring.js";
+import type { AssignmentTable } from "../membership/assignment-table.js";
+
+export interface Awaited {
+  readonly name: string;
+  /** The number of partitions that cannot reach their target owners without this member. */
+  readonly partitions: number;
+}
+
+export interface WaitingView {
+  readonly ring: Ring;
+  readonly table: AssignmentTable;
+  readonly needsAll: boolean;
+  readonly seemsDown: (name: string) => boolean;
+}
+
+/** Ordered by name. */
+export function awaitedMembers({ ring, table, needsAll, seemsDown }: WaitingView): Awaited[] {
+  const members = ring.members.map(({ name }) => name);
+  const counts = new Map(members.filter(seemsDown).map((name) => [name, 0]));
+  if (counts.size === 0) return [];
+  const names = new Set(members);
+  const view = { members, needsAll, isMember: (name: string) => names.has(name) };
+  for (let partition = 0; partition < ring.partitions; partition++) {
+    const record = table.record(partition);
+    const target = ring.owners(partition);
+    if (record.phase === 3 && isSameList(record.to, target)) continue;
+    const deciders = decidersOf(record, view);
+    for (const [name, count] of counts)
+      if (deciders.includes(name) || target.includes(name)) counts.set(name, count + 1);
+  }
+  return [...counts].filter(([, partitions]) => partitions > 0).map(([name, partitions]) => ({ name, partitions }));
+}
