@@ -14,6 +14,7 @@ export const rarePaths = [
   "a delete found nothing",
   "a tombstone stood at the end",
   "a tombstone was reaped",
+  "a tombstone was reaped while a member was down",
   "siblings stood at the end",
   "read repair mended",
   "anti-entropy mended",

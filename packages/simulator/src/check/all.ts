@@ -1,5 +1,6 @@
 /** All checkers. To add one: write a file beside this one, name it here, and describe its invariant in SPEC.md and in the README's table. */
 import { acknowledgements } from "./acknowledgements.js";
+import { agreement } from "./agreement.js";
 import { bounds } from "./bounds.js";
 import type { MakeChecker } from "./checker.js";
 import { contexts } from "./contexts.js";
@@ -45,6 +46,7 @@ export const checkers: readonly MakeChecker[] = [
   quiet,
   bounds,
   rarePathsTaken,
+  agreement,
   // Must be last, because it lets time pass and checks that nothing changes.
   observation,
 ];

@@ -3,6 +3,7 @@ import { acknowledgements } from "./acknowledgements.js";
 import { addresses } from "./addresses.js";
 import { clocks } from "./clocks.js";
 import { hints } from "./hints.js";
+import { liveness } from "./liveness.js";
 import { losses } from "./losses.js";
 import { reaping } from "./reaping.js";
 import { repair } from "./repair.js";
@@ -16,6 +17,7 @@ export const scenarios: readonly Scenario[] = [
   ...addresses,
   ...clocks,
   ...hints,
+  ...liveness,
   ...losses,
   ...reaping,
   ...repair,

@@ -4,8 +4,10 @@
  */
 import { limits } from "@kvorum/core";
 import type { InjectedBug, Primitives, QuorumArg } from "@kvorum/core";
+import { demandAgreement } from "../check/agreement.js";
 import { watchForBugs } from "../check/bugs.js";
 import { Judge } from "../check/judge.js";
+import { demandReapingProgress, demandRingProgress } from "../check/progress.js";
 import type { Operation } from "../history.js";
 import type { Violation } from "../run/result.js";
 import { Client } from "../workload/client.js";
@@ -163,6 +165,18 @@ export class Scene {
     this.world.crash(node, how);
     this.world.start(node);
     this.until(`${node} is up`, () => this.world.isUp(node));
+  }
+
+  /** While some members stay down, all others agree on that, and the partitions in which these play no part reach their new owners. */
+  demandRingProgress(): void {
+    demandAgreement(this);
+    demandRingProgress(this);
+  }
+
+  /** While some members stay down, tombstones are reaped in partitions of which these can hold no copy. */
+  demandReapingProgress(): void {
+    demandAgreement(this);
+    demandReapingProgress(this);
   }
 
   settle(): void {

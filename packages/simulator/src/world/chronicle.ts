@@ -5,6 +5,7 @@ import type { WorldEvent, WorldListener } from "./world.js";
 export class Chronicle {
   /** How often each kind of fault had an effect. */
   readonly faults = new Map<string, number>();
+  readonly #begun = new Set<string>();
   readonly #listeners = new Set<WorldListener>();
 
   constructor(readonly digest: RunDigest) {}
@@ -22,7 +23,13 @@ export class Chronicle {
   /** A fault begins or ends. */
   fault(fault: string, node: string, about = ""): void {
     this.digest.text(fault + node + about);
+    this.#begun.add(fault);
     this.tell({ kind: "fault", fault, node, about });
+  }
+
+  /** Whether a fault of this kind was ever begun, with or without an effect. */
+  hasBegun(fault: string): boolean {
+    return this.#begun.has(fault);
   }
 
   /** A fault has had an effect. */

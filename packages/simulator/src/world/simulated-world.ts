@@ -20,6 +20,7 @@ import { Distortion } from "./distortion.js";
 import type { Member } from "./member.js";
 import { SimNetwork } from "./network.js";
 import { Operator } from "./operator.js";
+import { OwnersSoFar } from "./owners-so-far.js";
 import type { Weather } from "./path.js";
 import { Roster } from "./roster.js";
 import type { WorldShape } from "./shape.js";
@@ -49,6 +50,9 @@ export class SimulatedWorld implements World {
   readonly plants: ReadonlySet<InjectedBug>;
   readonly network: SimNetwork;
   readonly roster: Roster;
+  readonly ownersSoFar = new OwnersSoFar();
+  /** The partitions of which a member was asked for a single key. */
+  readonly askedPartitions = new Set<number>();
   readonly #operator: Operator;
   readonly #rng: Rng;
   /** The member that sent invalid messages, also after it has ended that: some may still be on their way. */
@@ -66,6 +70,8 @@ export class SimulatedWorld implements World {
     this.roster = new Roster(this, (meaning) => this.rng(meaning));
     this.#operator = new Operator(this.roster, this.timeline, this.chronicle);
     this.chronicle.on((event) => {
+      if (event.kind === "ring" || event.kind === "up") this.ownersSoFar.learn(this.node(event.node)?.ring);
+      if (event.kind === "asked") this.askedPartitions.add(this.keyOfId(event.message.id).partition);
       if (event.kind === "departed") this.roster.depart(event.node);
       // The member died after it had left but before it could report that. Its next start reports it.
       if (event.kind === "fatal" && event.cause === "identity" && this.roster.isLeaving(event.node)) {

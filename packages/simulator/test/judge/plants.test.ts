@@ -21,6 +21,7 @@ const directedOnly: readonly InjectedBug[] = [
   "one-source-is-enough",
   "stale-ring-accepted",
   "old-copy-believed",
+  "disk-reports-out-of-order",
   "unproven-time-believed",
   "removed-owners-forgotten",
   "touch-is-a-write",

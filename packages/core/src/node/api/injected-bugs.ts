@@ -41,6 +41,8 @@ export const injectedBugs = {
   "settings-published-whole": "a member that changes one setting of a bucket publishes all from its own copy (I230)",
   "admin-change-on-one-disk": "a member acknowledges an administrative change when it is on its own disk (I231)",
   "gossip-resurrects": "a removed member is a member again as soon as gossip brings a heartbeat of it (CASSANDRA-5216)",
+  "disk-reports-out-of-order":
+    "a member takes the reports in a gossip message only when the facts beside them are on its disk, after those of later messages (I331)",
   "old-copy-believed":
     "a member that was started from an old copy of its folder does not ask the others about it, and ignores what their gossip says of it (I55)",
   "own-echo-believed":

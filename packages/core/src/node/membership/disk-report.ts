@@ -30,8 +30,9 @@ export class DiskReport {
     return encodeDiskState(this.primitives, isStalled ? Math.floor(stalledMs) : 0);
   }
 
-  heard(instance: number, value: Uint8Array): void {
-    const stalledMs = decodeDiskState(this.primitives, value);
+  /** `value` is undefined if the member no longer publishes a report. */
+  heard(instance: number, value: Uint8Array | undefined): void {
+    const stalledMs = value === undefined ? 0 : decodeDiskState(this.primitives, value);
     if (stalledMs === undefined) return;
     if (stalledMs < limits.diskStallMs) this.#heard.delete(instance);
     else this.#heard.set(instance, { stalledMs, atMs: this.clock.monotonicMs() });

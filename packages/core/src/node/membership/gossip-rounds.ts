@@ -92,14 +92,21 @@ export class GossipRounds {
   }
 
   /**
-   * Takes one message and answers on its link; `act` is called when its durable facts are on disk.
+   * Takes one message and answers on its link. `notice` is called at once, and `act` when its durable facts are on disk.
    * @throws MalformedError for a message, or a part of one, that no correct member sends; the rest was taken
    */
-  receive(payload: Uint8Array, link: Link, act: (received: Received) => void): void {
+  receive(
+    payload: Uint8Array,
+    link: Link,
+    notice: (received: Received) => void,
+    act: (received: Received) => void,
+  ): void {
     const message = decodeGossip(new Reader(this.#options.primitives.text, payload));
     if (message.kind === "syn" && message.self.instance !== link.hello.instance)
       throw new MalformedError("gossip in the name of another instance than the one that greeted");
-    const { reply, problem } = this.#options.facts.receive(message, link.hello.instance, act);
+    const received = this.#options.facts.receive(message, link.hello.instance, act);
+    const { reply, problem } = received;
+    notice(received);
     if (reply !== undefined) link.reply(0, this.#encode(reply));
     if (problem !== undefined) throw new MalformedError(`invalid gossip: ${problem}`);
   }

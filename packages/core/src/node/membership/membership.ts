@@ -276,7 +276,12 @@ export class Membership {
     const { instance } = link.hello;
     if (clock !== undefined && instance !== this.#options.environment.identity.instance)
       this.#options.clock.heard(instance, clock);
-    this.#rounds.receive(payload, link, (received) => this.#act(received));
+    const isLate = this.#options.environment.injectedBugs.has("disk-reports-out-of-order");
+    const notice = (received: Received): void => this.#notice(received);
+    this.#rounds.receive(payload, link, isLate ? () => {} : notice, (received) => {
+      if (isLate) notice(received);
+      this.#act(received);
+    });
   }
 
   /** Everything that this node knows by gossip, for a node that joins. */
@@ -284,8 +289,16 @@ export class Membership {
     return encodeSnapshots(this.#options.environment.primitives, this.#options.facts.snapshots());
   }
 
+  /**
+   * Takes the signs of life in a message. They do not wait for this node's disk, as its facts do: a later message could then overtake them, and an
+   * old report of a hanging disk would stand for ever (I331).
+   */
+  #notice({ heard, changes }: Received): void {
+    this.#liveness.heard(heard);
+    for (const { instance, key, value } of changes) if (key === facts.diskKey) this.#diskReport.heard(instance, value);
+  }
+
   #act(received: Received): void {
-    this.#liveness.heard(received.heard);
     if (received.heard.length > 0 && this.#contact.met())
       this.#options.facts.publish(facts.addressKey, this.#ownAddressFact(), () => {});
     const { injectedBugs } = this.#options.environment;
@@ -295,9 +308,7 @@ export class Membership {
     let isAboutMembers = false;
     for (const { instance, key, value } of received.changes) {
       if (key.startsWith(facts.memberPrefix) || key === facts.addressKey) isAboutMembers = true;
-      else if (value === undefined) continue;
-      else if (key === facts.diskKey) this.#diskReport.heard(instance, value);
-      else if (key === facts.ringStateKey) this.#heardRing(instance);
+      else if (key === facts.ringStateKey && value !== undefined) this.#heardRing(instance);
     }
     if (isAboutMembers) this.memberTable.understand();
   }
