@@ -11,6 +11,7 @@ const nodeOrder = [
   "membership/",
   "access/",
   "replica/",
+  "consensus/",
   "boot/",
   "handoff/",
   "tombstones/",
@@ -68,6 +69,13 @@ module.exports = {
       severity: "error",
       from: { path: "^packages/core/src/merging/" },
       to: { pathNot: "^packages/core/src/(merging|versions|base)/" },
+    },
+    {
+      name: "consensus-imports-only-merging-versions-and-base",
+      comment: "its rules are pure, so that a model can check them without a node",
+      severity: "error",
+      from: { path: "^packages/core/src/consensus/" },
+      to: { pathNot: "^packages/core/src/(consensus|merging|versions|base)/" },
     },
     {
       name: "deciding-imports-only-merging-and-base",

@@ -97,3 +97,4 @@ export * from "./merging/settings.js";
 export { inSameOrder, partsOf } from "./merging/shapes.js";
 export type * from "./merging/types.js";
 export { isJsonOrText } from "./versions/reading/conflict.js";
+export * from "./consensus/ballot.js";

@@ -30,6 +30,8 @@ export const failureCodes = [
   "unpatchable",
   "kind-fixed",
   "transaction-conflict",
+  "condition-failed",
+  "outcome-unknown",
 ] as const;
 
 export type FailureCode = (typeof failureCodes)[number];

@@ -152,6 +152,10 @@ export const limits = /* @__PURE__ */ (() =>
      * retries (a power of two).
      */
     operationMemoryMs: 10 * 60_000,
+    /** A register keeps a receipt for `operationMemoryMs`, and as much longer as two clocks may differ. */
+    receiptLifeMs: 11 * 60_000 + 1_000,
+    /** How many receipts a register's state has at most, of about 23 bytes each. As many again may be of refused retries. */
+    receiptsMax: 256,
     operationsRememberedMax: 512 * 1024,
     /** How many patches of one key share a read and a write, and after how many bytes of values no further one joins them. */
     patchesSharedMax: 128,

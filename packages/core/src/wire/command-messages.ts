@@ -46,6 +46,8 @@ export interface Got {
   readonly merging?: string | undefined;
   /** When the newest of the values was set that have expired, and which the body therefore lacks. */
   readonly expiredStamp?: Stamp | undefined;
+  /** In a consistent bucket, the version of the value. The body then has that one value or is empty, and so is the context. */
+  readonly version?: string | undefined;
   /** Present if the request asked for it. */
   readonly trace?: Trace;
 }
@@ -58,6 +60,8 @@ export interface OperationTag {
   readonly check: bigint;
   /** False if the client marked this as its first attempt: then owners need not be asked about an earlier one. */
   readonly maybeRetry: boolean;
+  /** Of a retry: how many milliseconds ago the first attempt began. Without it, consistent buckets assume ten minutes. */
+  readonly ageMs?: number | undefined;
 }
 
 /** As `changes` of a write: the version gets no change record, not even from the coordinator. */
@@ -80,6 +84,12 @@ export interface PutCommand {
   readonly w: QuorumArg | undefined;
   readonly sloppy: boolean;
   readonly ifAbsent: boolean;
+  /** In a consistent bucket: the key must have a value, of any version or of one of these. */
+  readonly ifMatch?: "any" | readonly string[] | undefined;
+  /** In a consistent bucket: the key must not have a value of one of these versions. */
+  readonly ifNoneMatch?: readonly string[] | undefined;
+  /** In a consistent bucket: the key keeps its value, and only gets the new expiry. `value` must be empty. */
+  readonly keepsValue?: boolean | undefined;
   readonly operation: OperationTag | undefined;
   /** The client's name, to be stored with the version. */
   readonly writer?: string | undefined;
@@ -104,8 +114,15 @@ export function rightsFor({ patch }: PutCommand): "write" | readonly ["read", "w
   return patch === undefined ? "write" : ["read", "write"];
 }
 
-/** Sent as the context of a patch. Release 0.1 refuses it as malformed; otherwise it would store the patch as the value. */
-const PATCH_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xff);
+/** Whether release 0.1 would misunderstand the write: it would store a patch as the value, and ignore a condition. */
+function isBeyondProtocol1({ patch, ifMatch, ifNoneMatch, keepsValue }: Partial<PutCommand>): boolean {
+  return patch !== undefined || ifMatch !== undefined || ifNoneMatch !== undefined || keepsValue === true;
+}
+
+/** Sent as the context of such a write, so that release 0.1 refuses it as malformed. */
+const REFUSED_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xff);
+/** The flags of those fields. */
+const BEYOND_PROTOCOL_1 = 0b0111_1100;
 const NO_CONTEXT = /* @__PURE__ */ new Uint8Array();
 
 export interface PutDone {
@@ -116,6 +133,8 @@ export interface PutDone {
   /** After a patch: the new value, and when it expires. */
   readonly value?: Uint8Array | undefined;
   readonly expiresAtMs?: number | undefined;
+  /** In a consistent bucket, the version of the value that was written. The context is then empty. */
+  readonly version?: string | undefined;
   readonly needed: number;
   readonly received: number;
   readonly fallbacks: number;
@@ -178,10 +197,11 @@ export const commandMessages = {
       writer.u8(message.received);
       writeCount(writer, message.fallbacks, message.trace !== undefined);
       if (message.trace !== undefined) writeTrace(writer, message.trace);
-      const { merging, expiredStamp } = message;
-      writeFlags(writer, merging !== undefined, expiredStamp !== undefined);
+      const { merging, expiredStamp, version } = message;
+      writeFlags(writer, merging !== undefined, expiredStamp !== undefined, version !== undefined);
       if (merging !== undefined) writer.string(merging);
       if (expiredStamp !== undefined) writer.uvarint(expiredStamp);
+      if (version !== undefined) writer.string(version);
     },
     read(reader, protocol) {
       const body = reader.blob();
@@ -190,11 +210,22 @@ export const commandMessages = {
       const received = reader.u8();
       const last = reader.u8();
       const trace = isTraced(last) ? readTrace(reader) : undefined;
-      const more = protocol > 1 ? readBits(reader, 2) : 0;
+      const more = protocol > 1 ? readBits(reader, 3) : 0;
       const merging = hasFlag(more, 0) ? reader.string() : undefined;
       const expiredStamp = hasFlag(more, 1) ? readStamp(reader) : undefined;
       const fallbacks = countOf(last);
-      const answer = { kind: "got" as const, body, context, needed, received, fallbacks, merging, expiredStamp };
+      const version = hasFlag(more, 2) ? reader.string() : undefined;
+      const answer = {
+        kind: "got" as const,
+        body,
+        context,
+        needed,
+        received,
+        fallbacks,
+        merging,
+        expiredStamp,
+        version,
+      };
       return trace === undefined ? answer : { ...answer, trace };
     },
   }),
@@ -205,7 +236,7 @@ export const commandMessages = {
     carries: "no-state",
     needs: "write",
     write(writer, message) {
-      const { value, operation, writer: name, changes, touch, patch } = message;
+      const { value, operation, writer: name, changes, touch, patch, ifMatch, ifNoneMatch } = message;
       const expiry = expiryOf(message);
       writer.blob(message.id);
       writeFlags(
@@ -223,16 +254,29 @@ export const commandMessages = {
         writer.blob(value);
         writer.string(message.contentType);
       }
-      writer.blob(patch === undefined ? message.context : PATCH_CONTEXT);
+      writer.blob(isBeyondProtocol1(message) ? REFUSED_CONTEXT : message.context);
       writeQuorum(writer, message.w);
       if (operation !== undefined) writeOperation(writer, operation);
       if (expiry !== undefined) writer.uvarint(expiry);
       if (name !== undefined) writer.string(name);
       writeCount(writer, message.hops, message.explain === true);
-      writeFlags(writer, changes !== undefined, touch !== undefined, patch !== undefined);
+      writeFlags(
+        writer,
+        changes !== undefined,
+        touch !== undefined,
+        patch !== undefined,
+        ifMatch === "any",
+        typeof ifMatch === "object",
+        ifNoneMatch !== undefined,
+        message.keepsValue === true,
+        operation?.ageMs !== undefined,
+      );
       if (changes !== undefined) writer.blob(changes);
       if (touch !== undefined) writer.blob(touch);
       if (patch !== undefined) writeQuorum(writer, patch.r);
+      if (typeof ifMatch === "object") writeVersions(writer, ifMatch);
+      if (ifNoneMatch !== undefined) writeVersions(writer, ifNoneMatch);
+      if (operation?.ageMs !== undefined) writer.uvarint(Math.ceil(operation.ageMs));
     },
     read(reader, protocol) {
       const id = reader.blob();
@@ -241,14 +285,19 @@ export const commandMessages = {
       const contentType = value === undefined ? "" : reader.string();
       const context = reader.blob();
       const w = readQuorum(reader);
-      const operation = hasFlag(bits, 3) ? readOperation(reader, hasFlag(bits, 4)) : undefined;
+      const tag = hasFlag(bits, 3) ? readOperation(reader, hasFlag(bits, 4)) : undefined;
       const { ttlSeconds, expiresAtMs } = hasFlag(bits, 5) ? readExpiry(reader) : NO_EXPIRY;
       const writer = hasFlag(bits, 6) ? reader.string() : undefined;
       const passing = reader.u8();
-      const more = protocol > 1 ? readBits(reader, 3) : 0;
+      const more = protocol > 1 ? readBits(reader, 8) : 0;
       const changes = hasFlag(more, 0) ? reader.blob() : undefined;
       const touch = hasFlag(more, 1) ? reader.blob() : undefined;
       const patch = hasFlag(more, 2) ? { r: readQuorum(reader) } : undefined;
+      const listed = hasFlag(more, 4) ? readVersions(reader) : undefined;
+      const ifMatch = hasFlag(more, 3) ? ("any" as const) : listed;
+      const ifNoneMatch = hasFlag(more, 5) ? readVersions(reader) : undefined;
+      const ageMs = hasFlag(more, 7) ? reader.uvarint() : undefined;
+      const operation = tag && ageMs !== undefined ? { ...tag, ageMs } : tag;
       // Always the same fields: a command that has some of them only at times is slow to make and to read.
       const put = {
         kind: "put" as const,
@@ -257,11 +306,14 @@ export const commandMessages = {
         contentType,
         ttlSeconds,
         expiresAtMs,
-        context: patch === undefined ? context : NO_CONTEXT,
+        context: (more & BEYOND_PROTOCOL_1) === 0 ? context : NO_CONTEXT,
         replacesOwn: hasFlag(bits, 7) ? true : undefined,
         w,
         sloppy: hasFlag(bits, 1),
         ifAbsent: hasFlag(bits, 2),
+        ifMatch,
+        ifNoneMatch,
+        keepsValue: hasFlag(more, 6) ? true : undefined,
         operation,
         writer,
         changes,
@@ -282,10 +334,11 @@ export const commandMessages = {
       writer.u8(message.received);
       writeCount(writer, message.fallbacks, message.trace !== undefined);
       if (message.trace !== undefined) writeTrace(writer, message.trace);
-      const { value, expiresAtMs } = message;
-      writeFlags(writer, value !== undefined, expiresAtMs !== undefined);
+      const { value, expiresAtMs, version } = message;
+      writeFlags(writer, value !== undefined, expiresAtMs !== undefined, version !== undefined);
       if (value !== undefined) writer.blob(value);
       if (expiresAtMs !== undefined) writer.uvarint(expiresAtMs);
+      if (version !== undefined) writer.string(version);
     },
     read(reader, protocol) {
       const context = reader.blob();
@@ -294,11 +347,22 @@ export const commandMessages = {
       const received = reader.u8();
       const last = reader.u8();
       const trace = isTraced(last) ? readTrace(reader) : undefined;
-      const more = protocol > 1 ? readBits(reader, 2) : 0;
+      const more = protocol > 1 ? readBits(reader, 3) : 0;
       const value = hasFlag(more, 0) ? reader.blob() : undefined;
       const expiresAtMs = hasFlag(more, 1) ? reader.uvarint() : undefined;
       const fallbacks = countOf(last);
-      const answer = { kind: "put-done" as const, context, siblings, value, expiresAtMs, needed, received, fallbacks };
+      const version = hasFlag(more, 2) ? reader.string() : undefined;
+      const answer = {
+        kind: "put-done" as const,
+        context,
+        siblings,
+        value,
+        expiresAtMs,
+        version,
+        needed,
+        received,
+        fallbacks,
+      };
       return trace === undefined ? answer : { ...answer, trace };
     },
   }),
@@ -355,6 +419,14 @@ function countOf(byte: number): number {
 
 function isTraced(byte: number): boolean {
   return byte >= TRACED;
+}
+
+function writeVersions(writer: Writer, versions: readonly string[]): void {
+  writeList(writer, versions, (version) => writer.string(version));
+}
+
+function readVersions(reader: Reader): string[] {
+  return readList(reader, () => reader.string());
 }
 
 /** `id` must have 16 bytes: another length would shift all fields behind it. */

@@ -4,7 +4,10 @@ import type { Primitives } from "../base/primitives.js";
 import { scratchFor } from "../base/scratch.js";
 import type { OperationTag, PutCommand } from "./messages.js";
 
-type Write = Pick<PutCommand, "id" | "value" | "contentType" | "ttlSeconds" | "expiresAtMs" | "context">;
+type Write = Pick<
+  PutCommand,
+  "id" | "value" | "contentType" | "ttlSeconds" | "expiresAtMs" | "context" | "ifMatch" | "ifNoneMatch" | "keepsValue"
+>;
 
 const NO_KEY = new Uint8Array();
 /** Larger values are hashed in a buffer of their own, so that the shared one stays small. */
@@ -46,5 +49,7 @@ function checkOf(primitives: Primitives, write: Write): bigint {
   if (value !== undefined) writer.blob(value);
   if (ttlSeconds !== undefined) writer.uvarint(ttlSeconds);
   if (expiresAtMs !== undefined) writer.u64(BigInt(expiresAtMs));
+  const { ifMatch, ifNoneMatch, keepsValue } = write;
+  if (ifMatch ?? ifNoneMatch ?? keepsValue) writer.string(JSON.stringify([ifMatch, ifNoneMatch, keepsValue === true]));
   return primitives.hash64(writer.view());
 }

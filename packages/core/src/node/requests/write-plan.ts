@@ -18,6 +18,8 @@ type Deciding = "id" | "value" | "context" | "ifAbsent" | "operation" | "w" | "t
 type Carried = "kind" | "contentType" | "writer" | "touch" | "replacesOwn" | "sloppy" | "hops" | "explain";
 /** A patch has its own path (patches.ts), which takes the quorum, the mode and the TTL from the plan. */
 type Patching = "patch";
+/** Only a consistent bucket can honour these. */
+type OfRegisters = "ifMatch" | "ifNoneMatch" | "keepsValue";
 
 export interface WritePlan {
   /**
@@ -42,7 +44,7 @@ export interface RefusedWrite {
 
 /** It does not compile if a command or a bucket has a field, or a bucket a mode, that is not named here. */
 export function planWrite(
-  command: Handled<PutCommand, Deciding | Carried | Patching>,
+  command: Handled<PutCommand, Deciding | Carried | Patching | OfRegisters>,
   bucket: Handled<BucketConfig, "n" | "r" | "w" | "conflicts" | "ttl" | "merge" | "changes" | "consistency">,
   valueBytesMax: number,
 ): WritePlan | RefusedWrite {

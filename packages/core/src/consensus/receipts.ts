@@ -1,0 +1,118 @@
+/**
+ * A register's receipts: what its last operations were answered, so that a retry gets the same answer. They are chosen
+ * together with the value. Every write copies them, so they stay encoded (docs/formats/register.md), the oldest first.
+ */
+import { high32, low32, MalformedError, Reader, u32At, Writer } from "../base/bytes.js";
+import { noText } from "../base/no-text.js";
+import { readBallot, writeBallot, type Ballot } from "./ballot.js";
+
+/** Identifies an operation across its attempts. */
+export interface OperationName {
+  /** A hash of the operation's id. */
+  readonly id: bigint;
+  /** 32 bits of a hash of what it does. The same id with another check is a mistake of the client. */
+  readonly check: number;
+}
+
+/** Where an operation stands in a register's history. */
+export interface Place {
+  readonly ballot: Ballot;
+  /** By its proposer's clock, in seconds since the epoch. */
+  readonly atSeconds: number;
+}
+
+export interface Receipt extends OperationName, Place {
+  /** At most {@link RESULT_BYTES_MAX}. */
+  readonly result: Uint8Array;
+}
+
+export const RESULT_BYTES_MAX = 64;
+export const NO_RECEIPTS = new Uint8Array();
+
+/** Behind the byte that gives a receipt's size. */
+const ID_AT = 1;
+
+const writer = new Writer(noText);
+
+export function findReceipt(receipts: Uint8Array, id: bigint): Receipt | undefined {
+  const [high, low] = [high32(id), low32(id)];
+  for (let at = 0; at < receipts.length; at = after(receipts, at)) {
+    if (u32At(receipts, at + ID_AT) === high && u32At(receipts, at + ID_AT + 4) === low) return receiptAt(receipts, at);
+  }
+  return undefined;
+}
+
+/** Each receipt, with the offset at which the next one begins. @throws MalformedError */
+export function* receiptsIn(receipts: Uint8Array): Generator<readonly [Receipt, number]> {
+  for (let at = 0; at < receipts.length; at = after(receipts, at)) yield [receiptAt(receipts, at), after(receipts, at)];
+}
+
+/**
+ * Appends receipts, and drops the oldest ones: those from before `sinceSeconds`, and those beyond `countMax`. `dropped`
+ * is the newest of these. Added ones are never dropped.
+ */
+export function withReceipts(
+  receipts: Uint8Array,
+  added: readonly Receipt[],
+  countMax: number,
+  sinceSeconds: number,
+): { readonly receipts: Uint8Array; readonly dropped: Place | undefined } {
+  let count = added.length;
+  for (let at = 0; at < receipts.length; at = after(receipts, at)) count++;
+  let from = 0;
+  let last = -1;
+  for (; from < receipts.length; from = after(receipts, from), count--) {
+    if (count <= countMax && secondsAt(receipts, from) >= sinceSeconds) break;
+    last = from;
+  }
+  if (from === 0 && added.length === 0) return { receipts, dropped: undefined };
+  writer.reset();
+  writer.raw(from === 0 ? receipts : receipts.subarray(from));
+  for (const receipt of added) writeReceipt(receipt);
+  return { receipts: writer.take(), dropped: last < 0 ? undefined : receiptAt(receipts, last) };
+}
+
+/** When the last of the receipts was made, in seconds since the epoch; 0 if there is none. */
+export function newestSeconds(receipts: Uint8Array): number {
+  let newest = 0;
+  for (let at = 0; at < receipts.length; at = after(receipts, at)) newest = Math.max(newest, secondsAt(receipts, at));
+  return newest;
+}
+
+/** Checks receipts that another member has sent, so that reading them later cannot fail. @throws MalformedError */
+export function checkReceipts(receipts: Uint8Array): void {
+  const reader = new Reader(noText, receipts);
+  for (let at = 0; at < receipts.length; at = after(receipts, at)) {
+    if (after(receipts, at) > receipts.length) throw new MalformedError("a receipt that is cut off");
+    reader.moveTo(Math.min(at + BALLOT_AT, after(receipts, at)), after(receipts, at));
+    readBallot(reader);
+  }
+}
+
+const SECONDS_AT = ID_AT + 12;
+const BALLOT_AT = SECONDS_AT + 4;
+
+function after(receipts: Uint8Array, at: number): number {
+  return at + 1 + (receipts[at] as number);
+}
+
+function secondsAt(receipts: Uint8Array, at: number): number {
+  return u32At(receipts, at + SECONDS_AT);
+}
+
+function writeReceipt({ id, check, atSeconds, ballot, result }: Receipt): void {
+  const at = writer.length;
+  writer.u8(0);
+  writer.u64(id);
+  writer.u32(check);
+  writer.u32(atSeconds);
+  writeBallot(writer, ballot);
+  writer.raw(result);
+  writer.patchU8(at, writer.length - at - 1);
+}
+
+function receiptAt(receipts: Uint8Array, at: number): Receipt {
+  const reader = new Reader(noText, receipts, at + ID_AT, after(receipts, at));
+  const [id, check, atSeconds] = [reader.u64(), reader.u32(), reader.u32()];
+  return { id, check, atSeconds, ballot: readBallot(reader), result: reader.raw(reader.remaining) };
+}

@@ -1,0 +1,161 @@
+/** The replicated state of a key in a consistent bucket, and its bytes (docs/formats/register.md). */
+import { compareBytes, MalformedError, Reader, type TextCodec, type Writer } from "../base/bytes.js";
+import { NO_STAMP, readStamp, type Stamp } from "../base/hlc.js";
+import { limits } from "../base/limits.js";
+import { noText } from "../base/no-text.js";
+import { decodeText } from "../versions/text.js";
+import { compareBallots, NO_BALLOT, readBallot, writeBallot, type Ballot } from "./ballot.js";
+import { checkReceipts, newestSeconds, NO_RECEIPTS, type Place } from "./receipts.js";
+
+export interface Value {
+  readonly bytes: Uint8Array;
+  readonly contentType: string;
+  /** Milliseconds since the epoch; undefined if it never expires. */
+  readonly expiresAtMs: number | undefined;
+  /** The name that its client gave. */
+  readonly writer: string | undefined;
+}
+
+/** What operations see of a register, and may change. */
+export interface Content {
+  /** The ballot of the operation that has set or deleted the value. Writing the state again does not change it. */
+  readonly version: Ballot;
+  readonly value: Value | undefined;
+  /** A transaction's claim on the key. Only transactions read it. */
+  readonly intent: Uint8Array | undefined;
+}
+
+export interface Register {
+  /** Of the proposal. Of two states, the one with the higher ballot is kept. */
+  readonly ballot: Ballot;
+  readonly content: Content;
+  /** When the version was made. It orders no writes, but tells those from before the deletion of their bucket. */
+  readonly stamp: Stamp;
+  /** Of the last operations that took effect. */
+  readonly receipts: Uint8Array;
+  /** The newest receipt that was dropped. */
+  readonly dropped: Place | undefined;
+  /** Receipts of retries that were refused. They are a list of their own, so that they push no write's receipt out. */
+  readonly refusals: Uint8Array;
+}
+
+export const NO_CONTENT: Content = { version: NO_BALLOT, value: undefined, intent: undefined };
+
+/** Stands for a key without a record. */
+export const NO_REGISTER: Register = {
+  ballot: NO_BALLOT,
+  content: NO_CONTENT,
+  stamp: NO_STAMP,
+  receipts: NO_RECEIPTS,
+  dropped: undefined,
+  refusals: NO_RECEIPTS,
+};
+
+/** The first byte. Formats 1 to 3 are the states of available buckets, whose header this one shares. */
+export const REGISTER_FORMAT = 4;
+
+const WITH_INTENT = 1;
+const WITH_DROPPED = 2;
+
+/** Whether the value is due to be deleted. While a transaction claims the key, it stays. */
+export function hasExpired({ value, intent }: Content, nowMs: number): boolean {
+  return value?.expiresAtMs !== undefined && value.expiresAtMs <= nowMs && intent === undefined;
+}
+
+/**
+ * From when the record may be reaped, in milliseconds since the epoch: never while it has a value or an intent, and not
+ * while a retry may still need one of its receipts.
+ */
+export function reapableAtMs({ content, receipts, refusals }: Register): number {
+  if (content.value !== undefined || content.intent !== undefined) return Infinity;
+  const newest = Math.max(newestSeconds(receipts), newestSeconds(refusals));
+  return newest === 0 ? 0 : newest * 1000 + limits.receiptLifeMs;
+}
+
+export function isRegisterBody(body: Uint8Array): boolean {
+  return body[0] === REGISTER_FORMAT;
+}
+
+export function encodeRegister(writer: Writer, register: Register): void {
+  const { content, dropped } = register;
+  const { value, intent } = content;
+  writer.u8(REGISTER_FORMAT);
+  writer.u8(value === undefined ? 0 : 1);
+  writer.u8(value?.expiresAtMs === undefined ? 0 : 1);
+  if (value?.expiresAtMs !== undefined) writer.uvarint(value.expiresAtMs);
+  writeBallot(writer, register.ballot);
+  writer.u8((intent === undefined ? 0 : WITH_INTENT) | (dropped === undefined ? 0 : WITH_DROPPED));
+  writeBallot(writer, content.version);
+  writer.uvarint(register.stamp);
+  if (value !== undefined) {
+    writer.string(value.contentType);
+    writer.string(value.writer ?? "");
+    writer.blob(value.bytes);
+  }
+  if (intent !== undefined) writer.blob(intent);
+  if (dropped !== undefined) {
+    writeBallot(writer, dropped.ballot);
+    writer.uvarint(dropped.atSeconds);
+  }
+  writer.blob(register.receipts);
+  writer.blob(register.refusals);
+}
+
+/** Value, intent and receipts are slices of `body`. @throws MalformedError */
+export function decodeRegister(text: TextCodec, body: Uint8Array): Register {
+  const reader = new Reader(text, body);
+  const expiresAtMs = readHeader(reader);
+  const ballot = readBallot(reader);
+  const flags = reader.u8();
+  if (flags > (WITH_INTENT | WITH_DROPPED)) throw new MalformedError(`a register with the flags ${flags}`);
+  const version = readBallot(reader);
+  const stamp = readStamp(reader);
+  const value = body[1] === 0 ? undefined : readValue(reader, expiresAtMs);
+  const intent = (flags & WITH_INTENT) === 0 ? undefined : reader.blob();
+  const dropped =
+    (flags & WITH_DROPPED) === 0 ? undefined : { ballot: readBallot(reader), atSeconds: reader.uvarint() };
+  const receipts = reader.blob();
+  const refusals = reader.blob();
+  reader.finish();
+  return { ballot, content: { version, value, intent }, stamp, receipts, dropped, refusals };
+}
+
+/** Like {@link decodeRegister}, for bytes from another member: it checks the receipts too. @throws MalformedError */
+export function receiveRegister(text: TextCodec, body: Uint8Array): Register {
+  const register = decodeRegister(text, body);
+  checkReceipts(register.receipts);
+  checkReceipts(register.refusals);
+  return register;
+}
+
+/** Reads no more than the ballot. @throws MalformedError */
+export function ballotIn(body: Uint8Array): Ballot {
+  const reader = new Reader(noText, body);
+  readHeader(reader);
+  return readBallot(reader);
+}
+
+/**
+ * The join of two encoded states: the one with the higher ballot, and `a` if they are equal. A ballot has one state,
+ * unless promises were lost on several disks. Then the bytes decide, so that the replicas still converge.
+ */
+export function laterOf(a: Uint8Array, b: Uint8Array): Uint8Array {
+  return (compareBallots(ballotIn(a), ballotIn(b)) || compareBytes(a, b)) >= 0 ? a : b;
+}
+
+/** Returns when the value expires. */
+function readHeader(reader: Reader): number | undefined {
+  const format = reader.u8();
+  const values = reader.u8();
+  const expiries = reader.u8();
+  if (format !== REGISTER_FORMAT || values > 1 || expiries > values) throw new MalformedError("not a register");
+  const expiresAtMs = expiries === 0 ? undefined : reader.uvarint();
+  if (expiresAtMs === 0) throw new MalformedError("an expiry of 0");
+  return expiresAtMs;
+}
+
+function readValue(reader: Reader, expiresAtMs: number | undefined): Value {
+  const contentType = decodeText(reader);
+  const writer = decodeText(reader);
+  return { bytes: reader.blob(), contentType, expiresAtMs, writer: writer === "" ? undefined : writer };
+}

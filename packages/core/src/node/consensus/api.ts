@@ -1,0 +1,49 @@
+/** What other parts of the node can ask of registers, and what registers ask of them. */
+import type { Answer, Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
+import type { Reply } from "../api/api.js";
+
+/** Works at any node, whether it owns the key or not. `deadlineAtMs` is on the monotonic clock. */
+export interface RegisterAccess {
+  /** Lets other members run the function here. Call it while the node is composed. */
+  define<Argument>(registerFunction: RegisterFunction<Argument>): void;
+  /** Runs the operation in the key's queue at the proposer. It tries until the deadline. */
+  run<Argument>(id: Uint8Array, operation: Operation<Argument>, deadlineAtMs: number, done: Reply<Answer>): void;
+  /** A linearizable read, with the intent. A value that has expired is deleted first. */
+  read(id: Uint8Array, deadlineAtMs: number, done: Reply<Seen>): void;
+}
+
+/** What clients' reads and writes do when they meet a transaction's intent. */
+export interface Intents {
+  /** Resolves the intent, or fails with a conflict. After a success the write runs again. */
+  clear(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<void>): void;
+  /** What a reader is shown of a register with an intent. */
+  view(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<Seen>): void;
+}
+
+/** Whether this node's copies of a partition count. An owner that may have lost votes or promises must abstain. */
+export interface Suffrage {
+  /** Whether it may promise, answer read rounds, and report that it has no record. */
+  mayPromise(partition: number): boolean;
+  /** Whether it may vote, and report its votes. A new owner may while it is being filled. */
+  mayVote(partition: number): boolean;
+}
+
+/** Since the node's start. */
+export interface ConsensusStats {
+  /** Terms that this node has won, and those of them in which it replaced another proposer. */
+  terms: number;
+  takeovers: number;
+  /** Prepares and proposals of this node that failed because an owner had promised a higher term. */
+  outranked: number;
+  /** Proposals, and those that needed a read round first. */
+  rounds: number;
+  readRounds: number;
+  /** Operations that had to wait for an earlier round of their key. */
+  contended: number;
+  conditionsFailed: number;
+  /** Reads that the owners' reports did not decide, so that the proposer wrote the state again. */
+  writeBacks: number;
+  /** Retries that were answered from a receipt, and those whose outcome nobody could tell. */
+  repeats: number;
+  unsettled: number;
+}

@@ -1,0 +1,63 @@
+/** This node's promise for each partition: the highest term that it has seen. A promise only rises, and counts once it is on disk. */
+import { MalformedError, Reader, Writer } from "../../base/bytes.js";
+import { noText } from "../../base/no-text.js";
+import { compareTerms, NO_BALLOT, readTerm, writeTerm, type Term } from "../../consensus/ballot.js";
+import type { MetaWrite, Storage, StorageError } from "../../ports/storage.js";
+
+const PREFIX = "promise/";
+const NO_META: readonly MetaWrite[] = [];
+
+export class Promises {
+  readonly #terms = new Map<number, Term>();
+  /** Partitions whose promise is not known to be on disk. */
+  readonly #unflushed = new Set<number>();
+  /** Partitions whose stored promise could not be read. This node must not vote in them before they are refilled. */
+  readonly unreadable: number[] = [];
+
+  private constructor(readonly storage: Storage) {}
+
+  static load(storage: Storage, done: (promises: Promises) => void): void {
+    const promises = new Promises(storage);
+    const visit = (name: string, value: Uint8Array): void => {
+      const partition = Number(name.slice(PREFIX.length));
+      try {
+        promises.#terms.set(partition, readTerm(new Reader(noText, value)));
+      } catch (error) {
+        if (!(error instanceof MalformedError)) throw error;
+        promises.unreadable.push(partition);
+      }
+    };
+    storage.scanMeta(PREFIX, visit, () => done(promises));
+  }
+
+  of(partition: number): Term {
+    return this.#terms.get(partition) ?? NO_BALLOT;
+  }
+
+  /** Raises the promise to `term` if it is lower. Calls `done` when the promise is on disk, or with the reason why it is not. */
+  raise(partition: number, term: Term, done: (error: StorageError | undefined) => void): void {
+    if (compareTerms(term, this.of(partition)) > 0) {
+      this.#terms.set(partition, { epoch: term.epoch, round: term.round });
+      this.#unflushed.add(partition);
+    }
+    if (!this.#unflushed.has(partition)) return done(undefined);
+    const written = this.of(partition);
+    this.storage.apply({ meta: this.#factsOf(partition) }, (error) => {
+      if (error === undefined && this.of(partition) === written) this.#unflushed.delete(partition);
+      done(error);
+    });
+  }
+
+  /** Raises the promise for a state of `term` that is about to be stored. The result belongs in the state's batch. */
+  raiseWith(partition: number, term: Term): readonly MetaWrite[] {
+    if (compareTerms(term, this.of(partition)) <= 0 && !this.#unflushed.has(partition)) return NO_META;
+    this.raise(partition, term, () => {});
+    return this.#factsOf(partition);
+  }
+
+  #factsOf(partition: number): readonly MetaWrite[] {
+    const writer = new Writer(noText, 16);
+    writeTerm(writer, this.of(partition));
+    return [{ name: `${PREFIX}${partition}`, value: writer.take() }];
+  }
+}
