@@ -32,6 +32,7 @@ export const failureCodes = [
   "transaction-conflict",
   "condition-failed",
   "outcome-unknown",
+  "majority-lost",
 ] as const;
 
 export type FailureCode = (typeof failureCodes)[number];

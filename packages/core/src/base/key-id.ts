@@ -71,11 +71,17 @@ export function namesOf(primitives: Primitives, id: Uint8Array): { bucket: strin
   };
 }
 
+/** The name under which a node counts the registers of a bucket. Its plain keys are counted under its own name. */
+export function registersOf(bucket: string): string {
+  return `${bucket}/`;
+}
+
 /** Tells the bucket of a key's id. Requests mostly concern few buckets, so the last name is remembered. */
 export class BucketNames {
   /** The bytes of the last bucket's name, with the slash behind it. */
   #last = new Uint8Array();
   #name = "";
+  #registers = "";
 
   constructor(readonly primitives: Primitives) {}
 
@@ -86,7 +92,14 @@ export class BucketNames {
     if (at === last.length && at > 0) return this.#name;
     const slash = id.indexOf(SLASH);
     this.#name = this.primitives.text.decode(id, 0, slash);
+    this.#registers = registersOf(this.#name);
     this.#last = id.slice(0, slash + 1);
     return this.#name;
+  }
+
+  /** The name under which the key is counted: see {@link registersOf}. */
+  countedAs(id: Uint8Array): string {
+    const name = this.of(id);
+    return id[this.#last.length] === CONSISTENT ? this.#registers : name;
   }
 }

@@ -24,6 +24,7 @@ import type { NodeApi } from "./api/api.js";
 import { serveClient } from "./client-service.js";
 import type { Environment } from "./environment.js";
 import type { AssignmentTable } from "./membership/assignment-table.js";
+import type { Buckets } from "./membership/buckets.js";
 import type { Membership } from "./membership/membership.js";
 import type { Placements } from "./membership/placements.js";
 import type { Rebalancing } from "./rebalancing/rebalancing.js";
@@ -33,6 +34,7 @@ import { DISK_BACKLOGGED, type WatchedStorage } from "./replica/watched-storage.
 import { commandProblem } from "./requests/command-check.js";
 import { forProtocol1 } from "./requests/earlier-release.js";
 import type { ReplicaService } from "./requests/replica-service.js";
+import { fencingStrays } from "./requests/stray-fence.js";
 import type { Calls } from "./rpc/calls.js";
 import { MessageCheck } from "./rpc/message-check.js";
 import type { SharedService } from "./fast-path/shared-service.js";
@@ -45,6 +47,7 @@ export interface DispatcherOptions {
   readonly api: NodeApi;
   readonly storage: Pick<WatchedStorage, "isBacklogged">;
   readonly states: States;
+  readonly buckets: Buckets;
   readonly calls: Calls;
   readonly membership: Membership;
   readonly placements: Placements;
@@ -99,7 +102,7 @@ export class Dispatcher {
   }
 
   #handle(message: MessageFor<"handler">, { requestId, deadlineMs }: Envelope, link: Link, answer: Answer): void {
-    const { environment, api, calls, membership, placements, rebalancing } = this.#options;
+    const { environment, api, buckets, calls, membership, placements, rebalancing } = this.#options;
     switch (message.kind) {
       case "fetch":
       case "digest":
@@ -111,10 +114,10 @@ export class Dispatcher {
       case "peek":
       case "recall":
       case "settle":
-        return this.#options.replicaService.handle(message, answer);
+        return this.#options.replicaService.handle(message, fencingStrays(buckets, message, answer));
       case "digests":
       case "stores":
-        return this.#options.sharedService.handle(message, link.hello.name, answer);
+        return this.#options.sharedService.handle(message, link.hello.name, fencingStrays(buckets, message, answer));
       case "compare":
       case "branch":
       case "recheck":

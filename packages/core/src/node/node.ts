@@ -117,6 +117,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       membership,
       placements,
       transferService,
+      buckets,
       quorum,
     });
     this.#repairAdmin = new RepairAdmin({ environment, peers, membership, antiEntropy });
@@ -124,6 +125,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.valueHistory = new MembersHistory({ environment, peers, membership, placements, states, replicaService });
     this.#riskReport = new RiskReport({
       doorReports: this.doorReports,
+      buckets,
+      stats,
       environment,
       peers,
       membership,
@@ -138,6 +141,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#roomWatch = new RoomWatch({ environment, peers, membership, storage, hasEnded });
     this.dispatcher = new Dispatcher({
       states: parts.states,
+      buckets,
       environment,
       api: this,
       storage,
@@ -155,6 +159,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       doorReports: this.doorReports,
       admission: new Admission({
         stateFormat: parts.stateFormat,
+        buckets,
         environment,
         membership,
         peers,
@@ -372,10 +377,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#membershipAdmin.leave(name, reply);
   }
 
-  remove(name: string, force: boolean, reply: api.Reply<api.RemovalView>): void {
+  remove(name: string, flags: api.RemovalFlags, reply: api.Reply<api.RemovalView>): void {
     const refusal = this.#refusal();
     if (refusal !== undefined) return reply(refusal);
-    this.#membershipAdmin.remove(name, force, reply);
+    this.#membershipAdmin.remove(name, flags, reply);
   }
 
   cluster(): api.ClusterView {

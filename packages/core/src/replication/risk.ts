@@ -22,6 +22,8 @@ export interface MemberRisk {
   readonly compared: readonly { readonly name: string; readonly agoMs: number }[];
   /** What goes wrong on it, or did lately. */
   readonly faults: readonly Fault[];
+  /** Plain keys in consistent buckets, which a member has written that did not know of the bucket's creation yet. */
+  readonly strays?: readonly { readonly bucket: string; readonly keys: number }[];
 }
 
 export interface OldestDead {
@@ -116,7 +118,12 @@ export function assessRisk(facts: RiskFacts): RiskView {
     ...{ up: [...said.keys()], down: membersDown, fewest: underReplicated.fewest ?? facts.replicas },
     full: view.faults.filter(({ kind, isLasting }) => kind === "disk-full" && isLasting).map(({ on }) => on),
   });
-  return { ok, verdict, lines: [...(ok ? [allIsWell(facts, view)] : risks), ...conflictLine(view)], ...view };
+  return {
+    ok,
+    verdict,
+    lines: [...(ok ? [allIsWell(facts, view)] : risks), ...strayLines(facts), ...conflictLine(view)],
+    ...view,
+  };
 }
 
 /** A replica counts when its member answers and is not syncing the partition. */
@@ -217,6 +224,17 @@ function linesOf(facts: RiskFacts, found: Findings): string[] {
   for (const fault of found.faults) lines.push(faultText(fault));
   for (const certificate of found.certificates ?? []) lines.push(...certificateLines(certificate, nowMs));
   return lines;
+}
+
+/** Like conflicts, they leave `ok` true: nothing that an operator could do makes them safer. */
+function strayLines({ said }: RiskFacts): string[] {
+  const most = new Map<string, number>();
+  for (const { bucket, keys } of [...said.values()].flatMap(({ strays = [] }) => strays))
+    most.set(bucket, Math.max(keys, most.get(bucket) ?? 0));
+  return [...most].map(
+    ([bucket, keys]) =>
+      `the consistent bucket ${bucket} has at least ${counted(keys, "key", "keys")} that no read shows, written through a member that was cut off when the bucket was created; the members' logs name them ("stray key")`,
+  );
 }
 
 function conflictLine({ conflicts }: Findings): string[] {

@@ -22,6 +22,8 @@ export interface RiskSaid {
     | undefined;
   readonly compared: readonly { readonly name: string; readonly agoMs: number }[];
   readonly faults: readonly Fault[];
+  /** How many plain keys it has in consistent buckets. */
+  readonly strays: readonly { readonly bucket: string; readonly keys: number }[];
 }
 
 /** Asks for what a member's doors know about a topic, such as their clients' requests. */
@@ -47,7 +49,9 @@ export const reportMessages = {
   "risk-said": reply<RiskSaid>({
     number: 75,
     size: "list",
-    check: ({ filling }, valid) => valid.each(filling, (partition) => valid.partition(partition)),
+    check: ({ filling, strays }, valid) =>
+      valid.each(filling, (partition) => valid.partition(partition)) ??
+      valid.each(strays, ({ bucket }) => valid.bucket(bucket)),
     write(writer, message) {
       const { oldestTombstone } = message;
       writer.uvarint(message.upMs);
@@ -74,8 +78,12 @@ export const reportMessages = {
         writer.string(id);
         writeFlags(writer, isLasting);
       });
+      writeList(writer, message.strays, ({ bucket, keys }) => {
+        writer.string(bucket);
+        writer.uvarint(keys);
+      });
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "risk-said",
       upMs: reader.uvarint(),
       filling: readList(reader, () => reader.u16()),
@@ -94,6 +102,7 @@ export const reportMessages = {
         id: reader.string(),
         isLasting: readFlags(reader, 1)(0),
       })),
+      strays: protocol === 1 ? [] : readList(reader, () => ({ bucket: reader.string(), keys: reader.uvarint() })),
     }),
   }),
   report: request<AskReport>({

@@ -248,7 +248,7 @@ export class TestCluster {
 
   /** Removes a member; `by` gets the request. */
   remove(name: string, by = "n1", force = false): Outcome<RemovalView> {
-    const removed = this.wait<Outcome<RemovalView>>((done) => this.node(by).remove(name, force, done));
+    const removed = this.wait<Outcome<RemovalView>>((done) => this.node(by).remove(name, { force }, done));
     if (removed.ok) this.members.delete(name);
     return removed;
   }

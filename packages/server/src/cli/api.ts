@@ -12,6 +12,7 @@ import type {
   KeyPage,
   PlaceView,
   ChangeView,
+  RemovalFlags,
   RemovalView,
   RepairView,
   RingView,
@@ -218,8 +219,11 @@ export class KvorumApi {
     return jsonOf(expect(await this.http.send({ method: "POST", path }), 202)) as unknown as ChangeView;
   }
 
-  async remove(name: string, force: boolean): Promise<RemovalView> {
-    const path = `/v1/cluster/members/${encodeURIComponent(name)}${force ? "?force=true" : ""}`;
+  async remove(name: string, flags: RemovalFlags): Promise<RemovalView> {
+    // Only flags that are set, because a node of release 0.1 refuses those that it does not know.
+    const set = (["force", "loseWrites"] as const).filter((flag) => flags[flag] === true);
+    const query = set.map((flag, at) => `${at === 0 ? "?" : "&"}${flag}=true`).join("");
+    const path = `/v1/cluster/members/${encodeURIComponent(name)}${query}`;
     return jsonOf(expect(await this.http.send({ method: "DELETE", path }), 202)) as unknown as RemovalView;
   }
 

@@ -57,7 +57,7 @@ export class Operator {
   /** Repeats the request until the member is removed, because the asked member may die before it has stored the change. */
   #askToRemove(name: string, by: string | undefined): void {
     const isOver = this.#ask(by, (node, answered) =>
-      node.remove(name, true, (outcome) => {
+      node.remove(name, { force: true, loseWrites: true }, (outcome) => {
         if (outcome.ok) this.chronicle.bit("remove");
         answered();
       }),

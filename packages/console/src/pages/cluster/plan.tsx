@@ -38,9 +38,15 @@ export function PlanChange({ cluster, close }: { readonly cluster: LiveCluster; 
     [change, name],
   );
   const isRefused = change === "remove" && members.find((each) => each.name === member)?.status !== "down";
+  // By name, so that the consent for one member does not count for another.
+  const [lossOf, setLossOf] = useState<string>();
+  const losesWrites = plan.value?.losesWrites === true;
+  const isLossAccepted = losesWrites && lossOf === member;
   const commit = async (): Promise<void> => {
     const at = path("v1", "cluster", "members", member);
-    await (change === "leave" ? send("POST", `${at}/leave`) : send("DELETE", at));
+    await (change === "leave"
+      ? send("POST", `${at}/leave`)
+      : send("DELETE", isLossAccepted ? `${at}?loseWrites=true` : at));
     tell({ done: change === "leave" ? `${member} is leaving.` : `${member} is removed.` });
   };
   const action = { leave: `Let ${member} leave`, remove: `Remove ${member}`, join: undefined }[change];
@@ -50,7 +56,7 @@ export function PlanChange({ cluster, close }: { readonly cluster: LiveCluster; 
       action={action}
       isDanger
       isWide
-      isDisabled={plan.value === undefined || isRefused}
+      isDisabled={plan.value === undefined || isRefused || (losesWrites && !isLossAccepted)}
       run={commit}
       close={close}
     >
@@ -93,6 +99,16 @@ export function PlanChange({ cluster, close }: { readonly cluster: LiveCluster; 
                   <Icon shape="open" /> <span>{warning}</span>
                 </p>
               ))}
+              {losesWrites && (
+                <label class="check">
+                  <input
+                    type="checkbox"
+                    checked={isLossAccepted}
+                    onChange={() => setLossOf(isLossAccepted ? undefined : member)}
+                  />
+                  Consistent buckets may lose acknowledged writes
+                </label>
+              )}
               <Command text={commandOf(would, cluster)} />
               {change === "join" && (
                 <p class="dim">
@@ -113,9 +129,10 @@ function ignoreEnter(event: KeyboardEvent): void {
   if (event.key === "Enter") event.preventDefault();
 }
 
-function commandOf({ change, name }: ChangeView, { members }: LiveCluster): string {
+function commandOf({ change, name, losesWrites }: ChangeView, { members }: LiveCluster): string {
   const url = new URL(".", document.baseURI).href.replace(/\/$/, "");
-  if (change !== "join") return `kvorum ${change} --url ${quoted(url)} ${operands(name)}`;
+  const flag = losesWrites === true ? " --lose-writes" : "";
+  if (change !== "join") return `kvorum ${change}${flag} --url ${quoted(url)} ${operands(name)}`;
   const seeds = members
     .filter(({ status, address }) => status === "up" && address !== "")
     .map(({ address }) => address);

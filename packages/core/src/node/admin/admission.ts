@@ -15,6 +15,7 @@ import type { Boot } from "../boot/boot.js";
 import type { Environment } from "../environment.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import { zoneProblem } from "../membership/facts.js";
+import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { StateFormat } from "../membership/state-format.js";
 import type { Peers } from "../rpc/peers.js";
@@ -34,6 +35,7 @@ export interface AdmissionOptions {
   readonly table: AssignmentTable;
   readonly boot: Boot;
   readonly stateFormat: StateFormat;
+  readonly buckets: Pick<Buckets, "consistent">;
 }
 
 export class Admission {
@@ -49,7 +51,9 @@ export class Admission {
   }
 
   admit(join: Join, { hello: { credential: token }, protocol }: Link, answer: Answer): void {
-    if (protocol === 1 && this.#options.stateFormat.isKnownToAll) return refuse(answer, EARLIER_RELEASE);
+    const { stateFormat, buckets } = this.#options;
+    if (protocol === 1 && (stateFormat.isKnownToAll || buckets.consistent.size > 0))
+      return refuse(answer, EARLIER_RELEASE);
     const joiner = `${join.name}/${join.instance}/${token}`;
     const waiting = this.#waiting.get(joiner);
     if (waiting !== undefined) {

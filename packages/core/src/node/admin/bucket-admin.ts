@@ -70,16 +70,17 @@ export class BucketAdmin {
   }
 
   #set(bucket: string, change: BucketChange, done: Reply<true>): void {
-    const { buckets, lister } = this.#options;
+    const { buckets, lister, quorum } = this.#options;
     const isConsistent = (): boolean => buckets.kindOf(bucket) === "consistent";
     const refusal = this.#kindRefusal(bucket, change);
     if (refusal !== undefined) return done(refusal);
     if (change.consistency !== "consistent" || isConsistent()) return buckets.set(bucket, change, done);
     lister.list({ bucket, prefix: "", limit: 1 }, EMPTY_CHECK_MS, (page) => {
-      // Another member may have been asked for the same meanwhile.
-      if (isConsistent() || (page.ok && page.value.keys.length === 0)) return buckets.set(bucket, change, done);
+      if (page.ok && page.value.keys.length === 0) return buckets.set(bucket, change, done);
       const detail = `only an empty bucket can become consistent, and ${bucket} has keys; import them into a new bucket, or delete this one first`;
-      done(page.ok ? fail("kind-fixed", detail) : page);
+      const refused = page.ok ? fail("kind-fixed", detail) : page;
+      // Another member may have been asked for the same meanwhile. Those that know of it list no plain keys any more.
+      quorum.reachAll(() => (isConsistent() ? buckets.set(bucket, change, done) : done(refused)));
     });
   }
 

@@ -10,8 +10,9 @@ import type { MembershipEvent } from "../../ring/membership-log.js";
 import { movesTo, type Moves, type PartitionWeight } from "../../ring/moves.js";
 import { foldRing, type Ring } from "../../ring/ring.js";
 import type { Message } from "../../wire/messages.js";
-import type { ChangeView, MemberChange, RemovalView, Reply } from "../api/api.js";
+import type { ChangeView, MemberChange, RemovalFlags, RemovalView, Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { TransferService } from "../rebalancing/transfer-service.js";
@@ -31,6 +32,7 @@ export interface MembershipAdminOptions {
   readonly membership: Membership;
   readonly placements: Placements;
   readonly transferService: TransferService;
+  readonly buckets: Pick<Buckets, "consistent">;
   readonly quorum: AdminQuorum;
 }
 
@@ -73,13 +75,14 @@ export class MembershipAdmin {
    * Removes a member. That is how a cluster whose majority is dead gets a new one, so members that are seen to be down
    * do not count. With `force`, the member may still be alive, and no other has to answer.
    */
-  remove(name: string, force: boolean, reply: Reply<RemovalView>): void {
+  remove(name: string, flags: RemovalFlags, reply: Reply<RemovalView>): void {
     const { membership, quorum } = this.#options;
-    const counts = (other: string): boolean => !force && other !== name && membership.seemsOf(other) !== "down";
-    quorum.change((done) => this.#remove(name, force, done), reply, { counts });
+    const counts = (other: string): boolean =>
+      flags.force !== true && other !== name && membership.seemsOf(other) !== "down";
+    quorum.change((done) => this.#remove(name, flags, done), reply, { counts });
   }
 
-  #remove(name: string, force: boolean, reply: Reply<RemovalView>): void {
+  #remove(name: string, { force = false, loseWrites = false }: RemovalFlags, reply: Reply<RemovalView>): void {
     const { membership } = this.#options;
     const change = { change: "remove", name } as const;
     const problem = this.#problemOf(change);
@@ -91,6 +94,7 @@ export class MembershipAdmin {
     }
     this.#weigh(change, (weights, unknown) => {
       const view = this.#removal(name, weights, unknown);
+      if (view.losesWrites === true && !loseWrites) return reply(fail("majority-lost", lossText(name)));
       const instance = membership.memberTable.instanceOf(name) ?? 0;
       this.#record({ kind: "removed", name, instance }, (kept) => reply(kept.ok ? ok(view) : kept));
     });
@@ -119,7 +123,21 @@ export class MembershipAdmin {
     const moves = movesTo(this.#ringAfter(change), (partition) => placements.of(partition).reads, weights, lost);
     const most = Math.max(0, ...moves.arrivals.map(({ bytes }) => bytes));
     const expectedMs = PHASES_MS + Math.ceil((most / limits.backgroundBytesPerSecondMax) * 1_000);
-    return { ...change, ...moves, expectedMs, unreached: unknown, warnings: this.#warnings(change, moves) };
+    const view = { ...change, ...moves, expectedMs, unreached: unknown, warnings: this.#warnings(change, moves) };
+    if (lost === undefined || !this.#losesWrites(lost)) return view;
+    return { ...view, losesWrites: true, warnings: [lossText(lost), ...view.warnings] };
+  }
+
+  /** Whether a majority of some set of owners would be removed: they alone may have voted for a write (I363). */
+  #losesWrites(name: string): boolean {
+    const { environment, membership, placements, buckets } = this.#options;
+    if (buckets.consistent.size === 0) return false;
+    const isGone = (owner: string): boolean => owner === name || !membership.memberTable.isCounted(owner);
+    for (let partition = 0; partition < environment.identity.partitions; partition++) {
+      const owners = placements.of(partition).named.reads;
+      if (owners.includes(name) && owners.filter(isGone).length >= majority(owners.length)) return true;
+    }
+    return false;
   }
 
   #warnings({ change, name }: MemberChange, { fewestReplicas, fewestAfter }: Moves): string[] {
@@ -208,6 +226,10 @@ export class MembershipAdmin {
       done(weights, unreached);
     });
   }
+}
+
+function lossText(name: string): string {
+  return `Without ${name}, most owners of some partitions are gone, and consistent buckets may lose acknowledged writes. Start ${name} again, or accept that with --lose-writes (loseWrites=true).`;
 }
 
 function eventOf(

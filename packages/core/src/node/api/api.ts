@@ -275,6 +275,15 @@ export interface ChangeView extends Moves {
   readonly unreached: readonly string[];
   /** What to know before making the change, a sentence each. Earlier releases do not tell. */
   readonly warnings?: readonly string[] | undefined;
+  /** True for a removal that needs `loseWrites`. */
+  readonly losesWrites?: boolean | undefined;
+}
+
+export interface RemovalFlags {
+  /** The member may be alive, and no other has to answer. */
+  readonly force?: boolean | undefined;
+  /** With it, most owners of a partition may be removed, so that consistent buckets may lose acknowledged writes. */
+  readonly loseWrites?: boolean | undefined;
 }
 
 export interface RemovalView extends ChangeView {
@@ -423,8 +432,8 @@ export interface NodeApi {
   planChange(change: MemberChange, reply: Reply<ChangeView>): void;
   /** Asks a member to leave. It gives its data to the others first. */
   leave(name: string, reply: Reply<ChangeView>): void;
-  /** Removes a member that is down. With `force`, it may be alive. */
-  remove(name: string, force: boolean, reply: Reply<RemovalView>): void;
+  /** Removes a member that is down. */
+  remove(name: string, flags: RemovalFlags, reply: Reply<RemovalView>): void;
   /** Whether this node can serve requests: it is a member, its data folder is not an old copy, and its disk works. */
   ready(): boolean;
   stats(): NodeStats;

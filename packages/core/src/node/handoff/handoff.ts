@@ -222,7 +222,9 @@ export class Handoff {
       // If the partition has begun to change owners in the meantime, the new owners may not get this state, so the hint
       // remains.
       const isAtRest = placements.of(key.partition).epoch === epoch;
-      const isKept = reply.kind === "stored" && reply.status === "durable" && isAtRest;
+      // An owner answers so when it has stored a stray (requests/stray-fence.ts).
+      const isStray = reply.kind === "failed" && reply.failure.code === "kind-fixed";
+      const isKept = (isStray || (reply.kind === "stored" && reply.status === "durable")) && isAtRest;
       if (isKept || environment.injectedBugs.has("hint-dropped-early")) this.#fulfilled(key, hint, record, end);
       else end(false);
     });

@@ -1,7 +1,7 @@
 /** The settings and deletions of buckets that are in force on this node, and the changes that it makes to them. */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
-import { BucketNames, type KeyKind } from "../../base/key-id.js";
+import { BucketNames, isRegister, type KeyKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { StorageError } from "../../ports/storage.js";
@@ -34,6 +34,7 @@ export class Buckets {
   readonly #names: BucketNames;
   readonly #default: BucketConfig;
   readonly #configs = new Map<string, BucketConfig>();
+  readonly #consistent = new Set<string>();
   readonly #merging = new WeakMap<BucketConfig, string>();
   readonly #deletedAt = new Map<string, Stamp>();
   /** The buckets whose entry is being written, with the edits that wait for that. */
@@ -79,7 +80,16 @@ export class Buckets {
   }
 
   kindOf(bucket: string): KeyKind {
-    return this.#configs.get(bucket)?.consistency === "consistent" ? "consistent" : "plain";
+    return this.#consistent.has(bucket) ? "consistent" : "plain";
+  }
+
+  get consistent(): ReadonlySet<string> {
+    return this.#consistent;
+  }
+
+  /** Whether the id is that of a plain key in a consistent bucket. */
+  isStray(id: Uint8Array): boolean {
+    return this.#consistent.size > 0 && this.#consistent.has(this.#names.of(id)) && !isRegister(id);
   }
 
   /** The bucket that a key's id names. */
@@ -221,6 +231,8 @@ export class Buckets {
     const merged = this.#facts.merged(bucket);
     if (merged.settings.size === 0) this.#configs.delete(bucket);
     else this.#configs.set(bucket, this.#configOf(merged, this.#default.n));
+    if (this.#configs.get(bucket)?.consistency === "consistent") this.#consistent.add(bucket);
+    else this.#consistent.delete(bucket);
     const before = this.deletedAt(bucket);
     if (merged.deletedAt === NO_STAMP) this.#deletedAt.delete(bucket);
     else this.#deletedAt.set(bucket, merged.deletedAt);

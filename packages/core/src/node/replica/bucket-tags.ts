@@ -1,6 +1,6 @@
 /**
  * Short numbers for the buckets that this node has keys of. The store's index has them beside each key, so that keys
- * are counted by bucket without being read.
+ * are counted by bucket without being read. The registers of a bucket have a number of their own (`registersOf`).
  */
 import { BucketNames, keyStartOf, SLASH } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -59,7 +59,7 @@ export class BucketTags {
    * record.
    */
   tagFor(id: Uint8Array): number {
-    const bucket = this.#buckets.of(id);
+    const bucket = this.#buckets.countedAs(id);
     const known = this.#tags.get(bucket);
     if (known !== undefined) return known;
     const tag = this.#free.pop() ?? (this.#last < TAG_MAX ? ++this.#last : NO_TAG);
@@ -96,7 +96,7 @@ export class BucketTags {
   filterFor(prefix: Uint8Array): ScanFilter {
     const slash = prefix.indexOf(SLASH);
     if (slash < 0) return { tag: () => true, prefix };
-    const own = this.#tags.get(this.primitives.text.decode(prefix, 0, slash));
+    const own = this.#tags.get(this.#buckets.countedAs(prefix));
     const isWholeBucket = keyStartOf(prefix, slash) === prefix.length;
     return { tag: (tag) => tag === own || !this.#names.has(tag), prefix: isWholeBucket ? ANY_KEY : prefix };
   }

@@ -3,7 +3,7 @@
  * and the number of siblings of each key. Only some records must be read: those of keys with siblings, for their names
  * and times, of keys with values that expire, and of keys in buckets without a number.
  */
-import { namesOf } from "../../base/key-id.js";
+import { BucketNames } from "../../base/key-id.js";
 import type { Clock } from "../../ports/clock.js";
 import { HASH_MAX, type IndexEntry, type Storage, type StoredRecord } from "../../ports/storage.js";
 import { NO_VALUE, NEVER_EXPIRES } from "../../replication/live-keys.js";
@@ -31,11 +31,13 @@ export interface KeyCountOptions {
 export class KeyCount {
   readonly #due = new Set<number>();
   readonly #options: KeyCountOptions;
+  readonly #names: BucketNames;
   #running = false;
   #stopped = false;
 
   constructor(options: KeyCountOptions) {
     this.#options = options;
+    this.#names = new BucketNames(options.stats.primitives);
   }
 
   start(partitions: number): void {
@@ -107,10 +109,10 @@ export class KeyCount {
   }
 
   #countedKey(record: StoredRecord): CountedKey | undefined {
-    const { replica, states, stats } = this.#options;
+    const { replica, states } = this.#options;
     const local = replica.decode(record);
     if (local === undefined) return undefined;
     const { hash, key } = record;
-    return countedKey(hash, namesOf(stats.primitives, key).bucket, key, states.summary(local.body));
+    return countedKey(hash, this.#names.countedAs(key), key, states.summary(local.body));
   }
 }

@@ -3,7 +3,7 @@
  * each write, and as values expire.
  */
 import type { Primitives } from "../../base/primitives.js";
-import { BucketNames, type KeyId } from "../../base/key-id.js";
+import { BucketNames, registersOf, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import { expiryOf, LiveKeys, type ExpiryTime } from "../../replication/live-keys.js";
 import type { ConflictReason, ContentKind } from "../../versions/reading/conflict.js";
@@ -79,6 +79,9 @@ export function countedKey(
   const several = isSeveral ? { id: id.slice(), hash, versions: summary.versions } : undefined;
   return { hash, bucket, end: endIn(summary), several };
 }
+
+/** The records of transactions, which are no keys to users. */
+const OWN_REGISTERS = registersOf(SYSTEM_BUCKET);
 
 /** The numbers of one partition. */
 class Tally {
@@ -159,7 +162,7 @@ export class PartitionStats {
     const tally = this.#tallies.get(partition);
     const counting = this.#counting.get(partition);
     if (tally === undefined && counting === undefined) return;
-    const bucket = this.#buckets.of(id);
+    const bucket = this.#buckets.countedAs(id);
     const counted = countedKey(hash, bucket, id, after);
     counting?.set(hash, counted);
     if (tally === undefined) return;
@@ -171,16 +174,18 @@ export class PartitionStats {
   /** The number of live keys in the partitions for which `owned` returns true. */
   liveKeys(owned: (partition: number) => boolean, nowMs: number): number {
     let total = 0;
-    for (const [, { lives }] of this.#owned(owned)) for (const bucket of lives.values()) total += bucket.liveAt(nowMs);
+    for (const [, { lives }] of this.#owned(owned))
+      for (const [name, bucket] of lives) if (name !== OWN_REGISTERS) total += bucket.liveAt(nowMs);
     return total;
   }
 
+  /** The registers of a bucket are under a name of their own (`registersOf`). */
   liveByBucket(owned: (partition: number) => boolean, nowMs: number): Map<string, number> {
     const totals = new Map<string, number>();
     for (const [, { lives }] of this.#owned(owned)) {
       for (const [name, bucket] of lives) totals.set(name, (totals.get(name) ?? 0) + bucket.liveAt(nowMs));
     }
-    for (const bucket of this.hidden) totals.delete(bucket);
+    for (const bucket of this.hidden) for (const name of [bucket, registersOf(bucket)]) totals.delete(name);
     return totals;
   }
 

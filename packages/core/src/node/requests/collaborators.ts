@@ -156,6 +156,7 @@ export interface ServiceParts extends Pick<Environment, "settings" | "clock" | "
   readonly assignments: Pick<AssignmentTable, "record">;
   readonly replica: Replica;
   readonly states: States;
+  readonly buckets: Pick<Buckets, "consistent">;
   readonly deleted: Pick<DeletedBuckets, "remainsOf">;
   readonly stats: PartitionStats;
   readonly hints: Hints;

@@ -17,5 +17,8 @@ export function kindRefusal(
   if (isConsistent)
     return fail("bad-parameter", `the bucket ${bucket} is consistent: open it with consistentBucket, not with bucket`);
   if (bucket === SYSTEM_BUCKET) return fail("forbidden", `the registers of ${bucket} belong to the cluster itself`);
-  return fail("kind-fixed", `the bucket ${bucket} is not consistent: it was deleted, or never created as such`);
+  return fail(
+    "kind-fixed",
+    `the bucket ${bucket} is not consistent, as far as this node knows: it was deleted, or never created`,
+  );
 }

@@ -1,7 +1,8 @@
 /** Answers other members' requests for this node's own copies: states, digests, pages of keys, and numbers of keys. */
 import { compareBytes } from "../../base/bytes.js";
-import { isRegister } from "../../base/key-id.js";
+import { isRegister, registersOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import { bucketProblem } from "../../base/names.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
 import { encodeAssignments } from "../../ring/assignment-codec.js";
@@ -142,10 +143,11 @@ export class ReplicaService {
   }
 
   #buckets(): MessageOf<"inventoried">["buckets"] {
-    const { stats, clock } = this.node;
+    const { stats, clock, buckets } = this.node;
     const totals = stats.liveByBucket((partition) => this.node.placements.isOwner(partition), clock.wallMs());
-    const named = [...totals].filter(([, keys]) => keys > 0).map(([name, keys]) => ({ name, keys }));
-    return named.slice(0, limits.inventoryMax);
+    for (const bucket of buckets.consistent) totals.set(bucket, totals.get(registersOf(bucket)) ?? 0);
+    const named = [...totals].filter(([name, keys]) => keys > 0 && bucketProblem(name) === undefined);
+    return named.slice(0, limits.inventoryMax).map(([name, keys]) => ({ name, keys }));
   }
 
   /** `bodyOf`: which of the states to add to the answer. That is only possible on this node. */

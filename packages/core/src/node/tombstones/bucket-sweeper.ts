@@ -3,7 +3,7 @@
  * members. They need no tombstones: the deletion itself keeps old copies out (replica/deleted-buckets.ts).
  */
 import { stampMs } from "../../base/hlc.js";
-import { namesOf, type KeyId } from "../../base/key-id.js";
+import { isRegister, namesOf, registersOf, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import { HASH_MAX, type Storage, type StoredRecord } from "../../ports/storage.js";
@@ -82,11 +82,12 @@ export class BucketSweeper {
         if (!isDone) this.#due.add(bucket);
         if (this.#due.has(bucket)) continue;
         deleted.unswept.delete(bucket);
-        this.#releaseTag(bucket);
+        for (const name of [bucket, registersOf(bucket)]) this.#releaseTag(name);
       }
       this.#passAfter(isDone ? 0 : RETRY_MS);
     };
-    this.#sweepFrom(0, 0n, new Set([...buckets, SYSTEM_BUCKET]), () => overwritten.removeDeleted(end));
+    const names = new Set([...buckets, ...[...buckets].map(registersOf), SYSTEM_BUCKET]);
+    this.#sweepFrom(0, 0n, names, () => overwritten.removeDeleted(end));
   }
 
   #sweepFrom(first: number, fromHash: bigint, buckets: ReadonlySet<string>, done: () => void): void {
@@ -114,7 +115,7 @@ export class BucketSweeper {
       const key = { partition, hash, id: id.slice() };
       const left = deleted.remainsOf(id, body);
       if (left !== body) found.push(key);
-      if (left !== undefined) deletes.push(...this.#deleteIfAhead(bucket, key, left));
+      if (left !== undefined && !isRegister(id)) deletes.push(...this.#deleteIfAhead(bucket, key, left));
       return true;
     };
     const next = (): void => {

@@ -136,7 +136,7 @@ async function awaitedBy(apis: readonly KvorumApi[], names: readonly string[]): 
   if (unseen !== undefined) return `${unseen.name} is not reached yet`;
   const absent = views[0]?.members.find(({ name }) => !names.includes(name));
   if (absent !== undefined) {
-    await apis[0]?.remove(absent.name, true);
+    await apis[0]?.remove(absent.name, { force: true, loseWrites: true });
     return `${absent.name} is being removed`;
   }
   const transfers = views.flatMap((view) => view.transfers);

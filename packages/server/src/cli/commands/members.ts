@@ -13,6 +13,7 @@ interface LeaveOptions extends ClientOptions {
 
 interface RemoveOptions extends LeaveOptions {
   readonly force?: boolean;
+  readonly loseWrites?: boolean;
 }
 
 interface PlanOptions extends RemoveOptions {
@@ -31,6 +32,7 @@ export function addMemberCommands(program: Command, cli: Cli): void {
   addClientCommand(program, "remove", "remove a member that is dead")
     .argument("<name>")
     .option("--force", "also one that is up: what it alone holds is lost")
+    .option("--lose-writes", "also if most owners of a partition are gone then: consistent buckets may lose writes")
     .option("--yes", "do not ask at a terminal")
     .action((name: string, options: RemoveOptions) => remove(cli, name, options));
 
@@ -41,6 +43,7 @@ export function addMemberCommands(program: Command, cli: Cli): void {
     .option("--weight <weight>", "of a member that would join", wholeNumber(1, WEIGHT_MAX))
     .option("--yes", "make the change, after having shown it (leave and remove)")
     .option("--force", "with --yes: remove one that is up too")
+    .option("--lose-writes", "with --yes: remove one although consistent buckets may lose writes")
     .action((change: string, name: string, options: PlanOptions) => plan(cli, change, name, options));
 }
 
@@ -60,7 +63,7 @@ async function remove(cli: Cli, name: string, options: RemoveOptions, isShown = 
   await cli.client(options, async (api) => {
     const isAsked = await confirmed(cli, api, "remove", name, options);
     if (isAsked === "no") return;
-    const view = await api.remove(name, options.force === true);
+    const view = await api.remove(name, options);
     if (options.json === true) return await cli.printJson(view);
     await cli.print(isShown || isAsked === "yes" ? removalText(view) : `${movesText(cli, view)}${removalText(view)}`);
   });

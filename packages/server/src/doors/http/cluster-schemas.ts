@@ -173,6 +173,7 @@ export const change = z.object({
     .array(z.string())
     .optional()
     .meta({ description: "What to know before making the change, such as that fewer copies remain" }),
+  losesWrites: z.boolean().optional().meta({ description: "True for a removal that needs loseWrites" }),
 }) satisfies z.ZodType<ChangeView>;
 
 export const removal = change.extend({

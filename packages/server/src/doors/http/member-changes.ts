@@ -29,9 +29,10 @@ export function leave(exchange: Exchange, target: Target): void {
 }
 
 export function remove(exchange: Exchange, target: Target): void {
-  const force = flag(parseQuery(target.query, ["force"]), "force", false);
+  const query = parseQuery(target.query, ["force", "loseWrites"]);
+  const flags = { force: flag(query, "force", false), loseWrites: flag(query, "loseWrites", false) };
   exchange.ask<RemovalView>(
-    (reply) => exchange.door.node.remove(nameOf(target), force, reply),
+    (reply) => exchange.door.node.remove(nameOf(target), flags, reply),
     (view) => exchange.json(202, view),
   );
 }

@@ -53,13 +53,14 @@ export const clusterOperations: readonly OperationDescription[] = [
     operationId: "removeMember",
     tags: ["cluster"],
     summary: "Remove a member that is down; what it held is copied from the other replicas",
-    parameters: [parameters.memberInPath, parameters.force],
+    parameters: [parameters.memberInPath, parameters.force, parameters.loseWrites],
     responses: {
       "202": json("Removal", "It is no member any more"),
       ...problems(
         "bad-parameter",
         "not-found",
         "member-alive",
+        "majority-lost",
         "quorum-not-met",
         "overloaded",
         "stopping",

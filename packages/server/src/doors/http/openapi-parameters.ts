@@ -91,6 +91,12 @@ export const force = query("force", "Remove it although it seems to live: what i
   default: false,
 });
 
+export const loseWrites = query(
+  "loseWrites",
+  "Remove it although most owners of a partition are gone then: consistent buckets may lose acknowledged writes",
+  { type: "boolean", default: false },
+);
+
 const quorum = { oneOf: [{ type: "integer", minimum: 1, maximum: 99 }, { enum: ["one", "quorum", "all"] }] } as const;
 
 function query(name: string, description: string, schema: Parameter["schema"]): Parameter {
