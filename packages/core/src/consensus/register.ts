@@ -135,6 +135,14 @@ export function ballotIn(body: Uint8Array): Ballot {
   return readBallot(reader);
 }
 
+/** Reads no more than the flags. @throws MalformedError */
+export function hasIntent(body: Uint8Array): boolean {
+  const reader = new Reader(noText, body);
+  readHeader(reader);
+  readBallot(reader);
+  return (reader.u8() & WITH_INTENT) !== 0;
+}
+
 /**
  * The join of two encoded states: the one with the higher ballot, and `a` if they are equal. A ballot has one state,
  * unless promises were lost on several disks. Then the bytes decide, so that the replicas still converge.

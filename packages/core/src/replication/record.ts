@@ -33,12 +33,15 @@ export interface LocalRecord {
    * (see reaping.ts). The record counts as absent and is in no hash tree. Any change of the state clears the flag.
    */
   readonly reaped?: boolean | undefined;
+  /** This replica has accepted the register's state under its promise. A copy that repair has brought is no vote (I358). */
+  readonly voted?: boolean | undefined;
 }
 
 const RECORD_VERSION = 1;
 const FLAG_INCOMPLETE = 1;
 const FLAG_LIFETIME = 2;
 const FLAG_REAPED = 4;
+const FLAG_VOTED = 8;
 /** version u8, flags u8, boot u32, birth u48, digest u64, seal u32. */
 export const RECORD_HEADER_BYTES = 24;
 const BOOT_AT = 2;
@@ -64,7 +67,7 @@ export class RecordEncoder {
   constructor(readonly primitives: Primitives) {}
 
   /** The result is valid until the next call. */
-  encode(keyHash: bigint, { body, digest, incomplete, lifetime, reaped }: LocalRecord): Uint8Array {
+  encode(keyHash: bigint, { body, digest, incomplete, lifetime, reaped, voted }: LocalRecord): Uint8Array {
     const size = RECORD_HEADER_BYTES + body.length;
     if (size > this.#bytes.length || this.#bytes.length > BUFFER_BYTES_MAX) this.#makeRoom(size);
     const [bytes, view] = [this.#bytes, this.#view];
@@ -72,7 +75,8 @@ export class RecordEncoder {
     bytes[1] =
       (incomplete ? FLAG_INCOMPLETE : 0) |
       (lifetime === undefined ? 0 : FLAG_LIFETIME) |
-      (reaped === true ? FLAG_REAPED : 0);
+      (reaped === true ? FLAG_REAPED : 0) |
+      (voted === true ? FLAG_VOTED : 0);
     view.setUint32(BOOT_AT, lifetime?.boot ?? 0);
     const birth = lifetime?.birth ?? 0;
     view.setUint16(BIRTH_AT, Math.floor(birth / 0x1_0000_0000));
@@ -106,6 +110,7 @@ export function decodeRecord(primitives: Primitives, keyHash: bigint, bytes: Uin
     incomplete: (flags & FLAG_INCOMPLETE) !== 0,
     lifetime: lifetimeIn(bytes),
     reaped: (flags & FLAG_REAPED) === 0 ? undefined : true,
+    voted: votedIn(bytes) || undefined,
   };
 }
 
@@ -115,6 +120,10 @@ export function decodeRecord(primitives: Primitives, keyHash: bigint, bytes: Uin
  */
 export function isPlainRecord(record: Uint8Array): boolean {
   return record[0] === RECORD_VERSION && ((record[1] as number) & (FLAG_INCOMPLETE | FLAG_REAPED)) === 0;
+}
+
+export function votedIn(record: Uint8Array): boolean {
+  return ((record[1] as number) & FLAG_VOTED) !== 0;
 }
 
 export function digestIn(record: Uint8Array): bigint {

@@ -24,6 +24,9 @@ import type { VersionVector } from "./version-vector.js";
  */
 const FORMAT = { STAYING: 1, EXPIRING: 2, EXTENDED: 3 } as const;
 
+/** The state of a register (consensus/register.ts) has the header of `EXPIRING`, and nothing else in common. */
+const REGISTER_FORMAT = 4;
+
 /** Flags in a sibling's first byte. */
 const DELETED = 1;
 const BY_FALLBACK = 2;
@@ -116,7 +119,7 @@ function decodeSiblings(reader: Reader, vector: VersionVector, format: number): 
 
 /** Reads only the header of an encoded state, for lists and counts. @throws MalformedError */
 export function peekLive(reader: Reader): LiveHeader {
-  return decodeHeader(reader);
+  return decodeHeader(reader, REGISTER_FORMAT);
 }
 
 /** The number of all siblings, deletes included; the reader must be where {@link peekLive} leaves it. @throws MalformedError */
@@ -125,10 +128,11 @@ export function peekSiblings(reader: Reader): number {
   return reader.uvarint();
 }
 
-function decodeHeader(reader: Reader): LiveHeader & { readonly format: number } {
+/** `also`: a further format with the same header. */
+function decodeHeader(reader: Reader, also?: number): LiveHeader & { readonly format: number } {
   const format = reader.u8();
   if (format === FORMAT.STAYING) return { format, valued: reader.uvarint(), expiries: NO_EXPIRIES };
-  if (format !== FORMAT.EXPIRING && format !== FORMAT.EXTENDED) {
+  if (format !== FORMAT.EXPIRING && format !== FORMAT.EXTENDED && format !== also) {
     throw new MalformedError(`a state of format ${format}, of which ${FORMAT.EXTENDED} is the last known here`);
   }
   const values = reader.uvarint();

@@ -204,6 +204,7 @@ export class NodeParts {
       epochs,
       placements,
       modeOf,
+      raiseWith: () => [],
       onDamage: (key) => this.#foundDamage(key),
       onDoubtful: (key) => this.recordRepair.found(key),
       onFull: (partition) => this.keyCount.recount(partition),

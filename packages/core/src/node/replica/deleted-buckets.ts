@@ -3,7 +3,7 @@
  * documents about them in the system's bucket. A replica neither shows nor stores these, from whichever member they come.
  */
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
-import { BucketNames, type KeyId } from "../../base/key-id.js";
+import { BucketNames, isRegister, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { LocalRecord } from "../../replication/record.js";
 import { valueStamp, type Sibling } from "../../versions/sibling.js";
@@ -42,8 +42,10 @@ export class DeletedBuckets {
   remainsOf(id: Uint8Array, body: Uint8Array): Uint8Array | undefined {
     const floor = this.deletions.floorOf(id);
     if (floor === NO_STAMP) return body;
-    const { siblings, vector } = this.states.decode(body);
     const isSystem = this.#names.of(id) === SYSTEM_BUCKET;
+    // The record of a transaction may also decide about keys of other buckets.
+    if (isSystem && isRegister(id)) return body;
+    const { siblings, vector } = this.states.decode(body);
     const left = siblings.filter((each) => valueStamp(each) > floor || (isSystem && !this.#isAboutDeleted(each)));
     if (left.length === siblings.length) return body;
     return left.length === 0 ? undefined : this.states.encode({ siblings: left, vector });

@@ -48,7 +48,10 @@ export function recordOf(held: Held): LocalRecord | undefined {
 /** Whether the change contains only a new body. */
 export function isSameBeside(before: LocalRecord, change: Change): boolean {
   const sameReaped = (before.reaped === true) === (change.reaped === true);
-  return before.incomplete === change.incomplete && sameReaped && isSameMark(before.lifetime, change.lifetime);
+  const sameVoted = (before.voted === true) === (change.voted === true);
+  return (
+    before.incomplete === change.incomplete && sameReaped && sameVoted && isSameMark(before.lifetime, change.lifetime)
+  );
 }
 
 function isSameMark(a: LifetimeMark | undefined, b: LifetimeMark | undefined): boolean {

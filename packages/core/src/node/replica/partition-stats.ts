@@ -22,6 +22,8 @@ export interface VersionSummary {
 export interface StateOutline extends LiveHeader {
   /** Whether it has a value and any other version. */
   readonly mayConflict: boolean;
+  /** Whether it is a register that a transaction claims. */
+  readonly hasIntent?: boolean;
 }
 
 /** What is counted of a state. */
@@ -66,6 +68,8 @@ export interface CountedKey {
   /** When the last of its values expires; undefined when nothing is held of the key any more. */
   readonly end: ExpiryTime | undefined;
   readonly several?: SeveralVersions | undefined;
+  /** The id of a register with an intent. */
+  readonly claimed?: Uint8Array | undefined;
 }
 
 /** Creates the entry of a record for a count. */
@@ -77,7 +81,7 @@ export function countedKey(
 ): CountedKey {
   const isSeveral = summary !== undefined && summary.versions.length > 1 && bucket !== SYSTEM_BUCKET;
   const several = isSeveral ? { id: id.slice(), hash, versions: summary.versions } : undefined;
-  return { hash, bucket, end: endIn(summary), several };
+  return { hash, bucket, end: endIn(summary), several, claimed: summary?.hasIntent === true ? id.slice() : undefined };
 }
 
 /** The records of transactions, which are no keys to users. */
@@ -88,6 +92,8 @@ class Tally {
   readonly lives = new Map<string, LiveKeys>();
   /** By the id's text: `bucket/key`. */
   readonly conflicts = new Map<string, SeveralVersions>();
+  /** The ids of registers with an intent, by hash. */
+  readonly claimed = new Map<bigint, Uint8Array>();
 
   changed(bucket: string, before: ExpiryTime | undefined, after: ExpiryTime | undefined): void {
     if (before === after) return;
@@ -143,8 +149,9 @@ export class PartitionStats {
     const changedMeanwhile = this.#counting.get(partition) ?? new Map<bigint, CountedKey>();
     this.#counting.delete(partition);
     const tally = new Tally();
-    const add = ({ bucket, end, several }: CountedKey): void => {
+    const add = ({ hash, bucket, end, several, claimed }: CountedKey): void => {
       tally.changed(bucket, undefined, end);
+      if (claimed !== undefined) tally.claimed.set(hash, claimed);
       if (several !== undefined) tally.conflicts.set(this.#nameOf(several.id), several);
     };
     for (const counted of found) if (!changedMeanwhile.has(counted.hash)) add(counted);
@@ -158,7 +165,8 @@ export class PartitionStats {
    */
   changed({ partition, hash, id }: KeyId, before: StateOutline | undefined, after: StateSummary | undefined): void {
     const isSimple = before?.mayConflict !== true && after?.mayConflict !== true;
-    if (isSimple && endIn(before) === endIn(after)) return;
+    const isSameClaim = (before?.hasIntent === true) === (after?.hasIntent === true);
+    if (isSimple && isSameClaim && endIn(before) === endIn(after)) return;
     const tally = this.#tallies.get(partition);
     const counting = this.#counting.get(partition);
     if (tally === undefined && counting === undefined) return;
@@ -167,6 +175,8 @@ export class PartitionStats {
     counting?.set(hash, counted);
     if (tally === undefined) return;
     tally.changed(bucket, endIn(before), counted.end);
+    if (counted.claimed !== undefined) tally.claimed.set(hash, counted.claimed);
+    else if (!isSameClaim) tally.claimed.delete(hash);
     if (counted.several !== undefined) tally.conflicts.set(this.#nameOf(id), counted.several);
     else if (before?.mayConflict === true) tally.conflicts.delete(this.#nameOf(id));
   }
@@ -205,6 +215,11 @@ export class PartitionStats {
     let total = 0;
     for (const bucket of lives.values()) total += bucket.deadAt(nowMs);
     return total;
+  }
+
+  /** The ids of the partition's registers that have an intent, by hash. */
+  claimedIn(partition: number): ReadonlyMap<bigint, Uint8Array> {
+    return this.#tallies.get(partition)?.claimed ?? new Map();
   }
 
   /** Keys with several values, and with `deletes` also those with one value that raced a delete. */

@@ -5,7 +5,9 @@
  */
 import { assert } from "../../base/assert.js";
 import type { Primitives } from "../../base/primitives.js";
-import type { KeyId } from "../../base/key-id.js";
+import { isRegister, type KeyId } from "../../base/key-id.js";
+import type { Term } from "../../consensus/ballot.js";
+import { ballotIn, isRegisterBody, laterOf } from "../../consensus/register.js";
 import { NO_DIGEST } from "../../merkle/sum.js";
 import { MARK_MAX, type MetaWrite, type ReadOutcome, type RecordKey, type Storage } from "../../ports/storage.js";
 import type { RecordWrite, Scanned, StorageError, StoredRecord } from "../../ports/storage.js";
@@ -55,6 +57,8 @@ export interface ReplicaOptions {
   readonly epochs: InFlightEpochs;
   /** `isSyncing`: this node owns the partition and has not merged it from every other owner yet. */
   readonly placements: { isSyncing(partition: number): boolean };
+  /** Raises this node's promise to the term of a register's state, and returns what must be stored with that state. */
+  readonly raiseWith: (partition: number, term: Term) => readonly MetaWrite[];
   readonly modeOf: (id: Uint8Array) => ConflictMode;
   /** Called once for each damaged record. If a scan has found it, only the key's hash is known, and its id is empty. */
   readonly onDamage: (key: KeyId) => void;
@@ -225,6 +229,8 @@ export class Replica {
     done: (status: StoredStatus, kept: Kept) => void,
     meta: (body: Uint8Array, before: LocalRecord | undefined) => readonly MetaWrite[] | undefined = NO_FACTS,
   ): void {
+    const isOfRegister = isRegisterBody(arrived.body);
+    if (isOfRegister !== isRegister(key.id)) return done("refused", { body: arrived.body, changed: false });
     let kept: Kept = { body: arrived.body, changed: true };
     const { epochs } = this.#options;
     const epoch = epochs.enter();
@@ -232,16 +238,18 @@ export class Replica {
       epochs.leave(epoch);
       done(status, kept);
     };
-    if (meta === NO_FACTS && this.#mergeAtOnce(key, arrived, end)) return;
+    if (!isOfRegister && meta === NO_FACTS && this.#mergeAtOnce(key, arrived, end)) return;
     this.modify(
       key,
       (held) => {
-        const merged = this.#merged(key, held, arrived, complete);
-        const facts = meta(merged.body, recordOf(held));
+        const merged = isOfRegister ? copied(held, arrived.body, complete) : this.#merged(key, held, arrived, complete);
+        const facts = isOfRegister
+          ? this.#options.raiseWith(key.partition, ballotIn(merged.body))
+          : meta(merged.body, recordOf(held));
         kept = { body: merged.body, changed: recordOf(held)?.body !== merged.body };
         if (facts !== undefined) {
-          const { body, state, incomplete, lifetime, reaped } = merged;
-          return { body, state, incomplete, lifetime, reaped, meta: facts };
+          const { body, state, incomplete, lifetime, reaped, voted } = merged;
+          return { body, state, incomplete, lifetime, reaped, voted, meta: facts };
         }
         end("refused");
         return undefined;
@@ -332,13 +340,15 @@ export class Replica {
     const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
     // Field by field, as on every path that each write takes: a spread with more fields after it costs a microsecond,
     // and its object outlives the write.
-    const { body, incomplete, lifetime, reaped } = change;
-    const record: LocalRecord = { body, digest, incomplete, lifetime, reaped };
+    const { body, incomplete, lifetime, reaped, voted } = change;
+    const record: LocalRecord = { body, digest, incomplete, lifetime, reaped, voted };
     this.#damaged.delete(key.hash);
     this.#tellTree(key, held, treeDigest(record));
     const summary = states.summary(body, change.state);
-    if (!sameBody && before !== undefined) this.recent.replaced(key.hash, before.body, body);
-    const kept = sameBody || before === undefined ? [] : overwritten.keepMissing(key, before, body);
+    // Nothing is merged with a register's earlier values, and it loses none to a concurrent write.
+    const isReplaced = !sameBody && before !== undefined && !isRegisterBody(body);
+    if (isReplaced) this.recent.replaced(key.hash, before.body, body);
+    const kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
     this.#apply(key, record, markOf(summary), kept, meta, done);
     if (!sameBody) stats.changed(key, before && states.outline(before.body), summary);
   }
@@ -416,17 +426,25 @@ export class Replica {
   }
 }
 
+/** The record of a register after a merge. The vote and the mark of reaping are for one state, and end with it. */
+function copied(held: Held, arrived: Uint8Array, complete: boolean): Change {
+  const record = recordOf(held);
+  const incomplete = held.kind === "unknown" && held.damaged && !complete;
+  if (record !== undefined && laterOf(record.body, arrived) === record.body) return { ...record, incomplete };
+  return { body: arrived, incomplete, lifetime: undefined };
+}
+
 /** The digest under which a record counts in the hash tree, and lies in the store's index. */
 export function treeDigest(record: LocalRecord): bigint {
   return record.reaped === true ? NO_DIGEST : record.digest;
 }
 
 /**
- * The number of values, for the index; MARK_MAX when some expire or one raced a delete, so that the record must be read
- * to know.
+ * The number of values, for the index; MARK_MAX when some expire, one raced a delete or there is an intent, so that the
+ * record must be read to know.
  */
-export function markOf({ valued, expiries, versions }: StateSummary): number {
-  return expiries.length > 0 || versions.length > valued ? MARK_MAX : Math.min(MARK_MAX, valued);
+export function markOf({ valued, expiries, versions, hasIntent }: StateSummary): number {
+  return expiries.length > 0 || hasIntent === true || versions.length > valued ? MARK_MAX : Math.min(MARK_MAX, valued);
 }
 
 function addressOf(key: KeyId): RecordKey {

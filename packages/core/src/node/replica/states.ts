@@ -6,6 +6,8 @@ import { CopyPool, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
+import { decodeRegister, hasIntent, isRegisterBody, laterOf, receiveRegister } from "../../consensus/register.js";
+import { asKeyState } from "../../consensus/shown.js";
 import type { Clock } from "../../ports/clock.js";
 import { digestOf } from "../../replication/record.js";
 import { racedDeletes } from "../../versions/reading/conflict.js";
@@ -79,8 +81,9 @@ export class States {
     return this.#copies.copy(this.#writer.view());
   }
 
-  /** @throws MalformedError */
+  /** A register is decoded to one sibling, which may be shown and counted, but not stored. @throws MalformedError */
   decode(body: Uint8Array): KeyState {
+    if (isRegisterBody(body)) return asKeyState(decodeRegister(this.primitives.text, body));
     const reader = new Reader(this.primitives.text, body);
     const state = decodeState(reader);
     reader.finish();
@@ -96,7 +99,9 @@ export class States {
   receive(body: Uint8Array): Parsed | undefined {
     if (this.#plain.read(body)) return new EncodedState(this, body);
     try {
-      return this.parse(body);
+      if (!isRegisterBody(body)) return this.parse(body);
+      receiveRegister(this.primitives.text, body);
+      return new EncodedState(this, body);
     } catch (error) {
       if (error instanceof MalformedError) return undefined;
       throw error;
@@ -108,6 +113,7 @@ export class States {
    * normalize}.
    */
   join(a: Parsed, b: Parsed, mode: ConflictMode, past?: (operation: Operation) => readonly PastOperation[]): Parsed {
+    if (isRegisterBody(a.body) && isRegisterBody(b.body)) return laterOf(a.body, b.body) === a.body ? a : b;
     const merged = merge(a.state, b.state, mode);
     // A retried write may have two dots, one in each state. If the other state has replaced one of them, this merge is
     // the first to see both, and the last:
@@ -147,6 +153,11 @@ export class States {
   outline(body: Uint8Array): StateSummary {
     const reader = new Reader(this.primitives.text, body);
     const { valued: values, expiries } = peekLive(reader);
+    if (isRegisterBody(body)) {
+      const isClaimed = hasIntent(body);
+      if (values === 1 && expiries.length === 0 && !isClaimed) return ONE_VALUE;
+      return { valued: values, expiries, mayConflict: false, versions: NO_VERSIONS, hasIntent: isClaimed };
+    }
     const mayConflict = values > 1 || (values === 1 && peekSiblings(reader) > 1);
     if (values === 1 && expiries.length === 0 && !mayConflict) return ONE_VALUE;
     return { valued: values, expiries, mayConflict, versions: NO_VERSIONS };
@@ -173,7 +184,7 @@ export class States {
     const normal = normalize(state, mode);
     const shown = withoutExpired(normal, nowMs);
     const expiredStamp = newestExpired(normal, nowMs);
-    return { body: shown === state ? body : this.encode(shown), state: shown, expiredStamp };
+    return { body: shown === state && !isRegisterBody(body) ? body : this.encode(shown), state: shown, expiredStamp };
   }
 
   /** The state without change records and the marks of touches. */

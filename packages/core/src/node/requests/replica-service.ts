@@ -86,7 +86,9 @@ export class ReplicaService {
     // Checked before it is stored: a state that can't be decoded later would make the key unreadable here.
     const arrived = this.node.states.receive(request.body);
     if (arrived === undefined) return answer({ kind: "stored", status: "refused" });
-    this.node.replica.merge(key, arrived, request.complete, (status) => answer({ kind: "stored", status }));
+    // Only its repair makes a damaged register complete: it has to end the rounds that may count on the lost vote.
+    const isComplete = request.complete && !isRegister(key.id);
+    this.node.replica.merge(key, arrived, isComplete, (status) => answer({ kind: "stored", status }));
   }
 
   #peek(id: Uint8Array, answer: Answer): void {

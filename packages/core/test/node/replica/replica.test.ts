@@ -50,6 +50,7 @@ function replicaOn(readDelayMs: number) {
     epochs: new InFlightEpochs(1_000, 0),
     placements: { isSyncing: () => false },
     modeOf: () => "siblings",
+    raiseWith: () => [],
     onDamage: () => void found.push(timeline.nowMs),
     onDoubtful: () => {},
     onFull: () => {},
