@@ -23,7 +23,9 @@ export interface Question<T> {
   /** The owners of this partition are asked first. */
   readonly partition: number;
   /** For a write, a hash of its key. */
-  readonly writtenKey?: number;
+  readonly writtenKey?: number | undefined;
+  /** Whether the partition's proposer must carry it out. */
+  readonly isForProposer?: boolean;
   /**
    * Whether the request may be sent again although an earlier attempt may have arrived: true for reads, and for writes with an
    * idempotency key (SPEC, I72).
@@ -172,7 +174,10 @@ export class Call<T> implements Waiter {
     if (this.dispatcher.closed) return this.fail(new ClosedError({ effect: this.#effect() }));
     if (this.#mayHaveArrived) {
       if (!this.asked.question.isRepeatable) return this.fail(lastError());
-      this.#message = repeated(this.asked.question.message);
+      this.#message = repeated(
+        this.asked.question.message,
+        this.dispatcher.nowMs() - this.#deadlineMs + this.asked.timeoutMs,
+      );
     }
     const leftMs = this.#deadlineMs - this.dispatcher.nowMs();
     if (leftMs <= 0) return this.fail(lastError());
@@ -219,9 +224,11 @@ export class Call<T> implements Waiter {
 }
 
 /** Marks a write as a possible repetition, so that the coordinator looks for an earlier attempt of the same operation. */
-function repeated(message: Message): Message {
+function repeated(message: Message, afterMs: number): Message {
   if (message.kind !== "put" || message.operation === undefined) return message;
-  return { ...message, operation: { ...message.operation, maybeRetry: true } };
+  const { maybeRetry, ageMs: before = maybeRetry ? undefined : 0 } = message.operation;
+  const ageMs = before === undefined ? undefined : Math.ceil(before + afterMs);
+  return { ...message, operation: { ...message.operation, maybeRetry: true, ageMs } };
 }
 
 /** The two ends of a call's promise. */

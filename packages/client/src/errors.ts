@@ -121,6 +121,15 @@ export class ValidationError extends KvorumError {
   override readonly name = "ValidationError";
 }
 
+/** The `ifVersion` or `ifAbsent` of a write to a consistent bucket did not hold. Nothing was written, and no attempt of this write ever will be. */
+export class ConditionFailedError extends KvorumError {
+  override readonly name = "ConditionFailedError";
+
+  constructor(message: string, { trace }: Pick<KvorumErrorDetails, "trace"> = {}) {
+    super("condition-failed", message, { trace });
+  }
+}
+
 /** The key of an error and its siblings, so that the program can recover the values. */
 export interface KeyTrouble<T> {
   readonly bucket: string;

@@ -23,8 +23,11 @@ export type { MergePatch, Operations } from "./buckets/patch.js";
 export type { Codec, StoredForm } from "./codecs/codec.js";
 export { bytes, json, msgpack, text, type NumberOptions } from "./codecs/codecs.js";
 export { SchemaIssues, type SchemaOptions } from "./codecs/schema.js";
+export { ConsistentBucket } from "./consistent/consistent-bucket.js";
+export type * from "./consistent/options.js";
 export {
   ClosedError,
+  ConditionFailedError,
   ConflictError,
   KvorumError,
   OverloadedError,

@@ -8,6 +8,11 @@ import { taken, warnOfUnknown } from "./buckets/known-options.js";
 import { conflictsOf, type Conflict } from "./buckets/lists.js";
 import { checkOptions } from "./buckets/option-check.js";
 import type { BucketOptions, CallOptions, ClientDefaults, ListOptions } from "./buckets/options.js";
+import { ConsistentBucket } from "./consistent/consistent-bucket.js";
+import { ConsistentKinds } from "./consistent/kinds.js";
+import type { ConsistentBucketOptions } from "./consistent/options.js";
+import { Registers } from "./consistent/registers.js";
+import { UpdateLines } from "./consistent/update-line.js";
 import { ValidationError } from "./errors.js";
 import { LwwAdvice } from "./resolvers/lww.js";
 import type { AnyResolver, Resolver } from "./resolvers/resolver.js";
@@ -38,9 +43,19 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   readonly #transport: Transport;
   readonly #defaults: ClientDefaults;
   readonly #lwwAdvice: LwwAdvice;
+  readonly #kinds: ConsistentKinds;
+  readonly #lines: UpdateLines;
 
   /** @internal */
-  constructor(transport: Transport, defaults: ClientDefaults = {}, lwwAdvice = new LwwAdvice(transport)) {
+  constructor(
+    transport: Transport,
+    defaults: ClientDefaults = {},
+    lwwAdvice = new LwwAdvice(transport),
+    kinds = new ConsistentKinds(transport),
+    lines = new UpdateLines(),
+  ) {
+    this.#kinds = kinds;
+    this.#lines = lines;
     this.#lwwAdvice = lwwAdvice;
     checkOptions(defaults);
     this.#transport = transport;
@@ -58,9 +73,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   bucket<T>(name: string, options: BucketOptions<T> & { readonly resolve: Resolver<NoInfer<T>> }): Bucket<T>;
   bucket<T>(name: string, options: BucketOptions<T>): Bucket<T, Default<T, Resolving>>;
   bucket<T>(name: string, options: BucketOptions<T>): Bucket<T, never> {
-    if (typeof options?.codec?.encode !== "function") {
-      throw new ValidationError("bad-parameter", `the bucket ${name} needs a codec, such as { codec: json() }`);
-    }
+    checkCodec(name, options);
     const { timeout, hedge, resolve } = this.#defaults;
     const complete = {
       ...taken("bucket", options),
@@ -72,11 +85,23 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
+   * Returns a typed bucket in which only one of several writers can win (docs/guide/consistency.md). Its first call makes the bucket consistent, if
+   * it is empty and the token may configure it. The calls reject with `kind-fixed` if the bucket is available and has keys.
+   */
+  consistentBucket<T>(name: string, options: ConsistentBucketOptions<T>): ConsistentBucket<T> {
+    checkCodec(name, options);
+    checkOptions(taken("consistentBucket", options));
+    const { codec, ttl, timeout = this.#defaults.timeout, hedge = this.#defaults.hedge } = options;
+    const registers = new Registers(name, this.#transport, { codec, ttl, timeout, hedge }, this.#kinds);
+    return new ConsistentBucket(registers, this.#lines);
+  }
+
+  /**
    * A client of the same cluster that sees everything it has read or written before, even if other members answer (read your writes,
    * monotonic reads; Terry et al. 1994). docs/guide/sessions.md tells what this costs.
    */
   session(): Kvorum<Resolving> {
-    return new Kvorum(new SessionTransport(this.#transport), this.#defaults, this.#lwwAdvice);
+    return new Kvorum(new SessionTransport(this.#transport), this.#defaults, this.#lwwAdvice, this.#kinds, this.#lines);
   }
 
   /** Lists the keys of all buckets that have several versions, which a person or a program should resolve. */
@@ -93,14 +118,14 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
 
   /**
    * Changes a bucket's configuration for all programs: default quorums, whether the cluster keeps siblings or only the newest write
-   * (`lww`), and the rules for merging. Only the settings that `change` names are changed; `merge` replaces all rules.
+   * (`lww`), the rules for merging, and for an empty bucket whether it is consistent. Only the settings that `change` names are changed; `merge` replaces all rules.
    * Resolves when a majority of the members has the change on disk, and
    * those that are up apply it.
    */
   async configure(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
     checkOptions(taken("configure", options));
     // With `n`, so that a program can pass on what `configuration` gave.
-    warnOfUnknown("configure()", change, ["conflicts", "r", "w", "ttl", "merge", "changes", "n"]);
+    warnOfUnknown("configure()", change, ["consistency", "conflicts", "r", "w", "ttl", "merge", "changes", "n"]);
     const { timeout, signal } = options;
     return at(bucket, this.#transport.setBucketConfig(bucket, change, { timeoutMs: timeout, signal }));
   }
@@ -123,6 +148,11 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
+
+function checkCodec(bucket: string, options: { readonly codec?: { readonly encode?: unknown } } | undefined): void {
+  if (typeof options?.codec?.encode === "function") return;
+  throw new ValidationError("bad-parameter", `the bucket ${bucket} needs a codec, such as { codec: json() }`);
 }
 
 /** Adds to a transport what all clients have: tracing outside, then the memory of their own writes, and retries inside. */

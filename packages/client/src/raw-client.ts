@@ -6,31 +6,31 @@ import {
   bucketChangeProblem,
   bucketProblem,
   clusterIdText,
-  expiresProblem,
   keyIdOf,
   keyProblem,
   sharedLimits,
   low32,
-  operationTag,
-  operationTagOf,
-  ttlProblem,
-  utf8Length,
   type Address,
   type BucketChange,
   type BucketConfig,
+  type ClientBucketSaid,
   type ClientRequest,
   type ConflictPage,
   type KeyId,
   type KeyPage,
-  type MergeSettings,
   type Message,
-  type OperationTag,
-  type Primitives,
-  type PutCommand,
-  type PutDone,
 } from "@kvorum/core";
 import { parseAddress } from "./address.js";
 import { GatheredPuts } from "./bulk/gathered-puts.js";
+import {
+  DEFAULT_CONTENT_TYPE,
+  expiryOf,
+  kindOf,
+  NO_CONTEXT,
+  putCommandOf,
+  writeResult,
+  type Write,
+} from "./commands.js";
 import { KvorumError, ValidationError } from "./errors.js";
 import { firstRing } from "./first-ring.js";
 import { createPrimitives, nodeText } from "./primitives.js";
@@ -39,14 +39,15 @@ import type { RingCache } from "./ring-cache.js";
 import { ANY_PARTITION } from "./router.js";
 import type { ConflictQuery, KeyQuery, Transport } from "./transports/transport.js";
 import { ClientSession, type ClientOptions } from "./client-session.js";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "./request-options.js";
+import type {
+  CallOptions,
+  DeleteOptions,
+  GetOptions,
+  KindOptions,
+  PutOptions,
+  WriteResult,
+} from "./request-options.js";
 import { Deadline } from "./waits/deadline.js";
-
-/** The content of a write, without its options. */
-type Write = Pick<PutCommand, "value" | "contentType" | "ttlSeconds" | "expiresAtMs" | "context">;
-
-const DEFAULT_CONTENT_TYPE = "application/octet-stream";
-const NO_CONTEXT = new Uint8Array(0);
 
 export class RawClient implements Transport {
   /** For the requests that only some programs need (bulk/). */
@@ -82,7 +83,7 @@ export class RawClient implements Transport {
 
   get(bucket: string, key: string, options: GetOptions = {}): Promise<ReadResult> {
     return promising(() => {
-      const { id, partition } = this.keyOf(bucket, key);
+      const { id, partition } = this.keyOf(bucket, key, options);
       const { r, sloppy = true, explain } = options;
       const message = { kind: "get", id, r, sloppy, local: false, hops: 0, explain } as const;
       return this.session.ask({ message, partition, isRepeatable: true, accept: readResultOf }, options);
@@ -94,7 +95,7 @@ export class RawClient implements Transport {
     return promising(() => {
       const { context = NO_CONTEXT, contentType = DEFAULT_CONTENT_TYPE } = options;
       const { ttlSeconds, expiresAtMs } = expiryOf(options);
-      const address = this.keyOf(bucket, key);
+      const address = this.keyOf(bucket, key, options);
       this.#checkSize(value);
       const write = { value, contentType, ttlSeconds, expiresAtMs, context };
       const { hash } = address;
@@ -118,7 +119,7 @@ export class RawClient implements Transport {
    * at the same time remains.
    */
   async delete(bucket: string, key: string, options: DeleteOptions = {}): Promise<WriteResult> {
-    const address = this.keyOf(bucket, key);
+    const address = this.keyOf(bucket, key, options);
     return this.#write(address, { value: undefined, contentType: "", context: options.context ?? NO_CONTEXT }, options);
   }
 
@@ -133,29 +134,33 @@ export class RawClient implements Transport {
   }
 
   async bucketConfig(bucket: string, options: CallOptions = {}): Promise<BucketConfig> {
-    return this.#askAnyone({ kind: "client-bucket", bucket: checked(bucket) }, bucketConfigOf, options);
+    return bucketConfigOf(
+      await this.#askAnyone({ kind: "client-bucket", bucket: checked(bucket) }, bucketSaidOf, options),
+    );
   }
 
   /** Safe to repeat: the same change results in the same configuration. */
   async setBucketConfig(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
     const problem = bucketChangeProblem(change);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    const { r, w, conflicts, ttl, merge, changes } = change;
-    const merging = merge === undefined && changes === undefined ? undefined : JSON.stringify({ merge, changes });
-    const message = { kind: "client-set-bucket", bucket: checked(bucket), r, w, conflicts, ttl, merging } as const;
-    const answer = await this.#askAnyone(
-      message,
-      (said) => (said.kind === "client-bucket-said" ? said : undefined),
-      options,
-    );
-    if (merging === undefined || answer.merging !== undefined) return bucketConfigOf(answer) as BucketConfig;
-    const detail =
-      "a member of kvorum 0.1.0 has ignored merge and changes, and applied only the other settings; upgrade all members";
+    const { r, w, conflicts, ttl, merge, changes, consistency } = change;
+    const more = JSON.stringify({ merge, changes, consistency });
+    const message = { kind: "client-set-bucket", bucket: checked(bucket), r, w, conflicts, ttl, more } as const;
+    const answer = await this.#askAnyone(message, bucketSaidOf, options);
+    const ignored =
+      consistency === "consistent"
+        ? "consistency"
+        : merge !== undefined || changes !== undefined
+          ? "merge and changes"
+          : undefined;
+    if (ignored === undefined || answer.more !== undefined) return bucketConfigOf(answer);
+    const detail = `a member of kvorum 0.1.0 has ignored ${ignored}, and applied only the other settings; upgrade all members`;
     throw new ValidationError("bad-parameter", detail);
   }
 
   async deleteBucket(bucket: string, options: CallOptions = {}): Promise<BucketConfig> {
-    return this.#askAnyone({ kind: "client-delete-bucket", bucket: checked(bucket) }, bucketConfigOf, options);
+    const message = { kind: "client-delete-bucket", bucket: checked(bucket) } as const;
+    return bucketConfigOf(await this.#askAnyone(message, bucketSaidOf, options));
   }
 
   get cluster(): string {
@@ -199,36 +204,13 @@ export class RawClient implements Transport {
   }
 
   #send({ id, hash, partition }: KeyId, write: Write, options: PutOptions): Promise<WriteResult> {
-    const operation = operationOf(this.session.primitives, id, write, options);
-    const { w, sloppy = true, ifAbsent = false, explain, own, changes, touch, patch } = options;
-    const { writer } = this.session;
-    const context = own ?? write.context;
-    const replacesOwn = own !== undefined;
-    const { value, contentType, ttlSeconds, expiresAtMs } = write;
-    const message: PutCommand = {
-      kind: "put",
-      id,
-      value,
-      contentType,
-      ttlSeconds,
-      expiresAtMs,
-      context,
-      replacesOwn,
-      w,
-      sloppy,
-      ifAbsent,
-      operation,
-      writer,
-      changes,
-      touch,
-      patch,
-      hops: 0,
-      explain,
-    };
-    const isRepeatable = operation !== undefined;
-    const writtenKey = writtenKeyOf(hash);
-    const asked = this.session.ask({ message, partition, writtenKey, isRepeatable, accept: writeResultOf }, options);
-    return patch === undefined ? asked : asked.catch(refusePatchOfEarlierRelease);
+    const message = putCommandOf(this.session.primitives, id, write, options, this.session.writer);
+    const isRepeatable = message.operation !== undefined;
+    const isForProposer = options.consistent === true;
+    const writtenKey = isForProposer ? undefined : writtenKeyOf(hash);
+    const question = { message, partition, writtenKey, isForProposer, isRepeatable, accept: writeResultOf };
+    const asked = this.session.ask(question, options);
+    return options.patch === undefined ? asked : asked.catch(refusePatchOfEarlierRelease);
   }
 
   /** Applies the members' limit here, because a member closes the connection of a client that exceeds it. */
@@ -245,10 +227,10 @@ export class RawClient implements Transport {
   }
 
   /** @throws ValidationError for an invalid bucket or key. */
-  keyOf(bucket: string, key: string): KeyId {
+  keyOf(bucket: string, key: string, options?: KindOptions): KeyId {
     const problem = bucketProblem(bucket) ?? keyProblem(key);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    return keyIdOf(this.session.primitives, this.ring.partitions, bucket, key);
+    return keyIdOf(this.session.primitives, this.ring.partitions, bucket, key, kindOf(options));
   }
 }
 
@@ -281,49 +263,6 @@ function writeResultOf(answer: Message): WriteResult | undefined {
   return writeResult(answer);
 }
 
-export function writeResult(done: PutDone): WriteResult {
-  const { context, siblings, value, expiresAtMs, needed, received, fallbacks, trace } = done;
-  // Copied, because a slice would keep the whole receive buffer in memory.
-  const result = { context: context.slice(), siblings, quorum: { needed, received, fallbacks } };
-  const patched = value === undefined ? result : { ...result, value: value.slice(), expires: expiresAtMs };
-  return trace === undefined ? patched : { ...patched, trace };
-}
-
-/** @throws ValidationError for an invalid `ttl` or `expires`, and for both together. */
-export function expiryOf({ ttl, expires }: PutOptions): Pick<PutCommand, "ttlSeconds" | "expiresAtMs"> {
-  const problem =
-    ttl !== undefined && expires !== undefined
-      ? "ttl and expires both say when the value ends: pass one"
-      : ttl !== undefined
-        ? ttlProblem(ttl)
-        : expires === undefined
-          ? undefined
-          : expiresProblem(expires);
-  if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-  return { ttlSeconds: ttl, expiresAtMs: expires };
-}
-
-/** Identifies a write by its idempotency key or operation id. Undefined if it has neither; then it must not be repeated. */
-export function operationOf(
-  primitives: Primitives,
-  id: Uint8Array,
-  write: Write,
-  { idempotencyKey, operationId, attempt }: DeleteOptions,
-): OperationTag | undefined {
-  if (idempotencyKey === undefined)
-    return operationId && operationTagOf(primitives, operationId, { id, ...write }, attempt);
-  checkIdempotencyKey(idempotencyKey);
-  return operationTag(primitives, idempotencyKey, { id, ...write }, attempt);
-}
-
-/** @throws ValidationError for a key that nodes would refuse. */
-function checkIdempotencyKey(idempotencyKey: string): void {
-  const bytes = utf8Length(idempotencyKey);
-  if (bytes > 0 && bytes <= sharedLimits.idempotencyKeyBytesMax) return;
-  const detail = `an idempotency key is 1-${sharedLimits.idempotencyKeyBytesMax} bytes of UTF-8, not ${bytes}`;
-  throw new ValidationError("bad-parameter", detail);
-}
-
 export function checked(bucket: string): string {
   const problem = bucketProblem(bucket);
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
@@ -340,15 +279,10 @@ function conflictPageOf(answer: Message): ConflictPage | undefined {
   return { conflicts, cursor: cursor || null, total };
 }
 
-function bucketConfigOf(answer: Message): BucketConfig | undefined {
-  if (answer.kind !== "client-bucket-said") return undefined;
-  const { n, r, w, conflicts, ttl } = answer;
-  return {
-    n,
-    r,
-    w,
-    conflicts,
-    ...(ttl !== undefined && { ttl }),
-    ...(JSON.parse(answer.merging ?? "{}") as MergeSettings),
-  };
+function bucketSaidOf(answer: Message): ClientBucketSaid | undefined {
+  return answer.kind === "client-bucket-said" ? answer : undefined;
+}
+
+function bucketConfigOf({ n, r, w, conflicts, ttl, more = "{}" }: ClientBucketSaid): BucketConfig {
+  return { n, r, w, conflicts, ...(ttl !== undefined && { ttl }), ...(JSON.parse(more) as Partial<BucketConfig>) };
 }

@@ -100,6 +100,11 @@ export class ReadResult {
     return (this.#contextText ??= contextText(this.#answer.context));
   }
 
+  /** Of a register that has a value. */
+  get version(): string | undefined {
+    return this.#answer.version;
+  }
+
   /** The path of the request, if it was to be explained. */
   get trace(): Trace | undefined {
     return this.#answer.trace;

@@ -21,16 +21,26 @@ export interface HedgeOptions extends CallOptions {
   readonly hedgeMs?: number | undefined;
 }
 
-export interface GetOptions extends HedgeOptions, Pick<buckets.ReadOptions, "r" | "sloppy"> {}
+export interface KindOptions {
+  /** Whether the key is a register of a consistent bucket. The members refuse a key of the wrong kind. */
+  readonly consistent?: boolean | undefined;
+}
+
+export interface GetOptions extends HedgeOptions, KindOptions, Pick<buckets.ReadOptions, "r" | "sloppy"> {}
 
 /** Without an idempotency key or an operation id, the client never repeats a write that may have arrived. */
-export interface DeleteOptions extends CallOptions, Pick<buckets.WriteOptions, "w" | "sloppy" | "idempotencyKey"> {
+export interface DeleteOptions
+  extends CallOptions, KindOptions, Pick<buckets.WriteOptions, "w" | "sloppy" | "idempotencyKey"> {
   /** The context of the read that this write is based on: the write replaces exactly the versions that it covers. */
   readonly context?: Uint8Array | undefined;
   /** 16 unique bytes instead of an idempotency key, for callers that draw them for each write. */
   readonly operationId?: Uint8Array | undefined;
   /** 1: this is the first attempt, so the coordinator need not look for an earlier one. */
   readonly attempt?: number | undefined;
+  /** Of a retry: milliseconds since the first attempt began. Undefined if that is not known. */
+  readonly ageMs?: number | undefined;
+  /** Only if the register has a value of this version. */
+  readonly ifVersion?: string | undefined;
 }
 
 export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifAbsent" | "ttl" | "expires"> {
@@ -44,6 +54,8 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
   readonly changes?: Uint8Array | undefined;
   /** Marks the write as a touch; made by `touchOf`. */
   readonly touch?: Uint8Array | undefined;
+  /** Only the expiry of a register changes, and the bytes are empty. */
+  readonly keepsValue?: true | undefined;
   /** Set if the bytes are a patch of the media type `contentType`, which an owner applies to what `r` replicas have. */
   readonly patch?: { readonly r: buckets.ReadOptions["r"] } | undefined;
   /** The put may share a message with others of this group. */
@@ -61,8 +73,11 @@ export interface WriteResult {
   readonly context: Uint8Array;
   /** The number of values that the coordinator holds after the write. */
   readonly siblings: number;
-  /** After a patch: the new value, and when it expires. */
+  /** Of a register. */
+  readonly version?: string | undefined;
+  /** After a patch: the new value. */
   readonly value?: Uint8Array | undefined;
+  /** After a patch, or a write of a register. */
   readonly expires?: number | undefined;
   readonly quorum: QuorumReport;
   /** Only if the request was to be explained. */

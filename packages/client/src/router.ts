@@ -77,6 +77,18 @@ export class Router {
   }
 
   /**
+   * Like {@link choose}, for a write of a register: the first owner, however busy it is, because the others would only pass the write on to it.
+   * Only while that one refuses requests, as it does when it is cut off from the others, the next is asked.
+   */
+  chooseProposer(partition: number, tried: readonly Member[]): Member | undefined {
+    for (const owner of this.#ownersOf(partition)) {
+      if (!owner.ready) owner.prepare();
+      else if (!owner.refuses && !tried.includes(owner)) return owner;
+    }
+    return this.choose(partition, tried);
+  }
+
+  /**
    * Like {@link choose}, for a read. The read goes to the same member as the previous read, if that was not sent yet: a message costs as much as several
    * reads, and the two also share their messages between the owners.
    *

@@ -8,7 +8,7 @@ import type { BucketDefaults, PutOptions, ReadOptions } from "./options.js";
 export const NO_OPTIONS = {} as const;
 
 /** @throws ValidationError for an invalid option. */
-export function readingOf(each: ReadOptions, bucket: BucketDefaults): RawGetOptions {
+export function readingOf(each: ReadOptions, bucket: BucketDefaults, consistent = false): RawGetOptions {
   if (each !== NO_OPTIONS) checkOptions(each);
   const { signal, timeout, r, sloppy, hedge, explain = false } = each;
   return {
@@ -18,13 +18,19 @@ export function readingOf(each: ReadOptions, bucket: BucketDefaults): RawGetOpti
     sloppy: sloppy ?? bucket.sloppy,
     hedgeMs: hedge ?? bucket.hedge,
     explain: explain !== false,
+    consistent,
   };
 }
 
 const NO_CONTEXT = new Uint8Array(0);
 
-/** @throws ValidationError for an invalid option. */
-export function writingOf(each: PutOptions, bucket: BucketDefaults, contentType: string): RawPutOptions {
+/** `register`: given for a key of a consistent bucket. @throws ValidationError for an invalid option. */
+export function writingOf(
+  each: PutOptions,
+  bucket: BucketDefaults,
+  contentType: string,
+  register?: Pick<RawPutOptions, "ifVersion" | "patch" | "keepsValue">,
+): RawPutOptions {
   if (each !== NO_OPTIONS) checkOptions(each);
   const { signal, timeout, w, sloppy, context, idempotencyKey, ifAbsent, ttl, expires, explain = false } = each;
   return {
@@ -39,6 +45,10 @@ export function writingOf(each: PutOptions, bucket: BucketDefaults, contentType:
     expires,
     contentType,
     explain: explain !== false,
+    consistent: register !== undefined,
+    ifVersion: register?.ifVersion,
+    patch: register?.patch,
+    keepsValue: register?.keepsValue,
     // These fields are set later, on a copy. They are listed here because adding new fields to a spread copy is slow in V8: it was half of
     // a put's cost.
     operationId: undefined,

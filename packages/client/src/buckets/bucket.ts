@@ -166,7 +166,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     const paced = this.#paced({
       isWorthwhile: all.length >= GROUP_MIN && new Set(all.map(({ key }) => key)).size === all.length,
     });
-    return inLanes(all, sharedLimits.clientBatchInFlightMax, async ({ key, value, context, ttl, expires }) => {
+    return inLanes(all, sharedLimits.clientBatchInFlightMax, async (entry) => {
+      const { key, value, context, ttl, expires } = entry;
       try {
         return {
           key,
@@ -174,6 +175,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
           ...(await paced.put(key, value, {
             ...options,
             context,
+            // So that `put` refuses it.
+            ...("ifVersion" in entry && { ifVersion: entry.ifVersion }),
             ...((ttl ?? expires) !== undefined && { ttl, expires }),
           })),
         };

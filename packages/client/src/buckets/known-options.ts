@@ -1,13 +1,15 @@
 /**
  * Which options each call has. Plain JavaScript may pass others, from a typing mistake or from another store's API. They never stop the program, which
- * may pass its whole configuration: each gives one warning.
+ * may pass its whole configuration: each gives one warning. Only a condition is never ignored.
  */
 import { closest } from "@kvorum/core/checks";
+import { ValidationError } from "../errors.js";
 import { warn } from "../warnings.js";
 
 const CALL = "signal timeout";
 const READ = `${CALL} explain r sloppy hedge`;
 const WRITE = `${CALL} explain w sloppy context idempotencyKey ifAbsent ttl expires expireIn`;
+const CONDITIONAL = `${CALL} explain idempotencyKey ifVersion`;
 const DEFAULTS = "timeout hedge resolve";
 
 const names = {
@@ -21,6 +23,13 @@ const names = {
   keys: `${CALL} prefix pageSize limit`,
   conflicts: `${CALL} limit`,
   bucket: `${DEFAULTS} codec r w sloppy ttl`,
+  consistentBucket: "timeout hedge codec ttl",
+  "consistent get": `${CALL} explain hedge`,
+  "consistent put": `${CONDITIONAL} ifAbsent ttl expires expireIn`,
+  "consistent delete": CONDITIONAL,
+  "consistent update": `${CALL} explain ttl expireIn`,
+  "consistent touch": `${CALL} explain`,
+  "consistent patch": `${CONDITIONAL} ttl expires expireIn mergePatch`,
   configuration: CALL,
   configure: CALL,
   deleteBucket: CALL,
@@ -64,16 +73,39 @@ export function warnOfUnknown(call: string, options: object, list: readonly stri
       const meant =
         synonyms.find(([other, ours]) => other.test(name) && list.includes(ours))?.[1] ?? closest(name, list);
       const unit = meant === "ttl" ? ", in seconds" : "";
-      const others = [...known].flatMap(([other, its]) => (its.includes(name) ? `${other}()` : []));
+      const others = [...known].flatMap(([other, its]) =>
+        its.includes(name) && isConsistent(other) === isConsistent(call) ? `${other}()` : [],
+      );
       if (others.length > 0 && meant !== "ttl") return `; did you mean to give it to ${others.join(" or ")}?`;
       return meant === undefined ? `; did you mean one of ${list.join(", ")}?` : `; did you mean ${meant}${unit}?`;
     });
   }
 }
 
-/** Warns of unknown options, and returns the options in our own words. */
+function isConsistent(call: string): boolean {
+  return call.startsWith("consistent");
+}
+
+/** What a program may take for a condition of a consistent bucket's call. */
+const CONDITION = /^(if|onlyif|nx$|version|etag|context)/i;
+
+/** @throws ValidationError for a condition that the call cannot honour (SPEC, I382). */
+function refuseConditions(call: string, options: object, list: readonly string[]): void {
+  for (const name in options) {
+    const isCondition = isConsistent(call) ? CONDITION.test(name) : name === "ifVersion";
+    if (!isCondition || list.includes(name) || (options as Record<string, unknown>)[name] === undefined) continue;
+    const own = list.filter((each) => CONDITION.test(each));
+    const advice = isConsistent(call)
+      ? `it takes ${own.join(" or ") || "no condition"}`
+      : "only the keys of kv.consistentBucket() have versions";
+    throw new ValidationError("bad-parameter", `${call}() cannot honour ${name}: ${advice}`);
+  }
+}
+
+/** Refuses conditions that the call does not have, warns of other unknown options, and returns the options in our own words. */
 export function taken<T extends object>(call: keyof typeof names, options: T): T {
   const list = known.get(call) as string[];
+  refuseConditions(call, options, list);
   warnOfUnknown(`${call}()`, options, list);
   const { expireIn, ttl, expires } = options as Record<string, unknown>;
   if (expireIn === undefined || !list.includes("expireIn")) return options;

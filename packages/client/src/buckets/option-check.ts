@@ -41,6 +41,7 @@ const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["prefix", isText],
   ["name", (value) => writerProblem(value as string)],
   ["idempotencyKey", isText],
+  ["ifVersion", isText],
   [
     "token",
     (value) => (tokenIdOf(String(value).trim()) === undefined ? "token is a text that begins with kvorum_" : undefined),

@@ -1,6 +1,7 @@
 /** Sends a patch to an owner of the key, which reads, merges, applies and writes it as it does for `PATCH`. */
 import { MERGE_PATCH_TYPE, patchTypeFor } from "@kvorum/core";
-import { jsonCodec } from "../codecs/json-codec.js";
+import type { Codec } from "../codecs/codec.js";
+import { JSON_TYPE, jsonCodec } from "../codecs/json-codec.js";
 import { strictText } from "../codecs/utf8.js";
 import { contextText } from "../context-text.js";
 import { KvorumError, ValidationError } from "../errors.js";
@@ -12,7 +13,7 @@ import type { PatchOptions } from "./options.js";
 import { decoded, encoded } from "./values.js";
 import type { Versions } from "./versions.js";
 
-/** Changes of counters and sets, by JSON Pointer. The bucket needs the rule `sum` or `set` at each path. */
+/** Changes of counters and sets, by JSON Pointer. An available bucket needs the rule `sum` or `set` at each path. */
 export interface Operations {
   /** A missing number counts as 0. */
   readonly increment?: Readonly<Record<string, number | bigint>>;
@@ -37,12 +38,7 @@ export async function patched<T>(
   deadline: Deadline,
 ): Promise<Resolved<T>> {
   const { codec, name, transport } = versions;
-  const codecOfPatch = jsonCodec(true, true);
-  if (codecOfPatch.writes?.(codec.contentType) !== true && codec.writes?.(codecOfPatch.contentType) !== true) {
-    throw new ValidationError("bad-parameter", `only JSON can be patched, and this codec writes ${codec.contentType}`);
-  }
-  const bytes = encoded(codecOfPatch, patch, undefined) as Uint8Array;
-  const type = options.mergePatch === true ? MERGE_PATCH_TYPE : patchTypeFor(strictText.decode(bytes));
+  const { bytes, type } = patchBody(codec, patch, options.mergePatch);
   const { r = versions.options.r, w, sloppy, signal, timeout, explain, idempotencyKey, ttl, expires } = options;
   const each = { w, sloppy, signal, timeout, explain, idempotencyKey, ttl, expires };
   const writing = { ...writingOf(each, versions.options, type), patch: { r } };
@@ -58,13 +54,33 @@ export async function patched<T>(
   tell(options, written.trace);
   const context = contextText(written.context);
   const stored = written.value as Uint8Array;
-  const version = { value: stored, received: stored, contentType: codecOfPatch.contentType, dot: "after the patch" };
-  try {
+  const version = { value: stored, received: stored, contentType: JSON_TYPE, dot: "after the patch" };
+  const value = await afterPatch(() => {
     const given = decoded(codec, version, context);
-    const value = given instanceof Promise ? await deadline.within("codec", given) : given;
-    return foundValue({ value, context, siblings: written.siblings }, written.expires, written.trace);
+    return given instanceof Promise ? deadline.within("codec", given) : given;
+  });
+  return foundValue({ value, context, siblings: written.siblings }, written.expires, written.trace);
+}
+
+/** The patch as it is sent, with its media type. @throws ValidationError if the bucket's codec does not write JSON. */
+export function patchBody<T>(
+  codec: Codec<T>,
+  patch: unknown,
+  isMergePatch = false,
+): { bytes: Uint8Array; type: string } {
+  const codecOfPatch = jsonCodec(true, true);
+  if (codecOfPatch.writes?.(codec.contentType) !== true && codec.writes?.(JSON_TYPE) !== true) {
+    throw new ValidationError("bad-parameter", `only JSON can be patched, and this codec writes ${codec.contentType}`);
+  }
+  const bytes = encoded(codecOfPatch, patch, undefined) as Uint8Array;
+  return { bytes, type: isMergePatch ? MERGE_PATCH_TYPE : patchTypeFor(strictText.decode(bytes)) };
+}
+
+/** Decodes the new value. The patch was applied, so no program may take an error for a reason to send it again. */
+export async function afterPatch<T>(decode: () => T | Promise<T>): Promise<T> {
+  try {
+    return await decode();
   } catch (error) {
-    // The patch was applied, so no program may take this error for a reason to send it again.
     if (error instanceof KvorumError) Object.defineProperty(error, "effect", { value: "unknown" });
     throw error;
   }

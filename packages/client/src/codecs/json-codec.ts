@@ -6,6 +6,8 @@ import { digitsFor, isInteger, remember, type ReadNumbers } from "./rounded.js";
 import { strictText, utf8 } from "./utf8.js";
 import { jsonFormat, refuseChange } from "./value-check.js";
 
+export const JSON_TYPE = "application/json";
+
 /** `JSON` knows no bigints, so they pass through it as strings that begin with this mark. No stored text can guess it. */
 const MARK = randomUUID();
 
@@ -28,7 +30,7 @@ export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown>
     ) as unknown;
   };
   return {
-    contentType: "application/json",
+    contentType: JSON_TYPE,
     readsInPlace: true,
     writes: (contentType) => /^[^;]*[/+]json\b/i.test(contentType),
     encode(value, read?: ReadNumbers) {

@@ -13,16 +13,20 @@ import {
   type Primitives,
 } from "@kvorum/core";
 import { checkTimeout } from "../client-session.js";
+import { DEFAULT_CONTENT_TYPE, expiryOf, kindOf, NO_CONTEXT, putCommandOf, writeResult } from "../commands.js";
 import { ClosedError, errorOf, ValidationError } from "../errors.js";
-import { expiryOf, operationOf, writeResult } from "../raw-client.js";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
+import type {
+  CallOptions,
+  DeleteOptions,
+  GetOptions,
+  KindOptions,
+  PutOptions,
+  WriteResult,
+} from "../request-options.js";
 import { ReadResult } from "../read-result.js";
 import { onAbort } from "../waits/aborts.js";
 import { KeepAlive, keptAlive } from "../waits/keep-alive.js";
 import type { ConflictQuery, KeyQuery, Transport } from "./transport.js";
-
-const NO_CONTEXT = new Uint8Array(0);
-const DEFAULT_CONTENT_TYPE = "application/octet-stream";
 
 /** The functions of an embedded node that a transport uses. */
 export type EmbeddedApi = Pick<
@@ -69,7 +73,7 @@ export class NodeTransport implements Transport {
 
   async get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
     const { api, primitives } = this.#options;
-    const id = this.#idOf(bucket, key);
+    const id = this.#idOf(bucket, key, options);
     const { r, sloppy = true, explain = false } = options;
     const command = { kind: "get", id, r, sloppy, local: false, hops: 0, explain } as const;
     const got = await this.#ask<Got>(options, (timeoutMs, reply) =>
@@ -145,27 +149,10 @@ export class NodeTransport implements Transport {
     options: PutOptions,
   ): Promise<WriteResult> {
     const { api } = this.#options;
-    const id = this.#idOf(bucket, key);
-    const { w, sloppy = true, ifAbsent = false, explain = false, own, changes, touch, patch } = options;
-    const what = { value, contentType, ...expiryOf(options), context: options.context ?? NO_CONTEXT };
-    const operation = operationOf(this.#options.primitives, id, what, options);
-    const context = own ?? what.context;
-    const replacesOwn = own !== undefined;
-    const quorum = { w, sloppy, ifAbsent };
-    const command = {
-      kind: "put",
-      id,
-      ...what,
-      context,
-      replacesOwn,
-      ...quorum,
-      operation,
-      changes,
-      touch,
-      patch,
-      hops: 0,
-      explain,
-    } as const;
+    const id = this.#idOf(bucket, key, options);
+    const write = { value, contentType, ...expiryOf(options), context: options.context ?? NO_CONTEXT };
+    const command = putCommandOf(this.#options.primitives, id, write, options);
+    const { explain = false } = options;
     return this.#ask(options, (timeoutMs, reply) =>
       api.put(api.request(id, { door: "embedded", timeoutMs, explain }), command, (outcome) =>
         reply(outcome.ok ? { ok: true, value: writeResult(outcome.value) } : outcome),
@@ -202,10 +189,10 @@ export class NodeTransport implements Transport {
     });
   }
 
-  #idOf(bucket: string, key: string): Uint8Array {
+  #idOf(bucket: string, key: string, options: KindOptions): Uint8Array {
     const problem = bucketProblem(bucket) ?? keyProblem(key);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    return this.#options.api.keyOf(bucket, key, "plain").id;
+    return this.#options.api.keyOf(bucket, key, kindOf(options)).id;
   }
 }
 

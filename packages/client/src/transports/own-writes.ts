@@ -1,6 +1,6 @@
 /**
  * Remembers the contexts of this client's own writes, so that a put without a context replaces them, and nothing that
- * others wrote (SPEC, I110). So a program that writes a key repeatedly leaves one version.
+ * others wrote (SPEC, I110). So a program that writes a key repeatedly leaves one version. Registers need none of this.
  */
 import { sharedLimits } from "@kvorum/core";
 import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
@@ -40,10 +40,13 @@ export class OwnWritesTransport extends TransportAround {
 
   override get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
     const reading = this.inner.get(bucket, key, options);
-    return this.#read === undefined ? reading : reading.then((read) => this.#noteRead(bucket, key, read));
+    return this.#read === undefined || options.consistent === true
+      ? reading
+      : reading.then((read) => this.#noteRead(bucket, key, read));
   }
 
   override put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
+    if (options.consistent === true) return this.inner.put(bucket, key, value, options);
     const name = `${bucket}/${key}`;
     if (options.patch !== undefined) return this.#patch(bucket, key, value, options);
     const isAlone = options.context === undefined && options.ifAbsent !== true;
@@ -53,6 +56,7 @@ export class OwnWritesTransport extends TransportAround {
   }
 
   override delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
+    if (options.consistent === true) return this.inner.delete(bucket, key, options);
     const name = `${bucket}/${key}`;
     this.#read?.delete(bucket, key);
     return this.#noteWrite(name, this.inner.delete(bucket, key, options));

@@ -24,8 +24,8 @@ const LEFT_MIN_MS = 5;
  */
 const ATTEMPT_MIN_MS = 1_000;
 
-/** `attempt` is only used by writes. */
-type Asked = CallOptions & Pick<DeleteOptions, "attempt">;
+/** `attempt` and `ageMs` are only used by writes. */
+type Asked = CallOptions & Pick<DeleteOptions, "attempt" | "ageMs" | "consistent">;
 type Attempt<T, O> = (options: O) => Promise<T>;
 
 /** The timeout of a whole call, and what it waits for. */
@@ -106,7 +106,9 @@ export class RetryingTransport extends TransportAround {
   }
 
   #runNow<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, leftMs: number): Promise<T> {
-    const first = run({ ...options, timeoutMs: attemptMs(Math.max(LEFT_MIN_MS, leftMs)) });
+    // All writes of a register go to one owner. If that is silent, the next one must take over soon.
+    const firstMs = options.consistent === true ? Math.min(leftMs, ATTEMPT_MIN_MS) : leftMs;
+    const first = run({ ...options, timeoutMs: attemptMs(Math.max(LEFT_MIN_MS, firstMs)) });
     return first.then(
       (value) => {
         this.#window.leave();
@@ -131,7 +133,10 @@ export class RetryingTransport extends TransportAround {
         await pause(pauseMs, { signal: options.signal, closed: this.closed });
         // If no attempt can have arrived, this one counts as the first: coordinators need not look for an earlier one.
         const counted = mayHaveArrived ? attempt : options.attempt;
-        return await run({ ...options, timeoutMs: attemptMs(leftMs), attempt: counted });
+        // The age of an idempotency key of the caller is not known.
+        const isOwnRetry = mayHaveArrived && options.attempt === 1;
+        const ageMs = isOwnRetry ? performance.now() - (call.endMs - call.timeoutMs) : undefined;
+        return await run({ ...options, timeoutMs: attemptMs(leftMs), attempt: counted, ageMs });
       } catch (again) {
         error = again;
       }

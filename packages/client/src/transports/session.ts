@@ -24,6 +24,8 @@ export class SessionTransport extends TransportAround {
   }
 
   override async get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
+    // A register is linearizable, which is more than a session promises.
+    if (options.consistent === true) return this.inner.get(bucket, key, options);
     const name = `${bucket}/${key}`;
     // Taken when the read begins. A write that ends during the read may be too late for it, so the read need not
     // contain it.
@@ -82,6 +84,7 @@ export class SessionTransport extends TransportAround {
   }
 
   #wrote(name: string, result: WriteResult): WriteResult {
+    if (result.version !== undefined) return result;
     const vector = peekContext(nodeText, result.context)?.vector;
     if (vector !== undefined) this.#memory.learn(name, { vector, byFallbacks: result.quorum.fallbacks > 0 });
     return result;

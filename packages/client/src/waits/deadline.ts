@@ -5,20 +5,22 @@
 import { TimeoutError, type KvorumErrorDetails, type Wait } from "../errors.js";
 import { onEnd, type CallEnds } from "./aborts.js";
 
+const SHARED_MARGIN_MS = 50;
+
 export class Deadline {
-  readonly #endMs: number;
+  readonly endMs: number;
 
   constructor(
     readonly timeoutMs: number,
     readonly ends: CallEnds,
     startedMs = performance.now(),
   ) {
-    this.#endMs = startedMs + timeoutMs;
+    this.endMs = startedMs + timeoutMs;
   }
 
   /** Milliseconds left for the next request. @throws TimeoutError if nothing is left after `spentOn`. */
   left(spentOn: Wait): number {
-    const leftMs = Math.floor(this.#endMs - performance.now());
+    const leftMs = Math.floor(this.endMs - performance.now());
     if (leftMs < 1) throw this.over(spentOn);
     return leftMs;
   }
@@ -27,7 +29,7 @@ export class Deadline {
   within<T>(wait: Wait, work: PromiseLike<T>, details?: KvorumErrorDetails): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       let forget = (): void => {};
-      const timer = setTimeout(() => end(this.over(wait, details)), Math.max(0, this.#endMs - performance.now()));
+      const timer = setTimeout(() => end(this.over(wait, details)), Math.max(0, this.endMs - performance.now()));
       const settle = (): void => {
         clearTimeout(timer);
         forget();
@@ -42,6 +44,15 @@ export class Deadline {
         resolve(value);
       }, end);
     });
+  }
+
+  /**
+   * For a request that several calls wait for. None of them can abort it. It ends a little sooner, so that they get the cluster's reason
+   * for a failure instead of their own timeout.
+   */
+  shared(): Deadline {
+    const marginMs = Math.min(SHARED_MARGIN_MS, this.timeoutMs / 10);
+    return new Deadline(this.timeoutMs, { closed: this.ends.closed }, this.endMs - this.timeoutMs - marginMs);
   }
 
   /** The error of a call whose time ended during this wait. */

@@ -48,10 +48,10 @@ export function serveClient(
       return api.putMany(request, timeoutMs, reply);
     case "client-set-bucket": {
       const { bucket, r, w, conflicts, ttl } = request;
-      const merging = jsonObjectOf(request.merging ?? "{}");
-      if (merging === undefined) return reply(fail("bad-parameter", "the settings for merging are no JSON object"));
+      const more = jsonObjectOf(request.more ?? "{}");
+      if (more === undefined) return reply(fail("bad-parameter", "the further settings are no JSON object"));
       const change: BucketChange = {
-        ...merging,
+        ...more,
         ...(r !== undefined && { r }),
         ...(w !== undefined && { w }),
         ...(conflicts !== undefined && { conflicts }),
@@ -91,8 +91,8 @@ function conflictsListed({ conflicts, cursor, total }: ConflictPage): Message {
   return { kind: "client-conflicts-listed", conflicts, cursor: cursor ?? "", total };
 }
 
-function bucketSaid({ n, r, w, conflicts, ttl, merge, changes }: BucketConfig): ClientBucketSaid {
-  return { kind: "client-bucket-said", n, r, w, conflicts, ttl, merging: JSON.stringify({ merge, changes }) };
+function bucketSaid({ n, r, w, conflicts, ttl, merge, changes, consistency }: BucketConfig): ClientBucketSaid {
+  return { kind: "client-bucket-said", n, r, w, conflicts, ttl, more: JSON.stringify({ merge, changes, consistency }) };
 }
 
 function jsonObjectOf(text: string): object | undefined {

@@ -99,8 +99,8 @@ export interface ClientSetBucket {
   readonly conflicts: "siblings" | "lww" | undefined;
   /** The default TTL in seconds; null removes it. */
   readonly ttl: number | null | undefined;
-  /** The changes of `merge` and `changes`, as a JSON object. Release 0.1 ignores them. */
-  readonly merging?: string | undefined;
+  /** The changes of `merge`, `changes` and `consistency`, as a JSON object. Release 0.1 ignores them. */
+  readonly more?: string | undefined;
 }
 
 /** Deletes a bucket's keys and settings. The answer has the default settings. */
@@ -117,8 +117,8 @@ export interface ClientBucketSaid {
   readonly conflicts: "siblings" | "lww";
   /** The default TTL in seconds; undefined if the bucket has no default. */
   readonly ttl: number | undefined;
-  /** The `MergeSettings` as JSON; undefined from release 0.1, which has none. */
-  readonly merging?: string | undefined;
+  /** `merge`, `changes` and `consistency` as a JSON object; undefined from release 0.1, which has none. */
+  readonly more?: string | undefined;
 }
 
 /** One write of {@link ClientPuts}. `key` is without its bucket, in UTF-8. */
@@ -176,7 +176,7 @@ function said(quorum: QuorumArg | undefined): QuorumArg {
   return quorum;
 }
 
-function readMerging(reader: Reader, protocol: number): string | undefined {
+function readMore(reader: Reader, protocol: number): string | undefined {
   return (protocol > 1 && reader.string()) || undefined;
 }
 
@@ -305,7 +305,7 @@ export const clientMessages = {
       writeOneOf(writer, conflictChanges, message.conflicts ?? "keep");
       writeOneOf(writer, ttlChanges, message.ttl === undefined ? "keep" : message.ttl === null ? "none" : "set");
       if (typeof message.ttl === "number") writer.uvarint(message.ttl);
-      writer.string(message.merging ?? "");
+      writer.string(message.more ?? "");
     },
     read(reader, protocol) {
       const bucket = reader.string();
@@ -314,7 +314,7 @@ export const clientMessages = {
       const conflicts = change === "keep" ? undefined : change;
       const ttlChange = readOneOf(reader, ttlChanges);
       const ttl = ttlChange === "keep" ? undefined : ttlChange === "none" ? null : reader.uvarint();
-      return { kind: "client-set-bucket", bucket, r, w, conflicts, ttl, merging: readMerging(reader, protocol) };
+      return { kind: "client-set-bucket", bucket, r, w, conflicts, ttl, more: readMore(reader, protocol) };
     },
   }),
   "client-delete-bucket": clientRequest<ClientDeleteBucket>({
@@ -334,7 +334,7 @@ export const clientMessages = {
       writeOneOf(writer, conflictModes, message.conflicts);
       writeFlags(writer, message.ttl !== undefined);
       if (message.ttl !== undefined) writer.uvarint(message.ttl);
-      writer.string(message.merging ?? "");
+      writer.string(message.more ?? "");
     },
     read: (reader, protocol) => ({
       kind: "client-bucket-said",
@@ -343,7 +343,7 @@ export const clientMessages = {
       w: said(readQuorum(reader)),
       conflicts: readOneOf(reader, conflictModes),
       ttl: readFlags(reader, 1)(0) ? reader.uvarint() : undefined,
-      merging: readMerging(reader, protocol),
+      more: readMore(reader, protocol),
     }),
   }),
   "client-puts": clientRequest<ClientPuts>({

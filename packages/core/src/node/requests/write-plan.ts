@@ -2,6 +2,7 @@
 import { unreachable } from "../../base/assert.js";
 import { fail, type Failure } from "../../base/failure.js";
 import type { Handled } from "../../base/handled.js";
+import { isRegister } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
@@ -58,6 +59,8 @@ export function planWrite(
     const detail = `the change record is ${command.changes.length} bytes, and the limit for this value is ${changesBytesMax}`;
     return { path: "refuse", failure: fail("too-large", detail).failure };
   }
+  const unmet = isRegister(command.id) ? undefined : conditionProblem(command);
+  if (unmet !== undefined) return { path: "refuse", failure: fail("bad-parameter", unmet).failure };
   const ttlSeconds = value === undefined || expiresAtMs !== undefined ? undefined : (command.ttlSeconds ?? bucket.ttl);
   const mode = bucket.conflicts;
   const changes = mode === "lww" || bucket.changes === "off" ? undefined : changesOf(command);
@@ -72,6 +75,23 @@ export function planWrite(
     default:
       return unreachable(mode);
   }
+}
+
+export const NO_VERSIONS =
+  "only a consistent bucket can honour a condition on the version, and this one is available; there, a write follows a read by its context";
+
+/** What an available bucket cannot honour (I382). */
+function conditionProblem({
+  value,
+  patch,
+  ifAbsent,
+  ifMatch,
+  ifNoneMatch,
+  keepsValue,
+}: PutCommand): string | undefined {
+  if (ifMatch !== undefined || ifNoneMatch !== undefined || keepsValue === true) return NO_VERSIONS;
+  if (!ifAbsent || (value !== undefined && patch === undefined)) return undefined;
+  return "in an available bucket, only a put can have the condition that the key has no value";
 }
 
 function changesOf({

@@ -37,7 +37,7 @@ function list(exchange: Exchange, { query }: Target): void {
 function get(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);
   parseQuery(target.query, []);
-  exchange.json(200, exchange.door.node.bucketConfig(bucket));
+  answerConfig(exchange, exchange.door.node.bucketConfig(bucket));
 }
 
 function put(exchange: Exchange, target: Target): void {
@@ -48,9 +48,13 @@ function put(exchange: Exchange, target: Target): void {
     const change = changeOf(body, node.bucketConfig(bucket).n);
     exchange.ask<BucketConfig>(
       (reply) => node.setBucketConfig(bucket, change, reply),
-      (config) => exchange.json(200, config),
+      (config) => answerConfig(exchange, config),
     );
   });
+}
+
+function answerConfig(exchange: Exchange, config: BucketConfig): void {
+  exchange.json(200, { ...config, consistency: config.consistency ?? "available" });
 }
 
 function remove(exchange: Exchange, target: Target): void {
@@ -71,7 +75,7 @@ function empty(exchange: Exchange, target: Target): void {
 }
 
 function changeOf(body: Uint8Array, n: number): BucketChange {
-  const { r, w, conflicts, ttl, merge, changes, n: wanted } = readDocument(bucketChange, body, EXAMPLE);
+  const { r, w, conflicts, ttl, merge, changes, consistency, n: wanted } = readDocument(bucketChange, body, EXAMPLE);
   const problem = mergeRulesProblem(merge ?? {});
   if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
   if (wanted !== undefined && wanted !== n) {
@@ -87,6 +91,7 @@ function changeOf(body: Uint8Array, n: number): BucketChange {
     ...(ttl !== undefined && { ttl: (typeof ttl === "string" ? secondsOf(ttl) : ttl) || null }),
     ...(merge !== undefined && { merge }),
     ...(changes !== undefined && { changes }),
+    ...(consistency !== undefined && { consistency }),
   };
 }
 

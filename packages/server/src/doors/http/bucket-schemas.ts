@@ -1,5 +1,5 @@
 /** The JSON documents about buckets: their settings, and lists of buckets and keys. */
-import { changesSettings, limits, mergeRuleNames, TTL_WORDS } from "@kvorum/core";
+import { changesSettings, consistencies, limits, mergeRuleNames, TTL_WORDS } from "@kvorum/core";
 import type { BucketConfig, KeyPage, QuorumArg } from "@kvorum/core";
 import { z } from "zod";
 import { LIFETIME } from "../../config/duration.js";
@@ -31,6 +31,10 @@ const merge = z.record(z.string(), mergeRule).meta({
 
 export const bucketConfig = z.strictObject({
   n: count.meta({ description: "Replicas of a key: the cluster's, fixed when it was founded" }),
+  consistency: z.enum(consistencies).meta({
+    description:
+      "available: every write is taken, and concurrent ones are kept. consistent: reads and writes are linearizable, and need a majority. Only an empty bucket becomes consistent, and it stays so",
+  }),
   r: quorumArg,
   w: quorumArg,
   conflicts,

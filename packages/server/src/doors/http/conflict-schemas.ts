@@ -8,10 +8,8 @@ import type { SchemaName } from "./schemas.js";
 import type { overviewDocuments } from "./overview-schemas.js";
 import type { tokenDocuments } from "./token-schemas.js";
 import type { trafficDocuments } from "./traffic-schemas.js";
+import { count, cursor, timestamp } from "./schema-parts.js";
 
-const count = z.int().nonnegative();
-const timestamp = count.meta({ description: "Milliseconds since the epoch" });
-const cursor = z.string().nullable().meta({ description: "Give it back for the next page; null after the last one" });
 const person = z.string().refine((name) => writerProblem(name) === undefined, "expected 1-64 printable characters");
 const words = (most: number): z.ZodString => z.string().max(most);
 const rule = z.enum(rules).meta({

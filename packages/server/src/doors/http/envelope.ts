@@ -30,8 +30,10 @@ export interface SiblingDocument {
 export interface EnvelopeDocument {
   readonly bucket: string;
   readonly key: string;
-  /** Null if the key was never written. */
+  /** Null if the key was never written, and in a consistent bucket. */
   readonly context: string | null;
+  /** Of the value in a consistent bucket: the ETag without its quotes. */
+  readonly version?: string | undefined;
   readonly siblings: readonly SiblingDocument[];
   readonly quorum: { readonly needed: number; readonly received: number; readonly fallbacks: number };
   /** The path of the request, if the client sent `explain=true`. */
@@ -48,11 +50,12 @@ export function siblingsOf(primitives: Primitives, { body }: Got): readonly Sibl
 }
 
 export function envelopeOf({ bucket, key }: KeyNames, got: Got, siblings: readonly Sibling[]): EnvelopeDocument {
-  const { needed, received, fallbacks, trace } = got;
+  const { needed, received, fallbacks, version, trace } = got;
   return {
     bucket,
     key,
     context: contextText(got.context) ?? null,
+    ...(version !== undefined && { version }),
     siblings: siblings.map(siblingDocument),
     quorum: { needed, received, fallbacks },
     ...(trace !== undefined && { trace }),

@@ -4,6 +4,7 @@ import { z } from "zod";
 import type { EnvelopeDocument } from "./envelope.js";
 import { count, dot, name, timestamp } from "./schema-parts.js";
 
+const version = z.string().optional().meta({ description: "In a consistent bucket: the ETag without its quotes" });
 const quorum = z.object({ needed: count, received: count, fallbacks: count });
 const milliseconds = z.number().nonnegative();
 
@@ -52,8 +53,9 @@ export const envelope = z.object({
   key: z.string(),
   context: z.string().max(limits.contextCharsMax).nullable().meta({
     description:
-      "Send it back as Kvorum-Context with the write that follows this read; null when the key was never seen",
+      "Send it back as Kvorum-Context with the write that follows this read; null when the key was never seen, and in a consistent bucket",
   }),
+  version,
   siblings: z.array(
     z.object({
       value: z.string(),
@@ -99,6 +101,7 @@ export const envelope = z.object({
 export const explainedWrite = z.object({
   value: z.string().optional().meta({ description: "After a PATCH: the new value" }),
   context: z.string().nullable(),
+  version,
   quorum,
   trace,
 });
@@ -107,7 +110,14 @@ const elements = z.record(z.string(), z.array(z.unknown()));
 
 /** Only for the OpenAPI document: the node reads patches itself, so that numbers keep their digits. */
 export const kvorumPatch = z.strictObject({
-  increment: z.record(z.string(), z.number()).optional().meta({ description: "By path; each needs the rule sum" }),
-  add: elements.optional().meta({ description: "By path, the elements to add; each path needs the rule set" }),
-  remove: elements.optional().meta({ description: "By path, the elements to remove; each path needs the rule set" }),
+  increment: z
+    .record(z.string(), z.number())
+    .optional()
+    .meta({ description: "By path; in an available bucket each needs the rule sum" }),
+  add: elements
+    .optional()
+    .meta({ description: "By path, the elements to add; in an available bucket each path needs the rule set" }),
+  remove: elements
+    .optional()
+    .meta({ description: "By path, the elements to remove; in an available bucket each path needs the rule set" }),
 });

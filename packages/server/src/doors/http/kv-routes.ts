@@ -1,10 +1,11 @@
 /** One key over HTTP: GET, HEAD, PUT, PATCH and DELETE on `/v1/kv/:bucket/:key` (Dynamo §4.3). */
 import type { OutgoingHttpHeaders } from "node:http";
 import { mergeText } from "@kvorum/client/internal";
-import { mergeVersions, patchTypes, stampMs } from "@kvorum/core";
+import { isRegister, mergeVersions, NO_VERSIONS, patchTypes, stampMs } from "@kvorum/core";
 import type { Got, Merge, PutCommand, PutDone, Sibling } from "@kvorum/core";
 import { lastExpiry } from "@kvorum/core/checks";
 import { readBody } from "./body.js";
+import { conditionsOf, entityTag, statusOfRead, type Conditions } from "./conditions.js";
 import { ownKey } from "./credentials.js";
 import { ENVELOPE_TYPE, asBuffer, contextText, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
 import type { Exchange } from "./exchange.js";
@@ -20,11 +21,9 @@ import {
   contentTypeOf,
   expiryOf,
   guessedType,
-  ifAbsentOf,
   isContentType,
   patchTypeOf,
   refuseContext,
-  refuseIfNoneMatch,
   refuseExpiry,
   writeHeadersOf,
 } from "./write-headers.js";
@@ -46,6 +45,8 @@ function get(exchange: Exchange, target: Target): void {
   const { r, sloppy, local, explain, siblings, timeoutMs } = quorumParametersOf(door, target, names.bucket, true);
   const asEnvelope = explain || wantsEnvelope(request.headers.accept);
   const { id } = door.node.keyOf(names.bucket, names.key);
+  const conditions = conditionsOf(request.headers);
+  if (conditions.ifMatch !== undefined && !isRegister(id)) throw new ProblemError("bad-parameter", NO_VERSIONS);
   door.metrics.hotKeys.saw(id, false);
   exchange.ask<Got>(
     (reply) => {
@@ -60,7 +61,7 @@ function get(exchange: Exchange, target: Target): void {
       });
       door.node.get(asked, { kind: "get", id, r, sloppy, local, hops: 0, explain }, reply);
     },
-    (got) => answerRead(exchange, names, got, siblings, asEnvelope),
+    (got) => answerRead(exchange, names, got, { form: siblings, asEnvelope, conditions }),
   );
 }
 
@@ -69,18 +70,16 @@ function put(exchange: Exchange, target: Target): void {
   const { headers } = exchange.request;
   const write = writeOf(exchange, target);
   const contentType = contentTypeOf(headers, limits);
-  const ifAbsent = ifAbsentOf(headers);
   const changes = changesOf(headers);
   const expiry = expiryOf(headers);
   readBody(exchange, limits.valueBytesMax, (value) =>
-    submit(exchange, write, { value, contentType: contentType ?? guessedType(value), ifAbsent, changes, ...expiry }),
+    submit(exchange, write, { value, contentType: contentType ?? guessedType(value), changes, ...expiry }),
   );
 }
 
 function patch(exchange: Exchange, target: Target): void {
   const { headers } = exchange.request;
   const write = writeOf(exchange, target);
-  refuseIfNoneMatch(headers);
   refuseContext(headers);
   const expiry = expiryOf(headers);
   const contentType = patchTypeOf(headers);
@@ -90,16 +89,15 @@ function patch(exchange: Exchange, target: Target): void {
     return exchange.fail(problem, { "Accept-Patch": patchTypes.join(", ") });
   }
   readBody(exchange, exchange.door.limits.valueBytesMax, (value) =>
-    submit(exchange, write, { value, contentType, ifAbsent: false, patch: { r: write.quorum.r }, ...expiry }),
+    submit(exchange, write, { value, contentType, patch: { r: write.quorum.r }, ...expiry }),
   );
 }
 
 /** The body of a DELETE is ignored. */
 function remove(exchange: Exchange, target: Target): void {
-  refuseIfNoneMatch(exchange.request.headers);
   refuseExpiry(exchange.request.headers);
   const write = writeOf(exchange, target);
-  submit(exchange, write, { value: undefined, contentType: "", ifAbsent: false });
+  submit(exchange, write, { value: undefined, contentType: "" });
 }
 
 function namesOf(exchange: Exchange, target: Target): KeyNames {
@@ -111,6 +109,7 @@ function namesOf(exchange: Exchange, target: Target): KeyNames {
 interface Write {
   readonly id: Uint8Array;
   readonly headers: WriteHeaders;
+  readonly conditions: Conditions;
   readonly quorum: QuorumParameters;
 }
 
@@ -120,15 +119,16 @@ function writeOf(exchange: Exchange, target: Target): Write {
   const { bucket, key } = namesOf(exchange, target);
   const quorum = quorumParametersOf(door, target, bucket, false);
   const headers = writeHeadersOf(request.headers, door.limits);
-  return { id: door.node.keyOf(bucket, key).id, headers, quorum };
+  return { id: door.node.keyOf(bucket, key).id, headers, conditions: conditionsOf(request.headers), quorum };
 }
 
 function submit(
   exchange: Exchange,
-  { id, headers, quorum }: Write,
-  what: Pick<PutCommand, "value" | "contentType" | "ifAbsent" | "changes" | "patch" | "ttlSeconds" | "expiresAtMs">,
+  { id, headers, conditions, quorum }: Write,
+  what: Pick<PutCommand, "value" | "contentType" | "changes" | "patch" | "ttlSeconds" | "expiresAtMs">,
 ): void {
-  const { value, contentType, ifAbsent, ttlSeconds, expiresAtMs } = what;
+  const { value, contentType, ttlSeconds, expiresAtMs } = what;
+  const { ifAbsent, ifMatch, ifNoneMatch } = conditions;
   const { node, metrics } = exchange.door;
   metrics.hotKeys.saw(id, true);
   const { context, idempotencyKey, attempt, writer } = headers;
@@ -139,6 +139,8 @@ function submit(
     value,
     contentType,
     ifAbsent,
+    ifMatch,
+    ifNoneMatch,
     ttlSeconds,
     expiresAtMs,
     context,
@@ -176,15 +178,22 @@ function answerWrite(exchange: Exchange, done: PutDone): void {
 
 /** Writes are answered with 204, which has no body. An explained write has a document, so its status is 200. */
 function answerTrace(exchange: Exchange, done: PutDone): void {
-  const { context, needed, received, fallbacks, trace } = done;
+  const { context, version, needed, received, fallbacks, trace } = done;
   const headers = writtenHeaders(done);
   headers["Content-Type"] = "application/json";
-  const document = { context: contextText(context) ?? null, quorum: { needed, received, fallbacks }, trace };
+  const document = { context: contextText(context) ?? null, version, quorum: { needed, received, fallbacks }, trace };
   const value = done.value && asBuffer(done.value).toString();
   exchange.send(200, headers, Buffer.from(JSON.stringify({ value, ...document })));
 }
 
-function answerRead(exchange: Exchange, names: KeyNames, got: Got, form: SiblingsAnswer, asEnvelope: boolean): void {
+/** How the client wants a read to be answered. */
+interface Wishes {
+  readonly form: SiblingsAnswer;
+  readonly asEnvelope: boolean;
+  readonly conditions: Conditions;
+}
+
+function answerRead(exchange: Exchange, names: KeyNames, got: Got, { form, asEnvelope, conditions }: Wishes): void {
   const siblings = siblingsOf(exchange.door.primitives, got);
   const headers = causalHeaders(got);
   if (siblings.length === 0) return answerNothing(exchange, names, got, { headers, asEnvelope });
@@ -196,6 +205,12 @@ function answerRead(exchange: Exchange, names: KeyNames, got: Got, form: Sibling
   if (siblings.length === 1 || merge?.bytes !== undefined) {
     const expires = lastExpiry(siblings.map(({ expiresAtMs }) => ({ expires: expiresAtMs })));
     if (expires !== undefined) headers["Kvorum-Expires"] = String(expires);
+  }
+  const status = statusOfRead(conditions, got.version);
+  if (status === 304) return exchange.send(304, headers, undefined);
+  if (status === 412) {
+    const detail = "the value has another version than If-Match names";
+    return exchange.fail({ code: "condition-failed", detail, effect: "none" }, { ETag: headers["ETag"] });
   }
   if (!asEnvelope && siblings.length === 1) return answerValue(exchange, siblings[0] as Sibling, headers);
   if (!asEnvelope && form === "refuse") {
@@ -254,13 +269,14 @@ function writtenHeaders(done: PutDone): OutgoingHttpHeaders {
 }
 
 /**
- * The context for the client's next write and, if there were any, the number of fallbacks that counted towards the
+ * The context or the version for the client's next write and, if there were any, the number of fallbacks that counted towards the
  * quorum.
  */
-function causalHeaders({ context, fallbacks }: Got | PutDone): OutgoingHttpHeaders {
+function causalHeaders({ context, version, fallbacks }: Got | PutDone): OutgoingHttpHeaders {
   const headers: OutgoingHttpHeaders = { "Cache-Control": "no-store" };
   const text = contextText(context);
   if (text !== undefined) headers["Kvorum-Context"] = text;
+  if (version !== undefined) headers["ETag"] = entityTag(version);
   if (fallbacks > 0) headers["Kvorum-Fallbacks"] = String(fallbacks);
   return headers;
 }

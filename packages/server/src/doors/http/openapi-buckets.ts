@@ -53,6 +53,7 @@ export const bucketOperations: readonly OperationDescription[] = [
       ...problems(
         "bad-parameter",
         "n-fixed",
+        "kind-fixed",
         "too-large",
         "quorum-not-met",
         "overloaded",

@@ -17,12 +17,15 @@ const KEY = "/v1/kv/{bucket}/{key}";
 const anyBytes = { "*/*": { schema: {} } };
 const keyInPath = [parameters.bucketInPath, parameters.keyInPath, parameters.sentPath];
 const causal = { "Kvorum-Context": parameters.contextHeader, "Kvorum-Fallbacks": parameters.fallbacksHeader };
-const written = { ...causal, "Kvorum-Siblings": parameters.writtenSiblingsHeader };
+const tagged = { ...causal, ETag: parameters.entityTagHeader };
+const written = { ...tagged, "Kvorum-Siblings": parameters.writtenSiblingsHeader };
 const found = {
-  ...causal,
+  ...tagged,
   "Kvorum-Siblings": parameters.siblingsHeader,
   "Kvorum-Expires": parameters.expiresHeader,
 };
+
+const conditional = ["exists", "condition-failed", "outcome-unknown"] as const;
 
 export const keyOperations: readonly OperationDescription[] = [
   readOperation("get"),
@@ -32,7 +35,8 @@ export const keyOperations: readonly OperationDescription[] = [
     path: KEY,
     operationId: "putValue",
     tags: ["keys"],
-    summary: "Write a value, in place of what the context covers and of nothing else",
+    summary:
+      "Write a value, in place of what the context covers and of nothing else; in a consistent bucket, in place of the value",
     parameters: [
       ...keyInPath,
       ...parameters.quorumParameters,
@@ -40,7 +44,7 @@ export const keyOperations: readonly OperationDescription[] = [
       parameters.ttl,
       parameters.expires,
       parameters.changes,
-      parameters.ifNoneMatch,
+      ...parameters.conditions,
     ],
     requestBody: {
       description: "The value: any bytes, kept with their Content-Type",
@@ -50,7 +54,7 @@ export const keyOperations: readonly OperationDescription[] = [
     responses: {
       "200": json("ExplainedWrite", "On w disks; the answer with explain=true"),
       "204": { description: "On w disks", headers: written },
-      ...problems(...write, "exists", "too-large"),
+      ...problems(...write, ...conditional, "too-large"),
     },
   },
   {
@@ -59,7 +63,13 @@ export const keyOperations: readonly OperationDescription[] = [
     operationId: "patchValue",
     tags: ["keys"],
     summary: "Change a part of a JSON value: the node reads it, merges its siblings, applies the patch and writes",
-    parameters: [...keyInPath, ...parameters.quorumParameters, ...parameters.patchHeaders, parameters.expires],
+    parameters: [
+      ...keyInPath,
+      ...parameters.quorumParameters,
+      ...parameters.patchHeaders,
+      parameters.expires,
+      ...parameters.conditions,
+    ],
     requestBody: {
       description: "A JSON Merge Patch (RFC 7396), or changes of counters and sets. A missing key counts as {}",
       required: true,
@@ -73,6 +83,7 @@ export const keyOperations: readonly OperationDescription[] = [
       },
       ...problems(
         ...read,
+        ...conditional,
         ...(["siblings", "unpatchable", "idempotency-mismatch", "unsupported-media-type"] as const),
         ...(["too-large", "clock-skew", "storage-full"] as const),
       ),
@@ -84,11 +95,11 @@ export const keyOperations: readonly OperationDescription[] = [
     operationId: "deleteValue",
     tags: ["keys"],
     summary: "Remove what the context covers; a value written concurrently survives",
-    parameters: [...keyInPath, ...parameters.quorumParameters, ...parameters.writeHeaders],
+    parameters: [...keyInPath, ...parameters.quorumParameters, ...parameters.writeHeaders, ...parameters.conditions],
     responses: {
       "200": json("ExplainedWrite", "Removed, or nothing was there; the answer with explain=true"),
       "204": { description: "Removed, or nothing was there", headers: written },
-      ...problems(...write),
+      ...problems(...write, ...conditional),
     },
   },
   {
@@ -104,6 +115,7 @@ export const keyOperations: readonly OperationDescription[] = [
 
 function readOperation(method: "get" | "head"): OperationDescription {
   const isGet = method === "get";
+  const refusals = problems(...read, "siblings", "condition-failed");
   const body = <T>(content: T): { content?: T } => (isGet ? { content } : {});
   return {
     method,
@@ -119,6 +131,7 @@ function readOperation(method: "get" | "head"): OperationDescription {
       parameters.local,
       parameters.siblings,
       parameters.accept,
+      ...parameters.conditions,
     ],
     responses: {
       "200": {
@@ -128,12 +141,13 @@ function readOperation(method: "get" | "head"): OperationDescription {
         ...body({ ...jsonContent("Envelope", ENVELOPE_TYPE), ...anyBytes }),
       },
       "300": { description: "Siblings stand", headers: found, ...body(jsonContent("Envelope", ENVELOPE_TYPE)) },
+      "304": { description: "If-None-Match names the value that the key has", headers: found },
       "404": {
         description: "The key has no value. With a Kvorum-Context: it had one",
         headers: causal,
         ...body({ ...jsonContent("Problem", PROBLEM_TYPE), ...jsonContent("Envelope", ENVELOPE_TYPE) }),
       },
-      ...(isGet ? problems(...read, "siblings") : withoutContent(problems(...read, "siblings"))),
+      ...(isGet ? refusals : withoutContent(refusals)),
     },
   };
 }

@@ -238,12 +238,26 @@ export const expires: Parameter = {
   schema: { type: "integer", minimum: 1, maximum: limits.expiresAtMsMax },
 };
 
-export const ifNoneMatch: Parameter = {
-  name: "If-None-Match",
-  in: "header",
-  description:
-    "*: only where a quorum read sees no value. Two concurrent creators may both succeed and become siblings",
-  schema: { const: "*" },
+export const conditions: readonly Parameter[] = [
+  {
+    name: "If-Match",
+    in: "header",
+    description:
+      "Only if the value has one of these ETags, or with * if there is a value; otherwise 412. Weak tags match nothing. Only in a consistent bucket; otherwise 400",
+    schema: text,
+  },
+  {
+    name: "If-None-Match",
+    in: "header",
+    description:
+      "Only if the value has none of these ETags, or with * if there is no value; otherwise 412, or for a read 304. Of the writes to an available bucket only PUT takes it, and only *: two concurrent creators may both succeed there, and become siblings",
+    schema: text,
+  },
+];
+
+export const entityTagHeader: Header = {
+  description: "In a consistent bucket: the version of the value, for If-Match",
+  schema: text,
 };
 
 export const contextHeader: Header = {

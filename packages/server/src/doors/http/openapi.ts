@@ -20,7 +20,7 @@ type Json = Readonly<Record<string, unknown>>;
 
 const DESCRIPTION = `Kvorum keeps every write that its causal context does not cover. Read a key, keep the Kvorum-Context, and send it with the write
 that follows: then the write replaces what was read. Concurrent writes are kept as siblings (300) until a write has a context
-that covers them. Every error is a problem (RFC 9457) whose type is urn:kvorum:<name>; one that answers a PUT, PATCH or DELETE says with
+that covers them. A consistent bucket has no siblings: send the ETag of a read as If-Match, and one writer wins. Every error is a problem (RFC 9457) whose type is urn:kvorum:<name>; one that answers a PUT, PATCH or DELETE says with
 "effect" whether anything was started.`;
 
 export function openApiDocument(): Json {

@@ -21,9 +21,9 @@ export interface OriginOptions {
 
 const METHODS = "GET, HEAD, PUT, PATCH, POST, DELETE";
 const REQUEST_HEADERS =
-  "Accept, Authorization, Content-Type, Idempotency-Key, If-None-Match, Kvorum-Attempt, Kvorum-Changes, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer";
+  "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Kvorum-Attempt, Kvorum-Changes, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer";
 const ANSWER_HEADERS =
-  "Accept-Patch, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Siblings, Retry-After, WWW-Authenticate";
+  "Accept-Patch, ETag, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Siblings, Retry-After, WWW-Authenticate";
 const PREFLIGHT_SECONDS = "600";
 /** How many allowed values of `Host` are remembered, so that they need not be parsed for every request. */
 const JUDGED_MAX = 64;

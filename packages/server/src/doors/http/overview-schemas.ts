@@ -1,9 +1,7 @@
 /** The JSON documents that give an overview of members and of keys, as schemas.ts has the others. */
 import { contentKinds, limits } from "@kvorum/core";
 import { z } from "zod";
-
-const count = z.int().nonnegative();
-const timestamp = count.meta({ description: "Milliseconds since the epoch" });
+import { count, timestamp } from "./schema-parts.js";
 
 const usage = z.object({
   upMs: count.meta({ description: "Milliseconds since its start" }),

@@ -64,6 +64,8 @@ export function quorumParametersOf(
   isRead: boolean,
 ): QuorumParameters {
   const query = parseQuery(target.query, isRead ? READ_PARAMETERS : WRITE_PARAMETERS);
+  if (query.get("sloppy") === "true" && door.node.bucketConfig(bucket).consistency === "consistent")
+    throw new ProblemError("bad-parameter", "a consistent bucket has no fallbacks: leave out sloppy=true");
   return {
     r: quorumParameter(door, bucket, query, "r"),
     w: quorumParameter(door, bucket, query, "w"),

@@ -2,9 +2,9 @@
 import { z } from "zod";
 import { sampleFields } from "../traffic/samples.js";
 import { explainedWrite } from "./key-schemas.js";
+import { timestamp } from "./schema-parts.js";
 
 const rate = z.number().nonnegative().meta({ description: "In a second" });
-const timestamp = z.int().nonnegative().meta({ description: "Milliseconds since the epoch" });
 const unreached = z.array(z.string()).meta({ description: "Members that did not answer" });
 const node = { node: z.string() };
 

@@ -1,4 +1,4 @@
-/** Reads the headers of a PUT, PATCH or DELETE: the context, the idempotency key, conditions, and the expiry. */
+/** Reads the headers of a PUT, PATCH or DELETE: the context, the idempotency key, and the expiry. */
 import { isUtf8 } from "node:buffer";
 import type { IncomingHttpHeaders } from "node:http";
 import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, NO_CHANGES, patchTypes, writerProblem } from "@kvorum/core";
@@ -30,8 +30,10 @@ const PRINTABLE = /^[\x20-\x7e]+$/;
  * effect.
  */
 const REFUSED: readonly (readonly [keyof IncomingHttpHeaders, string])[] = [
-  ["if-match", "there are no entity tags here: send the Kvorum-Context of the read that this write follows"],
-  ["if-unmodified-since", "writes are ordered by causality, not by dates: send a Kvorum-Context"],
+  [
+    "if-unmodified-since",
+    "writes are ordered by causality, not by dates: send a Kvorum-Context, or in a consistent bucket If-Match",
+  ],
   ["content-range", "a value is written whole"],
   ["content-encoding", "a value is kept as it comes, with its Content-Type and nothing else: name the coding there"],
 ];
@@ -126,20 +128,6 @@ export function refuseExpiry(headers: IncomingHttpHeaders): void {
 /** Whether a stored content type can be sent in a header. Clients that do not use HTTP can store others. */
 export function isContentType(type: string): boolean {
   return PRINTABLE.test(type);
-}
-
-/** Whether the client sent `If-None-Match: *`, which means: write only if the key has no value. */
-export function ifAbsentOf(headers: IncomingHttpHeaders): boolean {
-  const condition = headers["if-none-match"];
-  if (condition === undefined) return false;
-  if (condition === "*") return true;
-  throw new ProblemError("bad-parameter", "of If-None-Match only * is taken: there are no entity tags here");
-}
-
-/** Refuses this condition on a DELETE or a PATCH, which cannot observe it. */
-export function refuseIfNoneMatch(headers: IncomingHttpHeaders): void {
-  if (headers["if-none-match"] === undefined) return;
-  throw new ProblemError("bad-parameter", "If-None-Match is for PUT: only that creates a key on this condition");
 }
 
 function contextOf(text: string | readonly string[] | undefined, limits: DoorLimits): Uint8Array {

@@ -1,0 +1,102 @@
+/** Turns the options of a write into its command, and the answer into its result. The same for a member over TCP and a node in this process. */
+import { expiresProblem, operationTag, operationTagOf, sharedLimits, ttlProblem, utf8Length } from "@kvorum/core";
+import type { KeyKind, OperationTag, Primitives, PutCommand, PutDone } from "@kvorum/core";
+import { ValidationError } from "./errors.js";
+import type { DeleteOptions, KindOptions, PutOptions, WriteResult } from "./request-options.js";
+
+/** The content of a write, without its options. */
+export type Write = Pick<PutCommand, "value" | "contentType" | "ttlSeconds" | "expiresAtMs" | "context">;
+
+export const DEFAULT_CONTENT_TYPE = "application/octet-stream";
+export const NO_CONTEXT = new Uint8Array(0);
+
+export function kindOf(options: KindOptions | undefined): KeyKind {
+  return options?.consistent === true ? "consistent" : "plain";
+}
+
+/** `writer`: the client's name. @throws ValidationError for an invalid idempotency key. */
+export function putCommandOf(
+  primitives: Primitives,
+  id: Uint8Array,
+  write: Write,
+  options: PutOptions,
+  writer?: string,
+): PutCommand {
+  const { w, sloppy = true, ifAbsent = false, ifVersion, explain, own, changes, touch, patch, keepsValue } = options;
+  const { value, contentType, ttlSeconds, expiresAtMs, context } = write;
+  const ifMatch = ifVersion === undefined ? undefined : [ifVersion];
+  const named = { id, value, contentType, ttlSeconds, expiresAtMs, context, ifMatch, keepsValue };
+  return {
+    kind: "put",
+    id,
+    value,
+    contentType,
+    ttlSeconds,
+    expiresAtMs,
+    context: own ?? context,
+    replacesOwn: own !== undefined,
+    w,
+    sloppy,
+    ifAbsent,
+    ifMatch,
+    keepsValue,
+    operation: aged(operationOf(primitives, named, options), options),
+    writer,
+    changes,
+    touch,
+    patch,
+    hops: 0,
+    explain,
+  };
+}
+
+function aged(operation: OperationTag | undefined, { ageMs }: DeleteOptions): OperationTag | undefined {
+  return operation === undefined || ageMs === undefined ? operation : { ...operation, ageMs: Math.ceil(ageMs) };
+}
+
+export function writeResult(done: PutDone): WriteResult {
+  const { context, siblings, version, value, expiresAtMs, needed, received, fallbacks, trace } = done;
+  // Copied, because a slice would keep the whole receive buffer in memory.
+  const result = {
+    context: context.slice(),
+    siblings,
+    version,
+    value: value?.slice(),
+    expires: expiresAtMs,
+    quorum: { needed, received, fallbacks },
+  };
+  return trace === undefined ? result : { ...result, trace };
+}
+
+/** @throws ValidationError for an invalid `ttl` or `expires`, and for both together. */
+export function expiryOf({ ttl, expires }: PutOptions): Pick<PutCommand, "ttlSeconds" | "expiresAtMs"> {
+  const problem =
+    ttl !== undefined && expires !== undefined
+      ? "ttl and expires both say when the value ends: pass one"
+      : ttl !== undefined
+        ? ttlProblem(ttl)
+        : expires === undefined
+          ? undefined
+          : expiresProblem(expires);
+  if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
+  return { ttlSeconds: ttl, expiresAtMs: expires };
+}
+
+/** Identifies a write by its idempotency key or operation id. Undefined if it has neither; then it must not be repeated. */
+function operationOf(
+  primitives: Primitives,
+  write: Parameters<typeof operationTag>[2],
+  { idempotencyKey, operationId, attempt }: DeleteOptions,
+): OperationTag | undefined {
+  if (idempotencyKey === undefined) return operationId && operationTagOf(primitives, operationId, write, attempt);
+  checkIdempotencyKey(idempotencyKey);
+  return operationTag(primitives, idempotencyKey, write, attempt);
+}
+
+/** @throws ValidationError for a key that nodes would refuse. */
+function checkIdempotencyKey(idempotencyKey: string): void {
+  const bytes = utf8Length(idempotencyKey);
+  if (bytes > 0 && bytes <= sharedLimits.idempotencyKeyBytesMax) return;
+  const detail = `an idempotency key is 1-${sharedLimits.idempotencyKeyBytesMax} bytes of UTF-8, not ${bytes}`;
+  throw new ValidationError("bad-parameter", detail);
+}

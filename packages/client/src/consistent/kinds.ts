@@ -1,0 +1,70 @@
+/** Makes a bucket consistent when a client first uses it as such, and says why if it cannot be. */
+import { KvorumError } from "../errors.js";
+import type { Transport } from "../transports/transport.js";
+import type { Deadline } from "../waits/deadline.js";
+
+/** One for each client. The members refuse registers in other buckets, so no guarantee depends on what it remembers. */
+export class ConsistentKinds {
+  readonly #transport: Transport;
+  readonly #known = new Set<string>();
+  /** Calls that begin together share one question. */
+  readonly #asking = new Map<string, Promise<void>>();
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+  }
+
+  /** Runs `work` once the bucket is consistent. If the bucket was deleted since, it is created again, and `work` is repeated. */
+  using<T>(bucket: string, deadline: Deadline, work: () => Promise<T>): Promise<T> {
+    if (!this.#known.has(bucket)) return this.ensure(bucket, deadline).then(work);
+    return work().catch(async (error: unknown) => {
+      if (!isOtherKind(error)) throw error;
+      this.#known.delete(bucket);
+      await this.ensure(bucket, deadline);
+      return work();
+    });
+  }
+
+  /** @throws KvorumError `kind-fixed` if the bucket is available and has keys, `forbidden` if the token may not create it. */
+  async ensure(bucket: string, deadline: Deadline): Promise<void> {
+    if (this.#known.has(bucket)) return;
+    let asking = this.#asking.get(bucket);
+    if (asking === undefined) {
+      asking = this.#create(bucket, deadline.shared().left("read")).finally(() => this.#asking.delete(bucket));
+      this.#asking.set(bucket, asking);
+    }
+    await deadline.within("read", asking);
+  }
+
+  async #create(bucket: string, timeoutMs: number): Promise<void> {
+    // A token that may only write cannot read settings. It tries to create the bucket, and else leaves the check to the members.
+    const config = await this.#transport.bucketConfig(bucket, { timeoutMs }).catch((error: unknown) => {
+      if (!isForbidden(error)) throw error;
+    });
+    try {
+      if (config?.consistency !== "consistent")
+        await this.#transport.setBucketConfig(bucket, { consistency: "consistent" }, { timeoutMs });
+    } catch (error) {
+      if (!isForbidden(error) || config !== undefined) throw notCreated(bucket, error);
+    }
+    this.#known.add(bucket);
+  }
+}
+
+function isOtherKind(error: unknown): boolean {
+  return error instanceof KvorumError && error.effect === "none" && error.code === "kind-fixed";
+}
+
+function isForbidden(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === "forbidden";
+}
+
+/** Whatever became of the bucket, the call that needed it has written nothing. */
+function notCreated(bucket: string, error: unknown): unknown {
+  if (!(error instanceof KvorumError)) return error;
+  const why = isForbidden(error)
+    ? `the token lacks the right to configure; an operator can run \`kvorum bucket ${bucket} --consistent\``
+    : error.message;
+  error.message = `consistentBucket cannot make this bucket consistent: ${why}`;
+  return Object.defineProperty(error, "effect", { value: "none" });
+}

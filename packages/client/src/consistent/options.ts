@@ -1,0 +1,57 @@
+/** The options and results of a consistent bucket's calls. They have no quorums and no contexts: a majority decides, and a key has one version. */
+import type { Trace } from "@kvorum/core";
+import type { BucketDefaults, PatchOptions, PutOptions, ReadOptions, UpdateOptions } from "../buckets/options.js";
+import type { Codec } from "../codecs/codec.js";
+
+/** The result of a write. */
+export interface VersionWritten {
+  /** Names this write of the key, for `ifVersion`. Over HTTP it is the `ETag`, without its quotes. */
+  readonly version: string;
+  /** Only with `explain`. */
+  readonly trace?: Trace;
+}
+
+/** The value of a key. */
+export interface Versioned<T> extends VersionWritten {
+  readonly value: T;
+  /** When the value expires, in milliseconds since the epoch; absent if it does not. */
+  readonly expires?: number;
+}
+
+export interface ConsistentBucketOptions<T> extends Pick<BucketDefaults, "timeout" | "hedge" | "ttl"> {
+  /** Converts values to bytes and back, and so determines `T`. */
+  readonly codec: Codec<T>;
+}
+
+export interface ConsistentReadOptions extends Omit<ReadOptions, "r" | "sloppy"> {}
+
+export interface ConsistentDeleteOptions extends Pick<PutOptions, "signal" | "timeout" | "explain" | "idempotencyKey"> {
+  /**
+   * Only if the key's value has this version; otherwise the call rejects with a ConditionFailedError. Undefined is no condition, so
+   * `ifVersion: found?.version` does not protect a key that had no value: use `ifAbsent` for that.
+   */
+  readonly ifVersion?: string | undefined;
+}
+
+export interface ConsistentPutOptions extends ConsistentDeleteOptions, Pick<PutOptions, "ttl" | "expires"> {
+  /** Only if the key has no value; otherwise the call rejects with a ConditionFailedError. Of several such calls at once, one succeeds. */
+  readonly ifAbsent?: boolean | undefined;
+}
+
+/** Without `ttl` and `expires`, here or at the bucket object, the value keeps its expiry. */
+export interface ConsistentPatchOptions
+  extends ConsistentDeleteOptions, Pick<PatchOptions, "ttl" | "expires" | "mergePatch"> {}
+
+/** The timeout covers all attempts together. */
+export interface ConsistentUpdateOptions extends Pick<UpdateOptions<never>, "signal" | "timeout" | "explain" | "ttl"> {}
+
+/** One key to write with `putMany`. `ttl` and `expires` replace those of the call. */
+export interface ConsistentEntry<T> extends Pick<ConsistentPutOptions, "ifVersion" | "ifAbsent" | "ttl" | "expires"> {
+  readonly key: string;
+  readonly value: T;
+}
+
+/** The result for one entry of `putMany`. */
+export type ConsistentPutOutcome =
+  | ({ readonly key: string; readonly ok: true } & VersionWritten)
+  | { readonly key: string; readonly ok: false; readonly error: unknown };

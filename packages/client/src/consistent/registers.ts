@@ -1,0 +1,113 @@
+/** The steps of which a consistent bucket's calls consist: requests for its registers, and values through its codec. */
+import { sharedLimits, type Trace } from "@kvorum/core";
+import { readingOf, writingOf } from "../buckets/asked.js";
+import { tell } from "../buckets/found.js";
+import type { CallOptions } from "../buckets/options.js";
+import { decoded, encoded } from "../buckets/values.js";
+import type { Codec } from "../codecs/codec.js";
+import { ConditionFailedError, KvorumError, ValidationError } from "../errors.js";
+import type { ReadResult } from "../read-result.js";
+import type { PutOptions as RawPutOptions, WriteResult } from "../request-options.js";
+import type { Transport } from "../transports/transport.js";
+import { Deadline } from "../waits/deadline.js";
+import type { ConsistentKinds } from "./kinds.js";
+import type {
+  ConsistentBucketOptions,
+  ConsistentPutOptions,
+  ConsistentReadOptions,
+  Versioned,
+  VersionWritten,
+} from "./options.js";
+
+/** A value as a register holds it. */
+export interface Held {
+  readonly bytes: Uint8Array;
+  readonly contentType: string;
+  readonly version: string;
+  readonly expires?: number | undefined;
+}
+
+export class Registers<T> {
+  readonly codec: Codec<T>;
+
+  constructor(
+    readonly name: string,
+    readonly transport: Transport,
+    readonly options: ConsistentBucketOptions<T>,
+    readonly kinds: ConsistentKinds,
+  ) {
+    this.codec = options.codec;
+  }
+
+  deadline({ timeout, signal }: CallOptions): Deadline {
+    const timeoutMs = timeout ?? this.options.timeout ?? sharedLimits.requestTimeoutMs;
+    return new Deadline(timeoutMs, { signal, closed: this.transport.closed });
+  }
+
+  read(key: string, { signal, hedge, explain }: ConsistentReadOptions, deadline: Deadline): Promise<ReadResult> {
+    return this.kinds.using(this.name, deadline, () => {
+      const reading = readingOf({ signal, hedge, explain, timeout: deadline.left("read") }, this.options, true);
+      return this.transport.get(this.name, key, reading);
+    });
+  }
+
+  /** Deletes the key if `bytes` is undefined. */
+  write(
+    key: string,
+    bytes: Uint8Array | undefined,
+    contentType: string,
+    options: ConsistentPutOptions & Pick<RawPutOptions, "patch" | "keepsValue">,
+    deadline: Deadline,
+  ): Promise<WriteResult> {
+    const { signal, explain, idempotencyKey, ifVersion, ifAbsent, ttl, expires, patch, keepsValue } = options;
+    if (ifVersion !== undefined && ifAbsent === true)
+      throw new ValidationError("bad-parameter", "ifVersion and ifAbsent cannot both hold: pass one");
+    return this.kinds.using(this.name, deadline, () => {
+      const each = { signal, explain, idempotencyKey, ifAbsent, ttl, expires, timeout: deadline.left("write") };
+      const writing = writingOf(each, this.options, contentType, { ifVersion, patch, keepsValue });
+      const { name, transport } = this;
+      const sent =
+        bytes === undefined ? transport.delete(name, key, writing) : transport.put(name, key, bytes, writing);
+      return ifVersion === undefined && ifAbsent !== true ? sent : sent.catch(refuseCondition);
+    });
+  }
+
+  /** `version`: that of the value which this one was made from. */
+  encoded(value: T, version: string | undefined, deadline: Deadline): Uint8Array | Promise<Uint8Array> {
+    const given = encoded(this.codec, value, version);
+    return given instanceof Promise ? deadline.within("codec", given) : given;
+  }
+
+  /** The codec gets a copy if it may keep the bytes. */
+  decoded({ bytes, contentType, version }: Held, deadline: Deadline): T | Promise<T> {
+    const value = this.codec.readsInPlace === true ? bytes : new Uint8Array(bytes);
+    const given = decoded(this.codec, { value, received: value, contentType, dot: version }, version);
+    return given instanceof Promise ? deadline.within("codec", given) : given;
+  }
+}
+
+/** The proposer looks for earlier attempts before it refuses a write, so none of them has taken effect. */
+function refuseCondition(error: unknown): never {
+  const hasFailed = error instanceof KvorumError && (error.code === "condition-failed" || error.code === "exists");
+  throw hasFailed ? new ConditionFailedError(error.message, { trace: error.trace }) : error;
+}
+
+/** Undefined if the key has no value. */
+export function heldIn({ siblings: [only], version = "" }: ReadResult): Held | undefined {
+  return only && { bytes: only.received, contentType: only.contentType, version, expires: only.expires };
+}
+
+/** Fields that are not set are left out. */
+export function versioned<T>(
+  value: T,
+  { version, expires }: Omit<Held, "bytes" | "contentType">,
+  trace?: Trace,
+): Versioned<T> {
+  if (expires === undefined && trace === undefined) return { value, version };
+  return { value, version, ...(expires !== undefined && { expires }), ...(trace !== undefined && { trace }) };
+}
+
+export function versionWritten(options: ConsistentReadOptions, { version = "", trace }: WriteResult): VersionWritten {
+  tell(options, trace);
+  return trace === undefined ? { version } : { version, trace };
+}

@@ -1,0 +1,65 @@
+/** Updates of one key whose changes are made from each other, so that one conditional write serves them all (SPEC, I384). */
+import { keeping } from "../buckets/kept.js";
+import type { ConsistentPutOptions } from "./options.js";
+import type { Held } from "./registers.js";
+import { sharedBy, type Tried, type Update } from "./update.js";
+
+/** A value, with the options that give a write its expiry. With none, it gets the bucket's. */
+type Expiring = Held & { readonly expiry: Pick<ConsistentPutOptions, "ttl" | "expires"> };
+
+interface Step {
+  readonly update: Update<unknown>;
+  readonly tried: Tried<unknown>;
+  /** The value after it. */
+  readonly held: Held;
+}
+
+export class UpdateBatch {
+  /** The value that the next change must see. */
+  held: Expiring | undefined;
+  readonly #steps: Step[] = [];
+
+  /** `base`: what the key is known to have held after the calls of these updates began. */
+  constructor(
+    readonly key: string,
+    readonly base: Held | undefined,
+  ) {
+    this.held = base && { ...base, expiry: keeping(base.expires) };
+  }
+
+  get isEmpty(): boolean {
+    return this.#steps.length === 0;
+  }
+
+  add(update: Update<unknown>, tried: Tried<unknown>): void {
+    if ("error" in tried) {
+      if (this.isEmpty) return update.fail(tried.error);
+      update.waitsFor = "turn";
+    } else {
+      const { ttl } = update.options;
+      const expiry = ttl === undefined ? (this.held?.expiry ?? {}) : { ttl };
+      // The key never has this version, so a condition on it fails: that write would replace later changes, which its caller has not seen.
+      const version = `${this.base?.version ?? "0"}~${String(this.#steps.length).padStart(6, "0")}`;
+      this.held = { bytes: tried.bytes, contentType: tried.contentType, version, expires: expiry.expires, expiry };
+      update.waitsFor = "write";
+    }
+    this.#steps.push({ update, tried, held: this.held as Held });
+  }
+
+  /** Settles its updates, and returns the batch that goes on from their value. @throws ConditionFailedError if the key has changed. */
+  async write(): Promise<UpdateBatch> {
+    const { key, base, held } = this;
+    const updates = this.#steps.map(({ update }) => update);
+    const [first] = updates;
+    if (first === undefined || held === undefined) return this;
+    const condition = base === undefined ? { ifAbsent: true } : { ifVersion: base.version };
+    const writing = { ...held.expiry, ...condition, explain: updates.some(({ options }) => options.explain) };
+    const done = await first.registers.write(key, held.bytes, held.contentType, writing, sharedBy(updates));
+    const written = { ...held, version: done.version ?? "", expires: done.expires };
+    for (const { update, tried, held: own } of this.#steps) {
+      if ("error" in tried) update.fail(tried.error);
+      else update.succeed(tried.value, own === held ? written : own, done.trace);
+    }
+    return new UpdateBatch(key, written);
+  }
+}

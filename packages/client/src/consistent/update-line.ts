@@ -1,0 +1,76 @@
+/**
+ * The updates of one key by one client. If each ran on its own, all but one would lose every round. So those that wait share a round: one read,
+ * their changes one after the other, and one write on the condition that the key still has the version of the read.
+ */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { ConditionFailedError } from "../errors.js";
+import { pause } from "../waits/aborts.js";
+import { contentionPauseMs } from "./contention.js";
+import type { Versioned } from "./options.js";
+import { heldIn } from "./registers.js";
+import { UpdateBatch } from "./update-batch.js";
+import { sharedBy, type Update } from "./update.js";
+
+/** Updates through different bucket objects may have different types. They hand each other bytes. */
+type Line = Update<unknown>[];
+
+/** The lines of one client. */
+export class UpdateLines {
+  /** By `bucket/key`, in the order of the calls. */
+  readonly #lines = new Map<string, Line>();
+
+  update<T>(key: string, update: Update<T>): Promise<Versioned<T>> {
+    const name = `${update.registers.name}/${key}`;
+    const line = this.#lines.get(name);
+    if (line === undefined) void this.#run(name, key, [update as Update<unknown>]);
+    else line.push(update as Update<unknown>);
+    return update.result;
+  }
+
+  /** Never rejects. */
+  async #run(name: string, key: string, line: Line): Promise<void> {
+    for (let first = line[0]; first !== undefined; first = line[0]) {
+      this.#lines.set(name, line);
+      try {
+        // Updates that come during the round must see what was written before their call, so they wait for the next read.
+        await round(key, first, [...line]);
+      } catch (error) {
+        await recover(line, error);
+      }
+      line = line.filter(({ isOver }) => !isOver);
+    }
+    this.#lines.delete(name);
+  }
+}
+
+async function round(key: string, { registers }: Update<unknown>, updates: Line): Promise<void> {
+  for (const update of updates) update.waitsFor = "read";
+  let batch = new UpdateBatch(key, heldIn(await registers.read(key, {}, sharedBy(updates))));
+  for (const update of updates) update.waitsFor = "turn";
+  for (const update of updates) {
+    if (update.isOver) continue;
+    let tried = update.try(batch.held);
+    if (tried instanceof Promise) {
+      // A change that waits for something must not hold up the earlier ones: it may be waiting for their result.
+      if (!batch.isEmpty && (await Promise.race([tried, nextTurn()])) === undefined) batch = await batch.write();
+      tried = await tried;
+    }
+    if (!update.isOver) batch.add(update, tried);
+  }
+  await batch.write();
+}
+
+/** Only a failed condition proves that a write took no effect. After any other error, the updates that waited for the request end with it. */
+async function recover(line: Line, error: unknown): Promise<void> {
+  const open = line.filter(({ isOver }) => !isOver);
+  const asking = open.filter(({ waitsFor }) => waitsFor === "read" || waitsFor === "write");
+  const [oldest] = asking;
+  for (const update of open) update.waitsFor = "turn";
+  if (!(error instanceof ConditionFailedError)) return asking.forEach((update) => update.fail(error));
+  if (oldest === undefined) return;
+  for (const update of asking) update.losses++;
+  oldest.waitsFor = "read";
+  const pauseMs = contentionPauseMs(oldest.losses, performance.now() - oldest.begunMs);
+  // If the client is closed, the deadline of each update ends it.
+  if (pauseMs >= 1) await pause(pauseMs, { closed: oldest.deadline.ends.closed }).catch(() => {});
+}
