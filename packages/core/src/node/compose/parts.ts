@@ -12,6 +12,7 @@ import { RecordRepair } from "../anti-entropy/record-repair.js";
 import { Scrub } from "../anti-entropy/scrub.js";
 import { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import { Boot, startsToReport } from "../boot/boot.js";
+import type { Promises } from "../consensus/promises.js";
 import type { Environment } from "../environment.js";
 import { Handoff } from "../handoff/handoff.js";
 import { Hints } from "../handoff/hints.js";
@@ -64,6 +65,7 @@ export interface NodeOptions {
   /** Partitions that this instance has merged from every other owner. */
   readonly synced: Set<number>;
   readonly tags: BucketTags;
+  readonly promises: Promises;
   /** The hints that are on disk. */
   readonly hints: readonly QueuedHint[];
   /** Called when the node has left the cluster, so that the process may end. */
@@ -91,6 +93,7 @@ export class NodeParts {
   readonly catchUp: CatchUp;
   readonly deleted: DeletedBuckets;
   readonly bucketSweeper: BucketSweeper;
+  readonly promises: Promises;
   readonly actors: Actors;
   readonly states: States;
   readonly stats: PartitionStats;
@@ -129,6 +132,7 @@ export class NodeParts {
     this.clock = clock;
     this.storage = storage;
     this.facts = facts;
+    this.promises = options.promises;
     this.assignments = assignments;
     this.#onFatal = options.onFatal;
     storage.onFailed = () => this.#storageFailed();

@@ -16,8 +16,8 @@ import type { Replica } from "../replica/replica.js";
 import type { Copy } from "../replica/states.js";
 import type { Calls } from "../rpc/calls.js";
 import type { Deadlines } from "../rpc/deadlines.js";
-import type { OtherOwner, OwnersAtRest } from "./owners-at-rest.js";
-import { SharedCalls, type Asker, type SharedCall } from "./shared-calls.js";
+import type { OwnersAtRest } from "./owners-at-rest.js";
+import { SharedCalls, type Asker, type OtherOwner, type SharedCall } from "../rpc/shared-calls.js";
 import type { SharedService } from "./shared-service.js";
 import { tellCalls } from "./told-calls.js";
 

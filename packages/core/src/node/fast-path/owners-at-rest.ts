@@ -8,19 +8,7 @@ import type { Request } from "../api/request.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
-import type { Callee } from "../rpc/calls.js";
-
-/** Another owner, with its address. */
-export class OtherOwner implements Callee {
-  instance = 0;
-  address = "";
-  isAlive = false;
-  checkedAtMs = -Infinity;
-  /** A list with only this owner, so that a request that asks one owner creates none. */
-  readonly alone: readonly OtherOwner[] = [this];
-
-  constructor(readonly name: string) {}
-}
+import { OtherOwner } from "../rpc/shared-calls.js";
 
 interface Known {
   /** Undefined if the owners are changing, or if this node is not one of them. */

@@ -7,8 +7,7 @@ import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { CallRecord, Request } from "../api/request.js";
 import { isBusy } from "../rpc/busy.js";
 import type { Calls } from "../rpc/calls.js";
-import type { OtherOwner } from "./owners-at-rest.js";
-import { SharedCalls, type Asker } from "./shared-calls.js";
+import { SharedCalls, type Asker, type OtherOwner } from "../rpc/shared-calls.js";
 
 type Said = StoredStatus | "busy";
 

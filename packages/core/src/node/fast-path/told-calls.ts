@@ -1,7 +1,7 @@
 /** Records the calls of the fast path for the trace of a request (I121). This is only done if the trace is needed. */
 import type { TracedAnswer, TracedQuestion } from "../../base/trace.js";
 import type { CallRecord, Request } from "../api/request.js";
-import type { Asker } from "./shared-calls.js";
+import type { Asker } from "../rpc/shared-calls.js";
 
 /** `own`: this node's own part. */
 export function tellCalls<Answer>(

@@ -18,7 +18,7 @@ import type { PutParts } from "./collaborators.js";
 import type { CallRecord, Request } from "../api/request.js";
 import type { Deadline } from "../rpc/deadlines.js";
 import type { TakenHints } from "../handoff/hints.js";
-import type { OtherOwner } from "../fast-path/owners-at-rest.js";
+import type { OtherOwner } from "../rpc/shared-calls.js";
 import { SharedStore, type SharedReply, type StoreListener } from "../fast-path/shared-stores.js";
 import { OwnerCall } from "./owner-call.js";
 import { writeQuorum, type WriteQuorum } from "./quorum-plan.js";

@@ -48,6 +48,7 @@ import {
   nextBoot,
   type BootRecord,
 } from "../replica/actors.js";
+import { Promises } from "../consensus/promises.js";
 import { BucketTags } from "../replica/bucket-tags.js";
 import { WatchedStorage } from "../replica/watched-storage.js";
 import { reportUnusable } from "./fact-report.js";
@@ -58,7 +59,7 @@ import type { StartOptions } from "./start-options.js";
 /** Everything that was read from the data folder. */
 type Known = Pick<
   NodeOptions,
-  "boot" | "start" | "facts" | "synced" | "tags" | "hints" | "assignments" | "checkpoints"
+  "boot" | "start" | "facts" | "synced" | "tags" | "promises" | "hints" | "assignments" | "checkpoints"
 >;
 
 const SECRET_BYTES = 32;
@@ -366,7 +367,9 @@ export class Starter implements NetworkHandler {
           loadHints({ primitives, storage }, (hints, damaged) => {
             if (damaged > 0) log("error", "damaged hints; rebuilt from their records", { count: damaged });
             this.#loadAssignments(identity, (assignments, checkpoints) =>
-              this.#begin(identity, { boot, start, facts, synced, tags, hints, assignments, checkpoints }),
+              Promises.load(storage, (promises) =>
+                this.#begin(identity, { boot, start, facts, synced, tags, promises, hints, assignments, checkpoints }),
+              ),
             );
           });
         });

@@ -5,8 +5,19 @@
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Message } from "../../wire/messages.js";
-import type { Calls, NoReply } from "../rpc/calls.js";
-import type { OtherOwner } from "./owners-at-rest.js";
+import type { Callee, Calls, NoReply } from "./calls.js";
+
+/** Another owner, with its address. */
+export class OtherOwner implements Callee {
+  instance = 0;
+  address = "";
+  isAlive = false;
+  checkedAtMs = -Infinity;
+  /** A list with only this owner, so that a request that asks one owner creates none. */
+  readonly alone: readonly OtherOwner[] = [this];
+
+  constructor(readonly name: string) {}
+}
 
 /** A request that takes part in such calls. */
 export interface Asker<Answer> {
