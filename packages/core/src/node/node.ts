@@ -119,6 +119,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       transferService,
       buckets,
       quorum,
+      rebalancing: parts.rebalancing,
+      stateFormat: parts.stateFormat,
     });
     this.#repairAdmin = new RepairAdmin({ environment, peers, membership, antiEntropy });
     this.doorReports = new DoorReports({ environment, peers, membership });
@@ -127,6 +129,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       doorReports: this.doorReports,
       buckets,
       stats,
+      rebalancing: parts.rebalancing,
       environment,
       peers,
       membership,
@@ -377,6 +380,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#membershipAdmin.leave(name, reply);
   }
 
+  cancelLeave(name: string, reply: api.Reply<api.StayView>): void {
+    const refusal = this.#refusal();
+    if (refusal !== undefined) return reply(refusal);
+    this.#membershipAdmin.cancelLeave(name, reply);
+  }
+
   remove(name: string, flags: api.RemovalFlags, reply: api.Reply<api.RemovalView>): void {
     const refusal = this.#refusal();
     if (refusal !== undefined) return reply(refusal);
@@ -386,7 +395,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   cluster(): api.ClusterView {
     const { environment, membership, hints, rebalancing, reaper } = this.#parts;
     const transfers = rebalancing.transfers.views();
-    return clusterView({ environment, membership, hints, transfers, tombstones: reaper.view() });
+    const awaited = rebalancing.waitingFor();
+    return clusterView({ environment, membership, hints, transfers, awaited, tombstones: reaper.view() });
   }
 
   risk(timeoutMs: number, reply: api.Reply<api.RiskView>): void {

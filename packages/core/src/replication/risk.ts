@@ -46,6 +46,8 @@ export interface RiskFacts {
   readonly owners: readonly (readonly string[])[];
   /** The reports by member; members that did not answer are missing. */
   readonly said: ReadonlyMap<string, MemberRisk>;
+  /** Whom a change of the ring waits for. */
+  readonly waiting?: { readonly names: readonly string[]; readonly text: string } | undefined;
   /** The number of keys with several values; undefined when it could not be determined. */
   readonly conflicts: number | undefined;
   readonly certificates?: readonly MemberCertificate[];
@@ -64,6 +66,8 @@ export interface RiskView {
   readonly lines: readonly string[];
   /** Members that did not answer. */
   readonly membersDown: readonly string[];
+  /** Only while a change of the ring waits for members. */
+  readonly waitingFor?: readonly string[] | undefined;
   /** Members whose wall clock differs from that of most others; `aheadMs` is negative for a clock that is behind. */
   readonly wrongClocks: readonly { readonly name: string; readonly aheadMs: number }[];
   readonly underReplicated: {
@@ -101,6 +105,7 @@ export function assessRisk(facts: RiskFacts): RiskView {
   const damaged = sum(said.values(), (member) => member.damaged);
   const view = {
     membersDown,
+    ...(facts.waiting && { waitingFor: facts.waiting.names }),
     wrongClocks,
     underReplicated,
     hints,
@@ -192,6 +197,7 @@ function linesOf(facts: RiskFacts, found: Findings): string[] {
   const { nowMs, replicas, members } = facts;
   const lines: string[] = [];
   if (membersDown.length > 0) lines.push(`${membersDown.join(", ")} ${membersDown.length === 1 ? "is" : "are"} down`);
+  if (facts.waiting !== undefined) lines.push(facts.waiting.text);
   for (const { name, aheadMs } of found.wrongClocks)
     lines.push(`the clock of ${name} is ${clockErrorText(aheadMs)}; set it right`);
   if (underReplicated.partitions > 0) {

@@ -53,6 +53,8 @@ export class Members {
         return this.#with({ ...known, instance: event.instance }, known.instance);
       case "leaving":
         return known === undefined || known.leaving ? this : this.#with({ ...known, leaving: true });
+      case "staying":
+        return known?.leaving === true ? this.#with({ ...known, leaving: false }) : this;
       case "removed":
         return this.#without(event.name, event.instance);
       case "changed":

@@ -35,6 +35,11 @@ export interface Leaving extends Authored {
   readonly kind: "leaving";
 }
 
+/** Takes a leave back. A removal wins over it, in both orders of the two events. */
+export interface Staying extends Authored {
+  readonly kind: "staying";
+}
+
 /** Removes one instance permanently: neither an event that sorts later nor a new `joined` brings it back. */
 export interface Removed extends Authored {
   readonly kind: "removed";
@@ -47,13 +52,13 @@ export interface Changed extends Authored {
   readonly weight: number;
 }
 
-export type MembershipEvent = Joined | Replaced | Leaving | Removed | Changed;
+export type MembershipEvent = Joined | Replaced | Leaving | Staying | Removed | Changed;
 
 /** Weights are whole numbers from 1 to this. */
 export const WEIGHT_MAX = 1_000_000;
 
 const FORMAT_VERSION = 1;
-const KIND_CODES = { joined: 1, replaced: 2, leaving: 3, removed: 4, changed: 5 } as const;
+const KIND_CODES = { joined: 1, replaced: 2, leaving: 3, removed: 4, changed: 5, staying: 6 } as const;
 
 /**
  * Layout: version u8, kind u8, stamp uvarint, by u48, name; then, where the kind has them, instance u48, zone, weight
@@ -85,6 +90,8 @@ export function decodeMembershipEvent(reader: Reader): MembershipEvent {
       return { kind: "replaced", ...authored, instance: reader.u48() };
     case KIND_CODES.leaving:
       return { kind: "leaving", ...authored };
+    case KIND_CODES.staying:
+      return { kind: "staying", ...authored };
     case KIND_CODES.removed:
       return { kind: "removed", ...authored, instance: reader.u48() };
     case KIND_CODES.changed:
@@ -121,6 +128,7 @@ function detailsOf(event: MembershipEvent): readonly (string | number)[] {
     case "removed":
       return [event.instance];
     case "leaving":
+    case "staying":
       return [];
     default:
       return unreachable(event);

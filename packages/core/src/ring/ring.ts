@@ -28,6 +28,13 @@ export const REPLICAS_DEFAULT = 3;
 /** How many partitions' fallback lists a ring caches. */
 const FALLBACKS_KEPT_MAX = 1024;
 
+interface Fold {
+  readonly members: Members;
+  readonly table: Table;
+  /** The fold before the last event that moved partitions, if that was a leave. Taking the leave back restores its table. */
+  readonly beforeLeave?: Pick<Fold, "members" | "table"> | undefined;
+}
+
 /** The target ring of one membership log: which members should own each partition. Immutable; equal logs give equal rings. */
 export class Ring {
   /**
@@ -46,7 +53,7 @@ export class Ring {
     /** The log in the order of the fold. */
     readonly events: readonly MembershipEvent[],
     /** The state of the fold after the last event. */
-    readonly state: { readonly members: Members; readonly table: Table },
+    readonly state: Fold,
   ) {
     this.version = versionOf(config, events);
     this.members = state.members.list;
@@ -113,14 +120,24 @@ export function foldRing(events: Iterable<MembershipEvent>, config: RingConfig, 
   assert(isRingConfig(config), "a ring has a valid number of partitions and replicas");
   const ordered = orderEvents(events);
   const start = previous !== undefined && continues(previous, ordered, config) ? previous : undefined;
-  let members = start?.state.members ?? new Members();
-  let table = start?.state.table ?? EMPTY_TABLE;
-  for (const event of ordered.slice(start?.events.length ?? 0)) {
-    const after = members.after(event);
-    if (changesPlacement(members, after)) table = rebalance(table, after.placed, partitions, replicas);
-    members = after;
-  }
-  return new Ring({ partitions, replicas }, ordered, { members, table });
+  const fold = ordered
+    .slice(start?.events.length ?? 0)
+    .reduce(
+      (before, event) => folded(before, event, config),
+      start?.state ?? { members: new Members(), table: EMPTY_TABLE },
+    );
+  return new Ring({ partitions, replicas }, ordered, fold);
+}
+
+function folded(before: Fold, event: MembershipEvent, { partitions, replicas }: RingConfig): Fold {
+  const members = before.members.after(event);
+  if (!changesPlacement(before.members, members)) return { ...before, members };
+  const { beforeLeave } = before;
+  if (event.kind === "staying" && beforeLeave !== undefined && !changesPlacement(beforeLeave.members, members))
+    return { members, table: beforeLeave.table };
+  const table = rebalance(before.table, members.placed, partitions, replicas);
+  if (event.kind !== "leaving") return { members, table };
+  return { members, table, beforeLeave: { members: before.members, table: before.table } };
 }
 
 function continues(previous: Ring, ordered: readonly MembershipEvent[], config: RingConfig): boolean {

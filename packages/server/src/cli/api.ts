@@ -17,6 +17,7 @@ import type {
   RepairView,
   RingView,
   RiskView,
+  StayView,
   Origin,
 } from "@kvorum/core";
 import { bucketProblem, keyProblem, parseLifetime } from "@kvorum/core/checks";
@@ -217,6 +218,11 @@ export class KvorumApi {
   async leave(name: string): Promise<ChangeView> {
     const path = `/v1/cluster/members/${encodeURIComponent(name)}/leave`;
     return jsonOf(expect(await this.http.send({ method: "POST", path }), 202)) as unknown as ChangeView;
+  }
+
+  async cancelLeave(name: string): Promise<StayView> {
+    const path = `/v1/cluster/members/${encodeURIComponent(name)}/leave`;
+    return jsonOf(expect(await this.http.send({ method: "DELETE", path }), 202)) as unknown as StayView;
   }
 
   async remove(name: string, flags: RemovalFlags): Promise<RemovalView> {

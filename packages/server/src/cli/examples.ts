@@ -38,7 +38,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   health: ["kvorum health --wait 30s && echo ready"],
   members: ["kvorum members"],
   ring: ["kvorum ring", "kvorum ring carts alice"],
-  leave: ["kvorum leave n3", "kvorum leave n3 --yes               # without a question"],
+  leave: [
+    "kvorum leave n3",
+    "kvorum leave n3 --yes               # without a question",
+    "kvorum leave n3 --cancel            # n3 stays after all",
+  ],
   remove: ["kvorum remove n3"],
   plan: ["kvorum plan join n4 --zone eu-2", "kvorum plan leave n3"],
   repair: ["kvorum repair --wait"],

@@ -4,7 +4,7 @@ import { upTarget } from "./family.js";
 
 export type RingFault =
   | { readonly kind: "join" }
-  | { readonly kind: "leave"; readonly target: Target }
+  | { readonly kind: "leave"; readonly target: Target; readonly cancelAfterMs?: number }
   /** The member's process and disk are lost, and an operator removes it. */
   | { readonly kind: "remove"; readonly target: Target }
   | { readonly kind: "join-and-leave"; readonly target: Target };
@@ -16,6 +16,7 @@ export const ring: Family<RingFault> = {
   bites: ["join", "leave", "remove"],
   draw: ({ rng, target }) => {
     const kind = rng.pick(["join", "join", "leave", "leave", "remove", "join-and-leave"] as const);
+    if (kind === "leave" && rng.chance(0.4)) return { kind, target, cancelAfterMs: rng.pick([0, 10, 50, 200, 1_000]) };
     return kind === "join" ? { kind } : { kind, target };
   },
   strike: (fault, stage, subject) => {
@@ -46,7 +47,7 @@ function leave(fault: RingFault & { readonly target: Target }, stage: Stage, sub
   const name = upTarget(fault, stage, subject);
   if (name === undefined || !maySpare(stage, name)) return false;
   const by = otherUp(stage, name) ?? name;
-  world.leave(name, by);
+  world.leave(name, by, "cancelAfterMs" in fault ? fault.cancelAfterMs : undefined);
   return true;
 }
 

@@ -20,12 +20,14 @@ export class Operator {
     readonly chronicle: Chronicle,
   ) {}
 
-  leave(name: string, by: string): void {
+  /** `cancelAfterMs`: the operator takes the leave back, this long after the answer. */
+  leave(name: string, by: string, cancelAfterMs?: number): void {
     this.chronicle.fault("leave", name, `asked of ${by}`);
     this.roster.expectLeave(name);
     const isOver = this.#ask(by, (node, answered) =>
       node.leave(name, (outcome) => {
         if (outcome.ok) this.chronicle.bit("leave");
+        if (cancelAfterMs !== undefined) this.timeline.after(cancelAfterMs, () => this.#cancel(name, by));
         answered();
       }),
     );
@@ -39,13 +41,27 @@ export class Operator {
       if (!canTell) return false;
       const isGoing = views.some((member) => member === undefined || member.leaving);
       // If the leaving member loses its disk, it returns as another instance, which was never asked to leave. Otherwise a leave that has begun is
-      // always completed.
+      // completed or cancelled.
       const isAnother = views.some((member) => member !== undefined && member.instance !== instance);
-      const isOff = !isGoing && (!hasBegun || isAnother);
+      // A member that has not heard of the cancelling may still go.
+      const own = this.roster
+        .member(name)
+        .node?.membership.memberTable.members()
+        .find((member) => member.name === name);
+      const mayBeOff = cancelAfterMs === undefined ? !hasBegun : own?.leaving === false;
+      const isOff = !isGoing && (mayBeOff || isAnother);
       if (isOff) this.roster.expectLeave(name, false);
       hasBegun ||= isGoing;
       return isOff;
     });
+  }
+
+  #cancel(name: string, by: string): void {
+    this.#ask(by, (node) =>
+      node.cancelLeave(name, (outcome) => {
+        if (outcome.ok && outcome.value.wasLeaving) this.chronicle.fault("stay", name, `asked of ${by}`);
+      }),
+    );
   }
 
   remove(name: string, by: string): void {

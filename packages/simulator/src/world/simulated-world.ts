@@ -212,8 +212,8 @@ export class SimulatedWorld implements World {
     this.roster.depart(name);
   }
 
-  leave(name: string, by: string): void {
-    this.#operator.leave(name, by);
+  leave(name: string, by: string, cancelAfterMs?: number): void {
+    this.#operator.leave(name, by, cancelAfterMs);
   }
 
   remove(name: string, by: string): void {

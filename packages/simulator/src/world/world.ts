@@ -119,8 +119,8 @@ export interface World {
   start(name: string): void;
   /** A member has left or was removed: it is neither waited for nor started again. */
   depart(name: string): void;
-  /** An operator asks `by` to let the member leave. It moves its data away and then ends by itself. */
-  leave(name: string, by: string): void;
+  /** An operator asks `by` to let the member leave. It moves its data away and then ends by itself, unless the leave is cancelled in time. */
+  leave(name: string, by: string, cancelAfterMs?: number): void;
   /** An operator asks `by` to remove the member, whether it is alive or not. It is removed at once. */
   remove(name: string, by: string): void;
   crash(name: string, how: CrashKind): void;

@@ -13,7 +13,7 @@ import { Command } from "../../parts/command.js";
 import { FormDialog } from "../../parts/form-dialog.js";
 import { Icon } from "../../parts/icon.js";
 import { Loaded } from "../../parts/states.js";
-import { bytes, count } from "../../parts/text.js";
+import { bytes, count, names } from "../../parts/text.js";
 import { duration } from "../../parts/time.js";
 
 type Change = ChangeView["change"];
@@ -88,8 +88,8 @@ export function PlanChange({ cluster, close }: { readonly cluster: LiveCluster; 
             <>
               <p>
                 {count(would.keys, "key")} ({bytes(would.bytes)}) would be copied, in about {duration(would.expectedMs)}
-                . Each key has at least {count(would.fewestReplicas, "copy", "copies")} meanwhile, and{" "}
-                {would.fewestAfter} afterwards.
+                {would.waitingFor && ` after the return of ${names(would.waitingFor)}`}. Each key has at least{" "}
+                {count(would.fewestReplicas, "copy", "copies")} meanwhile, and {would.fewestAfter} afterwards.
               </p>
               {[
                 ...(isRefused ? [`${member} still answers. Let it leave, so that no copy is lost.`] : []),

@@ -1,8 +1,12 @@
 /** The risk report: first whether reads and writes go on and what to do, then each thing that is wrong. */
+import { useState } from "preact/hooks";
 import { link } from "../../app/router.js";
+import { tell } from "../../app/undo.js";
+import { path, send } from "../../data/api.js";
 import { cluster, counts, isStale } from "../../data/live.js";
 import type { Resource } from "../../data/resource.js";
 import type { RiskView } from "../../data/types.js";
+import { FormDialog } from "../../parts/form-dialog.js";
 import { Icon, type Shape } from "../../parts/icon.js";
 import { Loading, sentence } from "../../parts/states.js";
 import { count, names } from "../../parts/text.js";
@@ -97,7 +101,7 @@ function Silent({ name }: { readonly name: string }) {
 
 /** Moving data is no risk, so the report does not name it. */
 function Moving() {
-  const { members = [], settled = true, isolated = false } = cluster.value ?? {};
+  const { members = [], settled = true, isolated = false, waitingFor } = cluster.value ?? {};
   if (settled || isolated) return null;
   const who = (["joining", "leaving"] as const).map((wanted) => {
     const all = members.filter(({ status }) => status === wanted).map(({ name }) => name);
@@ -105,8 +109,36 @@ function Moving() {
   });
   return (
     <li>
-      <Icon shape="moving" /> <span>{who}Partitions are getting new owners.</span>
+      <Icon shape="moving" />{" "}
+      <span>
+        {who}
+        {waitingFor === undefined
+          ? "Partitions are getting new owners."
+          : "Not all partitions can get their new owners yet."}
+        {members.map(({ name, status }) => status === "leaving" && <CancelLeave key={name} name={name} />)}
+      </span>
     </li>
+  );
+}
+
+function CancelLeave({ name }: { readonly name: string }) {
+  const [isAsking, setAsking] = useState(false);
+  const cancel = async (): Promise<void> => {
+    await send("DELETE", path("v1", "cluster", "members", name, "leave"));
+    tell({ done: `${name} stays.` });
+  };
+  return (
+    <>
+      {" "}
+      <button type="button" class="btn" onClick={() => setAsking(true)}>
+        Let {name} stay…
+      </button>
+      {isAsking && (
+        <FormDialog title="Cancel the leave" action={`Let ${name} stay`} run={cancel} close={() => setAsking(false)}>
+          <p>{name} remains a member. What it has handed over already is copied back to it.</p>
+        </FormDialog>
+      )}
+    </>
   );
 }
 

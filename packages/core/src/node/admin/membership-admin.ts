@@ -1,6 +1,6 @@
 /**
- * The operator's functions for the membership (Dynamo §4.8.1): shows what a change would move, asks a member to leave,
- * and removes a dead one.
+ * The operator's functions for the membership (Dynamo §4.8.1): shows what a change would move, asks a member to leave
+ * or to stay after all, and removes a dead one.
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -9,12 +9,15 @@ import { majority } from "../../quorum/needed.js";
 import type { MembershipEvent } from "../../ring/membership-log.js";
 import { movesTo, type Moves, type PartitionWeight } from "../../ring/moves.js";
 import { foldRing, type Ring } from "../../ring/ring.js";
+import { waitingText } from "../../ring/waiting.js";
 import type { Message } from "../../wire/messages.js";
-import type { ChangeView, MemberChange, RemovalFlags, RemovalView, Reply } from "../api/api.js";
+import type { ChangeView, MemberChange, RemovalFlags, RemovalView, Reply, StayView } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { StateFormat } from "../membership/state-format.js";
+import type { Rebalancing } from "../rebalancing/rebalancing.js";
 import type { TransferService } from "../rebalancing/transfer-service.js";
 import type { Peers } from "../rpc/peers.js";
 import type { AdminQuorum } from "./admin-quorum.js";
@@ -23,6 +26,10 @@ import type { AdminQuorum } from "./admin-quorum.js";
 const WEIGH_MS = 10_000;
 /** An estimate of how long a change takes that moves no data. */
 const PHASES_MS = 1_000;
+/** How long a cancelled leave waits for the member's word that it has not gone already, and how often it looks. */
+const STAY_MS = 3_000;
+const STAY_LOOK_MS = 50;
+const LOGGED = { leaving: "member leaves", staying: "member stays", removed: "member removed" } as const;
 
 type Weights = ReadonlyMap<number, PartitionWeight>;
 
@@ -34,6 +41,8 @@ export interface MembershipAdminOptions {
   readonly transferService: TransferService;
   readonly buckets: Pick<Buckets, "consistent">;
   readonly quorum: AdminQuorum;
+  readonly rebalancing: Pick<Rebalancing, "waitingFor">;
+  readonly stateFormat: StateFormat;
 }
 
 export class MembershipAdmin {
@@ -69,6 +78,40 @@ export class MembershipAdmin {
       if (isLeaving) return reply(ok(view));
       this.#record({ kind: "leaving", name }, (kept) => reply(kept.ok ? ok(view) : kept));
     });
+  }
+
+  /** Takes a leave back (I337). The member gets its partitions again. */
+  cancelLeave(name: string, reply: Reply<StayView>): void {
+    const { environment, quorum } = this.#options;
+    quorum.change<StayView>(
+      (done) => this.#cancelLeave(name, done),
+      (outcome) => {
+        if (!outcome.ok) return reply(outcome);
+        this.#awaitStay(outcome.value, environment.clock.monotonicMs() + STAY_MS, reply);
+      },
+    );
+  }
+
+  #cancelLeave(name: string, reply: Reply<StayView>): void {
+    const { membership, stateFormat } = this.#options;
+    const problem = memberProblem(name);
+    if (problem !== undefined) return reply(fail("bad-parameter", problem));
+    const member = membership.memberTable.members().find((each) => each.name === name);
+    if (member === undefined) return reply(hasLeft(name));
+    if (!member.leaving) return reply(ok({ name, wasLeaving: false }));
+    if (!stateFormat.isKnownToAll)
+      return reply(fail("bad-parameter", "a leave can be cancelled only when all members run release 0.2 or later"));
+    this.#record({ kind: "staying", name }, (kept) => reply(kept.ok ? ok({ name, wasLeaving: true }) : kept));
+  }
+
+  /** A member that held nothing any more may have removed itself at the same moment. Its ring then differs from this one. */
+  #awaitStay(view: StayView, untilMs: number, reply: Reply<StayView>): void {
+    const { environment, membership } = this.#options;
+    const { clock } = environment;
+    if (!membership.memberTable.isMember(view.name)) return reply(hasLeft(view.name));
+    if (membership.allKnowRing() || clock.monotonicMs() >= untilMs) return reply(ok(view));
+    membership.spread();
+    clock.after(STAY_LOOK_MS, () => this.#awaitStay(view, untilMs, reply));
   }
 
   /**
@@ -118,14 +161,27 @@ export class MembershipAdmin {
   }
 
   #view(change: MemberChange, weights: Weights, unknown: readonly string[]): ChangeView {
-    const { placements } = this.#options;
+    const { placements, rebalancing } = this.#options;
     const lost = change.change === "remove" ? change.name : undefined;
-    const moves = movesTo(this.#ringAfter(change), (partition) => placements.of(partition).reads, weights, lost);
+    const after = this.#ringAfter(change);
+    const moves = movesTo(after, (partition) => placements.of(partition).reads, weights, lost);
     const most = Math.max(0, ...moves.arrivals.map(({ bytes }) => bytes));
     const expectedMs = PHASES_MS + Math.ceil((most / limits.backgroundBytesPerSecondMax) * 1_000);
-    const view = { ...change, ...moves, expectedMs, unreached: unknown, warnings: this.#warnings(change, moves) };
-    if (lost === undefined || !this.#losesWrites(lost)) return view;
-    return { ...view, losesWrites: true, warnings: [lossText(lost), ...view.warnings] };
+    const awaited = rebalancing.waitingFor(after).filter(({ name }) => name !== lost);
+    const losesWrites = lost !== undefined && this.#losesWrites(lost);
+    const warnings = this.#warnings(change, moves);
+    if (losesWrites) warnings.unshift(lossText(lost));
+    const waiting = waitingText(awaited);
+    if (waiting !== undefined) warnings.push(waiting.replace(/^the/, "The"));
+    return {
+      ...change,
+      ...moves,
+      expectedMs,
+      unreached: unknown,
+      warnings,
+      ...(losesWrites && { losesWrites }),
+      ...(waiting !== undefined && { waitingFor: awaited.map(({ name }) => name) }),
+    };
   }
 
   /** Whether a majority of some set of owners would be removed: they alone may have voted for a write (I363). */
@@ -140,9 +196,8 @@ export class MembershipAdmin {
     return false;
   }
 
-  #warnings({ change, name }: MemberChange, { fewestReplicas, fewestAfter }: Moves): string[] {
-    const { environment, membership } = this.#options;
-    const { replicas } = environment.identity;
+  #warnings({ change }: MemberChange, { fewestReplicas, fewestAfter }: Moves): string[] {
+    const { replicas } = this.#options.environment.identity;
     const warnings: string[] = [];
     if (change !== "join" && fewestAfter < replicas)
       warnings.push(
@@ -152,11 +207,6 @@ export class MembershipAdmin {
       warnings.push(
         `Until its data is copied from the others, some keys have only ${fewestReplicas} of ${replicas} copies.`,
       );
-    for (const member of membership.memberTable.members()) {
-      // A partition changes owners only when every member has heard of it (ring/assignment-step.ts).
-      if (membership.seemsOf(member.name) === "down" && (change !== "remove" || member.name !== name))
-        warnings.push(`The change waits for ${member.name}, which is down. Start it again, or remove it.`);
-    }
     return warnings;
   }
 
@@ -187,13 +237,13 @@ export class MembershipAdmin {
   }
 
   #record(
-    event: { kind: "leaving"; name: string } | { kind: "removed"; name: string; instance: number },
+    event: { kind: "leaving" | "staying"; name: string } | { kind: "removed"; name: string; instance: number },
     done: Reply<true>,
   ): void {
     const { environment, membership } = this.#options;
     const { identity, log } = environment;
     const stamp = membership.stamp(membership.memberTable.newestStamp);
-    log("info", event.kind === "leaving" ? "member leaves" : "member removed", { member: event.name });
+    log("info", LOGGED[event.kind], { member: event.name });
     membership.memberTable.record({ ...event, stamp, by: identity.instance }, (kept) => {
       if (kept) return done(ok(true));
       done(fail("storage-failed", "this member could not write the change to its disk; ask another"));
@@ -230,6 +280,10 @@ export class MembershipAdmin {
 
 function lossText(name: string): string {
   return `Without ${name}, most owners of some partitions are gone, and consistent buckets may lose acknowledged writes. Start ${name} again, or accept that with --lose-writes (loseWrites=true).`;
+}
+
+function hasLeft(name: string): Outcome<never> {
+  return fail("not-found", `${name} is no member. If it has left already, start it with an empty folder to join again`);
 }
 
 function eventOf(

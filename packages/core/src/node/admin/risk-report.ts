@@ -7,6 +7,7 @@ import { limits } from "../../base/limits.js";
 import { majority } from "../../quorum/needed.js";
 import { CERTIFICATE_TOPIC, certificatesOf, type MemberCertificate } from "../../replication/certificate-risk.js";
 import { assessRisk, type MemberRisk, type RiskView } from "../../replication/risk.js";
+import { waitingText } from "../../ring/waiting.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { AntiEntropy } from "../anti-entropy/anti-entropy.js";
 import type { RecordRepair } from "../anti-entropy/record-repair.js";
@@ -17,6 +18,7 @@ import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
+import type { Rebalancing } from "../rebalancing/rebalancing.js";
 import type { Gathered, Peers } from "../rpc/peers.js";
 import type { Reaper } from "../tombstones/reaper.js";
 
@@ -28,6 +30,7 @@ export interface RiskReportOptions {
   readonly buckets: Pick<Buckets, "consistent">;
   readonly stats: PartitionStats;
   readonly handoff: Handoff;
+  readonly rebalancing: Pick<Rebalancing, "waitingFor">;
   readonly reaper: Reaper;
   readonly antiEntropy: AntiEntropy;
   readonly recordRepair: RecordRepair;
@@ -103,11 +106,13 @@ export class RiskReport {
   }
 
   #assess(replies: Gathered, conflicts: number | undefined, certificates: readonly MemberCertificate[]): RiskView {
-    const { environment, membership, placements } = this.#options;
+    const { environment, membership, placements, rebalancing } = this.#options;
     const { identity, settings, clock } = environment;
     const said = new Map<string, MemberRisk>();
     for (const [name, answer] of replies) if (answer.kind === "risk-said") said.set(name, answer);
     const members = membership.memberTable.members();
+    const awaited = rebalancing.waitingFor();
+    const text = waitingText(awaited, members);
     return assessRisk({
       replicas: identity.replicas,
       quorum: majority(Math.min(identity.replicas, members.length)),
@@ -119,6 +124,7 @@ export class RiskReport {
       })),
       owners: Array.from({ length: identity.partitions }, (_, partition) => placements.of(partition).reads),
       said,
+      waiting: text === undefined ? undefined : { names: awaited.map(({ name }) => name), text },
       conflicts,
       certificates,
       nowMs: clock.wallMs(),

@@ -2,6 +2,7 @@
  * What a node reports about itself, its cluster and its ring: over HTTP, and to clients that choose nodes by the ring.
  */
 import type { Forest } from "../../merkle/forest.js";
+import { waitingText, type Awaited } from "../../ring/waiting.js";
 import type { RingTable } from "../../wire/messages.js";
 import type {
   ClusterView,
@@ -24,20 +25,23 @@ export interface ClusterViewOptions {
   readonly membership: Membership;
   readonly hints: Hints;
   readonly transfers: readonly TransferView[];
+  readonly awaited: readonly Awaited[];
   readonly tombstones: TombstonesView;
 }
 
 export function clusterView(options: ClusterViewOptions): ClusterView {
-  const { environment, membership, hints, transfers, tombstones } = options;
+  const { environment, membership, hints, transfers, awaited, tombstones } = options;
   const { self, identity } = environment;
   const { partitions, replicas } = identity;
   const { count, bytes, oldestSinceMs } = hints.queue;
+  const waiting = waitingText(awaited, membership.memberTable.members());
   return {
     cluster: clusterIdText(identity.clusterId),
     node: self,
     partitions,
     replicas,
     settled: membership.settled(),
+    ...(waiting !== undefined && { waitingFor: awaited.map(({ name }) => name), waiting }),
     isolated: membership.isIsolated,
     underReplicated: membership.memberTable.members().length < replicas,
     members: membership.memberTable.members().map(({ name, zone }) => memberView(options, name, zone)),

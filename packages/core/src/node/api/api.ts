@@ -108,6 +108,9 @@ export interface ClusterView {
   readonly partitions: number;
   readonly replicas: number;
   readonly settled: boolean;
+  /** Only while a change of the ring waits for members that are down: their names, and for people, what to do. */
+  readonly waitingFor?: readonly string[] | undefined;
+  readonly waiting?: string | undefined;
   /** Whether the cluster has fewer members than replicas of each key. */
   readonly underReplicated: boolean;
   /** Whether there are other members, but this node has reached none since its start. Their addresses may have changed. */
@@ -275,6 +278,8 @@ export interface ChangeView extends Moves {
   readonly unreached: readonly string[];
   /** What to know before making the change, a sentence each. Earlier releases do not tell. */
   readonly warnings?: readonly string[] | undefined;
+  /** Members that are down, and without which some partitions cannot move. `expectedMs` counts from their return. */
+  readonly waitingFor?: readonly string[] | undefined;
   /** True for a removal that needs `loseWrites`. */
   readonly losesWrites?: boolean | undefined;
 }
@@ -284,6 +289,13 @@ export interface RemovalFlags {
   readonly force?: boolean | undefined;
   /** With it, most owners of a partition may be removed, so that consistent buckets may lose acknowledged writes. */
   readonly loseWrites?: boolean | undefined;
+}
+
+/** The answer to a cancelled leave. */
+export interface StayView {
+  readonly name: string;
+  /** False if it was not leaving, so that nothing has changed. */
+  readonly wasLeaving: boolean;
 }
 
 export interface RemovalView extends ChangeView {
@@ -432,6 +444,7 @@ export interface NodeApi {
   planChange(change: MemberChange, reply: Reply<ChangeView>): void;
   /** Asks a member to leave. It gives its data to the others first. */
   leave(name: string, reply: Reply<ChangeView>): void;
+  cancelLeave(name: string, reply: Reply<StayView>): void;
   /** Removes a member that is down. */
   remove(name: string, flags: RemovalFlags, reply: Reply<RemovalView>): void;
   /** Whether this node can serve requests: it is a member, its data folder is not an old copy, and its disk works. */

@@ -59,11 +59,12 @@ export class Departure {
     const { environment, membership, handoff } = this.#options;
     const { self, log } = environment;
     const isLeaving = membership.memberTable.members().some(({ name, leaving }) => name === self && leaving);
-    if (!isLeaving || this.#state !== "staying") return;
-    log("info", "leaving: what this member holds is moved to the others first");
-    this.#state = "leaving";
-    handoff.isUrgent = true;
-    this.#look();
+    if (this.isRemoved || isLeaving === (this.#state === "leaving")) return;
+    log("info", isLeaving ? "leaving: what this member holds is moved to the others first" : "the leave was cancelled");
+    this.#state = isLeaving ? "leaving" : "staying";
+    handoff.isUrgent = isLeaving;
+    this.#cancel?.();
+    if (isLeaving) this.#look();
   }
 
   /** This member recorded its removal before this start. Tells the other members, if they have not learned of it. */
@@ -117,6 +118,8 @@ export class Departure {
       }
       this.#state = "leaving";
       hints.isClosed = false;
+      // The leave may have been cancelled meanwhile.
+      this.ringChanged();
     });
   }
 

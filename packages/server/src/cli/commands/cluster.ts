@@ -101,11 +101,11 @@ function summary(cluster: ClusterView): string {
   return lines.join("\n");
 }
 
-function settledLine({ settled, isolated, node }: ClusterView): string {
+function settledLine({ settled, isolated, node, waiting }: ClusterView): string {
   if (settled) return "settled";
   // Nodes of older versions do not send this field.
   if (isolated === true) return `not settled: ${printable(node)} reaches no member; give one in --seeds`;
-  return "not settled: members do not agree on the ring yet, or data moves";
+  return `not settled: ${printable(waiting ?? "members do not agree on the ring yet, or data moves")}`;
 }
 
 function tombstoneLine({ count, oldest }: ClusterView["tombstones"]): string {

@@ -27,7 +27,10 @@ export function addMemberCommands(program: Command, cli: Cli): void {
   addClientCommand(program, "leave", "let a member leave: its data is moved first, then its process ends")
     .argument("<name>")
     .option("--yes", "do not ask at a terminal")
-    .action((name: string, options: LeaveOptions) => leave(cli, name, options));
+    .option("--cancel", "take the leave back: the member stays")
+    .action((name: string, options: LeaveOptions & { readonly cancel?: boolean }) =>
+      options.cancel === true ? cancelLeave(cli, name, options) : leave(cli, name, options),
+    );
 
   addClientCommand(program, "remove", "remove a member that is dead")
     .argument("<name>")
@@ -55,7 +58,20 @@ async function leave(cli: Cli, name: string, options: LeaveOptions, isShown = fa
     const view = await api.leave(name);
     if (options.json === true) return await cli.printJson(view);
     if (!isShown && isAsked !== "yes") await cli.print(movesText(cli, view));
-    cli.say(`${printable(name)} is leaving; it ends by itself when its data is moved. See how far with status`);
+    const when =
+      view.waitingFor === undefined ? "" : `, which waits for ${view.waitingFor.map(printable).join(" and ")}`;
+    cli.say(
+      `${printable(name)} is leaving; it ends by itself when its data is moved${when}. See how far with status, or take it back with --cancel`,
+    );
+  });
+}
+
+async function cancelLeave(cli: Cli, name: string, options: ClientOptions): Promise<void> {
+  await cli.client(options, async (api) => {
+    const view = await api.cancelLeave(name);
+    if (options.json === true) return await cli.printJson(view);
+    const what = view.wasLeaving ? "stays, and gets its partitions again" : "is not leaving; nothing was changed";
+    cli.say(`${printable(name)} ${what}`);
   });
 }
 
@@ -109,9 +125,14 @@ async function plan(cli: Cli, change: string, name: string, options: PlanOptions
 }
 
 function movesText(cli: Cli, view: ChangeView): string {
+  const seconds = `about ${Math.ceil(view.expectedMs / 1000)} s`;
+  const time =
+    view.waitingFor === undefined
+      ? `in ${seconds} or as long as clients leave time for`
+      : `done ${seconds} after the return of ${view.waitingFor.map(printable).join(" and ")}`;
   const lines = [
     `${view.change} ${printable(view.name)}: ${plural(view.partitions, "partition")} get other owners`,
-    `${plural(view.replicas, "copy", "copies")} to make: ${plural(view.keys, "key")}, ${formatBytes(view.bytes)}, in about ${Math.ceil(view.expectedMs / 1000)} s or as long as clients leave time for`,
+    `${plural(view.replicas, "copy", "copies")} to make: ${plural(view.keys, "key")}, ${formatBytes(view.bytes)}, ${time}`,
     `at least ${plural(view.fewestReplicas, "replica")} of every key meanwhile, ${view.fewestAfter} afterwards`,
   ];
   if (view.unreached.length > 0) {

@@ -7,7 +7,7 @@ import type { Exchange } from "./exchange.js";
 import { checkedBucket, checkedKey, keyNamesOf, timeoutOf } from "./parameters.js";
 import { ProblemError } from "./problem.js";
 import type { Route } from "./routes.js";
-import { leave, plan, remove } from "./member-changes.js";
+import { cancelLeave, leave, plan, remove } from "./member-changes.js";
 import { parseQuery } from "./target.js";
 import type { Target } from "./target.js";
 
@@ -20,6 +20,13 @@ export const clusterRoutes: readonly Route[] = [
   { method: "POST", path: "/v1/repair", needs: "operate", operation: "repair", handle: startRepair },
   { method: "GET", path: "/v1/cluster/plan", needs: "observe", operation: "plan", handle: plan },
   { method: "POST", path: "/v1/cluster/members/:name/leave", needs: "administer", operation: "leave", handle: leave },
+  {
+    method: "DELETE",
+    path: "/v1/cluster/members/:name/leave",
+    needs: "administer",
+    operation: "leave",
+    handle: cancelLeave,
+  },
   { method: "DELETE", path: "/v1/cluster/members/:name", needs: "administer", operation: "remove", handle: remove },
   {
     method: "GET",

@@ -10,9 +10,15 @@ import type {
   RepairView,
   RingView,
   RiskView,
+  StayView,
 } from "@kvorum/core";
 import { z } from "zod";
 import { count, dot, name, status, timestamp } from "./schema-parts.js";
+
+const waitingFor = z
+  .array(name)
+  .optional()
+  .meta({ description: "Members that are down, while partitions cannot get their new owners without them" });
 
 export const cluster = z.object({
   cluster: z.string().meta({ description: "The cluster's id: 16 hex digits" }),
@@ -22,6 +28,8 @@ export const cluster = z.object({
   settled: z.boolean().meta({
     description: "All members that can be reached agree on the ring, and no phase or transfer is open",
   }),
+  waitingFor,
+  waiting: z.string().optional().meta({ description: "The same for people, with what to do" }),
   underReplicated: z.boolean().meta({ description: "Fewer members than replicas wanted" }),
   isolated: z.boolean().meta({
     description: "Since this node was started it has reached no other member: give it the address of one as a seed",
@@ -87,6 +95,7 @@ export const risk = z.object({
     .array(z.string())
     .meta({ description: "A line for each thing that is not; the one that says so when all is well" }),
   membersDown: z.array(name).meta({ description: "Members that seem down, or did not answer in time" }),
+  waitingFor,
   wrongClocks: z
     .array(z.object({ name, aheadMs: z.int() }))
     .meta({ description: "Members whose wall clock most others contradict; below 0 for one that is behind" }),
@@ -174,7 +183,13 @@ export const change = z.object({
     .optional()
     .meta({ description: "What to know before making the change, such as that fewer copies remain" }),
   losesWrites: z.boolean().optional().meta({ description: "True for a removal that needs loseWrites" }),
+  waitingFor,
 }) satisfies z.ZodType<ChangeView>;
+
+export const stay = z.object({
+  name,
+  wasLeaving: z.boolean().meta({ description: "False if it was not leaving, and nothing has changed" }),
+}) satisfies z.ZodType<StayView>;
 
 export const removal = change.extend({
   keysBelowN: count.meta({ description: "Keys with fewer than N replicas until they have been copied" }),

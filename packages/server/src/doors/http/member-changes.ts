@@ -1,5 +1,5 @@
-/** Changes of the membership over HTTP: shows what a change would move, lets a member leave, and removes a dead one. */
-import type { ChangeView, MemberChange, RemovalView } from "@kvorum/core";
+/** Changes of the membership over HTTP: shows what a change would move, lets a member leave or stay, and removes a dead one. */
+import type { ChangeView, MemberChange, RemovalView, StayView } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 import { flag, wholeNumber } from "./parameters.js";
 import { ProblemError } from "./problem.js";
@@ -24,6 +24,14 @@ export function leave(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   exchange.ask<ChangeView>(
     (reply) => exchange.door.node.leave(nameOf(target), reply),
+    (view) => exchange.json(202, view),
+  );
+}
+
+export function cancelLeave(exchange: Exchange, target: Target): void {
+  parseQuery(target.query, []);
+  exchange.ask<StayView>(
+    (reply) => exchange.door.node.cancelLeave(nameOf(target), reply),
     (view) => exchange.json(202, view),
   );
 }

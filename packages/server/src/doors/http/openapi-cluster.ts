@@ -49,6 +49,18 @@ export const clusterOperations: readonly OperationDescription[] = [
   },
   {
     method: "delete",
+    path: "/v1/cluster/members/{name}/leave",
+    operationId: "cancelLeave",
+    tags: ["cluster"],
+    summary: "Take a leave back: the member stays, and gets its partitions again",
+    parameters: [parameters.memberInPath],
+    responses: {
+      "202": json("Stay", "It stays"),
+      ...problems("bad-parameter", "not-found", "quorum-not-met", "overloaded", "stopping", "storage-failed"),
+    },
+  },
+  {
+    method: "delete",
     path: "/v1/cluster/members/{name}",
     operationId: "removeMember",
     tags: ["cluster"],

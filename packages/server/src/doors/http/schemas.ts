@@ -4,7 +4,7 @@
  */
 import { z } from "zod";
 import { bucketChange, bucketConfig, bucketList, emptied, emptyOrder, keyPage } from "./bucket-schemas.js";
-import { change, cluster, digests, explanation, place, removal, repair, ring, risk } from "./cluster-schemas.js";
+import { change, cluster, digests, explanation, place, removal, repair, ring, risk, stay } from "./cluster-schemas.js";
 import { envelope, explainedWrite, kvorumPatch, trace } from "./key-schemas.js";
 import { count } from "./schema-parts.js";
 
@@ -58,6 +58,7 @@ export const documents = {
   Place: place,
   Problem: problem,
   Removal: removal,
+  Stay: stay,
   Repair: repair,
   Ring: ring,
   Risk: risk,

@@ -1,0 +1,23 @@
+/** Tells an operator whom a change of the ring waits for, and what to do. Every entrance shows these words (I336). */
+import { operands } from "../base/shell.js";
+import type { Member } from "./members.js";
+
+/** A member that seems down, and the number of partitions that cannot get their new owners without it. */
+export interface Awaited {
+  readonly name: string;
+  readonly partitions: number;
+}
+
+/** Sentences without the last full stop, because a command may end them. Undefined if nobody is awaited. */
+export function waitingText(awaited: readonly Awaited[], members: readonly Member[] = []): string | undefined {
+  const [first] = awaited;
+  if (first === undefined) return undefined;
+  const who = awaited.map(({ name, partitions }) => `${name} (${partitions} partition${partitions === 1 ? "" : "s"})`);
+  const cause =
+    awaited.length === 1
+      ? `which is down. Start it again, or if it is lost: kvorum remove ${operands(first.name)}`
+      : "which are down. Start them again, or for one that is lost: kvorum remove NAME";
+  const leaver = members.find(({ leaving }) => leaving);
+  const back = leaver === undefined ? "" : `; to take the leave back: kvorum leave --cancel ${operands(leaver.name)}`;
+  return `the change of owners waits for ${who.join(" and ")}, ${cause}${back}`;
+}

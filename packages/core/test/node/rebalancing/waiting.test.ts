@@ -1,0 +1,114 @@
+/** A change that waits says for whom (I336), and a leave can be taken back (I337). */
+import { describe, expect, it } from "vitest";
+import type { Outcome } from "../../../src/base/failure.js";
+import type { ChangeView, StayView } from "../../../src/node/api/api.js";
+import type { RiskView } from "../../../src/replication/risk.js";
+import { TestCluster } from "../cluster.js";
+
+const keys = Array.from({ length: 30 }, (_, i) => `k${i}`);
+
+function filled(members: number): TestCluster {
+  const cluster = TestCluster.of(members);
+  for (const key of keys) expect(cluster.put("n1", key, "v", { w: "all" }).ok).toBe(true);
+  return cluster;
+}
+
+function valueOf<T>(cluster: TestCluster, ask: (done: (outcome: Outcome<T>) => void) => void): T {
+  const outcome = cluster.wait(ask);
+  if (!outcome.ok) throw new Error(outcome.failure.detail);
+  return outcome.value;
+}
+
+const cancel = (cluster: TestCluster, name: string) =>
+  cluster.wait<Outcome<StayView>>((done) => cluster.node("n2").cancelLeave(name, done));
+
+function expectEverywhere(cluster: TestCluster): void {
+  for (const key of keys)
+    for (const name of cluster.owners(key)) expect(cluster.values(name, key, { local: true })).toEqual(["v"]);
+}
+
+describe("while a member is down", () => {
+  function leaving() {
+    const cluster = filled(6);
+    const ring = cluster.node("n1").ring;
+    cluster.kill("n3");
+    cluster.timeline.run(20_000);
+    expect(cluster.node("n1").cluster().waitingFor).toBeUndefined();
+    const view = valueOf<ChangeView>(cluster, (done) => cluster.node("n1").leave("n6", done));
+    cluster.timeline.run(10_000);
+    return { cluster, ring, view };
+  }
+
+  it("the leave, the cluster's view and the risk report name it, until it is back", () => {
+    const { cluster, view } = leaving();
+    expect(view.waitingFor).toEqual(["n3"]);
+    expect(view.warnings?.at(-1)).toMatch(/waits for n3 \(\d+ partitions\).*kvorum remove n3$/);
+    for (const name of ["n1", "n4", "n6"]) {
+      const { waitingFor, waiting, settled } = cluster.node(name).cluster();
+      expect([waitingFor, settled]).toEqual([["n3"], false]);
+      expect(waiting).toMatch(/kvorum remove n3.*kvorum leave --cancel n6$/);
+      const risk = valueOf<RiskView>(cluster, (done) => cluster.node(name).risk(1_000, done));
+      expect(risk.waitingFor).toEqual(["n3"]);
+      expect(risk.lines).toContain(waiting);
+    }
+    cluster.restart("n3");
+    const { memberTable } = cluster.node("n1").membership;
+    cluster.timeline.until(() => !memberTable.isMember("n6"), 60_000, "n6 has left", 100);
+    expect(cluster.node("n1").cluster().waitingFor).toBeUndefined();
+  });
+
+  it("a cancelled leave brings back the owners from before it, and nothing waits any more", () => {
+    const { cluster, ring } = leaving();
+    expect(cancel(cluster, "n6")).toEqual({ ok: true, value: { name: "n6", wasLeaving: true } });
+    const node = cluster.node("n1");
+    cluster.timeline.until(() => node.cluster().settled, 60_000, "settled without n3", 100);
+    expect(node.cluster().waitingFor).toBeUndefined();
+    for (let partition = 0; partition < ring.partitions; partition++)
+      expect(node.placement(partition).reads).toEqual(ring.owners(partition));
+    cluster.restart("n3");
+    cluster.settle();
+    expectEverywhere(cluster);
+  });
+});
+
+describe("cancelling a leave", () => {
+  it("tells truly whether the member stays, at each moment of the leave, and loses nothing", () => {
+    const outcomes = new Set<boolean>();
+    const untilMoment: ((cluster: TestCluster) => boolean)[] = [
+      () => true,
+      (cluster) =>
+        cluster
+          .node("n4")
+          .ringView()
+          .partitions.some(({ partition }) => cluster.node("n4").placement(partition).phase === 2),
+      (cluster) => !cluster.node("n4").membership.memberTable.isMember("n4"),
+    ];
+    for (const isMoment of untilMoment) {
+      const cluster = filled(4);
+      cluster.node("n1").leave("n4", () => {});
+      const hasBegun = () => cluster.node("n2").membership.status("n4") === "leaving";
+      cluster.timeline.until(hasBegun, 10_000, "n2 knows of the leave");
+      cluster.timeline.until(() => isMoment(cluster), 60_000, "the moment");
+      const { ok } = cancel(cluster, "n4");
+      outcomes.add(ok);
+      cluster.timeline.run(10_000);
+      expect(cluster.node("n1").membership.memberTable.isMember("n4")).toBe(ok);
+      expect(cluster.node("n1").cluster().settled).toBe(true);
+      expectEverywhere(cluster);
+    }
+    expect(outcomes.size).toBe(2);
+  });
+
+  it("changes nothing for a member that is not leaving, and the member can leave later", () => {
+    const cluster = filled(4);
+    expect(cancel(cluster, "n4")).toEqual({ ok: true, value: { name: "n4", wasLeaving: false } });
+    expect(cancel(cluster, "n9")).toMatchObject({ failure: { code: "not-found" } });
+    cluster.kill("n3");
+    valueOf<ChangeView>(cluster, (done) => cluster.node("n1").leave("n4", done));
+    expect(cancel(cluster, "n4").ok).toBe(true);
+    cluster.restart("n3");
+    cluster.settle();
+    cluster.leave("n4");
+    expectEverywhere(cluster);
+  });
+});
