@@ -5,6 +5,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { looks, openConsole, useBrowser, type ConsolePage, type Look } from "../support/browser.js";
 import { useCluster } from "../support/cluster.js";
+import { kvorum } from "../support/program.js";
 import { race } from "./race.js";
 import { fillShop } from "./shop.js";
 
@@ -220,6 +221,7 @@ test("the verdict follows a member that dies, and is withdrawn when the console'
       await each.check();
     }
   };
+  const run = (...args: string[]) => kvorum([...args, "--url", cluster().node(0).http.url]);
   await cluster().node(3).kill();
   await cluster().sees("n4", "down");
   await inEach("cluster-down", async (page) => {
@@ -235,9 +237,21 @@ test("the verdict follows a member that dies, and is withdrawn when the console'
     await page.getByRole("radio", { checked: true }).press("Enter");
     expect(await page.getByRole("button", { name: "Remove n4" }).isEnabled()).toBe(true);
   });
+  await inEach("cluster-waiting", async (page) => {
+    await page.keyboard.press("Escape");
+    await run("leave", "n3");
+    await page.getByText(/^The change of owners waits for n4 \(\d+ partitions\)/).waitFor();
+  });
+  expect((await run("status")).stdout.toString()).toMatch(
+    /^not settled: the change of owners waits for n4 .* --cancel n3$/m,
+  );
+  const page = opened[0]?.page as ConsolePage["page"];
+  await page.getByRole("button", { name: "Let n3 stay…" }).click();
+  await page.getByRole("button", { name: "Let n3 stay", exact: true }).click();
+  await page.getByText("n3 stays.").waitFor();
+  expect((await run("leave", "n3", "--cancel")).stderr).toContain("n3 is not leaving");
   await cluster().node(0).kill();
   await inEach("cluster-lost", async (page) => {
-    await page.keyboard.press("Escape");
     await page.getByRole("link", { name: "Open n2" }).waitFor();
     expect(await page.locator(".stale .verdict h2").textContent()).toBe("The state of the cluster is not known");
   });

@@ -81,7 +81,7 @@ describe("the encoding of events", () => {
       expect(() => decodeMembershipEvent(new Reader(text, bytes.subarray(0, end)))).toThrow(MalformedError);
     }
     const broken = (at: number, value: number): Uint8Array => bytes.with(at, value);
-    for (const wrong of [broken(0, 2), broken(1, 0), broken(1, 6), broken(bytes.length - 1, 0)]) {
+    for (const wrong of [broken(0, 2), broken(1, 0), broken(1, 7), broken(bytes.length - 1, 0)]) {
       expect(() => decodeMembershipEvent(new Reader(text, wrong))).toThrow(MalformedError);
     }
   });

@@ -71,3 +71,19 @@ test.each([[["plan", "split", "n2"]], [["plan", "leave", "n2", "--zone", "z"]], 
     expect(asked).toEqual([]);
   },
 );
+
+test("a leave that waits promises no time, and --cancel takes it back", async () => {
+  fake.fault = ({ method, url }, response) => {
+    asked.push(`${method} ${url}`);
+    response.writeHead(202, { "content-type": "application/json" });
+    response.end(
+      JSON.stringify(method === "DELETE" ? { name: "n2", wasLeaving: true } : { ...view, waitingFor: ["n4"] }),
+    );
+    return true;
+  };
+  const left = await kvorum("leave", "n2");
+  expect(left.out).toContain("done about 2 s after the return of n4");
+  expect(left.err).toContain("which waits for n4");
+  expect((await kvorum("leave", "n2", "--cancel")).err).toContain("n2 stays");
+  expect(asked.at(-1)).toBe("DELETE /v1/cluster/members/n2/leave");
+});

@@ -200,6 +200,8 @@ test("POST asks a member to leave; DELETE removes one that is down, or any with 
   const left = await door.ask("POST", "/v1/cluster/members/n1/leave");
   expect(left.status).toBe(202);
   expect(documents.Change.strict().safeParse(left.json()).error).toBeUndefined();
+  const stays = await door.ask("DELETE", "/v1/cluster/members/n1/leave");
+  expect([stays.status, documents.Stay.strict().safeParse(stays.json()).error]).toEqual([202, undefined]);
   const refused = await door.ask("DELETE", "/v1/cluster/members/n1");
   expect([refused.status, refused.json()]).toMatchObject([409, { type: "urn:kvorum:member-alive", effect: "none" }]);
   const removed = await door.ask("DELETE", "/v1/cluster/members/n1?force=true");

@@ -27,6 +27,7 @@ import type {
   Reports,
   ValueHistory,
   RiskView,
+  StayView,
   Reply,
   RequestOptions,
   RingView,
@@ -227,6 +228,10 @@ export class FakeNode implements NodeApi {
 
   planChange(change: MemberChange, reply: Reply<ChangeView>): void {
     reply(this.#changed(change.change, change.name));
+  }
+
+  cancelLeave(name: string, reply: Reply<StayView>): void {
+    reply({ ok: true, value: { name, wasLeaving: false } });
   }
 
   leave(name: string, reply: Reply<ChangeView>): void {

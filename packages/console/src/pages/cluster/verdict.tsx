@@ -147,6 +147,7 @@ function inPlainWords(line: string): string {
   return line
     .replace("live replicas", "live copies")
     .replace(/; partition \d+ has (\d+)/, "; the fewest is $1")
+    .replace(/; to take the leave back: .*/, "")
     .replace(", no hints", ", no writes waiting")
     .replace(", no conflicts", "")
     .replace(/^(\d+) hint(s? waits?) to be handed over/, "$1 write$2 for a member that was away");
