@@ -135,6 +135,11 @@ export function ballotIn(body: Uint8Array): Ballot {
   return readBallot(reader);
 }
 
+/** When the value expires, if it does. @throws MalformedError */
+export function expiryIn(body: Uint8Array): number | undefined {
+  return readHeader(new Reader(noText, body));
+}
+
 /** Reads no more than the flags. @throws MalformedError */
 export function hasIntent(body: Uint8Array): boolean {
   const reader = new Reader(noText, body);

@@ -22,6 +22,7 @@ import { ringTable } from "./admin/views.js";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.js";
 import type { NodeApi } from "./api/api.js";
 import { serveClient } from "./client-service.js";
+import type { Outbidding } from "./consensus/outbidding.js";
 import type { Environment } from "./environment.js";
 import type { AssignmentTable } from "./membership/assignment-table.js";
 import type { Buckets } from "./membership/buckets.js";
@@ -54,6 +55,7 @@ export interface DispatcherOptions {
   readonly assignments: AssignmentTable;
   readonly replicaService: ReplicaService;
   readonly sharedService: SharedService;
+  readonly outbidding: Outbidding;
   readonly reapService: ReapService;
   readonly antiEntropy: AntiEntropy;
   readonly rebalancing: Rebalancing;
@@ -138,6 +140,8 @@ export class Dispatcher {
         if (requestId === 0) rebalancing.heard(link.hello.instance, message);
         else calls.answer(requestId, message, link.hello);
         return;
+      case "outbid":
+        return this.#options.outbidding.handle(message, link.hello.instance, answer);
       case "start":
         return answer({ kind: "start-said", answer: membership.judgeStart(message, link) });
       case "risk":

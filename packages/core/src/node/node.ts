@@ -154,6 +154,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       assignments,
       replicaService,
       sharedService,
+      outbidding: parts.outbidding,
       reapService,
       antiEntropy,
       rebalancing,
@@ -182,6 +183,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#startedAtMs = clock.monotonicMs();
     this.#parts.ringChanged(membership.memberTable.ring);
     if (this.#parts.ended) return;
+    // Without its promise, this node might vote against it (I360).
+    for (const partition of this.#parts.promises.unreadable) this.#parts.rebalancing.transfers.resync(partition);
     this.#parts.boot.begin();
     this.#parts.catchUpWithOthers();
     membership.start(addresses);

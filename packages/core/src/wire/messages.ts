@@ -8,6 +8,7 @@ import { greetingMessages } from "./greeting-messages.js";
 import { hintMessages } from "./hint-messages.js";
 import { listMessages } from "./list-messages.js";
 import { membershipMessages } from "./membership-messages.js";
+import { outbidMessages } from "./outbid-messages.js";
 import { reapMessages } from "./reap-messages.js";
 import { replicaMessages } from "./replica-messages.js";
 import { reportMessages } from "./report-messages.js";
@@ -35,6 +36,7 @@ const topics = {
   ...hintMessages,
   ...listMessages,
   ...membershipMessages,
+  ...outbidMessages,
   ...reapMessages,
   ...replicaMessages,
   ...reportMessages,

@@ -432,7 +432,10 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
         ...{ id: text, isLasting: fc.boolean() },
       }),
     ),
+    strays: list(fc.record({ bucket: text, keys: natural })),
   }),
+  outbid: fc.record({ kind: kind("outbid"), partition: u16, epoch: u16, round: u16 }),
+  "outbid-said": fc.record({ kind: kind("outbid-said"), epoch: u16, round: u16 }),
   "quiescence-said": fc.record({
     kind: kind("quiescence-said"),
     boot: natural,

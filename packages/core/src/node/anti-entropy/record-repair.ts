@@ -6,11 +6,12 @@
  * If the records of all owners are damaged, they would wait for each other forever. So it is also enough if every owner
  * has sent all that it can read. The possible loss is then logged.
  */
-import type { KeyId } from "../../base/key-id.js";
+import { isRegister, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { InFlightEpoch, InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import type { Message } from "../../wire/messages.js";
+import type { Outbidding } from "../consensus/outbidding.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
@@ -42,6 +43,7 @@ export interface RecordRepairOptions {
   readonly states: States;
   readonly budget: Budget;
   readonly epochs: InFlightEpochs;
+  readonly outbidding: Pick<Outbidding, "run">;
   readonly modeOf: (id: Uint8Array) => ConflictMode;
   /**
    * Called when there are too many damaged records to remember. The whole partition must then be merged from the other
@@ -129,16 +131,21 @@ export class RecordRepair {
       // The record is readable and merged with the owners that are up. It may only lack what the others have, so wait
       // for them.
       if (recordOf(held) !== undefined && alive.length < others.length) return this.#retry(task);
-      this.#fetch(task);
+      if (!isRegister(task.key.id)) return this.#fetch(task, true);
+      // The record may have been a vote.
+      if (alive.length < others.length) return this.#fetch(task, false);
+      this.#options.outbidding.run(task.key.partition, others, (result) => this.#fetch(task, result !== "failed"));
     });
   }
 
-  #fetch(task: RepairTask): void {
+  /** `mayEnd`: false if the record stays incomplete, whatever the others send. */
+  #fetch(task: RepairTask, mayEnd: boolean): void {
     const { key } = task;
     const { epoch, phase } = this.#options.placements.epochOf(key.partition);
     this.#askOthers(key, { kind: "fetch", id: key.id, epoch, phase }, (replies, coverage) => {
       const merged = this.#merged(key, replies);
-      const isAll = coverage === "all" || (coverage === "readable" && task.tries >= limits.recordRepairRoundsMax);
+      const isLast = coverage === "readable" && task.tries >= limits.recordRepairRoundsMax;
+      const isAll = mayEnd && (coverage === "all" || isLast);
       if (merged !== undefined) return this.#keep(task, merged, isAll, coverage);
       // If this node is the only owner, no reply can prove that the key is absent, so the record stays as it is.
       if (isAll && replies.size > 0) this.#remove(task);

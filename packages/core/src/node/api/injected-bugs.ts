@@ -47,6 +47,10 @@ export const injectedBugs = {
     "a member that was started from an old copy of its folder does not ask the others about it, and ignores what their gossip says of it (I55)",
   "own-echo-believed":
     "a member that dials itself takes its own answer for another process's, and its data folder for a copy (I85)",
+  "refill-copies-promise":
+    "an owner that has lost votes takes the highest promise of the others, and does not make them raise theirs (I361)",
+  "votes-before-refill": "an owner promises and votes while it is being refilled (I360)",
+  "unconfirmed-folder-votes": "a member promises and votes although nobody has confirmed its start (I360)",
   "session-takes-less":
     "a client's session returns the result of every read, also if it lacks what the session has seen (I75)",
 } as const satisfies Readonly<Record<string, string>>;

@@ -78,6 +78,11 @@ export class Boot {
     return this.#check.isOpen;
   }
 
+  /** Whether other members have confirmed that it is none. */
+  get isConfirmed(): boolean {
+    return this.#check.isConfirmed;
+  }
+
   /** Starts to ask, as soon as the members are known. */
   begin(): void {
     this.#check.begin();

@@ -4,7 +4,7 @@
  *
  * Until half of them have confirmed that they know of no later start, the node creates no dots that it may have created
  * before, and proves no key absent. After three seconds it continues anyway, because a cluster must be able to start
- * when its other members are gone. Members that return later are still asked.
+ * when its other members are gone. Members that return later are still asked, and registers wait for their word.
  *
  * A member that knows of a later start sends the marks of this instance's starts before its answer. Only a process with
  * this folder's key can have made them (start-proof.ts), and a mark of another start ends this node. An answer without
@@ -34,6 +34,7 @@ export class CloneCheck {
   readonly #claiming = new Set<string>();
   readonly #asked = new Set<string>();
   #open: boolean;
+  #isConfirmed: boolean;
   #stopped: boolean;
   #cancel: (() => void) | undefined;
 
@@ -41,7 +42,13 @@ export class CloneCheck {
   constructor(options: CloneCheckOptions, isNeeded: boolean) {
     this.#options = options;
     this.#open = isNeeded;
+    this.#isConfirmed = !isNeeded;
     this.#stopped = !isNeeded;
+  }
+
+  /** Whether half of the other members have confirmed this start, however late. True for a cluster's only member. */
+  get isConfirmed(): boolean {
+    return this.#isConfirmed;
   }
 
   /** Whether it is still possible that the folder is an old copy. */
@@ -53,7 +60,6 @@ export class CloneCheck {
   begin(): void {
     if (!this.#open) return;
     this.#cancel = this.#options.clock.after(limits.cloneCheckMs, () => this.#end(false));
-    this.#endWhenConfirmed();
     this.ask();
   }
 
@@ -65,6 +71,8 @@ export class CloneCheck {
   /** Asks all members that have not answered. Each gets one request at a time. */
   ask(): void {
     if (this.#stopped) return;
+    // Members that did not answer may have been removed.
+    if (!this.#isConfirmed) this.#endWhenConfirmed();
     for (const name of this.#options.others()) {
       if (this.#confirmed.has(name) || this.#asked.has(name)) continue;
       this.#asked.add(name);
@@ -88,12 +96,13 @@ export class CloneCheck {
    * would know of a later one.
    */
   #endWhenConfirmed(): void {
-    if (this.#claiming.size > 0) return;
     const others = this.#options.others();
-    // If there is no other member, no answer can come, and the start remains unconfirmed.
-    if (others.length === 0) return this.#end(false);
+    if (others.some((name) => this.#claiming.has(name))) return;
     const confirmed = others.filter((name) => this.#confirmed.has(name)).length;
-    if (confirmed >= Math.ceil(others.length / 2)) this.#end(true);
+    if (confirmed < Math.ceil(others.length / 2)) return;
+    this.#isConfirmed = true;
+    // If there is no other member, no answer can come, and the next start asks about this one too.
+    this.#end(others.length > 0);
   }
 
   #end(confirmed: boolean): void {

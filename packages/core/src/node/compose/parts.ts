@@ -12,7 +12,9 @@ import { RecordRepair } from "../anti-entropy/record-repair.js";
 import { Scrub } from "../anti-entropy/scrub.js";
 import { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import { Boot, startsToReport } from "../boot/boot.js";
+import { Outbidding } from "../consensus/outbidding.js";
 import type { Promises } from "../consensus/promises.js";
+import { OwnSuffrage } from "../consensus/suffrage.js";
 import type { Environment } from "../environment.js";
 import { Handoff } from "../handoff/handoff.js";
 import { Hints } from "../handoff/hints.js";
@@ -89,11 +91,13 @@ export class NodeParts {
   readonly membership: Membership;
   readonly placements: Placements;
   readonly fence: Fence;
+  readonly promises: Promises;
+  readonly suffrage: OwnSuffrage;
+  readonly outbidding: Outbidding;
   readonly buckets: Buckets;
   readonly catchUp: CatchUp;
   readonly deleted: DeletedBuckets;
   readonly bucketSweeper: BucketSweeper;
-  readonly promises: Promises;
   readonly actors: Actors;
   readonly states: States;
   readonly stats: PartitionStats;
@@ -120,7 +124,7 @@ export class NodeParts {
   ended = false;
 
   constructor(options: NodeOptions) {
-    const { storage, facts, assignments, tags } = options;
+    const { storage, facts, assignments, tags, promises } = options;
     const { self, identity, settings, primitives, log, injectedBugs } = options.environment;
     // All parts get this clock, and none the machine's.
     const believesMachine = injectedBugs.has("machine-clock-believed");
@@ -132,7 +136,6 @@ export class NodeParts {
     this.clock = clock;
     this.storage = storage;
     this.facts = facts;
-    this.promises = options.promises;
     this.assignments = assignments;
     this.#onFatal = options.onFatal;
     storage.onFailed = () => this.#storageFailed();
@@ -208,7 +211,7 @@ export class NodeParts {
       epochs,
       placements,
       modeOf,
-      raiseWith: () => [],
+      raiseWith: (partition, term) => promises.raiseWith(partition, term),
       onDamage: (key) => this.#foundDamage(key),
       onDoubtful: (key) => this.recordRepair.found(key),
       onFull: (partition) => this.keyCount.recount(partition),
@@ -216,6 +219,19 @@ export class NodeParts {
     const { replica } = this;
     const onUnreadable = (partition: number): void => this.#foundUnreadable(partition);
     this.keyCount = new KeyCount({ clock, storage, replica, states, stats, tags, onUnreadable });
+
+    // consensus
+    this.promises = promises;
+    this.suffrage = new OwnSuffrage({ environment, placements, isFolderConfirmed: () => this.boot.isConfirmed });
+    this.outbidding = new Outbidding({
+      environment,
+      peers,
+      facts,
+      memberTable,
+      placements,
+      fence: this.fence,
+      promises,
+    });
 
     // boot, handoff, tombstones
     this.boot = new Boot({
@@ -288,6 +304,7 @@ export class NodeParts {
       states,
       budget,
       epochs,
+      outbidding: this.outbidding,
       modeOf,
       onTooMany: (partition) => this.rebalancing.transfers.resync(partition),
     });
@@ -308,6 +325,7 @@ export class NodeParts {
       stateFormat: this.stateFormat,
       synced: options.synced,
       checkpoints: options.checkpoints,
+      outbidding: this.outbidding,
       isKept: (key) => hints.queue.hasHintFor(key),
       onPlacements: () => trees.placementsChanged(identity.partitions),
       onProgress: () => this.#reportProgress(),

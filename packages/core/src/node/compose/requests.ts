@@ -29,6 +29,8 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
   const { clock, storage, deadlines, budget, peers, membership, placements, assignments } = parts;
   const { replica, states, stats, hints, overwritten } = parts;
   const replicaService = new ReplicaService({
+    storage,
+    suffrage: parts.suffrage,
     buckets: parts.buckets,
     settings,
     clock,

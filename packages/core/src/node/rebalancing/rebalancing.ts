@@ -7,6 +7,7 @@ import type { KeyId } from "../../base/key-id.js";
 import { authorOf, isOpen, isSameList } from "../../ring/assignment.js";
 import type { Ring } from "../../ring/ring.js";
 import type { MessageOf } from "../../wire/messages.js";
+import type { Outbidding } from "../consensus/outbidding.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { Membership } from "../membership/membership.js";
 import type { StateFormat } from "../membership/state-format.js";
@@ -25,6 +26,7 @@ export interface RebalancingOptions extends TransferSourceParts {
   /** Partitions that this instance has merged from every other owner. */
   readonly synced: Set<number>;
   readonly checkpoints: Checkpoints;
+  readonly outbidding: Pick<Outbidding, "run">;
   /** Whether a hint needs this node's copy of a key. The copy must then remain until an owner has it. */
   readonly isKept: (key: KeyId) => boolean;
   /** Called when partitions have new owners. */
@@ -60,6 +62,7 @@ export class Rebalancing {
       table,
       synced: options.synced,
       checkpoints: options.checkpoints,
+      outbidding: options.outbidding,
       onProgress: options.onProgress,
       onConfirmed: (partition) => this.#confirmed(partition),
     });

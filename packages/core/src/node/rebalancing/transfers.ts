@@ -8,6 +8,7 @@ import { assert } from "../../base/assert.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import { sourcesOf } from "../../ring/assignment-step.js";
 import type { TransferView } from "../api/api.js";
+import type { Outbidding } from "../consensus/outbidding.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { MemberTable } from "../membership/member-table.js";
 import { ENDED, type Checkpoints } from "./checkpoints.js";
@@ -32,6 +33,8 @@ interface Merge {
   /** The members from which the partition is not merged yet. */
   readonly missing: Map<string, TransferSource>;
   readonly sinceMs: number;
+  /** Whether the terms have ended in which this node may have given votes that it has lost (consensus/outbidding.ts). */
+  lostVotes: "open" | "outbidding" | "void";
 }
 
 export interface TransfersOptions extends TransferSourceParts {
@@ -40,6 +43,7 @@ export interface TransfersOptions extends TransferSourceParts {
   /** Partitions that this instance has merged from every other owner. */
   readonly synced: Set<number>;
   readonly checkpoints: Checkpoints;
+  readonly outbidding: Pick<Outbidding, "run">;
   /** Called when a partition was merged or confirmed, or must be. */
   readonly onProgress: () => void;
   /** Called when this node has merged everything that the assignment with this epoch requires. */
@@ -197,7 +201,8 @@ export class Transfers {
 
   #addMerge(partition: number, epoch: number, sources: readonly string[], isSyncing: boolean): void {
     const sinceMs = this.#options.environment.clock.wallMs();
-    const merge: Merge = { partition, epoch, isSyncing, missing: new Map(), sinceMs };
+    const lostVotes = isSyncing ? "open" : "void";
+    const merge: Merge = { partition, epoch, isSyncing, missing: new Map(), sinceMs, lostVotes };
     this.#merges.set(partition, merge);
     for (const from of sources) this.#addSource(merge, from);
     if (merge.missing.size === 0) this.#merged(merge);
@@ -280,6 +285,7 @@ export class Transfers {
     const { partition, epoch, missing } = merge;
     const isCurrent = this.#merges.get(partition) === merge;
     assert(isCurrent && missing.size === 0, "a partition is synced after it was merged from every source");
+    if (merge.lostVotes !== "void") return this.#outbid(merge);
     const { synced, checkpoints, onConfirmed, onProgress } = this.#options;
     this.#merges.delete(partition);
     const wasSynced = synced.has(partition);
@@ -294,6 +300,33 @@ export class Transfers {
     if (!wasSynced && (epoch > 0 || this.#merges.size === 0 || synced.size % SYNCED_AT_ONCE === 0))
       this.#writeSynced(forgotten, confirm);
     else confirm();
+  }
+
+  /**
+   * This needs all other owners, so it comes after the merge, which copies from those that are up. Afterwards the
+   * partition is merged once more, for the little that has changed meanwhile.
+   */
+  #outbid(merge: Merge): void {
+    const { environment, outbidding, checkpoints } = this.#options;
+    const { partition } = merge;
+    if (merge.lostVotes !== "open") return;
+    merge.lostVotes = "outbidding";
+    const goOn = (lostVotes: "open" | "void", isRepeated = false): void => {
+      if (this.#stopped || this.#merges.get(partition) !== merge) return;
+      merge.lostVotes = lostVotes;
+      if (isRepeated) {
+        for (const source of merge.missing.values()) this.#endSource(source);
+        merge.missing.clear();
+        checkpoints.forget(partition);
+        for (const from of this.#others(partition)) this.#addSource(merge, from);
+      }
+      if (merge.missing.size === 0) this.#merged(merge);
+      this.#start();
+    };
+    outbidding.run(partition, this.#others(partition), (result) => {
+      if (result === "failed") environment.clock.after(RETRY_MS, () => goOn("open"));
+      else goOn("void", result === "outbid");
+    });
   }
 
   #writeSynced(more: readonly MetaWrite[] = [], done: () => void = () => {}): void {

@@ -6,7 +6,14 @@ import { CopyPool, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
-import { decodeRegister, hasIntent, isRegisterBody, laterOf, receiveRegister } from "../../consensus/register.js";
+import {
+  decodeRegister,
+  hasIntent,
+  isRegisterBody,
+  laterOf,
+  reapableAtMs,
+  receiveRegister,
+} from "../../consensus/register.js";
 import { asKeyState } from "../../consensus/shown.js";
 import type { Clock } from "../../ports/clock.js";
 import { digestOf } from "../../replication/record.js";
@@ -26,6 +33,7 @@ import { merge, normalize } from "../../versions/merge.js";
 import type { Operation } from "../../versions/operation.js";
 import type { PastOperation } from "../../versions/past-operation.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
+import { reapableFromMs } from "../../versions/reapable.js";
 import { operationsGone } from "../../versions/retries.js";
 import { decodeState, encodeState, liveAt, peekLive, peekSiblings, stateLayout } from "../../versions/state-codec.js";
 import { NO_VERSIONS, type StateSummary } from "./partition-stats.js";
@@ -147,6 +155,12 @@ export class States {
   /** The number of values that are not expired at `nowMs` (milliseconds since the epoch). */
   liveCount(body: Uint8Array, nowMs: number): number {
     return liveAt(peekLive(new Reader(this.primitives.text, body)), nowMs);
+  }
+
+  /** From when the record may be reaped, in milliseconds since the epoch. An expired register must be deleted first. */
+  reapableFromMs(body: Uint8Array): number {
+    if (isRegisterBody(body)) return reapableAtMs(decodeRegister(this.primitives.text, body));
+    return reapableFromMs(this.decode(body));
   }
 
   /** A summary without versions. It is the same object for all states with one value that stays. */

@@ -6,6 +6,8 @@ import type { Environment } from "../environment.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import type { Hints } from "../handoff/hints.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
+import type { WatchedStorage } from "../replica/watched-storage.js";
+import type { Suffrage } from "../consensus/api.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
@@ -152,11 +154,13 @@ export interface ListParts extends Pick<Environment, "self" | "identity" | "cloc
 
 /** The answers to other coordinators. */
 export interface ServiceParts extends Pick<Environment, "settings" | "clock" | "primitives" | "injectedBugs"> {
-  readonly placements: Pick<Placements, "keyOf" | "isOwner" | "isSyncing">;
+  readonly placements: Pick<Placements, "of" | "keyOf" | "isOwner" | "isSyncing">;
   readonly assignments: Pick<AssignmentTable, "record">;
   readonly replica: Replica;
   readonly states: States;
   readonly buckets: Pick<Buckets, "consistent">;
+  readonly storage: Pick<WatchedStorage, "apply">;
+  readonly suffrage: Suffrage;
   readonly deleted: Pick<DeletedBuckets, "remainsOf">;
   readonly stats: PartitionStats;
   readonly hints: Hints;

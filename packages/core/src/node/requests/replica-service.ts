@@ -3,10 +3,12 @@ import { compareBytes } from "../../base/bytes.js";
 import { isRegister, registersOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem } from "../../base/names.js";
+import { ballotIn, expiryIn, hasIntent } from "../../consensus/register.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
 import { encodeAssignments } from "../../ring/assignment-codec.js";
 import { fence } from "../../ring/assignment.js";
+import type { Placement } from "../../ring/placement.js";
 import { encodePast } from "../../versions/past-operation.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
@@ -157,6 +159,8 @@ export class ReplicaService {
     const keys: MessageOf<"listed">["keys"][number][] = [];
     const nowMs = this.node.clock.wallMs();
     const wantsRegisters = isRegister(request.prefix);
+    const placement = this.node.placements.of(request.partition);
+    const isTelling = (local: LocalRecord): boolean => !wantsRegisters || isPlainVote(local, placement, nowMs);
     let more = false;
     const take = (record: StoredRecord): boolean => {
       if (!startsWith(record.key, request.prefix) || isRegister(record.key) !== wantsRegisters) return true;
@@ -169,7 +173,7 @@ export class ReplicaService {
       if (local !== undefined && (local.reaped === true || body === undefined)) return true;
       // A damaged record is listed with digest 0, which no healthy record has. The lister then reads that key from all
       // owners.
-      const isWhole = local !== undefined && !local.incomplete && body === local.body;
+      const isWhole = local !== undefined && !local.incomplete && body === local.body && isTelling(local);
       const live = isWhole ? this.node.states.liveCount(local.body, nowMs) : 0;
       keys.push({
         id: record.key,
@@ -184,7 +188,12 @@ export class ReplicaService {
         damaged > 0 ||
         !this.node.placements.isOwner(request.partition) ||
         this.node.placements.isSyncing(request.partition);
-      answer({ kind: "listed", status: unknown ? "unknown" : "ok", keys, more });
+      const say = (isSure: boolean): void => answer({ kind: "listed", status: isSure ? "ok" : "unknown", keys, more });
+      if (unknown || !wantsRegisters) return say(!unknown);
+      // A vote counts when it is on disk.
+      this.node.storage.apply({}, (error) =>
+        say(error === undefined && this.node.suffrage.mayPromise(request.partition)),
+      );
     });
   }
 
@@ -211,6 +220,15 @@ export class ReplicaService {
     const isDamaged = held.kind === "unknown" && held.damaged && isFilled;
     return { kind: "fetched", status: held.kind, body, ...(isDamaged && { isDamaged }) };
   }
+}
+
+/**
+ * Whether a majority of such records tells if the register has a value (I359): as for a read, they must be votes of the
+ * present owners. An intent or an expired value leaves the answer to a read.
+ */
+function isPlainVote({ body, voted }: LocalRecord, { epoch, phase }: Placement, nowMs: number): boolean {
+  if (voted !== true || phase !== 3 || ballotIn(body).epoch !== epoch || hasIntent(body)) return false;
+  return (expiryIn(body) ?? Infinity) > nowMs;
 }
 
 function digested(held: Held): Message {

@@ -1,0 +1,87 @@
+/**
+ * Ends all terms in which this node may have given a vote that it has lost (I361). Copying the states of the others is
+ * not enough: a proposal that it has voted for may still be on its way to one of them, and would be chosen behind its
+ * back. So it asks every other owner for its promise, and has all of them store a higher one. What they hold from then
+ * on includes everything that the lost votes can have chosen.
+ */
+import { fail } from "../../base/failure.js";
+import { compareTerms, NO_BALLOT, termAfter, type Term } from "../../consensus/ballot.js";
+import type { Message } from "../../wire/messages.js";
+import type { Outbid } from "../../wire/outbid-messages.js";
+import type { Environment } from "../environment.js";
+import type { FactStore } from "../membership/fact-store.js";
+import type { Fence } from "../membership/fence.js";
+import type { MemberTable } from "../membership/member-table.js";
+import type { Placements } from "../membership/placements.js";
+import type { Peers } from "../rpc/peers.js";
+import type { Promises } from "./promises.js";
+
+/**
+ * - `outbid`: the terms have ended. States that were merged before may be out of date.
+ * - `needless`: no owner has ever promised anything, so there were no votes.
+ * - `failed`: an owner did not answer, or has another assignment.
+ */
+export type Outbidden = "outbid" | "needless" | "failed";
+
+export interface OutbiddingOptions {
+  readonly environment: Environment;
+  readonly peers: Peers;
+  readonly facts: Pick<FactStore, "isEarlier">;
+  readonly memberTable: Pick<MemberTable, "instanceOf" | "nameOf">;
+  readonly placements: Pick<Placements, "of">;
+  readonly fence: Fence;
+  readonly promises: Promises;
+}
+
+const ANSWER_TIMEOUT_MS = 2_000;
+
+export class Outbidding {
+  readonly #options: OutbiddingOptions;
+
+  constructor(options: OutbiddingOptions) {
+    this.#options = options;
+  }
+
+  /** `others`: the owners from which this node merges what it has lost. */
+  run(partition: number, others: readonly string[], done: (result: Outbidden) => void): void {
+    const { environment, facts, memberTable, placements, promises } = this.#options;
+    // While a member runs the earlier release, there are no consistent buckets.
+    if (others.some((name) => facts.isEarlier(memberTable.instanceOf(name)))) return done("needless");
+    const { epoch } = placements.of(partition);
+    const owners = [...others, environment.self];
+    this.#askAll(owners, { kind: "outbid", partition, epoch, round: 0 }, (highest) => {
+      if (highest === undefined || highest.epoch > epoch) return done("failed");
+      if (compareTerms(highest, NO_BALLOT) === 0) return done("needless");
+      if (environment.injectedBugs.has("refill-copies-promise"))
+        return promises.raise(partition, highest, () => done("outbid"));
+      const raise: Outbid = { kind: "outbid", partition, ...termAfter(highest, epoch) };
+      this.#askAll(owners, raise, (raised) => done(raised === undefined ? "failed" : "outbid"));
+    });
+  }
+
+  /** Answers an owner. `instance`: the asking one. Whoever knows it as a member refuses the instance that it has replaced. */
+  handle({ partition, epoch, round }: Outbid, instance: number, answer: (message: Message) => void): void {
+    const { memberTable, fence, promises } = this.#options;
+    const refuse = (detail: string): void => answer({ kind: "failed", failure: fail("overloaded", detail).failure });
+    if (memberTable.nameOf(instance) === undefined) return refuse("this member has not heard of that instance yet");
+    if (!fence.serves(partition, { epoch })) return answer(fence.refusal(partition));
+    promises.raise(partition, round === 0 ? NO_BALLOT : { epoch, round }, (error) => {
+      if (error !== undefined) return refuse("this member could not write its promise");
+      const promise = promises.of(partition);
+      answer({ kind: "outbid-said", epoch: promise.epoch, round: promise.round });
+    });
+  }
+
+  /** `done` gets the highest of their promises; undefined unless all have told theirs. */
+  #askAll(owners: readonly string[], message: Outbid, done: (highest: Term | undefined) => void): void {
+    const { environment, peers, fence } = this.#options;
+    const { clock, identity, self } = environment;
+    const answerSelf = (answer: (reply: Message) => void): void => this.handle(message, identity.instance, answer);
+    peers.gather(owners, message, clock.monotonicMs() + ANSWER_TIMEOUT_MS, answerSelf, (replies) => {
+      for (const [name, reply] of replies)
+        if (reply.kind === "fenced" && name !== self) fence.reconcile(name, message.partition, reply, () => {});
+      const told = [...replies.values()].filter((reply) => reply.kind === "outbid-said");
+      done(told.length === owners.length ? told.sort(compareTerms).at(-1) : undefined);
+    });
+  }
+}

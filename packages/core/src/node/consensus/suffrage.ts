@@ -1,0 +1,39 @@
+/** Says in which partitions this node's promises and votes count: only where it can have lost none of them (I360). */
+import type { Environment } from "../environment.js";
+import type { Placements } from "../membership/placements.js";
+import type { Suffrage } from "./api.js";
+
+export interface OwnSuffrageOptions {
+  readonly environment: Pick<Environment, "self" | "injectedBugs">;
+  readonly placements: Pick<Placements, "of" | "isOwner" | "isSyncing">;
+  /** Whether other members have confirmed that the data folder is not an old copy. */
+  readonly isFolderConfirmed: () => boolean;
+}
+
+export class OwnSuffrage implements Suffrage {
+  readonly #options: OwnSuffrageOptions;
+
+  constructor(options: OwnSuffrageOptions) {
+    this.#options = options;
+  }
+
+  mayPromise(partition: number): boolean {
+    const { environment, placements } = this.#options;
+    const isFilled = !placements.isSyncing(partition) || environment.injectedBugs.has("votes-before-refill");
+    return isFilled && this.#isTrustedOwner(partition);
+  }
+
+  /** A new owner has lost nothing. Until it is filled it is no reader, so every vote needs a majority of the old owners too. */
+  mayVote(partition: number): boolean {
+    if (this.mayPromise(partition)) return true;
+    const { environment, placements } = this.#options;
+    const { phase, reads } = placements.of(partition);
+    return phase === 1 && !reads.includes(environment.self) && this.#isTrustedOwner(partition);
+  }
+
+  #isTrustedOwner(partition: number): boolean {
+    const { environment, placements, isFolderConfirmed } = this.#options;
+    const isConfirmed = isFolderConfirmed() || environment.injectedBugs.has("unconfirmed-folder-votes");
+    return isConfirmed && placements.isOwner(partition);
+  }
+}
