@@ -12,6 +12,7 @@ const nodeOrder = [
   "access/",
   "replica/",
   "consensus/",
+  "transactions/",
   "boot/",
   "handoff/",
   "tombstones/",

@@ -2,7 +2,7 @@
  * One call of a client. It asks one member after another until one answers, the deadline passes, or a repetition might apply a write
  * twice.
  */
-import { FOREIGN_CLUSTER, refusalTexts, UNAUTHORIZED, type Failure, type Message } from "@kvorum/core";
+import { FOREIGN_CLUSTER, isWrite, refusalTexts, UNAUTHORIZED, type Failure, type Message } from "@kvorum/core";
 import {
   ClosedError,
   errorOf,
@@ -187,7 +187,8 @@ export class Call<T> implements Waiter {
   }
 
   get #isWrite(): boolean {
-    return this.#message.kind === "put" || this.#message.kind === "client-puts";
+    const message = this.#message;
+    return message.kind === "transact" ? message.operations.some(isWrite) : message.kind === "put" || message.kind === "client-puts";
   }
 
   #effect(): "none" | "unknown" {

@@ -25,6 +25,9 @@ export { bytes, json, msgpack, text, type NumberOptions } from "./codecs/codecs.
 export { SchemaIssues, type SchemaOptions } from "./codecs/schema.js";
 export { ConsistentBucket } from "./consistent/consistent-bucket.js";
 export type * from "./consistent/options.js";
+export { Lock } from "./locks/lock.js";
+export type { LockOptions, LockWaitOptions } from "./locks/take-lock.js";
+export type * from "./transactions/transaction.js";
 export {
   ClosedError,
   ConditionFailedError,

@@ -8,16 +8,22 @@ import { taken, warnOfUnknown } from "./buckets/known-options.js";
 import { conflictsOf, type Conflict } from "./buckets/lists.js";
 import { checkOptions } from "./buckets/option-check.js";
 import type { BucketOptions, CallOptions, ClientDefaults, ListOptions } from "./buckets/options.js";
+import { bytes } from "./codecs/codecs.js";
 import { ConsistentBucket } from "./consistent/consistent-bucket.js";
 import { ConsistentKinds } from "./consistent/kinds.js";
 import type { ConsistentBucketOptions } from "./consistent/options.js";
 import { Registers } from "./consistent/registers.js";
 import { UpdateLines } from "./consistent/update-line.js";
 import { ValidationError } from "./errors.js";
+import { lockKeysIn, LOCKS_BUCKET, type LockKeys } from "./locks/lock-keys.js";
+import type { Lock } from "./locks/lock.js";
+import { tryLock, waitForLock, type LockOptions, type LockWaitOptions } from "./locks/take-lock.js";
 import { LwwAdvice } from "./resolvers/lww.js";
 import type { AnyResolver, Resolver } from "./resolvers/resolver.js";
 import { RawClient } from "./raw-client.js";
 import type { TlsOptions } from "./tls/tls-options.js";
+import type { Transaction, TransactionOptions } from "./transactions/transaction.js";
+import { Transactions } from "./transactions/transactions.js";
 import { OwnWritesTransport } from "./transports/own-writes.js";
 import { RetryingTransport } from "./transports/retrying.js";
 import { SessionTransport } from "./transports/session.js";
@@ -45,6 +51,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   readonly #lwwAdvice: LwwAdvice;
   readonly #kinds: ConsistentKinds;
   readonly #lines: UpdateLines;
+  readonly #transactions: Transactions;
 
   /** @internal */
   constructor(
@@ -56,6 +63,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   ) {
     this.#kinds = kinds;
     this.#lines = lines;
+    this.#transactions = new Transactions(transport, kinds, defaults.timeout);
     this.#lwwAdvice = lwwAdvice;
     checkOptions(defaults);
     this.#transport = transport;
@@ -94,6 +102,34 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     const { codec, ttl, timeout = this.#defaults.timeout, hedge = this.#defaults.hedge } = options;
     const registers = new Registers(name, this.#transport, { codec, ttl, timeout, hedge }, this.#kinds);
     return new ConsistentBucket(registers, this.#lines);
+  }
+
+  /**
+   * Runs `work` as if no other client ran at the same time, and resolves with its result (docs/guide/transactions.md). All its writes take effect
+   * at one moment, or none does. If another client changes a key that it has read, `work` runs again, so it must have no other effects. If it throws,
+   * nothing is written.
+   */
+  async transaction<R>(work: (tx: Transaction) => R | Promise<R>, options: TransactionOptions = {}): Promise<R> {
+    checkOptions(taken("transaction", options));
+    return at("transaction", this.#transactions.run(work, options));
+  }
+
+  /**
+   * Waits until the lock is free, and takes it. It is renewed until it is released: `await using lock = await kv.lock("report")`. A holder can lose it
+   * at any moment, so protect what matters with its `token`.
+   * @throws TimeoutError if another holder still has it after `timeout`.
+   */
+  async lock(name: string, options: LockWaitOptions = {}): Promise<Lock> {
+    return at("lock", waitForLock(this.#locks(options), name, taken("lock", options)));
+  }
+
+  /** Like {@link lock}, but resolves with undefined if another holder has it. */
+  async tryLock(name: string, options: LockOptions = {}): Promise<Lock | undefined> {
+    return at("tryLock", tryLock(this.#locks(options), name, taken("tryLock", options)));
+  }
+
+  #locks({ bucket = LOCKS_BUCKET }: LockOptions): LockKeys {
+    return lockKeysIn(this.consistentBucket(bucket, { codec: bytes() }));
   }
 
   /**

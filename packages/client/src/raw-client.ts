@@ -9,7 +9,9 @@ import {
   keyIdOf,
   keyProblem,
   sharedLimits,
+  isWrite,
   low32,
+  transactionRefusal,
   type Address,
   type BucketChange,
   type BucketConfig,
@@ -19,6 +21,8 @@ import {
   type KeyId,
   type KeyPage,
   type Message,
+  type Operation,
+  type Transacted,
 } from "@kvorum/core";
 import { parseAddress } from "./address.js";
 import { GatheredPuts } from "./bulk/gathered-puts.js";
@@ -31,7 +35,7 @@ import {
   writeResult,
   type Write,
 } from "./commands.js";
-import { KvorumError, ValidationError } from "./errors.js";
+import { errorOf, KvorumError, ValidationError } from "./errors.js";
 import { firstRing } from "./first-ring.js";
 import { createPrimitives, nodeText } from "./primitives.js";
 import { ReadResult } from "./read-result.js";
@@ -45,6 +49,7 @@ import type {
   GetOptions,
   KindOptions,
   PutOptions,
+  TransactOptions,
   WriteResult,
 } from "./request-options.js";
 import { Deadline } from "./waits/deadline.js";
@@ -121,6 +126,17 @@ export class RawClient implements Transport {
   async delete(bucket: string, key: string, options: DeleteOptions = {}): Promise<WriteResult> {
     const address = this.keyOf(bucket, key, options);
     return this.#write(address, { value: undefined, contentType: "", context: options.context ?? NO_CONTEXT }, options);
+  }
+
+  async transact(operations: readonly Operation[], options: TransactOptions = {}): Promise<Transacted> {
+    // Checked here, because a member closes the connection of a client whose message is too large.
+    const refusal = transactionRefusal(operations, this.ring.valueBytesMax);
+    if (refusal?.ok === false) throw errorOf(refusal.failure);
+    const { idempotencyKey } = options;
+    const message = { kind: "transact", operations, idempotencyKey, writer: this.session.writer } as const;
+    const isRepeatable = idempotencyKey !== undefined || !operations.some(isWrite);
+    const accept = (answer: Message): Transacted | undefined => (answer.kind === "transacted" ? answer : undefined);
+    return this.session.ask({ message, partition: ANY_PARTITION, isRepeatable, accept }, options);
   }
 
   async listKeys(bucket: string, query: KeyQuery, options: CallOptions = {}): Promise<KeyPage> {

@@ -26,6 +26,11 @@ export interface KindOptions {
   readonly consistent?: boolean | undefined;
 }
 
+export interface TransactOptions extends CallOptions {
+  /** A transaction that writes is only repeated if it has one. */
+  readonly idempotencyKey?: string | undefined;
+}
+
 export interface GetOptions extends HedgeOptions, KindOptions, Pick<buckets.ReadOptions, "r" | "sloppy"> {}
 
 /** Without an idempotency key or an operation id, the client never repeats a write that may have arrived. */

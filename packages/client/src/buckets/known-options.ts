@@ -30,6 +30,10 @@ const names = {
   "consistent update": `${CALL} explain ttl expireIn`,
   "consistent touch": `${CALL} explain`,
   "consistent patch": `${CONDITIONAL} ttl expires expireIn mergePatch`,
+  transaction: CALL,
+  "tx.put": "ttl expireIn",
+  lock: `${CALL} ttl bucket`,
+  tryLock: "signal ttl bucket",
   configuration: CALL,
   configure: CALL,
   deleteBucket: CALL,
@@ -83,7 +87,7 @@ export function warnOfUnknown(call: string, options: object, list: readonly stri
 }
 
 function isConsistent(call: string): boolean {
-  return call.startsWith("consistent");
+  return call.startsWith("consistent") || call.startsWith("tx.");
 }
 
 /** What a program may take for a condition of a consistent bucket's call. */

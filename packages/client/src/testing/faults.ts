@@ -1,16 +1,17 @@
 /** A transport whose requests fail when a test demands it, before or after they have taken effect. */
-import type { ConflictPage, KeyPage } from "@kvorum/core";
+import { isWrite, type ConflictPage, type KeyPage, type Operation, type Transacted } from "@kvorum/core";
 import { errorOf, TimeoutError, UnreachableError, type KvorumError, type KvorumErrorCode } from "../errors.js";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
+import type { CallOptions, DeleteOptions, GetOptions, PutOptions, TransactOptions, WriteResult } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 import { TransportAround } from "../transports/around.js";
 import type { ConflictQuery, KeyQuery } from "../transports/transport.js";
 import { pause } from "../waits/aborts.js";
 
-export type FaultyOperation = "get" | "put" | "delete" | "list";
+export type FaultyOperation = "get" | "put" | "delete" | "list" | "commit";
 
 /** Selects the requests that fail, how many, and how. A field that is not set matches every request. */
 export interface Fault {
+  /** The requests of `kv.transaction` are each a `get`, and at the end a `commit`. They match if one of their keys does. */
   readonly operation?: FaultyOperation;
   readonly bucket?: string;
   readonly key?: string;
@@ -23,6 +24,11 @@ export interface Fault {
   readonly how: "lost-request" | "lost-answer" | Extract<KvorumErrorCode, "quorum-not-met" | "overloaded" | "timeout">;
   /** Milliseconds until the request fails (default 0). */
   readonly after?: number;
+}
+
+interface Named {
+  readonly bucket: string | undefined;
+  readonly key?: string;
 }
 
 interface Pending {
@@ -42,45 +48,48 @@ export class FaultyTransport extends TransportAround {
   }
 
   override get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
-    return this.#run("get", bucket, key, options, () => this.inner.get(bucket, key, options));
+    return this.#run("get", [{ bucket, key }], options, () => this.inner.get(bucket, key, options));
   }
 
   override put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
-    return this.#run("put", bucket, key, options, () => this.inner.put(bucket, key, value, options));
+    return this.#run("put", [{ bucket, key }], options, () => this.inner.put(bucket, key, value, options));
   }
 
   override delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
-    return this.#run("delete", bucket, key, options, () => this.inner.delete(bucket, key, options));
+    return this.#run("delete", [{ bucket, key }], options, () => this.inner.delete(bucket, key, options));
+  }
+
+  override transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
+    return this.#run(operations.some(isWrite) ? "commit" : "get", operations, options, () => this.inner.transact(operations, options));
   }
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {
-    return this.#run("list", bucket, undefined, options, () => this.inner.listKeys(bucket, query, options));
+    return this.#run("list", [{ bucket }], options, () => this.inner.listKeys(bucket, query, options));
   }
 
   override listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage> {
-    return this.#run("list", query.bucket, undefined, options, () => this.inner.listConflicts(query, options));
+    return this.#run("list", [{ bucket: query.bucket }], options, () => this.inner.listConflicts(query, options));
   }
 
   async #run<T>(
     operation: FaultyOperation,
-    bucket: string | undefined,
-    key: string | undefined,
+    keys: readonly Named[],
     { timeoutMs, signal }: CallOptions,
     work: () => Promise<T>,
   ): Promise<T> {
-    const pending = this.#faults.find(({ fault }) => matches(fault, operation, bucket, key));
+    const pending = this.#faults.find(({ fault }) => keys.some((named) => matches(fault, operation, named)));
     if (pending === undefined) return work();
     if (--pending.left === 0) this.#faults = this.#faults.filter((each) => each !== pending);
     const { how, after = 0 } = pending.fault;
     if (after > 0) await pause(after, { signal, closed: this.closed });
     signal?.throwIfAborted();
     if (how === "lost-answer") await work();
-    const isWrite = operation === "put" || operation === "delete";
-    throw errorFor(how, isWrite && how !== "lost-request" && how !== "overloaded" ? "unknown" : "none", timeoutMs);
+    const writes = operation !== "get" && operation !== "list";
+    throw errorFor(how, writes && how !== "lost-request" && how !== "overloaded" ? "unknown" : "none", timeoutMs);
   }
 }
 
-function matches(fault: Fault, operation: FaultyOperation, bucket?: string, key?: string): boolean {
+function matches(fault: Fault, operation: FaultyOperation, { bucket, key }: Named): boolean {
   const isOne = <A>(wanted: A | undefined, given: A): boolean => wanted === undefined || wanted === given;
   return isOne(fault.operation, operation) && isOne(fault.bucket, bucket) && isOne(fault.key, key);
 }

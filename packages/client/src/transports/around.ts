@@ -1,7 +1,7 @@
 /** A transport that passes all calls to another one. Subclasses override only the calls that they change. */
-import type { BucketChange, BucketConfig, ConflictPage, KeyPage } from "@kvorum/core";
+import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core";
 import type { ReadResult } from "../read-result.js";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
+import type { CallOptions, DeleteOptions, GetOptions, PutOptions, TransactOptions, WriteResult } from "../request-options.js";
 import type { ConflictQuery, KeyQuery, Transport } from "./transport.js";
 
 export class TransportAround implements Transport {
@@ -25,6 +25,10 @@ export class TransportAround implements Transport {
 
   delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
     return this.inner.delete(bucket, key, options);
+  }
+
+  transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
+    return this.inner.transact(operations, options);
   }
 
   listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {

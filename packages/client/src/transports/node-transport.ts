@@ -9,7 +9,9 @@ import {
   type Got,
   type KeyPage,
   type NodeApi,
+  type Operation,
   type Outcome,
+  type Transacted,
   type Primitives,
 } from "@kvorum/core";
 import { checkTimeout } from "../client-session.js";
@@ -21,6 +23,7 @@ import type {
   GetOptions,
   KindOptions,
   PutOptions,
+  TransactOptions,
   WriteResult,
 } from "../request-options.js";
 import { ReadResult } from "../read-result.js";
@@ -36,6 +39,7 @@ export type EmbeddedApi = Pick<
   | "request"
   | "get"
   | "put"
+  | "transact"
   | "listKeys"
   | "listConflicts"
   | "bucketConfig"
@@ -88,6 +92,13 @@ export class NodeTransport implements Transport {
 
   async delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
     return this.#write(bucket, key, undefined, "", options);
+  }
+
+  async transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
+    const command = { kind: "transact", operations, idempotencyKey: options.idempotencyKey } as const;
+    return this.#ask(options, (timeoutMs, reply) =>
+      this.#options.api.transact(command, { door: "embedded", timeoutMs }, reply),
+    );
   }
 
   async listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {

@@ -3,10 +3,11 @@
  * deadline. Every write has an idempotency key, so a retry never writes twice (SPEC, I72).
  */
 import { sharedLimits, type BucketChange, type BucketConfig, type ConflictPage, type KeyPage } from "@kvorum/core";
+import { isWrite, type Operation, type Transacted } from "@kvorum/core";
 import { checkTimeout } from "../client-session.js";
 import { KvorumError, OverloadedError, TimeoutError, type Wait } from "../errors.js";
 import { isPassing } from "../passing.js";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
+import type { CallOptions, DeleteOptions, GetOptions, PutOptions, TransactOptions, WriteResult } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 import { pause } from "../waits/aborts.js";
 import { CallWindow } from "../waits/call-window.js";
@@ -61,6 +62,11 @@ export class RetryingTransport extends TransportAround {
 
   override delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
     return this.#write(options, (each) => this.inner.delete(bucket, key, each));
+  }
+
+  /** The caller gives a transaction that writes its idempotency key. */
+  override transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
+    return this.#run(operations.some(isWrite) ? "write" : "read", options, (each) => this.inner.transact(operations, each));
   }
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {

@@ -3,8 +3,8 @@
  * (docs/guide/observability.md).
  */
 import { tracingChannel } from "node:diagnostics_channel";
-import type { BucketChange, BucketConfig, ConflictPage, KeyPage } from "@kvorum/core";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
+import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core";
+import type { CallOptions, DeleteOptions, GetOptions, PutOptions, TransactOptions, WriteResult } from "../request-options.js";
 import type { QuorumReport, ReadResult } from "../read-result.js";
 import { TransportAround } from "./around.js";
 import type { ConflictQuery, KeyQuery } from "./transport.js";
@@ -21,6 +21,7 @@ export interface RequestTrace {
     | "get"
     | "put"
     | "delete"
+    | "transaction"
     | "list-keys"
     | "list-conflicts"
     | "bucket-config"
@@ -73,6 +74,10 @@ export class TracedTransport extends TransportAround {
 
   override delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
     return written("delete", bucket, key, (trace) => this.inner.delete(bucket, key, withTrace(options, trace)));
+  }
+
+  override transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
+    return watched("transaction", undefined, (trace) => this.inner.transact(operations, withTrace(options, trace)));
   }
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {

@@ -2,8 +2,8 @@
  * The interface on which buckets are built: requests with keys and values as bytes. Implementations send them over TCP (raw-client.ts),
  * call a node in the same process (node-transport.ts), or wrap another transport.
  */
-import type { BucketChange, BucketConfig, ConflictPage, KeyPage } from "@kvorum/core";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
+import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core";
+import type { CallOptions, DeleteOptions, GetOptions, PutOptions, TransactOptions, WriteResult } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 
 export interface KeyQuery {
@@ -32,6 +32,7 @@ export interface Transport {
   get(bucket: string, key: string, options: GetOptions): Promise<ReadResult>;
   put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult>;
   delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult>;
+  transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted>;
   listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage>;
   listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage>;
   bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig>;

@@ -16,6 +16,10 @@ export const sharedLimits = {
   /** The operations of a transaction, each on a key of its own, and the bytes of the values that it writes, and of those that it reads. */
   transactionKeysMax: 100,
   transactionBytesMax: 4 * 1024 * 1024,
+  /** How long a client repeats a transaction's function, unless the call has a timeout. */
+  clientTransactionTimeoutMs: 30_000,
+  /** The longest time to live of a client's lock. */
+  lockTtlSecondsMax: 86_400,
   /** The length of the name that a writer may store with a version, in Unicode characters. */
   writerCharsMax: 64,
   /** The longest time to live of a value: a hundred years. */
@@ -105,6 +109,11 @@ export const limits = /* @__PURE__ */ (() =>
     ...sharedLimits,
     /** The highest value that an operator may set `valueBytesMax` and `siblingsBytesMax` to. */
     valueBytesCeiling: 16 * 1024 * 1024,
+    /** How many keys of one transaction its coordinator asks at once. */
+    transactionKeysAtOnceMax: 32,
+    /** After this time, a write that a transaction blocks aborts it. Each further attempt of the transaction gets as much more, up to the second. */
+    transactionPatienceMs: 1_000,
+    transactionPatienceMaxMs: 5_000,
     /** How deeply JSON may be nested where Kvorum looks into it: to import, compare or merge it. A put stores any bytes. */
     jsonDepthMax: 256,
     /** The merge rules of a bucket, as JSON. */

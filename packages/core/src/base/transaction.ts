@@ -1,5 +1,5 @@
 /** What a transaction consists of, and the checks that are the same at every entrance (decision 70). */
-import { fail, type Outcome } from "./failure.js";
+import { fail, type FailureCode, type Outcome } from "./failure.js";
 import { sharedLimits } from "./limits.js";
 import { bucketProblem, keyProblem, utf8Length } from "./names.js";
 import { ttlProblem } from "./ttl.js";
@@ -12,7 +12,7 @@ export interface Operation {
   readonly op: (typeof operationKinds)[number];
   readonly bucket: string;
   readonly key: string;
-  /** The version that the key's value must have, as text. */
+  /** The version that the key's value must have, as text; `*` for any. */
   readonly ifVersion?: string | undefined;
   /** The key must have no value. */
   readonly ifAbsent?: boolean | undefined;
@@ -41,7 +41,7 @@ export function valueBytesOf(items: readonly (Operation | OperationResult)[]): n
 export function operationFailure(
   index: number,
   problem: string,
-  code: "bad-parameter" | "too-large" = "bad-parameter",
+  code: FailureCode = "bad-parameter",
 ): Outcome<never> {
   return fail(code, `operation ${index}: ${problem}`);
 }

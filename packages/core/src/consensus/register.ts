@@ -87,11 +87,7 @@ export function encodeRegister(writer: Writer, register: Register): void {
   writer.u8((intent === undefined ? 0 : WITH_INTENT) | (dropped === undefined ? 0 : WITH_DROPPED));
   writeBallot(writer, content.version);
   writer.uvarint(register.stamp);
-  if (value !== undefined) {
-    writer.string(value.contentType);
-    writer.string(value.writer ?? "");
-    writer.blob(value.bytes);
-  }
+  if (value !== undefined) writeValue(writer, value);
   if (intent !== undefined) writer.blob(intent);
   if (dropped !== undefined) {
     writeBallot(writer, dropped.ballot);
@@ -167,7 +163,14 @@ function readHeader(reader: Reader): number | undefined {
   return expiresAtMs;
 }
 
-function readValue(reader: Reader, expiresAtMs: number | undefined): Value {
+/** Without its expiry. */
+export function writeValue(writer: Writer, value: Value): void {
+  writer.string(value.contentType);
+  writer.string(value.writer ?? "");
+  writer.blob(value.bytes);
+}
+
+export function readValue(reader: Reader, expiresAtMs: number | undefined): Value {
   const contentType = decodeText(reader);
   const writer = decodeText(reader);
   return { bytes: reader.blob(), contentType, expiresAtMs, writer: writer === "" ? undefined : writer };

@@ -10,6 +10,8 @@ export interface Transact {
   readonly operations: readonly Operation[];
   /** For ten minutes, a transaction with the same key gets the answer of the first. */
   readonly idempotencyKey?: string | undefined;
+  /** The name that is stored with the values. */
+  readonly writer?: string | undefined;
 }
 
 export interface Transacted {
@@ -68,16 +70,17 @@ export const transactionMessages = {
     size: "any",
     // And for each operation the rights on its bucket (access/rights.ts, `refusalOfTransaction`).
     needs: "credential",
-    write(writer, { operations, idempotencyKey }) {
+    write(writer, { operations, idempotencyKey, writer: name }) {
       writeList(writer, operations, (operation) => writeOperation(writer, operation));
-      writeFlags(writer, idempotencyKey !== undefined);
+      writeFlags(writer, idempotencyKey !== undefined, name !== undefined);
       if (idempotencyKey !== undefined) writer.string(idempotencyKey);
+      if (name !== undefined) writer.string(name);
     },
-    read: (reader) => ({
-      kind: "transact",
-      operations: readList(reader, () => readOperation(reader), sharedLimits.transactionKeysMax),
-      ...(readFlags(reader, 1)(0) && { idempotencyKey: reader.string() }),
-    }),
+    read(reader) {
+      const operations = readList(reader, () => readOperation(reader), sharedLimits.transactionKeysMax);
+      const has = readFlags(reader, 2);
+      return { kind: "transact", operations, ...(has(0) && { idempotencyKey: reader.string() }), ...(has(1) && { writer: reader.string() }) };
+    },
   }),
   transacted: /* @__PURE__ */ unserved<Transacted>({
     number: 141,

@@ -377,6 +377,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
         ),
       ),
       idempotencyKey: text,
+      writer: text,
     },
     { requiredKeys: ["kind", "operations"] },
   ),

@@ -95,6 +95,13 @@ export interface Stored {
   readonly siblings: number;
 }
 
+/** What a transaction answers for one operation. */
+export interface TransactionResult {
+  readonly etag?: string;
+  readonly value?: string;
+  readonly encoding?: "utf8" | "base64";
+}
+
 export const envelopeType = "application/vnd.kvorum+json";
 export const contextHeader = "kvorum-context";
 
@@ -162,6 +169,20 @@ export class KvorumApi {
     const path = keyPath(bucket, key) + writeQuery(options);
     const reply = await this.http.send({ method: "DELETE", path, headers: writeHeaders(options, this.writer) });
     return storedOf(expect(reply, 204));
+  }
+
+  /** `body` is sent as it is, so that the server tells what is wrong with it. */
+  async transact(
+    body: Uint8Array,
+    options: { readonly idempotencyKey: string; readonly timeoutMs: number | undefined },
+  ): Promise<{ readonly results: readonly TransactionResult[] }> {
+    const headers = {
+      "content-type": "application/json",
+      ...writeHeaders({ idempotencyKey: options.idempotencyKey }, this.writer),
+    };
+    const path = `/v1/transactions${query({ timeout: options.timeoutMs })}`;
+    const reply = await this.http.send({ method: "POST", path, headers, body });
+    return jsonOf(expect(reply, 200)) as { results: TransactionResult[] };
   }
 
   keys(bucket: string, page: { prefix?: string; limit?: number; cursor?: string | null }): Promise<KeyPage> {
@@ -359,7 +380,7 @@ export function envelopeOf(reply: HttpReply): Envelope {
 }
 
 /** Returns the reply if it has one of these statuses. @throws CliError with the problem that the reply describes */
-function expect(reply: HttpReply, ...statuses: readonly number[]): HttpReply {
+export function expect(reply: HttpReply, ...statuses: readonly number[]): HttpReply {
   if (statuses.includes(reply.status)) return reply;
   const seconds = Number(reply.headers["retry-after"]);
   throw problemError(problemOf(reply), reply.status, Number.isFinite(seconds) ? seconds * 1000 : undefined);

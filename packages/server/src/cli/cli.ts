@@ -201,9 +201,13 @@ export function addClientCommand(program: Command, name: string, description: st
 export function addQuorumOptions(command: Command, kinds: readonly ("r" | "w")[]): Command {
   const what = { r: "read from this many replicas", w: "write to this many replicas" } as const;
   for (const kind of kinds) command.option(`--${kind} <replies>`, `${what[kind]}: 1…n, one, quorum or all`);
-  return command
-    .option("--strict", "count the key's primaries only, no fallbacks")
-    .addOption(new Option("--timeout <duration>", "how long the request may take, such as 2s").argParser(timeout));
+  return addTimeoutOption(command.option("--strict", "count the key's primaries only, no fallbacks"));
+}
+
+export function addTimeoutOption(command: Command): Command {
+  return command.addOption(
+    new Option("--timeout <duration>", "how long the request may take, such as 2s").argParser(timeout),
+  );
 }
 
 /** A whole number from `from` to `to`. */

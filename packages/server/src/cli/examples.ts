@@ -17,6 +17,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   ],
   get: ["kvorum get carts alice", "kvorum get carts alice --merge", "kvorum get carts alice --json --r all"],
   delete: ["kvorum delete carts alice"],
+  transaction: [
+    `kvorum transaction '[{"op":"put","bucket":"names","key":"ada","value":"7","ifAbsent":true}]'`,
+    "kvorum transaction --json < transfer.json",
+  ],
+  lock: ["kvorum lock nightly -- ./report.sh", "kvorum lock deploy --try --ttl 10s -- make deploy"],
   keys: ["kvorum keys carts --prefix al"],
   conflicts: ["kvorum conflicts carts"],
   entries: ["kvorum entries carts --prefix al"],

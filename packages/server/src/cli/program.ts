@@ -28,6 +28,11 @@ export const groups: readonly Group[] = [
     add: async (to, cli) => (await import("./commands/data.js")).addDataCommands(to, cli),
   },
   {
+    commands: ["transaction"],
+    add: async (to, cli) => (await import("./commands/transaction.js")).addTransactionCommand(to, cli),
+  },
+  { commands: ["lock"], add: async (to, cli) => (await import("./commands/lock.js")).addLockCommand(to, cli) },
+  {
     commands: ["keys", "conflicts"],
     add: async (to, cli) => (await import("./commands/lists.js")).addListCommands(to, cli),
   },
@@ -86,7 +91,21 @@ export const groups: readonly Group[] = [
 /** Below which heading the help lists each command. All others are below the last one. */
 const headings: Readonly<Record<string, readonly string[]>> = {
   "Nodes:": ["dev", "start", "config"],
-  "Data:": ["put", "patch", "get", "delete", "keys", "entries", "buckets", "bucket", "history", "import", "export"],
+  "Data:": [
+    "put",
+    "patch",
+    "get",
+    "delete",
+    "transaction",
+    "lock",
+    "keys",
+    "entries",
+    "buckets",
+    "bucket",
+    "history",
+    "import",
+    "export",
+  ],
   "Conflicts:": ["conflicts", "resolve", "explain"],
   "Cluster:": ["status", "health", "members", "ring", "hot", "risk", "repair", "plan", "leave", "remove"],
   "Access:": ["login", "token", "join-token", "certs"],

@@ -50,6 +50,9 @@ export class ClientGate {
     if (refusal !== undefined) return this.#refuse(refusal, message, from);
     if (message.kind === "client-set-bucket" || message.kind === "client-delete-bucket")
       this.#log("info", "audit", { door: "peer", by: caller?.name, name: from.name, message: message.kind, bucket });
+    // As over HTTP, idempotency keys belong to their sender.
+    if (message.kind === "transact" && message.idempotencyKey !== undefined)
+      return { ...message, idempotencyKey: `${caller?.name}\n${message.idempotencyKey}` };
     return message;
   }
 

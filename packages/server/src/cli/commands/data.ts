@@ -181,7 +181,7 @@ async function putValue(
   );
 }
 
-async function givenOrRead(cli: Cli, given: string | undefined, what: string): Promise<Buffer> {
+export async function givenOrRead(cli: Cli, given: string | undefined, what: string): Promise<Buffer> {
   if (given !== undefined) return Buffer.from(given);
   if (cli.io.stdin.isTTY === true) cli.say(`reading the ${what} from the terminal; end it with Ctrl-D`);
   return await readAll(cli.io.stdin);
@@ -197,15 +197,22 @@ async function patchValue(
 ): Promise<void> {
   const body = await givenOrRead(cli, text, "patch");
   const contentType = options.type === undefined ? patchTypeFor(body.toString()) : patchTypes[options.type];
-  const { ttl, idempotencyKey = randomUUID() } = options;
+  const writing = { ...quorumOf(options), contentType, ttl: options.ttl };
+  const { value } = await withOwnKey(options, (named) => api.patch(bucket, key, body, { ...writing, ...named }));
+  await printValue(cli, value.at(-1) === 0x0a ? value : Buffer.concat([value, Buffer.from("\n")]), options);
+}
+
+/** Sends a write that must not take effect twice. If its outcome is unknown, the error tells the idempotency key with which to repeat it. */
+export async function withOwnKey<T>(
+  { idempotencyKey: given }: { readonly idempotencyKey?: string },
+  send: (named: { readonly idempotencyKey: string; readonly attempt?: number }) => Promise<T>,
+): Promise<T> {
+  const idempotencyKey = given ?? randomUUID();
   if (!/^[\x20-\x7e]+$/.test(idempotencyKey)) throw usageError("--idempotency-key takes printable ASCII characters");
-  const named = { idempotencyKey, ...(options.idempotencyKey === undefined && { attempt: 1 }) };
   try {
-    const { value } = await api.patch(bucket, key, body, { ...quorumOf(options), contentType, ttl, ...named });
-    await printValue(cli, value.at(-1) === 0x0a ? value : Buffer.concat([value, Buffer.from("\n")]), options);
+    return await send({ idempotencyKey, ...(given === undefined && { attempt: 1 }) });
   } catch (error) {
     if (!(error instanceof CliError) || error.problem["effect"] !== "unknown") throw error;
-    // Without its key, the same command would increment again.
     const advice = `; run the command again with --idempotency-key ${quoted(idempotencyKey)}`;
     const detail = error.problem.detail.replace(/(; run the command again)?$/, () => advice);
     throw new CliError(error.exit, { ...error.problem, detail, idempotencyKey });

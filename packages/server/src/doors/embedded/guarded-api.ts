@@ -5,6 +5,7 @@ import {
   everyone,
   fail,
   refusalOf,
+  refusalOfTransaction,
   refusalTexts,
   rightsFor,
   SLASH,
@@ -41,6 +42,11 @@ export function guardedApi(
     },
     put: (request, command, reply) => {
       guard(rightsFor(command), bucketOf(command.id), reply, () => api.put(request, command, reply));
+    },
+    transact: (command, options, reply) => {
+      const refusal = refusalOfTransaction(access.identify({ token }), command.operations);
+      if (refusal === undefined) api.transact(command, options, reply);
+      else reply(fail(refusal, refusalTexts[refusal]));
     },
     listKeys: (query, timeoutMs, reply) => {
       guard("list", query.bucket, reply, () => api.listKeys(query, timeoutMs, reply));

@@ -14,7 +14,7 @@ export function readBody(exchange: Exchange, bytesMax: number, done: (body: Uint
   const { headers } = request;
   const isChunked = headers["transfer-encoding"] !== undefined;
   const announcedBytes = isChunked ? 0 : Number(headers["content-length"] ?? 0);
-  if (announcedBytes > bytesMax) throw tooLarge(`${announcedBytes} bytes`, bytesMax);
+  if (announcedBytes > bytesMax) throw tooLarge(exchange, `${announcedBytes} bytes`, bytesMax);
   if (announcedBytes === 0 && !isChunked) return done(EMPTY);
   // The client may have disconnected while the request waited for its turn. Then no further event comes.
   if (request.destroyed) return exchange.abandon();
@@ -35,7 +35,7 @@ function collect(exchange: Exchange, bytesMax: number, done: (body: Uint8Array) 
 
   const take = (chunk: Buffer): void => {
     length += chunk.length;
-    if (length > bytesMax) throw tooLarge("more", bytesMax);
+    if (length > bytesMax) throw tooLarge(exchange, "more", bytesMax);
     exchange.received(chunk.length);
     chunks.push(chunk);
   };
@@ -61,7 +61,9 @@ function collect(exchange: Exchange, bytesMax: number, done: (body: Uint8Array) 
   request.on("data", onData).on("end", onEnd).on("close", onClose);
 }
 
-function tooLarge(size: string, bytesMax: number): ProblemError {
+function tooLarge({ operation }: Exchange, size: string, bytesMax: number): ProblemError {
+  if (operation === "transaction")
+    return new ProblemError("too-large", `the limit for a transaction as JSON is ${bytesMax} bytes, and this one has ${size}`);
   return new ProblemError(
     "too-large",
     `the limit for a value is ${bytesMax} bytes, and this one has ${size}; store less under one key`,

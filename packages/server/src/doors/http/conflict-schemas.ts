@@ -6,6 +6,7 @@ import { rules } from "../conflicts/history.js";
 import { envelope } from "./key-schemas.js";
 import type { SchemaName } from "./schemas.js";
 import type { overviewDocuments } from "./overview-schemas.js";
+import type { transactionDocuments } from "./transaction-schemas.js";
 import type { tokenDocuments } from "./token-schemas.js";
 import type { trafficDocuments } from "./traffic-schemas.js";
 import { count, cursor, timestamp } from "./schema-parts.js";
@@ -269,4 +270,5 @@ export type DocumentName =
   | keyof typeof conflictDocuments
   | keyof typeof overviewDocuments
   | keyof typeof tokenDocuments
+  | keyof typeof transactionDocuments
   | keyof typeof trafficDocuments;

@@ -41,6 +41,7 @@ import type { Route } from "./routes.js";
 import { parseTarget } from "./target.js";
 import { tokenRoutes } from "./token-routes.js";
 import type { Snapshots } from "./snapshots.js";
+import { transactionRoutes } from "./transaction-routes.js";
 import { trafficRoutes } from "./traffic-routes.js";
 
 export interface HttpDoorOptions {
@@ -86,6 +87,7 @@ export interface HttpDoor {
 /** All routes of the HTTP API. */
 export const routes: readonly Route[] = [
   ...kvRoutes,
+  ...transactionRoutes,
   ...historyRoutes,
   ...listRoutes,
   ...conflictRoutes,

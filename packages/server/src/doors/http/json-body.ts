@@ -7,7 +7,11 @@ const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 /** `example` is shown to a client whose body is no JSON. */
 export function readDocument<S extends z.ZodType>(schema: S, body: Uint8Array, example?: string): z.infer<S> {
-  const checked = schema.safeParse(parse(body, example));
+  return checkDocument(schema, parse(body, example));
+}
+
+export function checkDocument<S extends z.ZodType>(schema: S, document: unknown): z.infer<S> {
+  const checked = schema.safeParse(document);
   if (!checked.success) throw new ProblemError("bad-parameter", describe(checked.error, schema));
   return checked.data;
 }

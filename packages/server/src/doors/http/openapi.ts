@@ -9,6 +9,8 @@ import { clusterOperations } from "./openapi-cluster.js";
 import { keyOperations } from "./openapi-keys.js";
 import { nodeOperations } from "./openapi-node.js";
 import { trafficOperations } from "./openapi-traffic.js";
+import { transactionOperations } from "./openapi-transactions.js";
+import { transactionDocuments } from "./transaction-schemas.js";
 import { conflictDocuments } from "./conflict-schemas.js";
 import { tokenOperations } from "./openapi-tokens.js";
 import { overviewDocuments } from "./overview-schemas.js";
@@ -59,6 +61,7 @@ function pathsOf(): Json {
   const paths: Record<string, Record<string, unknown>> = {};
   const all = [
     ...keyOperations,
+    ...transactionOperations,
     ...bucketOperations,
     ...clusterOperations,
     ...nodeOperations,
@@ -72,7 +75,7 @@ function pathsOf(): Json {
 
 function componentSchemas(): Json {
   const registry = z.registry<{ id: string }>();
-  const all = { ...documents, ...conflictDocuments, ...overviewDocuments, ...trafficDocuments, ...tokenDocuments };
+  const all = { ...documents, ...conflictDocuments, ...overviewDocuments, ...trafficDocuments, ...tokenDocuments, ...transactionDocuments };
   for (const [id, schema] of Object.entries(all)) registry.add(schema, { id });
   const made = z.toJSONSchema(registry, { uri: (id) => `#/components/schemas/${id}`, io: "input" }).schemas;
   return Object.fromEntries(Object.entries(made).map(([id, schema]) => [id, withoutIdentity(schema)]));

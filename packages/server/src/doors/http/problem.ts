@@ -65,6 +65,8 @@ export const problemKinds: Readonly<Record<ProblemName, ProblemKind>> = {
 /** An error for the client: a {@link Failure} of the node, or one of the problems that occur only over HTTP. */
 export interface Problem extends Omit<Failure, "code"> {
   readonly code: ProblemName;
+  /** The indexes of a transaction's operations whose condition has failed. */
+  readonly failed?: readonly number[];
   /** The paths that a merge leaves open. */
   readonly paths?: readonly { readonly path: string; readonly kind: string }[];
 }
@@ -120,6 +122,7 @@ export function problemDocument(problem: Problem, method: string | undefined): R
   if (problem.needed !== undefined) document["needed"] = problem.needed;
   if (problem.received !== undefined) document["received"] = problem.received;
   if (problem.members !== undefined) document["members"] = problem.members;
+  if (problem.failed !== undefined) document["failed"] = problem.failed;
   if (problem.paths !== undefined) document["paths"] = problem.paths;
   if (problem.trace !== undefined) document["trace"] = problem.trace;
   return document;

@@ -143,7 +143,7 @@ function contextOf(text: string | readonly string[] | undefined, limits: DoorLim
   throw new ProblemError("bad-context", detail);
 }
 
-function idempotencyKeyOf(key: string | readonly string[] | undefined, limits: DoorLimits): string | undefined {
+export function idempotencyKeyOf(key: string | readonly string[] | undefined, limits: DoorLimits): string | undefined {
   if (key === undefined) return undefined;
   if (typeof key === "string" && PRINTABLE.test(key) && key.length <= limits.idempotencyKeyBytesMax) return key;
   const detail = `the Idempotency-Key is 1-${limits.idempotencyKeyBytesMax} printable ASCII characters, for example a UUID`;

@@ -14,6 +14,7 @@ export type Operation =
   | "put"
   | "patch"
   | "delete"
+  | "transaction"
   | "list"
   | "explain"
   | "buckets"

@@ -75,6 +75,7 @@ export class RequestMeter {
         this.metrics.hotKeys.saw(command.id, true);
         api.put(request, command, counted(writeKindOf(command), reply));
       },
+      transact: (command, options, reply) => api.transact(command, options, counted("transaction", reply)),
       listKeys: (query, timeoutMs, reply) => api.listKeys(query, timeoutMs, counted("list", reply)),
       listConflicts: (query, timeoutMs, reply) => api.listConflicts(query, timeoutMs, counted("conflicts", reply)),
       setBucketConfig: (bucket, change, reply) => api.setBucketConfig(bucket, change, counted("set-bucket", reply)),
@@ -103,6 +104,8 @@ function operationOf(request: Message): Operation | undefined {
       return writeKindOf(request);
     case "client-puts":
       return "put";
+    case "transact":
+      return "transaction";
     case "client-list":
     case "client-states":
       return "list";

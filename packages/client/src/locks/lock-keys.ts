@@ -1,0 +1,46 @@
+/** The three requests of which locks consist. The client sends them to a consistent bucket, the command line over HTTP. */
+import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
+import { ConditionFailedError } from "../errors.js";
+
+/** The consistent bucket of locks that name none. */
+export const LOCKS_BUCKET = "_locks";
+
+/** `holder` is a lock's value: random, and different each time the lock is taken. */
+export interface LockKeys {
+  /** Aborted when no more requests can be sent. */
+  readonly closed: AbortSignal;
+  get(name: string, signal?: AbortSignal): Promise<{ readonly holder: string; readonly version: string } | undefined>;
+  /** Writes if the key has this version, or without one if it is absent. Resolves with the new version, or undefined if the condition has failed. */
+  put(name: string, holder: string, write: LockWrite): Promise<string | undefined>;
+  /** False if the key has another version. */
+  delete(name: string, ifVersion: string): Promise<boolean>;
+}
+
+export interface LockWrite {
+  readonly ifVersion: string | undefined;
+  /** Seconds. */
+  readonly ttl: number;
+  /** Milliseconds. */
+  readonly timeout?: number;
+}
+
+/** The values are bytes, because a program that locks over HTTP may store anything. */
+export function lockKeysIn(bucket: ConsistentBucket<Uint8Array>): LockKeys {
+  return {
+    closed: bucket.registers.transport.closed,
+    async get(name, signal) {
+      const found = await bucket.get(name, { signal });
+      return found && { holder: Buffer.from(found.value).toString(), version: found.version };
+    },
+    async put(name, holder, write) {
+      const options = { ...write, ifAbsent: write.ifVersion === undefined };
+      return bucket.put(name, Buffer.from(holder), options).then(({ version }) => version, unlessFailed);
+    },
+    delete: async (name, ifVersion) =>
+      (await bucket.delete(name, { ifVersion }).then(() => true, unlessFailed)) ?? false,
+  };
+}
+
+function unlessFailed(error: unknown): undefined {
+  if (!(error instanceof ConditionFailedError)) throw error;
+}

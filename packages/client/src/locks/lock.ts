@@ -1,0 +1,131 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+/** A lock that this program holds: a key of a consistent bucket, which expires unless its holder renews it (decision 70). */
+import { KvorumError, reasonOf } from "../errors.js";
+import { onEnd } from "../waits/aborts.js";
+import type { LockKeys } from "./lock-keys.js";
+
+/** @internal The write that has taken or renewed a lock. */
+export interface Lease {
+  readonly locks: LockKeys;
+  readonly name: string;
+  readonly holder: string;
+  readonly ttl: number;
+  readonly version: string;
+  /** When the write began, on the monotonic clock. The cluster counts the TTL from a later moment. */
+  readonly sinceMs: number;
+}
+
+/** The parts of the TTL after which a lock is renewed, a failed renewal is repeated, and the holder stops relying on the lock. */
+const RENEW = 0.3;
+const RETRY = 0.05;
+const LAPSE = 0.9;
+const RENEWAL_TIMEOUT_MAX_MS = 5_000;
+
+/** @internal How long the holder may still rely on a lease, in milliseconds. */
+export function leftOf({ ttl, sinceMs }: Lease): number {
+  return sinceMs + ttl * 1000 * LAPSE - performance.now();
+}
+
+export class Lock implements AsyncDisposable {
+  readonly name: string;
+  /**
+   * The fencing token. It is greater than that of each earlier holder, when they are compared as strings. Send it with every change that the lock
+   * protects, and let the receiver refuse a token below the greatest that it has seen: a holder that was paused may not know yet that it lost the lock.
+   */
+  readonly token: string;
+  readonly #lost = new AbortController();
+  #lease: Lease;
+  #renewal: NodeJS.Timeout | undefined;
+  #lapse: NodeJS.Timeout | undefined;
+  /** The renewal that is running, or the last one. It never rejects. */
+  #renewing: Promise<void> = Promise.resolve();
+  #trouble = "";
+  #releasing: Promise<void> | undefined;
+  #forgetClient = (): void => {};
+
+  /** @internal */
+  constructor(lease: Lease) {
+    this.name = lease.name;
+    this.token = lease.version;
+    this.#lease = lease;
+    this.#hold(lease);
+    this.#forgetClient = onEnd({ closed: lease.locks.closed }, () => this.#lose("the client was closed"));
+  }
+
+  /** Aborted when the lock is lost, with a KvorumError `lock-lost`: it could not be renewed in time, or its key was changed. A release does not abort it. */
+  get signal(): AbortSignal {
+    return this.#lost.signal;
+  }
+
+  /** Frees the lock, unless another holder has it by now. If this fails, the lock is free when its TTL is over. */
+  release(): Promise<void> {
+    this.#stop();
+    return (this.#releasing ??= this.#release());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  async #release(): Promise<void> {
+    await this.#renewing;
+    const { locks, name } = this.#lease;
+    const released = this.#whileOwn((ifVersion) => locks.delete(name, ifVersion));
+    // The program has been told of the loss already, and the cause is likely to be the same.
+    await (this.signal.aborted ? released.catch(() => {}) : released);
+  }
+
+  #hold(lease: Lease): void {
+    clearTimeout(this.#lapse);
+    const lapse = (): void => this.#lose(`it was not renewed in time${this.#trouble}`);
+    this.#lapse = setTimeout(lapse, leftOf(lease)).unref();
+    this.#renewAfter(lease.sinceMs + lease.ttl * 1000 * RENEW - performance.now());
+  }
+
+  #renewAfter(ms: number): void {
+    this.#renewal = setTimeout(() => (this.#renewing = this.#renew()), Math.max(0, ms)).unref();
+  }
+
+  async #renew(): Promise<void> {
+    const { locks, name, holder, ttl } = this.#lease;
+    const sinceMs = performance.now();
+    const isOver = (): boolean => this.signal.aborted || this.#releasing !== undefined;
+    try {
+      const isOwn = await this.#whileOwn(async (ifVersion) => {
+        const timeout = Math.min(ttl * 1000 * RENEW, RENEWAL_TIMEOUT_MAX_MS);
+        const version = await locks.put(name, holder, { ifVersion, ttl, timeout });
+        if (version !== undefined) this.#lease = { ...this.#lease, version, sinceMs };
+        return version !== undefined;
+      });
+      if (isOver()) return;
+      if (isOwn) this.#hold(this.#lease);
+      else this.#lose("its key has expired, or was changed");
+    } catch (error) {
+      this.#trouble = `: ${reasonOf(error)}`;
+      if (!isOver()) this.#renewAfter(ttl * 1000 * RETRY);
+    }
+  }
+
+  /** Runs a conditional write. A renewal whose answer was lost has changed the version, so the holder's name decides. False if the lock is not ours. */
+  async #whileOwn(write: (ifVersion: string) => Promise<boolean>): Promise<boolean> {
+    const { locks, name, holder } = this.#lease;
+    let { version } = this.#lease;
+    while (!(await write(version))) {
+      const found = await locks.get(name);
+      if (found?.holder !== holder) return false;
+      version = found.version;
+    }
+    return true;
+  }
+
+  #lose(why: string): void {
+    this.#stop();
+    this.#lost.abort(new KvorumError("lock-lost", `the lock ${this.name} is lost: ${why}`));
+  }
+
+  #stop(): void {
+    clearTimeout(this.#renewal);
+    clearTimeout(this.#lapse);
+    this.#forgetClient();
+  }
+}

@@ -1,0 +1,66 @@
+/** Takes a lock by creating its key, and waits while another holder has it. */
+import { randomUUID } from "node:crypto";
+import { sharedLimits } from "@kvorum/core";
+import { TimeoutError, ValidationError } from "../errors.js";
+import { pause } from "../waits/aborts.js";
+import type { LockKeys } from "./lock-keys.js";
+import { leftOf, Lock } from "./lock.js";
+
+export interface LockOptions {
+  /** Seconds after which the lock of a holder that has died is free: a whole number from 1 to 86,400, by default 30. A living holder renews it. */
+  readonly ttl?: number | undefined;
+  /** The consistent bucket of the lock; by default `_locks`. */
+  readonly bucket?: string | undefined;
+  /** Ends the wait for the lock. It does not concern a lock that was taken. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface LockWaitOptions extends LockOptions {
+  /** Milliseconds to wait while another holder has the lock; by default without end. */
+  readonly timeout?: number | undefined;
+}
+
+const TTL_DEFAULT_SECONDS = 30;
+/** A waiting program asks again after a random pause, which grows up to the second. */
+const PAUSE_FIRST_MS = 10;
+const PAUSE_MAX_MS = 250;
+
+/** Undefined if another holder has the lock. */
+export async function tryLock(
+  locks: LockKeys,
+  name: string,
+  { ttl = TTL_DEFAULT_SECONDS, signal }: LockOptions,
+): Promise<Lock | undefined> {
+  const most = sharedLimits.lockTtlSecondsMax;
+  if (!Number.isInteger(ttl) || ttl < 1 || ttl > most)
+    throw new ValidationError(
+      "bad-parameter",
+      `a lock's ttl is a whole number of seconds from 1 to ${most}, not ${ttl}`,
+    );
+  // A read costs less than a write that fails.
+  while ((await locks.get(name, signal)) === undefined) {
+    const [holder, sinceMs] = [randomUUID(), performance.now()];
+    // Not aborted by `signal`: a write that was given up would hold the lock for its whole TTL.
+    const version = await locks.put(name, holder, { ifVersion: undefined, ttl });
+    if (version === undefined) break;
+    const lease = { locks, name, holder, ttl, version, sinceMs };
+    if (leftOf(lease) > 0 && signal?.aborted !== true) return new Lock(lease);
+    await locks.delete(name, version);
+    signal?.throwIfAborted();
+  }
+  return undefined;
+}
+
+export async function waitForLock(locks: LockKeys, name: string, options: LockWaitOptions): Promise<Lock> {
+  const { timeout = Infinity, signal } = options;
+  if (typeof timeout !== "number" || !(timeout >= 0))
+    throw new ValidationError("bad-parameter", `a lock's timeout is a number of milliseconds, not ${timeout}`);
+  const endMs = performance.now() + timeout;
+  for (let pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
+    const lock = await tryLock(locks, name, options);
+    if (lock !== undefined) return lock;
+    const leftMs = endMs - performance.now();
+    if (leftMs <= 0) throw new TimeoutError(`another holder still had the lock after ${timeout} ms`, timeout);
+    await pause(Math.min(leftMs, Math.random() * pauseMs), { signal, closed: locks.closed });
+  }
+}

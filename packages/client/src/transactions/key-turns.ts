@@ -1,0 +1,36 @@
+/**
+ * Lets the transactions of one client that have collided take turns, first come first served. Running at once, all but one would lose again. No
+ * guarantee depends on a turn, so it lapses when its holder is slow: a function that hangs delays the others only briefly.
+ */
+
+const TURN_MS = 500;
+
+export interface KeyTurn {
+  /** Resolves when the earlier turns on these keys have ended. */
+  readonly begun: Promise<void>;
+  end(): void;
+}
+
+export class KeyTurns {
+  /** For each key, the end of its last turn. */
+  readonly #last = new Map<string, Promise<void>>();
+
+  isTaken(names: readonly string[]): boolean {
+    return names.some((name) => this.#last.has(name));
+  }
+
+  /** Queues for all keys in one step, so no two turns can wait for each other. */
+  take(names: readonly string[]): KeyTurn {
+    let end = (): void => {};
+    const given = new Promise<void>((resolve) => (end = resolve));
+    const begun = Promise.all(names.flatMap((name) => this.#last.get(name) ?? [])).then(() => {});
+    const ended = begun.then(async () => {
+      const lapse = setTimeout(end, TURN_MS).unref();
+      await given;
+      clearTimeout(lapse);
+      for (const name of names) if (this.#last.get(name) === ended) this.#last.delete(name);
+    });
+    for (const name of names) this.#last.set(name, ended);
+    return { begun, end };
+  }
+}

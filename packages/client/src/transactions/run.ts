@@ -1,0 +1,153 @@
+/**
+ * One run of a transaction's function. It notes the version of each key that it reads, and keeps the writes for the commit. Each request for
+ * further keys also checks those that were read before, so the function never sees values of different moments (SPEC, I379).
+ */
+import { keyProblem, sharedLimits, ttlProblem, valueBytesOf } from "@kvorum/core";
+import type { Operation, OperationResult, Transacted } from "@kvorum/core";
+import { taken } from "../buckets/known-options.js";
+import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
+import type { Registers } from "../consistent/registers.js";
+import { KvorumError, ValidationError } from "../errors.js";
+import type { Deadline } from "../waits/deadline.js";
+import type { Transaction, TransactionPutOptions } from "./transaction.js";
+
+export type Names = Pick<Operation, "bucket" | "key">;
+/** A key, and what a read has found. */
+type Found = Names & OperationResult;
+
+export interface RunOptions {
+  readonly deadline: Deadline;
+  /** Identifies the client: each of its buckets has this signal. */
+  readonly closed: AbortSignal;
+  readonly send: (operations: readonly Operation[]) => Promise<Transacted>;
+}
+
+export function nameOf({ bucket, key }: Names): string {
+  return `${bucket}/${key}`;
+}
+
+export class Run implements Transaction {
+  /** Another client has changed a key that this run has read. Whatever the function does now, it is called again. */
+  isOutdated = false;
+  readonly #options: RunOptions;
+  /** Each key that the function has named. */
+  readonly named = new Map<string, Names>();
+  readonly #reads = new Map<string, Found>();
+  readonly #writes = new Map<string, Promise<Operation>>();
+  /** Read at the same moment as `#reads`, but not asked for yet. */
+  readonly #spare = new Map<string, Found>();
+  /** The keys for the next request. */
+  readonly #wanted = new Map<string, Names>();
+  /** Requests are sent one after the other, because each checks what the earlier ones have found. */
+  #reading: Promise<void> = Promise.resolve();
+  #hasEnded = false;
+
+  constructor(options: RunOptions) {
+    this.#options = options;
+  }
+
+  /** Reads at one moment what an outdated run has asked for. So a function that reads key after key is not outdated at the same place again. */
+  async preload(earlier: Run): Promise<void> {
+    const keys = [...earlier.#reads.values(), ...earlier.#wanted.values()];
+    if (keys.length === 0 || valueBytesOf([...earlier.#reads.values()]) > sharedLimits.transactionBytesMax / 2) return;
+    const { results } = await this.#options.send(keys.map(({ bucket, key }) => ({ op: "get", bucket, key })));
+    for (const [at, { bucket, key }] of keys.entries())
+      this.#spare.set(nameOf({ bucket, key }), { bucket, key, ...results[at] });
+  }
+
+  async get<T>(bucket: ConsistentBucket<T>, key: string): Promise<T | undefined> {
+    const { registers, names } = this.#name(bucket, key);
+    const found: OperationResult = await (this.#writes.get(nameOf(names)) ?? this.#read(names));
+    const { value: bytes, contentType = "", version = "" } = found;
+    return bytes && registers.decoded({ bytes, contentType, version }, this.#options.deadline);
+  }
+
+  put<T>(bucket: ConsistentBucket<T>, key: string, value: T, options: TransactionPutOptions = {}): void {
+    const { registers, names } = this.#name(bucket, key);
+    const { ttl: ttlSeconds = registers.options.ttl } = taken("tx.put", options);
+    refuse(ttlSeconds === undefined ? undefined : ttlProblem(ttlSeconds));
+    const { contentType } = registers.codec;
+    const bytes = registers.encoded(value, this.#reads.get(nameOf(names))?.version, this.#options.deadline);
+    const write = Promise.resolve(bytes).then(
+      (each): Operation => ({ op: "put", ...names, value: each, contentType, ttlSeconds }),
+    );
+    // An error of the codec is thrown by `operations`.
+    write.catch(() => {});
+    this.#writes.set(nameOf(names), write);
+  }
+
+  delete<T>(bucket: ConsistentBucket<T>, key: string): void {
+    const { names } = this.#name(bucket, key);
+    this.#writes.set(nameOf(names), Promise.resolve({ op: "delete", ...names }));
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+  }
+
+  /** The commit: the writes, on the condition that all keys that were read are unchanged. Empty if there are no writes. */
+  async operations(): Promise<Operation[]> {
+    if (this.#writes.size === 0) return [];
+    const writes = await Promise.all(this.#writes.values());
+    const checks = [...this.#reads.values()].filter((found) => !this.#writes.has(nameOf(found))).map(checkOf);
+    const guarded = writes.map((write) => {
+      const found = this.#reads.get(nameOf(write));
+      return found === undefined ? write : { ...checkOf(found), ...write };
+    });
+    return [...guarded, ...checks];
+  }
+
+  #name<T>(bucket: ConsistentBucket<T>, key: string): { registers: Registers<T>; names: Names } {
+    const registers = (bucket as Partial<ConsistentBucket<T>> | undefined)?.registers;
+    if (registers?.transport.closed !== this.#options.closed)
+      throw new ValidationError("bad-parameter", "a transaction takes buckets that its client's consistentBucket() gave");
+    refuse(this.#hasEnded ? "the transaction has ended; await all that uses `tx` inside its function" : keyProblem(key));
+    const names = { bucket: registers.name, key };
+    const { transactionKeysMax } = sharedLimits;
+    if (this.named.size === transactionKeysMax && !this.named.has(nameOf(names)))
+      refuse(`a transaction has at most ${transactionKeysMax} keys, and ${nameOf(names)} is one more`);
+    this.named.set(nameOf(names), names);
+    return { registers, names };
+  }
+
+  async #read(names: Names): Promise<Found> {
+    const name = nameOf(names);
+    const known = this.#reads.get(name) ?? this.#spare.get(name);
+    if (known !== undefined) {
+      this.#reads.set(name, known);
+      return known;
+    }
+    this.#wanted.set(name, names);
+    const fetch = (): Promise<void> => this.#fetch();
+    // A failed request fails the reads that wait for it, but not those that the function begins later.
+    const reading = (this.#reading = this.#reading.then(fetch));
+    await reading.finally(() => {
+      if (this.#reading === reading) this.#reading = Promise.resolve();
+    });
+    return this.#reads.get(name) as Found;
+  }
+
+  async #fetch(): Promise<void> {
+    const wanted = [...this.#wanted.values()];
+    if (wanted.length === 0) return;
+    // The answer shows a later moment, at which these may have changed.
+    this.#spare.clear();
+    const gets = wanted.map((names): Operation => ({ op: "get", ...names }));
+    const { failed, results } = await this.#options.send([...gets, ...[...this.#reads.values()].map(checkOf)]);
+    this.isOutdated ||= failed.length > 0;
+    if (this.isOutdated)
+      throw new KvorumError("transaction-conflict", "a key has changed since it was read, so the function runs again");
+    for (const [at, names] of wanted.entries()) {
+      this.#reads.set(nameOf(names), { ...names, ...results[at] });
+      this.#wanted.delete(nameOf(names));
+    }
+  }
+}
+
+function checkOf({ bucket, key, version }: Found): Operation {
+  return { op: "check", bucket, key, ...(version === undefined ? { ifAbsent: true } : { ifVersion: version }) };
+}
+
+function refuse(problem: string | undefined): void {
+  if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
+}

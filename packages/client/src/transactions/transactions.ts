@@ -1,0 +1,85 @@
+/** Runs a transaction's function and commits its writes, again and again until no other client has come between (decision 70). */
+import { randomUUID } from "node:crypto";
+import { isWrite, sharedLimits, type Operation, type Transacted } from "@kvorum/core";
+import { contentionPauseMs } from "../consistent/contention.js";
+import type { ConsistentKinds } from "../consistent/kinds.js";
+import { ValidationError } from "../errors.js";
+import type { Transport } from "../transports/transport.js";
+import { pause } from "../waits/aborts.js";
+import { Deadline } from "../waits/deadline.js";
+import { KeyTurns, type KeyTurn } from "./key-turns.js";
+import { Run } from "./run.js";
+import type { Transaction, TransactionOptions } from "./transaction.js";
+
+type Work<R> = (tx: Transaction) => R | Promise<R>;
+
+/** The transactions of one client. */
+export class Transactions {
+  readonly #turns = new KeyTurns();
+
+  constructor(
+    readonly transport: Transport,
+    readonly kinds: ConsistentKinds,
+    readonly requestTimeoutMs: number = sharedLimits.requestTimeoutMs,
+  ) {}
+
+  async run<R>(work: Work<R>, { timeout, signal }: TransactionOptions): Promise<R> {
+    if (typeof work !== "function")
+      throw new ValidationError("bad-parameter", "it takes a function, such as async (tx) => { … }");
+    const { closed } = this.transport;
+    const timeoutMs = timeout ?? Math.max(sharedLimits.clientTransactionTimeoutMs, this.requestTimeoutMs);
+    const deadline = new Deadline(timeoutMs, { signal, closed });
+    const begunMs = performance.now();
+    let earlier: Run | undefined;
+    let turn: KeyTurn | undefined;
+    try {
+      for (let losses = 0; ; losses++) {
+        const run = new Run({ deadline, closed, send: (operations) => this.#send(operations, deadline) });
+        if (earlier !== undefined) await run.preload(earlier);
+        const ended = await this.#attempt(run, work, deadline, earlier === undefined);
+        if (ended !== undefined) return ended.result;
+        earlier = run;
+        turn ??= this.#turns.take([...run.named.keys()]);
+        // The first loss may be to a transaction of this client, later ones are to other clients.
+        if (losses === 0) await deadline.within("turn", turn.begun);
+        else await pause(contentionPauseMs(losses, performance.now() - begunMs), deadline.ends);
+      }
+    } finally {
+      turn?.end();
+    }
+  }
+
+  /** Undefined if the function must run again. */
+  async #attempt<R>(run: Run, work: Work<R>, deadline: Deadline, isFirst: boolean): Promise<{ result: R } | undefined> {
+    let result: R;
+    try {
+      result = await deadline.within("change", (async () => work(run))());
+    } catch (error) {
+      if (run.isOutdated) return undefined;
+      throw error;
+    } finally {
+      run.end();
+    }
+    if (run.isOutdated) return undefined;
+    const operations = await run.operations();
+    if (operations.length === 0) return { result };
+    // It would overtake transactions of this client that have lost already.
+    if (isFirst && this.#turns.isTaken([...run.named.keys()])) return undefined;
+    const { failed } = await this.#send(operations, deadline);
+    return failed.length === 0 ? { result } : undefined;
+  }
+
+  #send(operations: readonly Operation[], deadline: Deadline): Promise<Transacted> {
+    const writes = operations.some(isWrite);
+    const idempotencyKey = writes ? randomUUID() : undefined;
+    let send = (): Promise<Transacted> => {
+      const timeoutMs = Math.min(deadline.left(writes ? "write" : "read"), this.requestTimeoutMs);
+      return this.transport.transact(operations, { timeoutMs, signal: deadline.ends.signal, idempotencyKey });
+    };
+    for (const name of new Set(operations.map(({ bucket }) => bucket))) {
+      const inner = send;
+      send = () => this.kinds.using(name, deadline, inner);
+    }
+    return send();
+  }
+}

@@ -1,0 +1,111 @@
+/** What a transaction does at each of its keys: it stores an intent, and later resolves it. Both are harmless to repeat. */
+import { equalBytes, Reader, Writer, type TextCodec } from "../../base/bytes.js";
+import { compareBallots, readBallot, writeBallot, type Ballot } from "../ballot.js";
+import type { Occasion, RegisterFunction, Step } from "../operation.js";
+import { hasExpired, type Content } from "../register.js";
+import { decodeIntent, encodeIntent, isSameAttempt, readAttempt, readVerdict, resolved } from "./intent.js";
+import { writeAttempt, writeVerdict, type Attempt, type Verdict } from "./intent.js";
+
+export interface Claim<Argument> {
+  readonly attempt: Attempt;
+  readonly argument: Argument;
+  /** On an intent that was in the way. It is resolved in the same step, so that no third transaction comes between. */
+  readonly verdict: Verdict | undefined;
+}
+
+/** A claim that has succeeded. */
+export interface Claimed {
+  /** Of the intent. */
+  readonly ballot: Ballot;
+  /** Of the function that was claimed for. */
+  readonly result: Uint8Array;
+}
+
+/**
+ * Makes a step of a transaction from any function on registers: what the function would write becomes an intent. If it
+ * writes nothing, the key is claimed all the same, or two transactions could each change what the other has checked (I371).
+ * If it refuses, its failure is the reason, and nothing is stored.
+ */
+export function claiming<Argument>(inner: RegisterFunction<Argument>): RegisterFunction<Claim<Argument>> {
+  return {
+    name: `claim-${inner.name}`,
+    apply: (content, claim, occasion) => applyClaim(inner, content, claim, occasion),
+    write(writer, { attempt, argument, verdict }) {
+      writeAttempt(writer, attempt);
+      writer.u8(verdict === undefined ? 0 : 1);
+      if (verdict !== undefined) writeVerdict(writer, verdict);
+      inner.write(writer, argument);
+    },
+    read: (reader) => ({
+      attempt: readAttempt(reader),
+      verdict: reader.u8() === 0 ? undefined : readVerdict(reader),
+      argument: inner.read(reader),
+    }),
+  };
+}
+
+function applyClaim<Argument>(
+  inner: RegisterFunction<Argument>,
+  content: Content,
+  { attempt, argument, verdict }: Claim<Argument>,
+  occasion: Occasion,
+): Step {
+  const { text } = occasion.primitives;
+  const run = (on: Content, ballot = occasion.ballot): Step => inner.apply(on, argument, { ...occasion, ballot });
+  const met = content.intent && decodeIntent(text, content.intent);
+  let free = content;
+  if (met !== undefined) {
+    const before = resolved(content, met, undefined);
+    if (isSameAttempt(met.attempt, attempt)) return claimed(text, run(before, met.ballot), met.ballot, undefined);
+    if (verdict !== undefined && isSameAttempt(met.attempt, verdict.attempt)) free = resolved(content, met, verdict.applies);
+    else if (isEarlier(met.attempt, attempt)) free = before;
+    else {
+      // A condition that fails however the other transaction ends need not wait for it.
+      const step = run(before);
+      const failsAnyway = step.kind === "refused" && run(resolved(content, met, met.ballot)).kind === "refused";
+      return failsAnyway ? step : { kind: "blocked" };
+    }
+    free = unexpired(free, occasion);
+  }
+  const step = run(free);
+  if (step.kind !== "done") return step;
+  const change = step.next === undefined ? "none" : (step.next.value ?? "delete");
+  const { ballot, injectedBugs } = occasion;
+  if (change === "none" && injectedBugs.has("checked-key-without-intent")) return claimed(text, step, ballot, free);
+  return claimed(text, step, ballot, { ...free, intent: encodeIntent(text, { attempt, ballot, change }) });
+}
+
+/** Whether `a` is an earlier attempt of the same transaction. It was aborted, or `b` could not have begun. */
+function isEarlier(a: Attempt, b: Attempt): boolean {
+  return equalBytes(a.name, b.name) && compareBallots(a.begun, b.begun) < 0;
+}
+
+/** A value does not expire under an intent, but it must be gone before the next transaction sees it. */
+function unexpired(content: Content, { ballot, nowMs }: Occasion): Content {
+  return hasExpired(content, nowMs) ? { version: ballot, value: undefined, intent: undefined } : content;
+}
+
+function claimed(text: TextCodec, step: Step, ballot: Ballot, next: Content | undefined): Step {
+  if (step.kind !== "done") return step;
+  const writer = new Writer(text);
+  writeBallot(writer, ballot);
+  if (step.result !== undefined) writer.raw(step.result);
+  return { kind: "done", next, result: writer.view() };
+}
+
+export function decodeClaimed(text: TextCodec, result: Uint8Array): Claimed {
+  const reader = new Reader(text, result);
+  return { ballot: readBallot(reader), result: reader.raw(reader.remaining) };
+}
+
+/** Applies or drops the key's intent, if it belongs to the verdict's attempt. */
+export const resolve: RegisterFunction<Verdict> = {
+  name: "transaction-resolve",
+  apply(content, { attempt, applies }, { primitives }) {
+    const met = content.intent && decodeIntent(primitives.text, content.intent);
+    if (met === undefined || !(isSameAttempt(met.attempt, attempt) || isEarlier(met.attempt, attempt))) return { kind: "done" };
+    return { kind: "done", next: resolved(content, met, applies) };
+  },
+  write: writeVerdict,
+  read: readVerdict,
+};

@@ -1,0 +1,64 @@
+/**
+ * The three steps in the life of a transaction's record. Each runs in the record's queue, so it is a compare-and-set, and
+ * each is harmless to repeat at any later time. One that changes nothing shows the record instead.
+ */
+import { limits } from "../../base/limits.js";
+import type { Occasion, RegisterFunction, Step } from "../operation.js";
+import { readAttempt, writeAttempt, type Attempt } from "./intent.js";
+import { encodeRecord, isOfAttempt, readDecision, readProposal, recordIn, UNDECIDED } from "./record.js";
+import { writeDecision, writeProposal, type Decision, type Proposal, type TransactionRecord } from "./record.js";
+
+const SHOWN: Step = { kind: "shown" };
+/** A record has this in the place of an intent until it is finished. So it does not expire, and the search for intents finds it. */
+const UNFINISHED = Uint8Array.of(0);
+
+/** Begins an attempt, unless one is pending or has given an answer. The result is the new record. */
+export const begin: RegisterFunction<Proposal> = {
+  name: "transaction-begin",
+  apply(content, proposal, occasion) {
+    const earlier = recordIn(occasion.primitives.text, content);
+    if (earlier !== undefined && (earlier.state !== "aborted" || earlier.request !== proposal.request)) return SHOWN;
+    const begunAtMs = Math.floor(occasion.nowMs);
+    const attempts = (earlier?.attempts ?? 0) + 1;
+    const times = { attempts, firstAtMs: earlier?.firstAtMs ?? begunAtMs, begunAtMs };
+    const step = stored({ ...proposal, ...UNDECIDED, begun: occasion.ballot, ...times }, occasion);
+    return { ...step, result: step.next?.value?.bytes };
+  },
+  write: writeProposal,
+  read: readProposal,
+};
+
+/** The commit point: only the first decision on an attempt counts (I370). */
+export const decide: RegisterFunction<{ readonly attempt: Attempt; readonly decision: Decision }> = {
+  name: "transaction-decide",
+  apply(content, { attempt, decision }, occasion) {
+    const record = recordIn(occasion.primitives.text, content);
+    if (!isOfAttempt(record, attempt)) return SHOWN;
+    const overrides = decision.state === "aborted" && occasion.injectedBugs.has("abort-without-compare-and-set");
+    return record.state === "pending" || overrides ? stored({ ...record, ...decision }, occasion) : SHOWN;
+  },
+  write(writer, { attempt, decision }) {
+    writeAttempt(writer, attempt);
+    writeDecision(writer, decision);
+  },
+  read: (reader) => ({ attempt: readAttempt(reader), decision: readDecision(reader) }),
+};
+
+/** Notes that all intents of a decided attempt are resolved. Then the record only serves retries, until it expires. */
+export const finish: RegisterFunction<Attempt> = {
+  name: "transaction-finish",
+  apply(content, attempt, occasion) {
+    const record = recordIn(occasion.primitives.text, content);
+    if (!isOfAttempt(record, attempt) || record.state === "pending" || record.keys.length === 0) return { kind: "done" };
+    return stored({ ...record, keys: [], intents: [] }, occasion);
+  },
+  write: writeAttempt,
+  read: readAttempt,
+};
+
+function stored(record: TransactionRecord, { ballot, nowMs, primitives }: Occasion): Step & { kind: "done" } {
+  const isFinished = record.keys.length === 0;
+  const expiresAtMs = isFinished ? Math.ceil(nowMs) + limits.receiptLifeMs : undefined;
+  const value = { bytes: encodeRecord(primitives.text, record), contentType: "", expiresAtMs, writer: undefined };
+  return { kind: "done", next: { version: ballot, value, intent: isFinished ? undefined : UNFINISHED } };
+}

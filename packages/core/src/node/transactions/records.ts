@@ -1,0 +1,106 @@
+/** The records of transactions, as any node reaches them: it begins and decides attempts, and finishes them, also those of other nodes. */
+import { ok, type Outcome } from "../../base/failure.js";
+import { idOf } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { SYSTEM_BUCKET } from "../../base/names.js";
+import type { Primitives } from "../../base/primitives.js";
+import type { Answer } from "../../consensus/operation.js";
+import { TRANSACTION_NAME_BYTES, type Attempt, type Verdict } from "../../consensus/transactions/intent.js";
+import { resolve } from "../../consensus/transactions/key-functions.js";
+import { begin, decide, finish } from "../../consensus/transactions/record-functions.js";
+import { ABORTED, decodeRecord, isOfAttempt, recordIn } from "../../consensus/transactions/record.js";
+import type { Decision, Proposal, TransactionRecord } from "../../consensus/transactions/record.js";
+import type { Clock } from "../../ports/clock.js";
+import type { Reply } from "../api/api.js";
+import type { RegisterAccess } from "../consensus/api.js";
+import { eachOf } from "./each-of.js";
+
+/** A record after a step, and whether the step has changed it. */
+export interface Stepped {
+  readonly record: TransactionRecord | undefined;
+  readonly isChanged: boolean;
+}
+
+const ignore = (): void => {};
+
+export class Records {
+  constructor(
+    readonly registers: RegisterAccess,
+    readonly primitives: Primitives,
+    readonly clock: Clock,
+  ) {
+    registers.define(begin);
+    registers.define(decide);
+    registers.define(finish);
+    registers.define(resolve);
+  }
+
+  /** The name of the transaction whose record has this id. */
+  nameIn(id: Uint8Array): Uint8Array {
+    const hex = this.primitives.text.decode(id, id.length - 2 * TRANSACTION_NAME_BYTES, id.length);
+    return Uint8Array.from(hex.match(/../g) ?? [], (byte) => Number.parseInt(byte, 16));
+  }
+
+  read(name: Uint8Array, deadlineAtMs: number, done: Reply<TransactionRecord | undefined>): void {
+    this.registers.read(this.#idOf(name), deadlineAtMs, (read) =>
+      done(read.ok ? ok(recordIn(this.primitives.text, read.value.content)) : read),
+    );
+  }
+
+  begin(name: Uint8Array, proposal: Proposal, deadlineAtMs: number, done: Reply<Stepped>): void {
+    this.registers.run(this.#idOf(name), { function: begin, argument: proposal }, deadlineAtMs, (outcome) =>
+      done(this.#stepped(outcome, (result) => decodeRecord(this.primitives.text, result))),
+    );
+  }
+
+  /** `pending`: the record as the caller knows it. */
+  decide(name: Uint8Array, pending: TransactionRecord, decision: Decision, deadlineAtMs: number, done: Reply<Stepped>): void {
+    const argument = { attempt: { name, begun: pending.begun }, decision };
+    this.registers.run(this.#idOf(name), { function: decide, argument }, deadlineAtMs, (outcome) =>
+      done(this.#stepped(outcome, () => ({ ...pending, ...decision }))),
+    );
+  }
+
+  resolve(id: Uint8Array, verdict: Verdict, deadlineAtMs: number, done: Reply<unknown>): void {
+    this.registers.run(id, { function: resolve, argument: verdict }, deadlineAtMs, done);
+  }
+
+  /**
+   * Ends an attempt in the background: aborts it if it is pending, resolves its intents, and notes that in the record. If
+   * any of this fails, the search for intents comes back to it (I374).
+   */
+  finish(name: Uint8Array, record: TransactionRecord, done: () => void = ignore): void {
+    const deadlineAtMs = this.clock.monotonicMs() + limits.requestTimeoutMs;
+    const attempt: Attempt = { name, begun: record.begun };
+    if (record.state === "pending") {
+      return this.decide(name, record, ABORTED, deadlineAtMs, (outcome) => {
+        const decided = outcome.ok ? outcome.value.record : undefined;
+        return isOfAttempt(decided, attempt) ? this.finish(name, decided, done) : done();
+      });
+    }
+    if (record.keys.length === 0) return done();
+    let isResolved = true;
+    const resolveKey = (id: Uint8Array, index: number, ended: (goesOn: boolean) => void): void =>
+      this.resolve(id, { attempt, applies: record.intents[index] }, deadlineAtMs, (outcome) => {
+        isResolved &&= outcome.ok;
+        ended(true);
+      });
+    eachOf(record.keys, resolveKey, () => {
+      if (isResolved) this.registers.run(this.#idOf(name), { function: finish, argument: attempt }, deadlineAtMs, done);
+      else done();
+    });
+  }
+
+  #stepped(outcome: Outcome<Answer>, changed: (result: Uint8Array) => TransactionRecord): Outcome<Stepped> {
+    if (!outcome.ok) return outcome;
+    const answer = outcome.value;
+    if (answer.kind === "refused") return { ok: false, failure: answer.failure };
+    if (answer.kind === "done") return ok({ record: changed(answer.result), isChanged: true });
+    return ok({ record: recordIn(this.primitives.text, answer.seen.content), isChanged: false });
+  }
+
+  #idOf(name: Uint8Array): Uint8Array {
+    const hex = Array.from(name, (byte) => byte.toString(16).padStart(2, "0")).join("");
+    return idOf(this.primitives, SYSTEM_BUCKET, hex, "consistent");
+  }
+}

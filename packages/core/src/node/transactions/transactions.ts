@@ -1,0 +1,165 @@
+/** Takes a client's transaction (decision 70): checks it, runs it as a snapshot or by two-phase commit, and makes its answer. */
+import { Reader, Writer } from "../../base/bytes.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
+import { idOf } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { SYSTEM_BUCKET, writerProblem } from "../../base/names.js";
+import { isWrite, operationFailure, transactionRefusal, valueBytesOf } from "../../base/transaction.js";
+import type { Operation, OperationResult } from "../../base/transaction.js";
+import { STAYS } from "../../base/ttl.js";
+import { NO_BALLOT, type VersionTexts } from "../../consensus/ballot.js";
+import { TRANSACTION_NAME_BYTES } from "../../consensus/transactions/intent.js";
+import { claiming } from "../../consensus/transactions/key-functions.js";
+import { decodeFound, keyOperation } from "../../consensus/transactions/operation-function.js";
+import type { Condition, Found, KeyOperation } from "../../consensus/transactions/operation-function.js";
+import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
+import { decodeMessage, encodeMessage, numberOf } from "../../wire/message-codecs.js";
+import type { Transact, Transacted } from "../../wire/transaction-messages.js";
+import type { Reply } from "../api/api.js";
+import type { TransactionStats } from "../api/transaction-stats.js";
+import type { RegisterAccess } from "../consensus/api.js";
+import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
+import { MetIntents } from "./met-intents.js";
+import { Records } from "./records.js";
+import { readSnapshot, type Findings } from "./snapshot.js";
+import { TwoPhaseCommit, type KeyStep, type Plan } from "./two-phase-commit.js";
+
+export interface TransactionsOptions {
+  readonly environment: Environment;
+  readonly registers: RegisterAccess;
+  readonly versions: VersionTexts;
+  readonly buckets: Pick<Buckets, "config">;
+  readonly epochs: InFlightEpochs;
+}
+
+const claimOperation = claiming(keyOperation);
+const NO_BYTES = new Uint8Array();
+/** Beside its value, the result of a step has a version, a content type and a writer. */
+const RESULT_BYTES_BESIDE_VALUE = 1024;
+const TOO_MUCH_READ = fail(
+  "too-large",
+  `the values that the transaction reads are more than ${limits.transactionBytesMax} bytes; nothing was written`,
+);
+
+export class Transactions {
+  readonly stats: TransactionStats = { committed: 0, refused: 0, waits: 0, conflicts: 0, wounds: 0, takeovers: 0 };
+  readonly intents: MetIntents;
+  readonly #options: TransactionsOptions;
+
+  constructor(options: TransactionsOptions) {
+    const { environment, registers } = options;
+    this.#options = options;
+    registers.define(claimOperation);
+    const records = new Records(registers, environment.primitives, environment.clock);
+    this.intents = new MetIntents(environment, records, this.stats);
+  }
+
+  run(command: Transact, timeoutMs: number, reply: Reply<Transacted>): void {
+    const { environment, epochs } = this.#options;
+    const { operations, idempotencyKey } = command;
+    const refusal = this.#refusalOf(command);
+    if (refusal !== undefined) return reply(refusal);
+    const deadlineAtMs = environment.clock.monotonicMs() + timeoutMs;
+    const steps = operations.map((operation) => this.#stepOf(operation, command.writer));
+    // Only a record can give a retry the same answer.
+    if (idempotencyKey !== undefined || operations.some(isWrite)) return this.#commit(command, steps, deadlineAtMs, reply);
+    readSnapshot({ intents: this.intents, epochs }, steps, deadlineAtMs, (read) => {
+      if (!read.ok) return reply({ ok: false, failure: { ...read.failure, effect: "none" } });
+      // Writers could come between the reads for ever. Intents keep them out.
+      if (read.value === undefined) return this.#commit(command, steps, deadlineAtMs, reply);
+      const answer = this.#answerOf(read.value);
+      this.stats[isCommitted(answer) ? "committed" : "refused"]++;
+      reply(answer);
+    });
+  }
+
+  #refusalOf({ operations, writer }: Transact): Outcome<never> | undefined {
+    const { environment, buckets } = this.#options;
+    const problem = writer === undefined ? undefined : writerProblem(writer);
+    if (problem !== undefined) return fail("bad-parameter", problem);
+    const refusal = transactionRefusal(operations, environment.settings.valueBytesMax);
+    if (refusal !== undefined) return refusal;
+    const index = operations.findIndex(({ bucket }) => buckets.config(bucket).consistency !== "consistent");
+    const bucket = operations[index]?.bucket;
+    if (bucket === undefined) return undefined;
+    if (bucket === SYSTEM_BUCKET) return operationFailure(index, `${bucket} belongs to the cluster itself`, "forbidden");
+    const advice = `\`kvorum bucket ${bucket} --consistent\` makes an empty one so`;
+    return operationFailure(index, `the bucket ${bucket} is not consistent; ${advice}`, "kind-fixed");
+  }
+
+  #stepOf(operation: Operation, writer: string | undefined): KeyStep<KeyOperation> {
+    const { environment, buckets } = this.#options;
+    const { op, bucket, key, value: bytes, contentType = "application/octet-stream" } = operation;
+    const ttlSeconds = operation.ttlSeconds ?? buckets.config(bucket).ttl ?? STAYS;
+    const written = bytes && { value: { bytes, contentType, expiresAtMs: undefined, writer }, ttlSeconds };
+    const argument = { op, condition: this.#conditionOf(operation), written };
+    return { id: idOf(environment.primitives, bucket, key, "consistent"), function: claimOperation, argument };
+  }
+
+  #conditionOf({ ifVersion, ifAbsent }: Operation): Condition {
+    if (ifVersion === undefined) return ifAbsent === true ? "absent" : "none";
+    // No value has the lowest version, so a text that is no version of this cluster matches none.
+    return ifVersion === "*" ? "present" : (this.#options.versions.parse(ifVersion) ?? NO_BALLOT);
+  }
+
+  #commit(command: Transact, steps: readonly KeyStep<KeyOperation>[], deadlineAtMs: number, reply: Reply<Transacted>): void {
+    const { primitives } = this.#options.environment;
+    const { idempotencyKey, operations } = command;
+    const isNamed = idempotencyKey !== undefined;
+    /** Without an idempotency key no other node asks for the answer, so it is not stored. */
+    let own: Outcome<Transacted> = TOO_MUCH_READ;
+    const plan: Plan<KeyOperation> = {
+      name: this.#nameOf(idempotencyKey),
+      request: isNamed ? primitives.hash64(this.#encode({ kind: "transact", operations })) : 0n,
+      steps,
+      resultBytesMax: limits.transactionBytesMax + steps.length * RESULT_BYTES_BESIDE_VALUE,
+      answerOf: (outcomes) => {
+        own = this.#answerOf(outcomes.map((each) => each && (each.ok ? decodeFound(primitives.text, each.value) : "failed")));
+        return { answer: isNamed && own.ok ? this.#encode(own.value) : NO_BYTES, commits: isCommitted(own) };
+      },
+    };
+    new TwoPhaseCommit(this.intents, plan, deadlineAtMs, (outcome) => {
+      reply(outcome.ok ? (isNamed ? this.#decode(outcome.value) : own) : outcome);
+    }).begin();
+  }
+
+  #answerOf(findings: Findings): Outcome<Transacted> {
+    const failed = findings.flatMap((finding, index) => (finding === "failed" ? [index] : []));
+    if (failed.length > 0) return ok({ kind: "transacted", failed, results: [] });
+    const results = (findings as readonly Found[]).map((found) => this.#resultOf(found));
+    return valueBytesOf(results) > limits.transactionBytesMax ? TOO_MUCH_READ : ok({ kind: "transacted", failed, results });
+  }
+
+  #resultOf(found: Found): OperationResult {
+    if (found === undefined) return {};
+    const version = this.#options.versions.format(found.version);
+    return found.value === undefined ? { version } : { version, value: found.value.bytes, contentType: found.value.contentType };
+  }
+
+  /** The same idempotency key gives the same name at every node. Without one, the name is new. */
+  #nameOf(idempotencyKey: string | undefined): Uint8Array {
+    const { primitives, identity, clock, rng } = this.#options.environment;
+    const writer = new Writer(primitives.text);
+    writer.u8(idempotencyKey === undefined ? 0 : 1);
+    writer.string(idempotencyKey ?? `${identity.instance} ${clock.wallMs()} ${rng.u32()} ${rng.u32()}`);
+    return primitives.keyedHash(NO_BYTES, writer.view()).slice(0, TRANSACTION_NAME_BYTES);
+  }
+
+  #encode(message: Transact | Transacted): Uint8Array {
+    const writer = new Writer(this.#options.environment.primitives.text);
+    encodeMessage(writer, message);
+    return writer.view();
+  }
+
+  /** An empty answer stands for the one failure that a record keeps. */
+  #decode(answer: Uint8Array): Outcome<Transacted> {
+    if (answer.length === 0) return TOO_MUCH_READ;
+    const reader = new Reader(this.#options.environment.primitives.text, answer);
+    return ok(decodeMessage(numberOf("transacted"), reader) as Transacted);
+  }
+}
+
+function isCommitted(answer: Outcome<Transacted>): boolean {
+  return answer.ok && answer.value.failed.length === 0;
+}

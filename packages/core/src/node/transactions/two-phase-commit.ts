@@ -1,0 +1,162 @@
+/**
+ * Coordinates one transaction: begins an attempt in its record, claims all keys, and decides. Any number of nodes may do
+ * this for the same transaction at once. They share the pending attempt, and all give the answer of its first decision (I373).
+ */
+import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
+import type { Ballot } from "../../consensus/ballot.js";
+import type { RegisterFunction } from "../../consensus/operation.js";
+import type { Verdict } from "../../consensus/transactions/intent.js";
+import { decodeClaimed, type Claim } from "../../consensus/transactions/key-functions.js";
+import { isOfAttempt, type Decision, type TransactionRecord } from "../../consensus/transactions/record.js";
+import type { Reply } from "../api/api.js";
+import { eachOf } from "./each-of.js";
+import { CONFLICT, type MetIntents } from "./met-intents.js";
+
+/** What a transaction does at one key. `function` comes from `claiming`. */
+export interface KeyStep<Argument> {
+  readonly id: Uint8Array;
+  readonly function: RegisterFunction<Claim<Argument>>;
+  readonly argument: Argument;
+}
+
+/** The result of a step's function, or why it has refused. Undefined for a step that was given up after another one had refused. */
+export type StepOutcome = Outcome<Uint8Array> | undefined;
+
+export interface Plan<Argument> {
+  /** Of the record. */
+  readonly name: Uint8Array;
+  /** A hash of the request. */
+  readonly request: bigint;
+  readonly steps: readonly KeyStep<Argument>[];
+  /** When the results are larger, no further step begins, and the transaction is refused. */
+  readonly resultBytesMax: number;
+  /** The answer that the record keeps for retries. It is called before each decision. */
+  answerOf(outcomes: readonly StepOutcome[]): { readonly answer: Uint8Array; readonly commits: boolean };
+}
+
+const MISMATCH = fail(
+  "idempotency-mismatch",
+  "this idempotency key was used for another transaction in the last ten minutes; give each transaction its own",
+);
+
+const FORGOTTEN = fail("outcome-unknown", "the transaction's record has expired; read its keys to see whether it took effect").failure;
+
+export class TwoPhaseCommit<Argument> {
+  /** Whether a commit may be on its way, from this node or another. Until then a failure has had no effect. */
+  #mayCommit = false;
+
+  /** `done` gets the answer that the record has. */
+  constructor(
+    readonly intents: MetIntents,
+    readonly plan: Plan<Argument>,
+    readonly deadlineAtMs: number,
+    readonly done: Reply<Uint8Array>,
+  ) {}
+
+  begin(): void {
+    const { name, request, steps } = this.plan;
+    const proposal = { request, keys: steps.map(({ id }) => id) };
+    this.intents.records.begin(name, proposal, this.deadlineAtMs, (outcome) => {
+      if (!outcome.ok) return this.#fail(outcome.failure);
+      const record = outcome.value.record as TransactionRecord;
+      if (record.request !== request) return this.done(MISMATCH);
+      if (record.state !== "pending") return this.#answer(record);
+      this.#mayCommit = !outcome.value.isChanged;
+      this.#claimAll(record);
+    });
+  }
+
+  #claimAll(record: TransactionRecord): void {
+    const { steps, resultBytesMax } = this.plan;
+    const outcomes: StepOutcome[] = steps.map(() => undefined);
+    const ballots: Ballot[] = [];
+    let resultBytes = 0;
+    let isRefused = false;
+    let failure: Failure | undefined;
+    const isWanted = (): boolean => !isRefused && failure === undefined;
+    const claim = (step: KeyStep<Argument>, index: number, ended: (goesOn: boolean) => void): void =>
+      this.#claim(record, step, isWanted, undefined, (outcome) => {
+        if (!outcome.ok) failure ??= outcome.failure;
+        else if (!outcome.value.ok) [isRefused, outcomes[index]] = [true, outcome.value];
+        else {
+          const { ballot, result } = decodeClaimed(this.intents.environment.primitives.text, outcome.value.value);
+          [ballots[index], outcomes[index]] = [ballot, ok(result)];
+          resultBytes += result.length;
+          isRefused ||= resultBytes > resultBytesMax;
+        }
+        // After a refusal the other steps still run, so that the answer names each condition that fails.
+        ended(resultBytes <= resultBytesMax && (isRefused || failure === undefined));
+      });
+    eachOf(steps, claim, () => {
+      if (failure !== undefined && !isRefused) return this.#giveUp(record, failure);
+      const { answer, commits } = this.plan.answerOf(outcomes);
+      const isCommit = commits && !isRefused;
+      this.#decide(record, { state: isCommit ? "committed" : "refused", intents: isCommit ? ballots : [], answer });
+    });
+  }
+
+  /** The inner outcome is that of the step's function. */
+  #claim(
+    record: TransactionRecord,
+    step: KeyStep<Argument>,
+    isWanted: () => boolean,
+    verdict: Verdict | undefined,
+    done: Reply<Outcome<Uint8Array>>,
+  ): void {
+    const { intents, deadlineAtMs } = this;
+    const { name } = this.plan;
+    const argument = { attempt: { name, begun: record.begun }, argument: step.argument, verdict };
+    intents.records.registers.run(step.id, { function: step.function, argument }, deadlineAtMs, (outcome) => {
+      if (!outcome.ok) return done(outcome);
+      const answer = outcome.value;
+      if (answer.kind === "done") return done(ok(ok(answer.result)));
+      if (answer.kind === "refused") return done(ok({ ok: false, failure: answer.failure }));
+      const waiter = { deadlineAtMs, isWanted, seniority: { name, firstAtMs: record.firstAtMs } };
+      intents.waitFor(step.id, answer.seen.content, waiter, (decided) =>
+        decided.ok ? this.#claim(record, step, isWanted, decided.value, done) : done(decided),
+      );
+    });
+  }
+
+  #decide(pending: TransactionRecord, decision: Decision): void {
+    const { records, stats } = this.intents;
+    const { name } = this.plan;
+    this.#mayCommit ||= decision.state === "committed";
+    records.decide(name, pending, decision, this.deadlineAtMs, (outcome) => {
+      if (!outcome.ok) return this.#giveUp(pending, outcome.failure);
+      const { record, isChanged } = outcome.value;
+      if (isChanged) stats[decision.state === "committed" ? "committed" : "refused"]++;
+      // The record has expired, so this node was away for minutes. It cannot know what has happened.
+      if (record === undefined || record.request !== pending.request) return this.#fail(FORGOTTEN);
+      if (record.state === "committed" || record.state === "refused") {
+        // If another node has finished the attempt, intents of this node may have come after that. None of them is listed.
+        const isLate = isOfAttempt(record, { name, begun: pending.begun }) && record.keys.length === 0;
+        return this.#answer(isLate ? { ...record, keys: pending.keys } : record);
+      }
+      this.#mayCommit = record.state === "pending";
+      this.#again(pending);
+    });
+  }
+
+  /** The next attempt takes over the intents of the aborted one, and a request that meets them before may drop them. */
+  #again(aborted: TransactionRecord): void {
+    if (this.intents.hasTimeUntil(this.deadlineAtMs)) this.begin();
+    else this.#giveUp(aborted, CONFLICT.failure);
+  }
+
+  /** The client need not wait for the intents to be resolved: a request that meets one asks the record. */
+  #answer(record: TransactionRecord): void {
+    this.intents.records.finish(this.plan.name, record);
+    this.done(ok(record.answer));
+  }
+
+  #giveUp(record: TransactionRecord, failure: Failure): void {
+    this.intents.records.finish(this.plan.name, record);
+    this.#fail(failure);
+  }
+
+  #fail(failure: Failure): void {
+    if (failure.code === "transaction-conflict") this.intents.stats.conflicts++;
+    this.done({ ok: false, failure: { ...failure, effect: this.#mayCommit ? "unknown" : "none" } });
+  }
+}

@@ -1,0 +1,131 @@
+/** `lock`: holds a lock while a command runs, or until it is stopped. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { constants } from "node:os";
+import { LOCKS_BUCKET, TimeoutError, waitForLock, type Lock } from "@kvorum/client/internal";
+import { limits } from "@kvorum/core/checks";
+import { InvalidArgumentError, Option, type Command } from "commander";
+import type { KvorumApi } from "../api.js";
+import { addClientCommand, duration, type Cli, type ClientOptions } from "../cli.js";
+import { failedError, messageOf, type ExitCode } from "../exit.js";
+import { httpLockKeys } from "../http-lock-keys.js";
+import { printable } from "../output.js";
+import { StopRequest } from "../stop-request.js";
+
+interface LockOptions extends ClientOptions {
+  readonly bucket: string;
+  /** Seconds. */
+  readonly ttl?: number;
+  /** Milliseconds. */
+  readonly wait?: number;
+  readonly try?: boolean;
+}
+
+/** How long a command has to end after the lock was lost, before it is killed. */
+const GRACE_MS = 5_000;
+
+export function addLockCommand(program: Command, cli: Cli): void {
+  const description =
+    "hold a lock while a command runs, and end with its exit code; without a command, print the fencing token and hold the lock until Ctrl-C";
+  addClientCommand(program, "lock", description)
+    .argument("<name>")
+    .argument(
+      "[command...]",
+      "after --; it finds the fencing token in KVORUM_LOCK_TOKEN, and is stopped if the lock is lost",
+    )
+    .option("--ttl <duration>", "after how long the lock is free if this process dies (default: 30s)", seconds)
+    .option("--wait <duration>", "how long to wait for another holder (default: without end)", duration)
+    .addOption(new Option("--try", "fail at once if another holder has it").conflicts("wait"))
+    .option("--bucket <bucket>", "the consistent bucket of the lock", LOCKS_BUCKET)
+    .action((name: string, command: string[], options: LockOptions) =>
+      cli.client(options, async (api) => {
+        const stop = new StopRequest(cli.io);
+        const ended = new AbortController();
+        try {
+          const lock = await take(api, name, options, stop, ended.signal);
+          return await hold(cli, lock, command, options, stop);
+        } finally {
+          ended.abort();
+          stop.dispose();
+        }
+      }),
+    );
+}
+
+function seconds(text: string): number {
+  const count = duration(/^\d+$/.test(text) ? `${text}s` : text) / 1000;
+  if (Number.isInteger(count) && count <= limits.lockTtlSecondsMax) return count;
+  throw new InvalidArgumentError("It is a whole number of seconds, from 1s to 24h.");
+}
+
+async function take(
+  api: KvorumApi,
+  name: string,
+  options: LockOptions,
+  stop: StopRequest,
+  ended: AbortSignal,
+): Promise<Lock> {
+  const stopped = new AbortController();
+  void stop.requested.then(() =>
+    stopped.abort(failedError("interrupted", "Interrupted", "stopped while waiting for the lock")),
+  );
+  const keys = await httpLockKeys(api, options.bucket, ended);
+  const timeout = options.try === true ? 0 : options.wait;
+  return waitForLock(keys, name, { ttl: options.ttl, timeout, signal: stopped.signal }).catch((error: unknown) => {
+    if (!(error instanceof TimeoutError)) throw error;
+    throw failedError("lock-held", "The lock is held", `another holder has the lock ${printable(name)}`);
+  });
+}
+
+async function hold(
+  cli: Cli,
+  lock: Lock,
+  command: readonly string[],
+  { json }: LockOptions,
+  stop: StopRequest,
+): Promise<ExitCode | void> {
+  const lost = once(lock.signal, "abort");
+  try {
+    const [program, ...args] = command;
+    let exit: ExitCode | undefined;
+    if (program !== undefined) exit = await run(cli, program, args, lock.token, stop.requested, lost);
+    else {
+      await (json === true ? cli.printJson({ token: lock.token }) : cli.print(`${lock.token}\n`));
+      // Neither a signal's listener nor the lock's timers keep the process alive.
+      const alive = setInterval(() => {}, 2 ** 30);
+      await Promise.race([stop.requested, lost]).finally(() => clearInterval(alive));
+    }
+    if (lock.signal.aborted) throw failedError("lock-lost", "The lock is lost", messageOf(lock.signal.reason));
+    return exit;
+  } finally {
+    await lock
+      .release()
+      .catch((error: unknown) => cli.say(`the lock is free when its ttl is over: ${messageOf(error)}`));
+  }
+}
+
+/** Resolves with the command's exit code when it has ended, as a shell would give it. */
+function run(
+  cli: Cli,
+  program: string,
+  args: readonly string[],
+  token: string,
+  stopped: Promise<unknown>,
+  lost: Promise<unknown>,
+): Promise<ExitCode> {
+  const child = spawn(program, args, { stdio: "inherit", env: { ...cli.io.env, KVORUM_LOCK_TOKEN: token } });
+  void Promise.race([stopped, lost]).then(() => child.kill("SIGTERM"));
+  void lost.then(() => setTimeout(() => child.kill("SIGKILL"), GRACE_MS).unref());
+  return new Promise((resolve, reject) => {
+    child.on("error", (error) =>
+      reject(
+        failedError(
+          "command-failed",
+          "The command did not start",
+          `cannot run ${printable(program)}: ${messageOf(error)}`,
+        ),
+      ),
+    );
+    child.on("exit", (code, signal) => resolve((code ?? 128 + constants.signals[signal ?? "SIGKILL"]) as ExitCode));
+  });
+}

@@ -1,0 +1,49 @@
+/** The requests of a lock, over HTTP. */
+import { randomUUID } from "node:crypto";
+import type { LockKeys } from "@kvorum/client/internal";
+import { expect, keyPath, type KvorumApi } from "./api.js";
+import { CliError, failedError } from "./exit.js";
+import type { HttpReply } from "./http-client.js";
+
+/** Makes the bucket consistent first, if it is not yet. */
+export async function httpLockKeys(api: KvorumApi, bucket: string, closed: AbortSignal): Promise<LockKeys> {
+  // A token may lack the right to see settings. Then an answer without an ETag tells.
+  const config = await api.bucket(bucket).catch((error: unknown) => {
+    if (!(error instanceof CliError) || error.problem.status !== 403) throw error;
+  });
+  if (config !== undefined && config.consistency !== "consistent")
+    await api.setBucket(bucket, { consistency: "consistent" });
+  const { http, writer } = api;
+  const headersOf = (ifVersion: string | undefined): Record<string, string> => ({
+    ...(ifVersion === undefined ? { "if-none-match": "*" } : { "if-match": `"${ifVersion}"` }),
+    ...(writer !== undefined && { "kvorum-writer": encodeURIComponent(writer) }),
+    "idempotency-key": randomUUID(),
+    "kvorum-attempt": "1",
+  });
+  return {
+    closed,
+    async get(name) {
+      const reply = expect(await http.send({ method: "GET", path: keyPath(bucket, name) }), 200, 404);
+      return reply.status === 404 ? undefined : { holder: reply.body.toString(), version: versionOf(reply) };
+    },
+    async put(name, holder, { ifVersion, ttl, timeout }) {
+      const path = keyPath(bucket, name) + (timeout === undefined ? "" : `?timeout=${Math.ceil(timeout)}`);
+      const headers = { ...headersOf(ifVersion), "content-type": "text/plain", "kvorum-ttl": String(ttl) };
+      const reply = expect(await http.send({ method: "PUT", path, headers, body: Buffer.from(holder) }), 204, 412);
+      return reply.status === 412 ? undefined : versionOf(reply);
+    },
+    async delete(name, ifVersion) {
+      const reply = await http.send({ method: "DELETE", path: keyPath(bucket, name), headers: headersOf(ifVersion) });
+      return expect(reply, 204, 412).status === 204;
+    },
+  };
+}
+
+function versionOf({ headers: { etag } }: HttpReply): string {
+  if (etag !== undefined) return etag.slice(1, -1);
+  throw failedError(
+    "kind-fixed",
+    "Not consistent",
+    "the bucket of the lock is not consistent; kvorum bucket NAME --consistent makes an empty one so",
+  );
+}
