@@ -25,6 +25,7 @@ import { Overview } from "./admin/overview.js";
 import { RepairAdmin } from "./admin/repair-admin.js";
 import { RiskReport } from "./admin/risk-report.js";
 import { RoomWatch } from "./admin/room-watch.js";
+import { Strays } from "./admin/strays.js";
 import { MembersHistory } from "./admin/value-history.js";
 import { clusterView, digestsView, placeView, ringView } from "./admin/views.js";
 import type * as api from "./api/api.js";
@@ -127,8 +128,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.valueHistory = new MembersHistory({ environment, peers, membership, placements, states, replicaService });
     this.#riskReport = new RiskReport({
       doorReports: this.doorReports,
-      buckets,
-      stats,
+      strays: new Strays({ environment, buckets, stats, replica, states }),
       rebalancing: parts.rebalancing,
       environment,
       peers,

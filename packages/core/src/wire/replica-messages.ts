@@ -21,6 +21,8 @@ export interface Fetched {
    * replica can still read of it.
    */
   readonly isDamaged?: boolean;
+  /** The state is a register's, and this replica has voted for it. Only shown to people: it may not be on disk yet. */
+  readonly isVote?: boolean;
 }
 
 /** Asks a replica for the digest of its state. */
@@ -89,19 +91,19 @@ export const replicaMessages = {
     size: "any",
     write(writer, message) {
       writeOneOf(writer, replicaStatuses, message.status);
-      writeFlags(writer, message.body !== undefined, message.isDamaged === true);
+      writeFlags(writer, message.body !== undefined, message.isDamaged === true, message.isVote === true);
       if (message.body !== undefined) writer.blob(message.body);
     },
     read(reader) {
       const status = readOneOf(reader, replicaStatuses);
-      const flag = readFlags(reader, 2);
+      const flag = readFlags(reader, 3);
       const body = flag(0) ? reader.blob() : undefined;
       const isDamaged = flag(1);
       if (status !== "unknown" && (body !== undefined) !== (status === "state")) {
         throw new MalformedError(`a fetched ${status} ${body === undefined ? "without" : "with"} a body`);
       }
       if (isDamaged && status !== "unknown") throw new MalformedError(`a fetched ${status} that is damaged`);
-      return { kind: "fetched", status, body, ...(isDamaged && { isDamaged }) };
+      return { kind: "fetched", status, body, ...(isDamaged && { isDamaged }), ...(flag(2) && { isVote: true }) };
     },
   }),
   digest: request<Digest>({

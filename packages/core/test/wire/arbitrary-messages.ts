@@ -124,6 +124,12 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
   refused: fc.record({ kind: kind("refused"), reason: text }),
   fetch: fc.record({ kind: kind("fetch"), id: bytes(), ...byRecord }),
   fetched: fc.oneof(
+    fc.record({
+      kind: kind("fetched"),
+      status: fc.constant("state" as const),
+      body: bytes(),
+      isVote: fc.constant(true),
+    }),
     fc.record({ kind: kind("fetched"), status: fc.constant("state" as const), body: bytes() }),
     fc.record({ kind: kind("fetched"), status: fc.constant("absent" as const), body: fc.constant(undefined) }),
     fc.record({

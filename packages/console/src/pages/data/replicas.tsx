@@ -41,7 +41,10 @@ function Table({ of: { replicas, agree, partition } }: { readonly of: Explanatio
           `${count(answered.length, "replica")} of partition ${partition} answered, and all hold the same.`
         ) : (
           <>
-            <Icon shape="open" /> <strong>The replicas differ.</strong> The next read of the key repairs them.
+            <Icon shape="open" /> <strong>The replicas differ.</strong>{" "}
+            {replicas.some(({ register }) => register !== undefined)
+              ? "Reads show the state for which a majority has voted."
+              : "The next read of the key repairs them."}
           </>
         )}
       </p>
@@ -72,13 +75,15 @@ function Table({ of: { replicas, agree, partition } }: { readonly of: Explanatio
 }
 
 /** How many versions others hold and this one does not. */
-function missing({ siblings }: Replica, all: readonly Replica[]): number {
+function missing({ siblings, register }: Replica, all: readonly Replica[]): number {
+  // Of a register, only the latest state counts.
+  if (register !== undefined) return all.some((other) => (other.register?.ballot ?? "") > register.ballot) ? 1 : 0;
   const own = new Set(siblings.map(({ dot }) => dot));
   const others = new Set(all.flatMap((replica) => replica.siblings.map(({ dot }) => dot)));
   return [...others].filter((dot) => !own.has(dot)).length;
 }
 
-function holds({ reply, siblings }: Replica, lacks: number) {
+function holds({ reply, siblings, register }: Replica, lacks: number) {
   if (reply === "timeout" || reply === "error")
     return (
       <>
@@ -86,6 +91,7 @@ function holds({ reply, siblings }: Replica, lacks: number) {
       </>
     );
   const what = siblings.map(({ deleted, timestamp }) => `${deleted ? "deleted" : "saved"} ${clockTime(timestamp)}`);
+  if (register?.intent === true) what.push("claimed by a transaction");
   const text = what.length === 0 ? "nothing" : what.join(", ");
   return lacks === 0 ? (
     text

@@ -4,11 +4,14 @@
  */
 import { ok } from "../../base/failure.js";
 import { stampMs } from "../../base/hlc.js";
+import { isRegister } from "../../base/key-id.js";
+import { VersionTexts } from "../../consensus/ballot.js";
+import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
 import { digestOf } from "../../replication/record.js";
 import { formatDot } from "../../versions/actor.js";
 import { versionsOf } from "../../versions/key-state.js";
 import type { Message } from "../../wire/messages.js";
-import type { Explanation, ReplicaView, Reply } from "../api/api.js";
+import type { Explanation, RegisterView, ReplicaView, Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
@@ -64,7 +67,8 @@ export class Explainer {
     };
     const { epoch, phase } = placements.epochOf(partition);
     ask(preferenceList, { kind: "fetch", id, epoch, phase }, (replies) => (owners = replies));
-    ask(fallbacks, { kind: "peek", id }, (replies) => (others = replies));
+    // Registers have no fallbacks.
+    ask(isRegister(id) ? [] : fallbacks, { kind: "peek", id }, (replies) => (others = replies));
   }
 
   #viewsOf(keyHash: bigint, role: ReplicaView["role"], replies: Gathered): ReplicaView[] {
@@ -86,6 +90,19 @@ export class Explainer {
       deleted,
     }));
     const digest = digestOf(environment.primitives, keyHash, reply.body).toString(16).padStart(16, "0");
-    return { ...about, reply: reply.status === "state" ? "ok" : "error", digest, siblings };
+    const register = isRegisterBody(reply.body) && { register: this.#registerOf(reply.body, reply.isVote === true) };
+    return { ...about, reply: reply.status === "state" ? "ok" : "error", digest, siblings, ...register };
+  }
+
+  #registerOf(body: Uint8Array, voted: boolean): RegisterView {
+    const { primitives, identity } = this.#options.environment;
+    const { ballot, content } = decodeRegister(primitives.text, body);
+    const texts = new VersionTexts(identity.clusterId);
+    return {
+      version: texts.format(content.version),
+      ballot: texts.format(ballot),
+      voted,
+      intent: content.intent !== undefined,
+    };
   }
 }

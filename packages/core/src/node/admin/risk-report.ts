@@ -14,21 +14,19 @@ import type { RecordRepair } from "../anti-entropy/record-repair.js";
 import type { ConflictPage, Reply, Reports } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Handoff } from "../handoff/handoff.js";
-import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
-import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Rebalancing } from "../rebalancing/rebalancing.js";
 import type { Gathered, Peers } from "../rpc/peers.js";
 import type { Reaper } from "../tombstones/reaper.js";
+import type { Strays } from "./strays.js";
 
 export interface RiskReportOptions {
   readonly environment: Environment;
   readonly peers: Peers;
   readonly membership: Membership;
   readonly placements: Placements;
-  readonly buckets: Pick<Buckets, "consistent">;
-  readonly stats: PartitionStats;
+  readonly strays: Strays;
   readonly handoff: Handoff;
   readonly rebalancing: Pick<Rebalancing, "waitingFor">;
   readonly reaper: Reaper;
@@ -66,17 +64,8 @@ export class RiskReport {
       oldestTombstone: oldest ?? undefined,
       compared: [...antiEntropy.comparedAtMs].map(([name, atMs]) => ({ name, agoMs: wholeMs(nowMs - atMs) })),
       faults: environment.faults.recent(),
-      strays: this.#strays(),
+      strays: this.#options.strays.count(),
     };
-  }
-
-  #strays(): MessageOf<"risk-said">["strays"] {
-    const { environment, buckets, stats } = this.#options;
-    if (buckets.consistent.size === 0) return [];
-    const plain = stats.liveByBucket(() => true, environment.clock.wallMs());
-    return [...buckets.consistent]
-      .map((bucket) => ({ bucket, keys: plain.get(bucket) ?? 0 }))
-      .filter(({ keys }) => keys > 0);
   }
 
   ask(timeoutMs: number, reply: Reply<RiskView>): void {

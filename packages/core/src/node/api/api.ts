@@ -161,6 +161,19 @@ export interface ReplicaView {
   /** 16 hex digits; null without a state. */
   readonly digest: string | null;
   readonly siblings: readonly { readonly dot: string; readonly timestamp: number; readonly deleted: boolean }[];
+  /** Only in a consistent bucket. */
+  readonly register?: RegisterView | undefined;
+}
+
+export interface RegisterView {
+  /** The ETag of the value. */
+  readonly version: string;
+  /** Of the proposal that has brought the state, in the same form. Of two states, the greater ballot is kept. */
+  readonly ballot: string;
+  /** Whether the replica has accepted the state from the proposer. False for a copy that repair has brought. */
+  readonly voted: boolean;
+  /** Whether a transaction claims the key. */
+  readonly intent: boolean;
 }
 
 export interface Explanation {

@@ -215,10 +215,16 @@ export class ReplicaService {
 
   #fetched(id: Uint8Array, held: Held): Message {
     const { partition } = this.node.placements.keyOf(id);
-    const body = recordOf(held)?.body;
+    const { body, voted } = recordOf(held) ?? {};
     const isFilled = this.node.placements.isOwner(partition) && !this.node.placements.isSyncing(partition);
     const isDamaged = held.kind === "unknown" && held.damaged && isFilled;
-    return { kind: "fetched", status: held.kind, body, ...(isDamaged && { isDamaged }) };
+    return {
+      kind: "fetched",
+      status: held.kind,
+      body,
+      ...(isDamaged && { isDamaged }),
+      ...(voted === true && { isVote: true }),
+    };
   }
 }
 

@@ -34,12 +34,14 @@ function rowsOf({ replicas }: Explanation): string[][] {
     replica.status,
     replica.reply,
     replica.digest?.slice(0, DIGEST_LETTERS) ?? "-",
-    replica.siblings.map(versionOf).join("\n") || "-",
+    replica.siblings.map((sibling) => versionOf(sibling, replica)).join("\n") || "-",
   ]);
 }
 
-function versionOf({ dot, timestamp, deleted }: ReplicaView["siblings"][number]): string {
-  return `${printable(dot)}${deleted ? " deleted" : ""} ${formatTime(timestamp)}`;
+function versionOf({ dot, timestamp, deleted }: ReplicaView["siblings"][number], { register }: ReplicaView): string {
+  const version = `${printable(register?.version ?? dot)}${deleted ? " deleted" : ""} ${formatTime(timestamp)}`;
+  if (register === undefined) return version;
+  return `${version} (${register.voted ? "vote" : "copy"}${register.intent ? ", claimed by a transaction" : ""})`;
 }
 
 /**
@@ -54,6 +56,17 @@ export function findings({ replicas, agree }: Explanation): readonly string[] {
     return ["Every replica that answered holds nothing of this key.", ...silent];
   }
   if (agree) return [`${plural(answered.length, "replica")} answered, and all agree: nothing to repair.`, ...silent];
+  const highest = answered
+    .flatMap(({ register }) => register?.ballot ?? [])
+    .sort()
+    .at(-1);
+  if (highest !== undefined) {
+    const ahead = answered.filter(({ register }) => register?.ballot === highest).map(({ node }) => node);
+    return [
+      `The latest state is on ${ahead.join(", ")}, and repair copies it to the others. A read shows only a state for which a majority has voted.`,
+      ...silent,
+    ];
+  }
   const holders = new Map<string, string[]>();
   for (const { node, siblings } of answered) {
     for (const { dot } of siblings) holders.set(dot, [...(holders.get(dot) ?? []), node]);

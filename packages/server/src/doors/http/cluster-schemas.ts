@@ -216,6 +216,15 @@ export const explanation = z.object({
       reply: z.enum(["ok", "not-found", "timeout", "error"]),
       digest: z.string().nullable(),
       siblings: z.array(z.object({ dot, timestamp, deleted: z.boolean() })),
+      register: z
+        .object({
+          version: z.string().meta({ description: "The ETag of the value, without its quotes" }),
+          ballot: z.string().meta({ description: "Of two states, the one with the greater ballot is kept" }),
+          voted: z.boolean().meta({ description: "False for a copy that repair has brought" }),
+          intent: z.boolean().meta({ description: "Whether a transaction claims the key" }),
+        })
+        .optional()
+        .meta({ description: "Only in a consistent bucket" }),
     }),
   ),
   agree: z.boolean(),
