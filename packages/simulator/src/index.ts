@@ -17,6 +17,7 @@ export * from "./shrink.js";
 export * from "./sometimes.js";
 export * from "./story.js";
 export * from "./workload/clients.js";
+export * from "./workload/consistent/programs.js";
 export * from "./workload/workload.js";
 export * from "./world/healers.js";
 export * from "./world/shape.js";

@@ -18,6 +18,8 @@ export interface Arguments {
   readonly nodes: number | undefined;
   /** In every run one member sends invalid messages. */
   readonly erring: boolean;
+  /** In every run clients contend for the keys of a consistent bucket. */
+  readonly contending: boolean;
   readonly workers: number;
   /** The regression file to replay. */
   readonly replay: string;
@@ -43,6 +45,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --plant NAME     plant one; the seeds stop at the first that finds it, and where none does its own scenarios are played
   --nodes N        found each cluster with this many members, 1 to 9, instead of a random number
   --erring         in each run, one member sends invalid messages (otherwise in one of twelve)
+  --contending     in each run, many clients use a consistent bucket, and few the available ones
   --workers N      threads (default 2)
   --json           one JSON document on stdout, nothing else
 
@@ -67,6 +70,7 @@ export function readArguments(argv: readonly string[]): Arguments {
     plant: values.plant === undefined ? undefined : knownPlant(values.plant),
     nodes: values.nodes === undefined ? undefined : nodesUpTo9(values.nodes),
     erring: values.erring,
+    contending: values.contending,
     workers: wholeNumber("workers", values.workers),
     replay: values.replay ?? "",
     scenario: values.scenario ?? "",
@@ -101,6 +105,7 @@ function parse(argv: readonly string[]) {
         plant: { type: "string" },
         nodes: { type: "string" },
         erring: { type: "boolean", default: false },
+        contending: { type: "boolean", default: false },
         workers: { type: "string", default: "2" },
         json: { type: "boolean", default: false },
         help: { type: "boolean", default: false },

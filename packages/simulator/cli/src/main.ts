@@ -7,6 +7,7 @@ import { injectedBugs, type InjectedBug } from "@kvorum/core";
 import {
   decodeRegression,
   drawScript,
+  MUCH_CONTENTION,
   encodeRegression,
   playSeeds,
   SCENARIO_SEEDS,
@@ -67,7 +68,7 @@ async function tell(given: Arguments, script: Script): Promise<number> {
     plants: planted(given.plant),
     ...(!given.json && { story }),
   });
-  const totals = new Totals(given.plant, given.nodes, given.erring);
+  const totals = new Totals(given.plant, optionsOf(given));
   totals.add(result);
   return finish(totals, given, before());
 }
@@ -94,7 +95,7 @@ async function keepSmallest(given: Arguments): Promise<number> {
 }
 
 async function runMany(given: Arguments): Promise<number> {
-  const totals = new Totals(given.plant, given.nodes, given.erring);
+  const totals = new Totals(given.plant, optionsOf(given));
   const before = spending();
   const endsAt = given.minutes === undefined ? undefined : Date.now() + given.minutes * 60_000;
   await runSeeds({
@@ -117,7 +118,7 @@ async function runMany(given: Arguments): Promise<number> {
 }
 
 async function playAll(given: Arguments): Promise<number> {
-  const totals = new Totals(given.plant, given.nodes, given.erring);
+  const totals = new Totals(given.plant, optionsOf(given));
   const before = spending();
   await playScenarios(totals, given);
   return finish(totals, given, before());
@@ -145,8 +146,13 @@ function scriptOf(given: Arguments): Script {
   return drawScript(given.first, configOf(given));
 }
 
-function configOf({ nodes, erring }: Arguments): Partial<RunConfig> {
-  return { ...(nodes !== undefined && { nodes }), ...(erring && { errs: true }) };
+function configOf({ nodes, erring, contending }: Arguments): Partial<RunConfig> {
+  return { ...(nodes !== undefined && { nodes }), ...(contending && MUCH_CONTENTION), ...(erring && { errs: true }) };
+}
+
+function optionsOf({ nodes, erring, contending }: Arguments): string[] {
+  const options = [nodes !== undefined && `--nodes ${nodes}`, contending && "--contending", erring && "--erring"];
+  return options.filter((option) => option !== false);
 }
 
 function planted(plant: InjectedBug | undefined): ReadonlySet<InjectedBug> {

@@ -30,8 +30,8 @@ export class Totals {
 
   constructor(
     readonly plant: string | undefined,
-    readonly nodes?: number,
-    readonly erring = false,
+    /** The options that shaped the runs, which a replay needs too. */
+    readonly options: readonly string[] = [],
   ) {}
 
   add(result: RunResult): void {
@@ -60,7 +60,7 @@ export class Totals {
   }
 
   get #sized(): string {
-    return (this.nodes === undefined ? "" : ` --nodes ${this.nodes}`) + (this.erring ? " --erring" : "");
+    return this.options.map((option) => ` ${option}`).join("");
   }
 
   get #planted(): string {

@@ -3,8 +3,8 @@
  * can know the time (decision 29).
  */
 import { limits } from "@kvorum/core";
-import type { Operation } from "../history.js";
 import type { World, WorldEvent } from "../world/world.js";
+import type { Lifetime } from "./consistent/linearizable.js";
 
 /** The longest delay of a flush or an answer. */
 const TOLERANCE_MS = 2_000;
@@ -39,13 +39,13 @@ export class Ends {
   }
 
   /** Whether some member may consider the value expired at this time. */
-  mayBeOver({ ttlSeconds, startMs }: Operation, atMs: number): boolean {
+  mayBeOver({ ttlSeconds, startMs }: Lifetime, atMs: number): boolean {
     if (ttlSeconds === undefined) return false;
     return atMs >= this.#doubtfulFromMs || atMs >= startMs + ttlSeconds * 1_000 - this.#toleranceMs;
   }
 
   /** Whether every member must consider the value expired at this time. */
-  isOver({ ttlSeconds, endMs }: Operation, atMs: number): boolean {
+  isOver({ ttlSeconds, endMs }: Lifetime, atMs: number): boolean {
     if (ttlSeconds === undefined) return false;
     return atMs < this.#doubtfulFromMs && atMs > endMs + ttlSeconds * 1_000 + this.#toleranceMs;
   }

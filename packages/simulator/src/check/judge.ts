@@ -5,10 +5,12 @@ import type { Violation } from "../run/result.js";
 import { Violations } from "../run/violations.js";
 import { Sometimes } from "../sometimes.js";
 import type { Clients } from "../workload/clients.js";
+import type { Callers } from "../workload/consistent/callers.js";
 import type { Healers } from "../world/healers.js";
 import type { World } from "../world/world.js";
 import { checkers } from "./all.js";
 import type { Bench, Checker } from "./checker.js";
+import { judgeRegisters } from "./consistent/judge.js";
 import { Ends } from "./ends.js";
 import { readFinals } from "./finals.js";
 import { Past } from "./past.js";
@@ -67,6 +69,11 @@ export class Judge implements parts.Judge {
 
   get converged(): boolean {
     return this.#converged;
+  }
+
+  /** Call it when all faults are healed, before `converge`. Lets time pass. */
+  judgeRegisters(callers: Callers): void {
+    judgeRegisters(this.#bench, callers);
   }
 
   /** Starts the healers that are enabled, and returns at once. */

@@ -1,10 +1,15 @@
 /** Each hash tree agrees with the data on disk (known disaster 24): the checker computes the roots again from the records alone. */
-import { decodeRecord, NO_DIGEST, shareOf, Sum, treeDigest, WRONG_TREE } from "@kvorum/core";
+import { decodeRecord, NO_DIGEST, shareOf, Sum, treeDigest, WRONG_TREE, type KeyId } from "@kvorum/core";
 import { DOCUMENT_KEYS } from "../workload/documents.js";
 import type { Bench, Checker } from "./checker.js";
 import type { FinalKey } from "./finals.js";
 
 type Named = Pick<FinalKey, "bucket" | "key">;
+
+interface Held {
+  readonly key: KeyId;
+  readonly bytes: Uint8Array | undefined;
+}
 
 export function trees(bench: Bench): Checker {
   return {
@@ -28,32 +33,34 @@ function compare(bench: Bench, name: string, keys: readonly Named[]): void {
   const node = bench.world.node(name);
   if (node === undefined) return;
   const { partitions } = node.digests();
-  for (const [partition, held] of byPartition(bench, keys)) {
+  for (const [partition, held] of byPartition(bench, name, keys)) {
     const isOwner = bench.lens.ownersOf(partition).includes(name);
     const root = partitions[partition];
     if (!isOwner) continue;
-    const expected = rootOf(bench, name, held);
+    const expected = rootOf(bench, held);
     if (expected === undefined || root === expected) continue;
     const what = root === undefined ? "has no tree" : `has the root ${root} for what is ${expected}`;
     bench.report("trees-equal-the-data", `${name} ${what} in partition ${partition}`);
   }
 }
 
-function byPartition({ world }: Bench, keys: readonly Named[]): Map<number, Named[]> {
-  const found = new Map<number, Named[]>();
-  for (const final of keys) {
-    const { partition } = world.keyOf(final.bucket, final.key);
-    found.set(partition, [...(found.get(partition) ?? []), final]);
+function byPartition({ world }: Bench, name: string, keys: readonly Named[]): Map<number, Held[]> {
+  const plain = keys.map(({ bucket, key }) => ({
+    key: world.keyOf(bucket, key),
+    bytes: world.stored(name, bucket, key),
+  }));
+  const found = new Map<number, Held[]>();
+  for (const held of [...plain, ...world.registers(name)]) {
+    found.set(held.key.partition, [...(found.get(held.key.partition) ?? []), held]);
   }
   return found;
 }
 
 /** Undefined if a record cannot be read: the tree still contains its digest, which the index remembers. A sole owner's record stays unreadable. */
-function rootOf({ world }: Bench, name: string, keys: readonly Named[]): string | undefined {
+function rootOf({ world }: Bench, held: readonly Held[]): string | undefined {
   const sum = new Sum();
-  for (const { bucket, key } of keys) {
-    const { hash } = world.keyOf(bucket, key);
-    const bytes = world.stored(name, bucket, key);
+  for (const { key, bytes } of held) {
+    const { hash } = key;
     if (bytes === undefined) continue;
     const record = decodeRecord(world.primitives, hash, bytes);
     if (record === undefined) return undefined;

@@ -2,6 +2,7 @@
 import type { QuorumArg, Rng } from "@kvorum/core";
 import { faultFamilies, type FaultFamily } from "../faults/all.js";
 import { REMOVALS_REPLICAS } from "../faults/removals.js";
+import type { Contention } from "../workload/consistent/contenders.js";
 import { healerNames, type Healers } from "../world/healers.js";
 import type { WorldShape } from "../world/shape.js";
 
@@ -30,6 +31,8 @@ export interface RunConfig extends WorldShape {
   readonly administrators?: number;
   /** How many programs edit and merge documents meanwhile (workload/editors.ts). */
   readonly editors?: number;
+  /** Clients that use a consistent bucket meanwhile (workload/consistent/). */
+  readonly contention?: Contention;
   /** One member sends invalid messages to the others (run/erring.ts). */
   readonly errs?: boolean;
   /** One more member joins when the clients have finished. */
@@ -37,7 +40,16 @@ export interface RunConfig extends WorldShape {
 }
 
 const HOUR_MS = 3_600_000;
+const CONTENTION_SHARE = 0;
 const SIZES = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 5, 6, 7, 9];
+
+/** For runs that are mainly about the consistent bucket. */
+export const MUCH_CONTENTION: Partial<RunConfig> = {
+  contention: { clients: 6, programs: 30, transactionShare: 0.4 },
+  operations: 60,
+  editors: 0,
+  errs: false,
+};
 
 export function drawConfig(rng: Rng): RunConfig {
   const config = drawAny(rng);
@@ -81,8 +93,14 @@ function drawAny(rng: Rng): RunConfig {
     batchShare: rng.fork("batches").pick([0, 0, 0.3]),
     administrators: rng.fork("administrators").pick([0, 0, 0, 1, 3]),
     editors: rng.fork("editors").pick([0, 0, 0, 3]),
+    ...drawContention(rng.fork("contention")),
     lateJoin: rng.chance(0.2),
   };
+}
+
+function drawContention(rng: Rng): Pick<RunConfig, "contention"> {
+  if (!rng.chance(CONTENTION_SHARE)) return {};
+  return { contention: { clients: 4, programs: 16, transactionShare: rng.pick([0, 0.3, 0.6]) } };
 }
 
 /** How quick everything is, and how tight its limits are. */

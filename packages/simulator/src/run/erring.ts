@@ -25,7 +25,7 @@ const CALM = { timeoutMs: 5_000, thinkMs: 0, filler: 0, attempts: 1, again: fals
 
 /** Draws whether a member errs, and then gives the run what that needs. */
 export function withErringMember(rng: Rng, drawn: RunConfig): RunConfig {
-  if (drawn.errs !== true && !rng.chance(SHARE_OF_RUNS)) return drawn;
+  if (!(drawn.errs ?? rng.chance(SHARE_OF_RUNS))) return drawn;
   const families = drawn.families.filter((family) => !EXCLUDED.has(family));
   const nodes = Math.max(NODES_MIN, drawn.nodes);
   return { ...drawn, errs: true, nodes, families, replicas: 3, sloppyShare: 0, lateJoin: false };

@@ -8,6 +8,8 @@ import { watchForBugs } from "../check/bugs.js";
 import { Judge } from "../check/judge.js";
 import { Administrators } from "../workload/administrators.js";
 import { Clients } from "../workload/clients.js";
+import { Callers } from "../workload/consistent/callers.js";
+import { Contenders } from "../workload/consistent/contenders.js";
 import { Editors } from "../workload/editors.js";
 import { SimulatedWorld } from "../world/simulated-world.js";
 import { Atlas } from "./atlas.js";
@@ -50,6 +52,7 @@ class Run {
   readonly violations = new Violations();
   readonly #administrators: Administrators | undefined;
   readonly #editors: Editors;
+  readonly #contenders: Contenders;
   readonly #isFounded: boolean;
   readonly #erring: ErringMember | undefined;
 
@@ -69,6 +72,7 @@ class Run {
     if (this.#isFounded && config.errs !== true && (config.administrators ?? 0) > 0)
       this.#administrators = new Administrators(this.world, (...violation) => this.violations.report(...violation));
     this.#editors = new Editors(this.clients, (...violation) => this.violations.report(...violation));
+    this.#contenders = new Contenders(new Callers(this.clients));
     this.judge = new Judge(this.world, config, this.clients, this.#erring?.holds);
     this.injector = new Injector(this.world, plan, new Atlas(this.world, leastCopies(script), isSloppy(script)));
   }
@@ -83,12 +87,13 @@ class Run {
     }
     const { world, clients } = this;
     const { acknowledged, unknown } = this.clients.record.count();
+    const { callers } = this.#contenders;
     const spoiled = this.#erring?.clients.record.count();
     return {
       ...{ seed: this.script.seed, config: this.script.config },
       ...{ steps: world.timeline.steps, virtualMs: Math.round(world.nowMs) },
-      acknowledged: acknowledged + (spoiled?.acknowledged ?? 0),
-      unknown: unknown + (spoiled?.unknown ?? 0),
+      acknowledged: acknowledged + (spoiled?.acknowledged ?? 0) + callers.writes("done"),
+      unknown: unknown + (spoiled?.unknown ?? 0) + callers.writes("unknown"),
       faults: Object.fromEntries(world.faults),
       sometimes: { ...Object.fromEntries(clients.sometimes), ...Object.fromEntries(this.judge.sometimes) },
       violations: this.violations.list,
@@ -97,16 +102,28 @@ class Run {
   }
 
   #act(): void {
+    this.#contend();
     this.clients.start();
     this.#erring?.start();
     this.#administrators?.start(this.script.config.administrators ?? 0);
     const { errs, editors = 0, activeMs } = this.script.config;
     if (errs !== true) this.#editors.start(editors, activeMs);
     const isOver = (): boolean =>
-      this.clients.finished && this.#editors.finished && this.#erring?.clients.finished !== false;
+      this.clients.finished &&
+      this.#editors.finished &&
+      this.#contenders.finished &&
+      this.#erring?.clients.finished !== false;
     if (!this.world.until(isOver, activeMs + CLIENTS_END_MS)) {
       this.violations.report("clients-end", "a client still waits for something that must have answered or timed out");
     }
+  }
+
+  /** Consensus trusts every member, so there is none beside one that errs. */
+  #contend(): void {
+    const { contention, errs, activeMs } = this.script.config;
+    if (contention === undefined || errs === true) return;
+    if (this.#contenders.callers.createBucket()) this.#contenders.start(contention, activeMs);
+    else this.violations.report("registers-recover", "the consistent bucket could not be created");
   }
 
   #heal(): void {
@@ -124,6 +141,7 @@ class Run {
 
   #judge(): void {
     const { world, judge } = this;
+    judge.judgeRegisters(this.#contenders.callers);
     judge.converge();
     if (!world.until(() => judge.converged, CONVERGE_MS)) {
       this.violations.report("converges", "the healers that are on have not ended mending");

@@ -12,9 +12,12 @@ import type { Operation } from "../history.js";
 import type { Violation } from "../run/result.js";
 import { Client } from "../workload/client.js";
 import { Clients } from "../workload/clients.js";
+import { Callers } from "../workload/consistent/callers.js";
 import type { ContextSource, Step } from "../workload/workload.js";
+import type { Frames, Hold } from "../world/hold.js";
 import { calmShape, type WorldShape } from "../world/shape.js";
 import { SimulatedWorld } from "../world/simulated-world.js";
+import { RegisterClients } from "./register-clients.js";
 
 export interface SceneOptions {
   readonly primitives: Primitives;
@@ -53,6 +56,7 @@ export class Scene {
   readonly judge: Judge;
   readonly #actors = new Map<string, Client>();
   readonly #thrown: Violation[] = [];
+  #registers: RegisterClients | undefined;
   #tags = 0;
 
   constructor({ primitives, plants = new Set(), seed = 1, shape }: SceneOptions) {
@@ -113,7 +117,20 @@ export class Scene {
     return read.returned.filter(({ deleted }) => !deleted).map(({ tag }) => tag);
   }
 
+  /** The clients of the consistent bucket. The first use creates it. */
+  get registers(): RegisterClients {
+    if (this.#registers !== undefined) return this.#registers;
+    const callers = new Callers(this.clients);
+    if (!callers.createBucket()) throw new WaitedInVain("the consistent bucket could not be created");
+    return (this.#registers = new RegisterClients(callers, (what, condition) => this.until(what, condition)));
+  }
+
   // ── The world ──
+
+  /** Keeps these frames back until the result is told to release or drop them. */
+  hold(frames: Frames): Hold {
+    return this.world.network.hold(frames);
+  }
 
   owners(key: string): readonly string[] {
     return this.clients.lens.owners(BUCKET, key);
@@ -195,6 +212,7 @@ export class Scene {
     this.settle();
     // Connections that were attempted before the healing may take this long to fail.
     world.run(limits.dialTimeoutMs + limits.redialMaxMs);
+    if (this.#registers !== undefined) judge.judgeRegisters(this.#registers.callers);
     judge.converge();
     this.until("converged", () => judge.converged);
     return [...this.#thrown, ...judge.verdict()];

@@ -1,6 +1,5 @@
 /** A client's machine. It uses the peer protocol like the client library, and knows only what the answers say. */
-import { fail, type Envelope, type ClientPuts, type GetCommand, type Message, type PutCommand } from "@kvorum/core";
-import { NO_CLUSTER } from "@kvorum/core";
+import { fail, type Envelope, NO_CLUSTER, type Message } from "@kvorum/core";
 import { Endpoint } from "./endpoint.js";
 import type { SimNetwork } from "./network.js";
 import { Process } from "./process.js";
@@ -40,7 +39,7 @@ export class ClientHost {
     network.open(this.#endpoint);
   }
 
-  request(to: string, message: GetCommand | PutCommand | ClientPuts, timeoutMs: number, done: Done): void {
+  request(to: string, message: Message, timeoutMs: number, done: Done): void {
     const requestId = ++this.#lastId;
     const cancel = this.#process.clock.after(timeoutMs, () => this.#end(requestId, undefined));
     this.#pending.set(requestId, { to, done, cancel });

@@ -1,5 +1,5 @@
 /** What a simulated connection needs of the processes at its ends, and of the network between them. */
-import type { Primitives, Writer } from "@kvorum/core";
+import type { MessageKind, Primitives, Writer } from "@kvorum/core";
 import type { RunDigest } from "../digest.js";
 import type { Closure, Path } from "./path.js";
 import type { Timeline } from "./timeline.js";
@@ -28,6 +28,8 @@ export interface Wires {
   readonly options: NetworkOptions;
   readonly writer: Writer;
   readonly alter: ((path: Path, frame: Uint8Array) => Uint8Array | undefined) | undefined;
+  /** Whether a scenario keeps this frame back. It calls `send` if it lets the frame go later. */
+  keepsBack(path: Path, kind: MessageKind, send: () => void): boolean;
   isReached(address: string): boolean;
   path(from: string, to: string): Path;
   noteSizes(queueBytes: number, frameBytes: number): void;

@@ -1,6 +1,7 @@
 /** The simulated network: addresses, the paths between hosts, and how connections are opened. */
-import { Writer, type Rng } from "@kvorum/core";
+import { Writer, type MessageKind, type Rng } from "@kvorum/core";
 import type { RunDigest } from "../digest.js";
+import { Hold, type Frames } from "./hold.js";
 import type { Host, NetworkOptions, Wires } from "./hosts.js";
 import { FAIR, Path, type Weather } from "./path.js";
 import type { SimPipe } from "./pipe.js";
@@ -17,6 +18,7 @@ export class SimNetwork implements Wires {
   readonly #hosts = new Map<string, string>();
   readonly #endpoints = new Map<string, Listener>();
   readonly #paths = new Map<string, Path>();
+  readonly #holds: Hold[] = [];
   /** All frames are encoded here, one at a time, and then copied. */
   readonly writer: Writer;
   readonly peaks = { queueBytes: 0, frameBytes: 0 };
@@ -86,8 +88,20 @@ export class SimNetwork implements Wires {
     };
   }
 
+  /** Keeps certain frames back from now on, while all others pass. */
+  hold(frames: Frames): Hold {
+    const hold = new Hold(frames);
+    this.#holds.push(hold);
+    return hold;
+  }
+
+  keepsBack(path: Path, kind: MessageKind, send: () => void): boolean {
+    return this.#holds.length > 0 && this.#holds.some((hold) => hold.takes(path, kind, send));
+  }
+
   /** Opens every path and removes all disturbances. */
   heal(): void {
+    for (const hold of this.#holds.splice(0)) hold.release();
     for (const path of this.#paths.values()) path.heal();
   }
 

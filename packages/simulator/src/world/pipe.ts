@@ -32,6 +32,8 @@ const STEADY: ReadonlySet<MessageKind> = new Set([
   "put-done",
   "client-puts",
   "client-puts-said",
+  "transact",
+  "transacted",
   "join",
   "welcome",
 ]);
@@ -158,6 +160,7 @@ export class SimPipe implements Pipe {
   }
 
   #travel(parcel: Parcel): void {
+    if (this.from.network.keepsBack(this.path, parcel.kind, () => this.#travel(parcel))) return;
     const { weather, rng } = this.path;
     const { onWeather } = this.from.network.options;
     const isSteady = STEADY.has(parcel.kind);

@@ -2,6 +2,7 @@
  * Implements World (world.ts) with virtual time, a simulated network and simulated disks. Its seed and the calls determine everything that happens.
  */
 import {
+  isRegister,
   keyIdOf,
   keyIdOfBytes,
   limits,
@@ -11,6 +12,7 @@ import {
   type KeyId,
   type Message,
   type Node,
+  type Transact,
 } from "@kvorum/core";
 import type { InjectedBug, Primitives, PutCommand } from "@kvorum/core";
 import { RunDigest } from "../digest.js";
@@ -25,7 +27,7 @@ import type { Weather } from "./path.js";
 import { Roster } from "./roster.js";
 import type { WorldShape } from "./shape.js";
 import { Timeline } from "./timeline.js";
-import type { CrashKind, World, WorldListener } from "./world.js";
+import { REGISTERS, type CrashKind, type World, type WorldListener } from "./world.js";
 
 export interface WorldOptions {
   readonly seed: number;
@@ -172,7 +174,13 @@ export class SimulatedWorld implements World {
     this.#keys.set(bucket, keys);
     const known = keys.get(key);
     if (known !== undefined) return known;
-    const made = keyIdOf(this.primitives, this.shape.partitions, bucket, key);
+    const made = keyIdOf(
+      this.primitives,
+      this.shape.partitions,
+      bucket,
+      key,
+      bucket === REGISTERS ? "consistent" : "plain",
+    );
     keys.set(key, made);
     return made;
   }
@@ -189,12 +197,18 @@ export class SimulatedWorld implements World {
     return this.member(name).disk.visible.get(recordKey(this.keyOf(bucket, key)));
   }
 
+  registers(name: string): { readonly key: KeyId; readonly bytes: Uint8Array }[] {
+    const { visible } = this.member(name).disk;
+    const records = [...visible.records()].filter(({ key }) => isRegister(key));
+    return records.map((record) => ({ key: this.keyOfId(record.key), bytes: visible.get(record) as Uint8Array }));
+  }
+
   // ── Clients ──
 
   request(
     client: string,
     node: string,
-    message: GetCommand | PutCommand | ClientPuts,
+    message: GetCommand | PutCommand | ClientPuts | Transact,
     timeoutMs: number,
     done: (reply: Message | undefined) => void,
   ): void {

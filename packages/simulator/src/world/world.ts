@@ -12,9 +12,13 @@ import type {
   Primitives,
   PutCommand,
   Rng,
+  Transact,
 } from "@kvorum/core";
 import type { Weather } from "./path.js";
 import type { WorldShape } from "./shape.js";
+
+/** The consistent bucket. All others are available. */
+export const REGISTERS = "registers";
 
 /** `kill`: the process ends, and what it has written remains. `power`: of what was not flushed, only a random first part remains. */
 export type CrashKind = "kill" | "power";
@@ -102,6 +106,8 @@ export interface World {
   flushed(name: string, bucket: string, key: string): Uint8Array | undefined;
   /** The encoded record that a read of the disk would find now, flushed or not. */
   stored(name: string, bucket: string, key: string): Uint8Array | undefined;
+  /** The same for all registers of a member, also those that record transactions. */
+  registers(name: string): readonly { readonly key: KeyId; readonly bytes: Uint8Array }[];
 
   /**
    * Sends a client's request to a member over a simulated connection. Calls `done` once: with the reply, or with undefined if the connection broke or
@@ -110,7 +116,7 @@ export interface World {
   request(
     client: string,
     node: string,
-    message: GetCommand | PutCommand | ClientPuts,
+    message: GetCommand | PutCommand | ClientPuts | Transact,
     timeoutMs: number,
     done: (reply: Message | undefined) => void,
   ): void;

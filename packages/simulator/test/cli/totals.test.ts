@@ -89,7 +89,7 @@ describe("what is reported", () => {
   });
 
   it("replays with the requested size of the cluster", () => {
-    const totals = new Totals("reused-dot", 5);
+    const totals = new Totals("reused-dot", ["--nodes 5"]);
     totals.add(result(7, { violations }));
     expect(totals.violations[0]?.replay).toBe("npm run sim -- --seed 7 --nodes 5 --plant reused-dot --trace");
   });

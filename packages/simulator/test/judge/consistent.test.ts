@@ -26,9 +26,9 @@ const saw = (by: string, version: string, amount = 0, key = "k"): Part => [
   { key, action: "get" },
   { version, value: { by, amount } },
 ];
-const added = (by: string, version: string, amount: number): Part => [
+const added = (version: string, amount: number): Part => [
   { key: "k", action: "increment" },
-  { version, value: { by, amount } },
+  { version, value: { amount } },
 ];
 const nothing: Part = [{ key: "k", action: "get" }, {}];
 const deleted: Part = [{ key: "k", action: "delete" }, {}];
@@ -49,7 +49,7 @@ describe("linearizable (I392)", () => {
     ["one that appears late", [a, unknown(b), call("r", [4, 5], saw("a", "1")), call("s", [6, 7], saw("b", "2"))]],
     ["one that only a refusal shows", [a, unknown(b), call("c", [4, 5], refused({ ifVersion: "1" }))]],
     ["an unknown delete", [a, unknown(call("d", [2, 3], deleted)), call("c", [4, 5], put("2", { ifAbsent: true }))]],
-    ["an unknown increment", [unknown(call("i", [0, 1], added("i", "1", 1))), call("j", [2, 3], added("j", "2", 2))]],
+    ["an unknown increment", [unknown(call("i", [0, 1], added("1", 1))), call("j", [2, 3], added("2", 2))]],
   ])("accepts %s", (_, calls) => expect(contradictions(calls)).toEqual([]));
 
   it.each<[string, Call[], string]>([
@@ -81,7 +81,7 @@ describe("linearizable (I392)", () => {
     ],
     ["a version that shrinks", [call("a", [0, 1], put("5")), call("d", [1.2, 1.5], deleted), b], "a b"],
     ["a version that is used again", [a, call("b", [2, 3], put("1"))], "a b"],
-    ["a lost increment", [call("i", [0, 5], added("i", "1", 1)), call("j", [0, 5], added("j", "2", 1))], "i j"],
+    ["a lost increment", [call("i", [0, 5], added("1", 1)), call("j", [0, 5], added("2", 1))], "i j"],
   ])("finds %s", (_, calls, names) => expect(named(linearizable(calls))).toEqual([names]));
 
   it("lets a value expire once, neither early nor late", () => {
@@ -128,7 +128,7 @@ function historyOfOneCopy(rng: Rng, length: number): Call[] {
     const hasFailed = access.ifAbsent
       ? held.version !== undefined
       : (access.ifVersion ?? held.version) !== held.version;
-    const value = { by: name, amount: action === "increment" ? (held.value?.amount ?? 0) + 1 : 0 };
+    const value = action === "increment" ? { amount: (held.value?.amount ?? 0) + 1 } : { by: name, amount: 0 };
     if (action !== "get" && !hasFailed) held = action === "delete" ? {} : { version: `${100 + now}`, value };
     const done = call(name, span, [access, hasFailed ? { hasFailed } : held]);
     if (rng.chance(0.1)) return unknown(done);
@@ -149,7 +149,7 @@ describe("once (I393)", () => {
   it.each<[string, Call[]]>([
     ["nothing-takes-effect-twice", [unknown(a), read, call("s", [4, 5], saw("a", "3"))]],
     ["nothing-takes-effect-twice", [a, { ...call("a", [2, 3], put("2")), isRepeat: true }]],
-    ["nothing-takes-effect-twice", [call("i", [0, 1], added("i", "2", 2))]],
+    ["nothing-takes-effect-twice", [call("i", [0, 1], added("2", 2))]],
     ["nothing-refused-takes-effect", [denial, read]],
     ["nothing-refused-takes-effect", [{ ...a, outcome: "not-done", told: [] }, read]],
     ["no-retry-fails-by-its-own-write", [{ ...denial, nodes: ["n1", "n2"] }, read]],

@@ -3,10 +3,19 @@
  * simulated runs and real processes alike.
  */
 
-/** Every value names the call that wrote it, so that a read tells which write it saw. */
 export interface Value {
-  readonly by: string;
+  /** The put that wrote it, so that a read tells which write it saw. An increment cannot leave its name. */
+  readonly by?: string;
   readonly amount: number;
+}
+
+/** An increment as a patch, for values that {@link valueIn} reads. */
+export const INCREMENT = '{"increment":{"/added":1}}';
+
+/** Reads a stored value: the JSON of a put's {@link Value}, and perhaps increments since. */
+export function valueIn(json: string): Value {
+  const { by = "", amount = 0, added } = JSON.parse(json) as Partial<Value> & { readonly added?: number };
+  return added === undefined ? { by, amount } : { amount: amount + added };
 }
 
 /** What a call asks of one key. Versions are texts in whose alphabetical order later ones follow earlier ones. */
@@ -90,6 +99,10 @@ export function firstToEnd(calls: readonly Call[]): Call | undefined {
   return calls.reduce<Call | undefined>((a, b) => (a === undefined || b.endMs < a.endMs ? b : a), undefined);
 }
 
+export function onlyReads({ accesses }: Call): boolean {
+  return accesses.every(({ action }) => action === "get");
+}
+
 export function writesValue({ action }: Access): boolean {
   return action === "put" || action === "increment";
 }
@@ -125,5 +138,6 @@ function asked({ action, key, amount, ttlSeconds, ifVersion, ifAbsent }: Access)
 function answered({ action }: Access, told: Told | undefined): string[] {
   if (told?.hasFailed !== undefined) return told.hasFailed ? ["→ failed"] : [];
   if (told?.version === undefined) return told !== undefined && action === "get" ? ["→ nothing"] : [];
-  return [told.value === undefined ? "→" : `→ ${told.value.amount} by ${told.value.by}`, `at ${told.version}`];
+  const { amount, by } = told.value ?? {};
+  return ["→", `${amount ?? ""}`, by === undefined ? "" : `by ${by}`, `at ${told.version}`].filter(Boolean);
 }

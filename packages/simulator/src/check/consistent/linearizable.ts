@@ -38,6 +38,8 @@ interface Content {
   /** The last write; undefined if the key is absent. */
   readonly writer: Step | undefined;
   readonly amount: number;
+  /** Undefined if no answer shows it. */
+  readonly version: string | undefined;
 }
 
 /** A point of the search. */
@@ -54,7 +56,7 @@ interface Point {
   readonly causes: readonly Step[];
 }
 
-const ABSENT: Content = { writer: undefined, amount: 0 };
+const ABSENT: Content = { writer: undefined, amount: 0, version: undefined };
 
 export function linearizable(calls: readonly Call[], expiry: Expiry = ANY_TIME): Contradiction[] {
   const sightings = sightingsOf(calls);
@@ -84,7 +86,7 @@ class Search {
   /** In the order of their start. */
   readonly #certain: readonly Step[];
   readonly #uncertain: readonly Step[];
-  /** The writes with a known version, in the order of these. */
+  /** The known versions in their order, each with its write. Where that is an increment without an answer, with a read instead. */
   readonly #chain: readonly Step[];
   readonly #visited = new Map<string, bigint[]>();
 
@@ -96,7 +98,10 @@ class Search {
     const sorted = steps.toSorted((a, b) => a.startMs - b.startMs);
     this.#certain = sorted.filter(({ proof }) => proof !== undefined);
     this.#uncertain = sorted.filter(({ proof }) => proof === undefined);
-    this.#chain = sorted.filter(({ version }) => version !== undefined).sort(byVersion);
+    const writes = sorted.filter(({ version }) => version !== undefined);
+    const unclaimed = new Map(sorted.filter(readsAnIncrement).map((step) => [step.told.version, step]));
+    for (const { version } of writes) unclaimed.delete(version);
+    this.#chain = [...writes, ...[...unclaimed].map(([version, step]) => ({ ...step, version }))].sort(byVersion);
   }
 
   contradiction(): Contradiction | undefined {
@@ -135,6 +140,11 @@ class Search {
       const asked = JSON.stringify(step.access);
       if (!after || tried.has(asked)) continue;
       if (step.ttlSeconds === undefined) tried.add(asked);
+      const next = this.#chain[written];
+      if (step.access.action === "increment" && next !== undefined && !isWrite(next)) {
+        const read = { ...after, version: next.version };
+        yield this.#settled({ ...point, content: read, used: used | bit, written: written + 1 });
+      }
       yield this.#settled({ ...point, content: after, used: used | bit });
     }
   }
@@ -157,20 +167,21 @@ class Search {
   }
 
   #isSatisfied({ access, told, startMs }: Step, content: Content): boolean {
-    const { writer, amount } = content;
+    const { writer, amount, version } = content;
     if (told.hasFailed === true && access.ifAbsent !== true) return !holds(access, content);
     if (writer !== undefined && this.expiry.isOver(writer, startMs)) return false;
     if (told.hasFailed === true) return !holds(access, content);
     if (access.action === "check") return holds(access, content);
     if (told.value === undefined) return writer === undefined;
-    return told.value.by === writer?.call.name && told.value.amount === amount && told.version === writer.version;
+    const by = writer?.access.action === "put" ? writer.call.name : undefined;
+    return told.version === version && told.value.amount === amount && told.value.by === by;
   }
 
   /** A point is not worth a visit if the same was reached with only some of its uncertain steps. */
   #isNew({ content, started, open, used }: Point): boolean {
-    const { writer, amount } = content;
-    const isPlain = writer !== undefined && writer.version === undefined && writer.ttlSeconds === undefined;
-    const name = `${isPlain ? "unread" : writer?.index} ${amount} ${started} ${open.map(({ index }) => index).join()}`;
+    const { writer, amount, version = "unread" } = content;
+    const held = writer === undefined ? "" : `${version} ${amount} ${writer.ttlSeconds && writer.index}`;
+    const name = `${held}, ${started}, ${open.map(({ index }) => index).join()}`;
     if (this.#visited.get(name)?.some((earlier) => (earlier & used) === earlier) === true) return false;
     addTo(this.#visited, name, used);
     return true;
@@ -200,15 +211,19 @@ function applied(step: Step, content: Content): Content | false {
   if (!holds(access, content)) return false;
   if (access.action === "delete") return ABSENT;
   const amount = access.action === "increment" ? content.amount + 1 : (access.amount ?? 0);
-  return (told.value?.amount ?? amount) === amount && { writer: step, amount };
+  return (told.value?.amount ?? amount) === amount && { writer: step, amount, version: step.version };
 }
 
-function holds({ ifAbsent, ifVersion }: Access, { writer }: Content): boolean {
-  return ifAbsent === true ? writer === undefined : ifVersion === undefined || ifVersion === writer?.version;
+function holds({ ifAbsent, ifVersion }: Access, { writer, version }: Content): boolean {
+  return ifAbsent === true ? writer === undefined : ifVersion === undefined || ifVersion === version;
 }
 
 function isWrite({ access, told }: Step): boolean {
   return told.hasFailed !== true && access.action !== "get" && access.action !== "check";
+}
+
+function readsAnIncrement({ access, told }: Step): boolean {
+  return access.action === "get" && told.value !== undefined && told.value.by === undefined;
 }
 
 function firstEnd(steps: readonly Step[]): number {

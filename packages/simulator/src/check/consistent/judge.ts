@@ -1,0 +1,59 @@
+/** Judges the consistent bucket of a simulated run: after the faults it must recover, and then its whole history must be free of contradictions. */
+import { decodeRecord, decodeRegister, isRegisterBody } from "@kvorum/core";
+import type { Callers } from "../../workload/consistent/callers.js";
+import { AUDIT, BANK, type Asked } from "../../workload/consistent/programs.js";
+import type { Bench } from "../checker.js";
+import { contradictions } from "./all.js";
+import { described, explained, type Call } from "./calls.js";
+
+/** Members finish an abandoned transaction well within this time. */
+const INTENTS_END_MS = 120_000;
+const LOOK_MS = 250;
+/** Connections that broke before the healing take some attempts to be noticed. */
+const MANNER = { client: "judge", timeoutMs: 2_000, attempts: 6, isKeyed: true };
+/** Members refuse more requests at once when they are overloaded. */
+const KEYS_AT_ONCE = 3;
+
+/** Call it when all faults are healed. Lets time pass. */
+export function judgeRegisters(bench: Bench, callers: Callers): void {
+  if (callers.calls.length === 0) return;
+  bench.world.until(() => callers.isIdle, Infinity);
+  awaitNoIntents(bench);
+  const keys = [...new Set(callers.calls.flatMap(({ accesses }) => accesses.map(({ key }) => key)))];
+  if (BANK.accounts.every((key) => keys.includes(key))) demand(bench, callers, [AUDIT]);
+  for (let at = 0; at < keys.length; at += KEYS_AT_ONCE) {
+    for (const action of ["get", "put"] as const) {
+      const asked = keys.slice(at, at + KEYS_AT_ONCE).map((key) => ({ key, action }));
+      demand(bench, callers, asked);
+    }
+  }
+  for (const found of contradictions(callers.calls, { expiry: bench.ends, bank: BANK })) {
+    bench.report(found.invariant, explained(found));
+  }
+}
+
+/** No client touches the keys meanwhile, so the members must find the intents by themselves. */
+function awaitNoIntents(bench: Bench): void {
+  if (bench.world.until(() => intentsOf(bench).length === 0, INTENTS_END_MS, LOOK_MS)) return;
+  bench.report("no-intent-remains", `after healing, these hold an intent: ${intentsOf(bench).join(", ")}`);
+}
+
+/** The record of an unfinished transaction has an intent too. */
+function intentsOf({ world }: Bench): string[] {
+  const { primitives } = world;
+  return world.standing.flatMap((name) =>
+    world.registers(name).flatMap(({ key, bytes }) => {
+      const record = decodeRecord(primitives, key.hash, bytes);
+      if (record === undefined || !isRegisterBody(record.body)) return [];
+      const { content } = decodeRegister(primitives.text, record.body);
+      return content.intent === undefined ? [] : `${primitives.text.decode(key.id, 0, key.id.length)} on ${name}`;
+    }),
+  );
+}
+
+function demand({ world, report }: Bench, callers: Callers, asked: readonly Asked[]): void {
+  const ended: Call[] = [];
+  for (const each of asked) callers.call(each, { ...MANNER, place: callers.calls.length }, (call) => ended.push(call));
+  world.until(() => ended.length === asked.length, Infinity);
+  for (const call of ended.filter(({ outcome }) => outcome !== "done")) report("registers-recover", described(call));
+}
