@@ -380,7 +380,7 @@ export const limits = /* @__PURE__ */ (() =>
     /** Assignments of partitions: how many owners a set has, the last epoch, and how far the next one known may be ahead. */
     ownersMax: 16,
     assignmentEpochMax: 2 ** 40,
-    epochStepsAheadMax: 1_024,
+    epochStepsAheadMax: 1024 * 1024,
     /** How many partitions a ring has at most. */
     partitionsMax: 65_536,
     /** How many earlier starts a member names that no other has confirmed. */

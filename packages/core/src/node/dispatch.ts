@@ -33,7 +33,7 @@ import type { TransferService } from "./rebalancing/transfer-service.js";
 import type { States } from "./replica/states.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "./replica/watched-storage.js";
 import { commandProblem } from "./requests/command-check.js";
-import { forProtocol1 } from "./requests/earlier-release.js";
+import { forProtocol1, fromProtocol1 } from "./requests/earlier-release.js";
 import type { ReplicaService } from "./requests/replica-service.js";
 import { fencingStrays } from "./requests/stray-fence.js";
 import type { Calls } from "./rpc/calls.js";
@@ -100,7 +100,9 @@ export class Dispatcher {
     if (!isMember && needs === undefined && message.kind !== "join") return;
     if (carries === "writes" && this.#options.storage.isBacklogged) return answer(messageOf(DISK_BACKLOGGED));
     if (taker === "caller") this.#options.calls.answer(requestId, message, link.hello);
-    else if (taker === "handler") this.#handle(message as MessageFor<"handler">, envelope, link, answer);
+    if (taker !== "handler") return;
+    const request = link.protocol > 1 ? message : fromProtocol1(message, this.#options.placements);
+    this.#handle(request as MessageFor<"handler">, envelope, link, answer);
   }
 
   #handle(message: MessageFor<"handler">, { requestId, deadlineMs }: Envelope, link: Link, answer: Answer): void {
@@ -116,7 +118,7 @@ export class Dispatcher {
       case "peek":
       case "recall":
       case "settle":
-        return this.#options.replicaService.handle(message, fencingStrays(buckets, message, answer));
+        return this.#options.replicaService.handle(message, fencingStrays(buckets, message, answer), link.hello.name);
       case "digests":
       case "stores":
         return this.#options.sharedService.handle(message, link.hello.name, fencingStrays(buckets, message, answer));

@@ -94,7 +94,14 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#bucketAdmin = new BucketAdmin({ environment, facts, peers, membership, buckets, sweeper, quorum, lister });
     sweeper.deleteVersions = (command, done) =>
       this.put(this.request(command.id, { door: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
-    const transferService = new TransferService({ environment, storage, placements, replica, stats });
+    const transferService = new TransferService({
+      environment,
+      storage,
+      placements,
+      fence: parts.fence,
+      replica,
+      stats,
+    });
     this.#explainer = new Explainer({
       environment,
       peers,

@@ -21,7 +21,7 @@ export function assignmentProblem(
 }
 
 /**
- * Epochs grow by one, and no member misses one unless its folder was away. One that is far ahead is false, and would
+ * Epochs grow by one, so even a member that was away for years has missed few. One that is far ahead is false, and would
  * outrank every true one to come.
  */
 export function isTooFarAhead(assignment: Assignment, known: Assignment): boolean {

@@ -6,7 +6,7 @@ import { compareTexts } from "./membership-log.js";
  * - 2: the same writes; read from the new owners.
  * - 3: read from and write to the new owners only.
  *
- * Quorums of adjacent phases overlap, so members may be one phase apart.
+ * Quorums of adjacent phases overlap, so participants may be one phase apart.
  */
 export type AssignmentPhase = 1 | 2 | 3;
 
@@ -16,7 +16,7 @@ export type AssignmentPhase = 1 | 2 | 3;
  * successor. Between changes `phase` is 3, `to` holds the owners, and `from` is empty.
  */
 export interface Assignment {
-  /** Grows by one with each change of owners or phase, so epochs that differ by one are one phase apart. */
+  /** Grows by one with each change of owners or phase. A partition has one assignment for each epoch (I310). */
   readonly epoch: number;
   readonly from: readonly string[];
   readonly to: readonly string[];
@@ -45,8 +45,8 @@ export function isOpen(assignment: Assignment): boolean {
 }
 
 /**
- * Positive when `a` is newer. The epoch decides. If two assignments of one epoch should ever exist, their content
- * decides, so that all members keep the same one.
+ * Positive when `a` is newer. The epoch decides. Two assignments of one epoch exist only where two sides have removed
+ * each other. Then their content decides, so that all members keep the same one.
  */
 export function compareAssignments(a: Assignment, b: Assignment): number {
   const difference = a.epoch - b.epoch || a.phase - b.phase;
@@ -89,16 +89,4 @@ export function readersOf(assignment: Assignment, isMember: IsMember): readonly 
 export function writersOf(assignment: Assignment, isMember: IsMember): readonly (readonly string[])[] {
   const sets = assignment.phase === 3 ? [assignment.to] : [assignment.from, assignment.to];
   return sets.map((set) => set.filter(isMember)).filter((set) => set.length > 0);
-}
-
-/**
- * How a replica treats a request made under another assignment. `serve`: both sides use the same assignment or adjacent
- * ones. `asker-behind` and `replica-behind`: that side has missed a phase, so quorums of the two assignments might not
- * overlap; it must learn the newer one first (I59).
- */
-export function fence(own: Assignment, by: AssignmentEpoch): "serve" | "asker-behind" | "replica-behind" {
-  const ahead = by.epoch - own.epoch;
-  if (ahead === 0) return by.phase === own.phase ? "serve" : by.phase < own.phase ? "asker-behind" : "replica-behind";
-  if (ahead === 1 || ahead === -1) return "serve";
-  return ahead < 0 ? "asker-behind" : "replica-behind";
 }

@@ -11,7 +11,7 @@ export interface Placement {
   readonly readsRemoved: number;
   /** One or two sets of owners; a write needs W durable replies from each. */
   readonly writes: readonly (readonly string[])[];
-  /** All owners in `writes`, each once. */
+  /** All old and new owners, each once. */
   readonly all: readonly string[];
   /** `reads` and `writes` with the removed members: the same on all members, whichever removals they have heard of. */
   readonly named: Pick<Placement, "reads" | "writes">;
@@ -20,10 +20,12 @@ export interface Placement {
 const anyone: IsMember = () => true;
 
 export function placementOf(assignment: Assignment, isMember: IsMember): Placement {
-  const writes = writersOf(assignment, isMember);
+  const sets = writersOf(assignment, isMember);
   const { epoch, phase } = assignment;
   const reads = readersOf(assignment, isMember);
   const named = { reads: readersOf(assignment, anyone), writes: writersOf(assignment, anyone) };
   const readsRemoved = named.reads.length - reads.length;
-  return { epoch, phase, reads, readsRemoved, writes, all: [...new Set(writes.flat())], named };
+  // With all its readers gone, the assignment may have been replaced long ago, and no replica would say so.
+  const writes = reads.length === 0 ? [] : sets;
+  return { epoch, phase, reads, readsRemoved, writes, all: [...new Set(sets.flat())], named };
 }

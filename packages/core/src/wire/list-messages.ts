@@ -3,11 +3,14 @@ import type { Reader, Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
 import { reply, request } from "./descriptor.js";
+import { readEpoch } from "./ring-messages.js";
 
 /** Asks for a page of a partition's keys, ordered by (hash, id), after the given position. `prefix` is `bucket/prefix` in UTF-8. */
 export interface ListKeys {
   readonly kind: "list";
   readonly partition: number;
+  /** The epoch of the sender's assignment of the partition. */
+  readonly epoch: number;
   readonly prefix: Uint8Array;
   readonly fromHash: bigint;
   /** The last id of the page before at `fromHash`; empty for the first page. */
@@ -101,14 +104,16 @@ export const listMessages = {
       writer.u64(message.fromHash);
       writer.blob(message.afterId);
       writer.uvarint(message.limit);
+      writer.uvarint(message.epoch);
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "list",
       partition: reader.u16(),
       prefix: reader.blob(),
       fromHash: reader.u64(),
       afterId: reader.blob(),
       limit: reader.uvarint(),
+      epoch: readEpoch(reader, protocol),
     }),
   }),
   listed: reply<Listed>({

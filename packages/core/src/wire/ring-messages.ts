@@ -14,8 +14,10 @@ export interface Owners {
   readonly kind: "owners";
   readonly ring: string;
   readonly records: Uint8Array;
-  /** Partitions among them whose assignment all members have stored: their new owners must start to merge them now. */
+  /** Partitions among them whose assignment all participants have stored: their new owners must start to merge them now. */
   readonly begin: readonly number[];
+  /** Assignments that shall follow some of them. The receiver stores them as proposals if it has the same `ring`. */
+  readonly proposed?: Uint8Array | undefined;
 }
 
 /**
@@ -28,9 +30,11 @@ export interface OwnersSeen {
   readonly seen: readonly { readonly partition: number; readonly epoch: number; readonly confirmed: boolean }[];
   /** Assignments newer than those it received. */
   readonly newer: Uint8Array;
+  /** The proposals that it has for the assignments in `seen`. Release 0.1 stores none, and leaves this out. */
+  readonly proposed?: Uint8Array | undefined;
 }
 
-/** A replica's refusal of a request made under an assignment that is too old or too new; it sends its own. */
+/** A replica's refusal of a request made under an assignment that is not its own; it sends its own. */
 export interface Fenced {
   readonly kind: "fenced";
   readonly records: Uint8Array;
@@ -59,23 +63,41 @@ export function readByAssignment(reader: Reader): ByAssignment {
   return { epoch, phase };
 }
 
+/** For requests about a whole partition, which have no epoch in protocol 1: it is 0 then. */
+export function readEpoch(reader: Reader, protocol: number): number {
+  return protocol > 1 ? reader.uvarint() : 0;
+}
+
+function writeProposed(writer: Writer, { proposed }: Owners | OwnersSeen): void {
+  writer.blob(proposed ?? new Uint8Array());
+}
+
+function readProposed(reader: Reader, protocol: number): Pick<Owners, "proposed"> {
+  const proposed = protocol > 1 ? reader.blob() : undefined;
+  return proposed === undefined || proposed.length === 0 ? {} : { proposed };
+}
+
 export const ringMessages = {
   owners: request<Owners>({
     number: 50,
     size: "list",
     carries: "no-state",
-    check: ({ begin, records }, valid) =>
-      valid.each(begin, (partition) => valid.partition(partition)) ?? valid.assignments(records),
+    check: ({ begin, records, proposed }, valid) =>
+      valid.each(begin, (partition) => valid.partition(partition)) ??
+      valid.assignments(records) ??
+      (proposed && valid.assignments(proposed)),
     write(writer, message) {
       writer.string(message.ring);
       writer.blob(message.records);
       writeList(writer, message.begin, (partition) => writer.u16(partition));
+      writeProposed(writer, message);
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "owners",
       ring: reader.string(),
       records: reader.blob(),
       begin: readList(reader, () => reader.u16()),
+      ...readProposed(reader, protocol),
     }),
   }),
   "owners-seen": request<OwnersSeen>({
@@ -83,8 +105,10 @@ export const ringMessages = {
     size: "list",
     senders: ["member", "answering"],
     carries: "no-state",
-    check: ({ seen, newer }, valid) =>
-      valid.each(seen, ({ partition }) => valid.partition(partition)) ?? valid.assignments(newer),
+    check: ({ seen, newer, proposed }, valid) =>
+      valid.each(seen, ({ partition }) => valid.partition(partition)) ??
+      valid.assignments(newer) ??
+      (proposed && valid.assignments(proposed)),
     write(writer, message) {
       writer.string(message.ring);
       writeList(writer, message.seen, ({ partition, epoch, confirmed }) => {
@@ -93,8 +117,9 @@ export const ringMessages = {
         writeFlags(writer, confirmed);
       });
       writer.blob(message.newer);
+      writeProposed(writer, message);
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "owners-seen",
       ring: reader.string(),
       seen: readList(reader, () => ({
@@ -103,6 +128,7 @@ export const ringMessages = {
         confirmed: readFlags(reader, 1)(0),
       })),
       newer: reader.blob(),
+      ...readProposed(reader, protocol),
     }),
   }),
   fenced: reply<Fenced>({

@@ -1,11 +1,14 @@
 /** Messages by which a member copies a partition from its owners, or forecasts how much would be copied (decision 19). */
 import { readFlags, readList, writeFlags, writeList } from "./codec-parts.js";
 import { reply, request } from "./descriptor.js";
+import { readEpoch } from "./ring-messages.js";
 
 /** Asks for a page of a partition's index: hashes of keys with the digests of their states, ordered by hash. */
 export interface IndexPage {
   readonly kind: "index";
   readonly partition: number;
+  /** The epoch of the sender's assignment of the partition. */
+  readonly epoch: number;
   readonly fromHash: bigint;
   readonly limit: number;
 }
@@ -23,6 +26,8 @@ export interface Indexed {
 export interface Pull {
   readonly kind: "pull";
   readonly partition: number;
+  /** The epoch of the sender's assignment of the partition. */
+  readonly epoch: number;
   /** In ascending order. */
   readonly hashes: readonly bigint[];
   readonly bytesMax: number;
@@ -55,12 +60,14 @@ export const transferMessages = {
       writer.u16(message.partition);
       writer.u64(message.fromHash);
       writer.uvarint(message.limit);
+      writer.uvarint(message.epoch);
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "index",
       partition: reader.u16(),
       fromHash: reader.u64(),
       limit: reader.uvarint(),
+      epoch: readEpoch(reader, protocol),
     }),
   }),
   indexed: reply<Indexed>({
@@ -91,12 +98,14 @@ export const transferMessages = {
       writer.u16(message.partition);
       writeList(writer, message.hashes, (hash) => writer.u64(hash));
       writer.uvarint(message.bytesMax);
+      writer.uvarint(message.epoch);
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "pull",
       partition: reader.u16(),
       hashes: readList(reader, () => reader.u64()),
       bytesMax: reader.uvarint(),
+      epoch: readEpoch(reader, protocol),
     }),
   }),
   pulled: reply<Pulled>({

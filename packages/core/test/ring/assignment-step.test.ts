@@ -10,7 +10,6 @@ import { readAssignments, writeAssignments } from "../../src/ring/assignment-cod
 import {
   authorOf,
   compareAssignments,
-  fence,
   readersOf,
   UNKNOWN_ASSIGNMENT,
   writersOf,
@@ -27,32 +26,37 @@ const isMember =
   (name: string) =>
     members.includes(name);
 
+/** By default, all members have seen and confirmed the assignment, and nothing is proposed. */
 function view(members: string, target: string, more: Partial<ChangeView> = {}): ChangeView {
   return {
     members: members.split(""),
+    isMember: (name) => members.includes(name),
+    needsAll: false,
     target: target.split(""),
     hasSeen: () => true,
     hasConfirmed: () => true,
+    proposal: undefined,
+    hasAccepted: () => false,
     ...more,
   };
 }
 
 function nextOf(step: Step): Assignment {
-  if (step.kind !== "go") throw new Error(`no step, but ${step.kind}`);
+  if (step.kind !== "unaccepted") throw new Error(`no proposal, but ${step.kind}`);
   return step.next;
 }
 
 describe("the next step", () => {
-  it("goes through phases 1, 2 and 3, each in an epoch of its own and only after all members have seen the one before", () => {
+  it("goes through phases 1, 2 and 3, each in an epoch of its own and only after the old and new owners have seen the one before", () => {
     const target = "abd";
     let assignment = rest("a", "b", "c");
     const steps: Assignment[] = [];
     for (let i = 0; i < 3; i++) {
       for (const behind of "abcd") {
-        const step = stepAfter(assignment, view("abcd", target, { hasSeen: (name) => name !== behind }));
+        const step = stepAfter(assignment, view("abcde", target, { hasSeen: (name) => name !== behind }));
         expect(step).toEqual({ kind: "unseen", by: [behind] });
       }
-      assignment = nextOf(stepAfter(assignment, view("abcd", target)));
+      assignment = nextOf(stepAfter(assignment, view("abcde", target, { hasSeen: (name) => name !== "e" })));
       steps.push(assignment);
     }
     expect(steps).toEqual([
@@ -61,6 +65,33 @@ describe("the next step", () => {
       { epoch: 10, from: [], to: ["a", "b", "d"], phase: 3 },
     ]);
     expect(stepAfter(assignment, view("abcd", target))).toEqual({ kind: "none" });
+  });
+
+  it("waits for all members while one may run release 0.1, or if all readers of the assignment were removed", () => {
+    const hasSeen = (name: string): boolean => name !== "e";
+    const waits = { kind: "unseen", by: ["e"] };
+    expect(stepAfter(rest("a", "b"), view("abce", "ac", { hasSeen, needsAll: true }))).toEqual(waits);
+    expect(stepAfter(rest("x", "y"), view("abce", "ac", { hasSeen }))).toEqual(waits);
+    expect(stepAfter({ epoch: 9, from: ["a"], to: ["x"], phase: 2 }, view("ae", "a", { hasSeen }))).toEqual(waits);
+    expect(nextOf(stepAfter({ epoch: 8, from: ["a"], to: ["x"], phase: 1 }, view("ae", "a", { hasSeen }))).phase).toBe(
+      3,
+    );
+  });
+
+  it("is what was proposed already, whatever the target is now, and is taken when all participants have stored it (I310)", () => {
+    const proposal: Assignment = { epoch: 8, from: ["a", "b", "c"], to: ["a", "b", "d"], phase: 1 };
+    const step = (accepted: string): Step =>
+      stepAfter(rest("a", "b", "c"), view("bcde", "bce", { proposal, hasAccepted: (name) => accepted.includes(name) }));
+    expect(step("b")).toEqual({ kind: "unaccepted", by: ["c"], next: proposal });
+    expect(step("bc")).toEqual({ kind: "go", next: proposal });
+  });
+
+  it("returns to the old owners at once if the target does so in phase 1, and by a new change if it does so later", () => {
+    const open: Assignment = { epoch: 8, from: ["a", "b", "c"], to: ["a", "b", "d"], phase: 1 };
+    const back = view("abcd", "abc", { hasConfirmed: () => false });
+    expect(nextOf(stepAfter(open, back))).toEqual({ epoch: 9, from: [], to: ["a", "b", "c"], phase: 3 });
+    const done = nextOf(stepAfter({ ...open, phase: 2 }, back));
+    expect(nextOf(stepAfter(done, back))).toEqual({ epoch: 10, from: ["a", "b", "d"], to: ["a", "b", "c"], phase: 1 });
   });
 
   it("waits until each new owner has confirmed, and the remaining owners too if there will be fewer", () => {
@@ -155,7 +186,7 @@ describe("adjacent assignments", () => {
         let assignment: Assignment = { epoch: 1, from: [], to: from, phase: 3 };
         for (;;) {
           const step = stepAfter(assignment, members);
-          if (step.kind !== "go") break;
+          if (step.kind !== "unaccepted") break;
           expectOverlap(assignment, step.next);
           assignment = step.next;
         }
@@ -180,17 +211,6 @@ describe("adjacent assignments", () => {
       expect([writing, reading, meets]).toEqual([writing, reading, true]);
     }
   }
-});
-
-describe("fencing of stale epochs", () => {
-  it("serves requests of the same or an adjacent epoch, and otherwise says which side is behind", () => {
-    const own: Assignment = { epoch: 8, from: ["a"], to: ["b"], phase: 1 };
-    expect([5, 6, 7, 8, 9, 10, 11].map((epoch) => fence(own, { epoch, phase: 1 }))).toEqual([
-      ...["asker-behind", "asker-behind", "serve", "serve", "serve", "replica-behind", "replica-behind"],
-    ]);
-    expect(fence(own, { epoch: 8, phase: 3 })).toBe("replica-behind");
-    expect(fence({ ...own, phase: 3 }, { epoch: 8, phase: 1 })).toBe("asker-behind");
-  });
 });
 
 const assignment: fc.Arbitrary<Assignment> = fc.record({

@@ -1,18 +1,19 @@
 /**
- * A model of one partition that changes owners. Members learn its assignments at different times; any member may
+ * A model of one partition that changes owners. Members learn its assignments at different times, and the outsider, for
+ * which no step waits, perhaps never. Any member may
  * coordinate one write, and then one read; messages arrive in any order, while new owners merge and former owners
- * delete. A read that begins after the write was acknowledged must find it (I18, I57, I58). The model uses the rules of
+ * delete. A read that begins after the write was acknowledged must find it (I18, I57 to I59). The model uses the rules of
  * the shipped code. Small cases are explored completely, larger ones by random histories.
  */
 import { describe, expect, it } from "vitest";
 import { Rng } from "../../src/base/rng.js";
 import { majority } from "../../src/quorum/needed.js";
-import { fence, readersOf, writersOf, type Assignment } from "../../src/ring/assignment.js";
-import { sourcesOf, stepAfter } from "../../src/ring/assignment-step.js";
+import { readersOf, writersOf, type Assignment } from "../../src/ring/assignment.js";
+import { sourcesOf, stepAfter, successorOf, type Step } from "../../src/ring/assignment-step.js";
 import { count } from "../counts.js";
 
 /** A rule that is broken on purpose, to show that the model detects it. */
-type Mistake = "none" | "merges-early" | "one-source" | "reads-unmerged";
+type Mistake = "none" | "merges-early" | "one-source" | "reads-unmerged" | "previous-epoch" | "acknowledges-late";
 
 interface Case {
   readonly from: string;
@@ -26,15 +27,24 @@ interface State {
   has: Record<string, boolean>;
   merged: Record<string, string>;
   /**
-   * `sent`: by replica, the assignment with which a `store` in flight was sent. `acks`: the members that have the write
-   * on disk.
+   * `sent`: by replica, the assignment with which a `store` in flight was sent. `storing`: the same for
+   * replicas that have accepted it and wait for their disk. `acks`: the members that have the write on disk.
    */
-  write: { by: string; sent: Record<string, number>; acks: string; done: boolean } | null;
+  write: {
+    by: string;
+    sent: Record<string, number>;
+    storing: Record<string, number>;
+    acks: string;
+    done: boolean;
+  } | null;
   read: { by: string; plan: number; asked: string; answers: Record<string, boolean> } | null;
   verdict: "open" | "found" | "missed";
 }
 
+type Event = (state: State) => void;
+
 const anyone = (): boolean => true;
+const OUTSIDER = "o";
 
 class Model {
   readonly assignments: Assignment[];
@@ -44,13 +54,12 @@ class Model {
     { from, to }: Case,
     readonly mistake: Mistake,
   ) {
-    this.members = [...new Set((from + to).split(""))];
-    const view = { members: this.members, target: to.split(""), hasSeen: anyone, hasConfirmed: anyone };
+    this.members = [...new Set((from + to + OUTSIDER).split(""))];
     this.assignments = [{ epoch: 1, from: [], to: from.split(""), phase: 3 }];
     for (;;) {
-      const step = stepAfter(this.assignment(this.assignments.length - 1), view);
-      if (step.kind !== "go") break;
-      this.assignments.push(step.next);
+      const next = successorOf(this.assignment(this.assignments.length - 1), to.split(""), anyone);
+      if (next === undefined) break;
+      this.assignments.push(next);
     }
   }
 
@@ -60,16 +69,12 @@ class Model {
     return { top: 0, known: all(0), has: all(false), ...idle, verdict: "open" };
   }
 
-  /** All states that can follow. */
-  next(state: State): State[] {
-    const states: State[] = [];
-    const add = (change: (next: State) => void): void => {
-      const next = structuredClone(state);
-      change(next);
-      states.push(next);
-    };
-    if (state.verdict !== "open") return states;
-    if (this.#mayAdvance(state)) add((next) => void next.top++);
+  /** All events that can follow. Each changes the state that it is given. */
+  events(state: State): Event[] {
+    const events: Event[] = [];
+    const add = (event: Event): void => void events.push(event);
+    if (state.verdict !== "open") return events;
+    if (this.#step(state).kind === "unaccepted") add((next) => void next.top++);
     for (const name of this.members) this.#ofMember(state, name, add);
     if (state.write !== null && !state.write.done && this.#isWritten(state)) {
       add((next) => {
@@ -77,14 +82,14 @@ class Model {
       });
     }
     if (state.read !== null) this.#answer(state.read, add);
-    return states;
+    return events;
   }
 
   assignment(index: number): Assignment {
     return this.assignments[index] as Assignment;
   }
 
-  #ofMember(state: State, name: string, add: (change: (next: State) => void) => void): void {
+  #ofMember(state: State, name: string, add: (event: Event) => void): void {
     const own = this.#assignmentOf(state, name);
     if ((state.known[name] as number) < state.top) add((next) => void (next.known[name] = next.top));
     for (const source of this.#mayMerge(state, name)) {
@@ -95,31 +100,33 @@ class Model {
     }
     const isSwept = own.phase === 3 && own.epoch > 1 && !own.to.includes(name);
     if (isSwept && state.has[name] === true) add((next) => void (next.has[name] = false));
-    if (state.write === null && this.#all(own).includes(name)) {
+    const isOwner = this.#all(own).includes(name);
+    const mayCoordinate = isOwner || name === OUTSIDER;
+    if (state.write === null && mayCoordinate) {
       add((next) => {
-        next.has[name] = true;
-        next.write = { by: name, sent: {}, acks: name, done: false };
+        next.has[name] = isOwner;
+        next.write = { by: name, sent: {}, storing: {}, acks: isOwner ? name : "", done: false };
         this.#sendToReplicas(next);
       });
     }
-    if (state.write?.done === true && state.read === null && this.#all(own).includes(name)) {
+    if (state.write?.done === true && state.read === null && mayCoordinate) {
       const plan = state.known[name] as number;
       add((next) => void (next.read = { by: name, plan, asked: readersOf(own, anyone).join(""), answers: {} }));
     }
     if (state.write?.sent[name] !== undefined) add((next) => this.#store(next, name));
+    if (state.write?.storing[name] !== undefined) add((next) => this.#stored(next, name));
     if (state.read?.asked.includes(name) === true) add((next) => this.#ask(next, name));
   }
 
-  #mayAdvance(state: State): boolean {
-    if (state.top === this.assignments.length - 1) return false;
+  /** Proposals matter only when authors are removed (succession.test.ts). Here one is in force at once. */
+  #step(state: State): Step {
     const now = this.assignment(state.top);
-    const step = stepAfter(now, {
-      members: this.members,
+    return stepAfter(now, {
+      ...{ members: this.members, isMember: anyone, needsAll: false, proposal: undefined, hasAccepted: anyone },
       target: this.assignment(this.assignments.length - 1).to,
       hasSeen: (name) => state.known[name] === state.top,
       hasConfirmed: (name) => this.#hasMerged(state, now, name),
     });
-    return step.kind === "go";
   }
 
   #hasMerged(state: State, assignment: Assignment, name: string): boolean {
@@ -132,7 +139,7 @@ class Model {
   #mayMerge(state: State, name: string): readonly string[] {
     const now = this.assignment(state.top);
     if (now.phase !== 1) return [];
-    const isBegun = this.mistake === "merges-early" || this.members.every((each) => state.known[each] === state.top);
+    const isBegun = this.mistake === "merges-early" || this.#step(state).kind !== "unseen";
     const merged = state.merged[name] as string;
     return isBegun ? sourcesOf(now, name, anyone).filter((source) => !merged.includes(source)) : [];
   }
@@ -142,7 +149,8 @@ class Model {
     if (write === null) return;
     const newest = known[write.by] as number;
     for (const name of this.#all(this.assignment(newest))) {
-      if (!write.acks.includes(name) && write.sent[name] === undefined) write.sent[name] = newest;
+      const isDue = !write.acks.includes(name) && (write.sent[name] ?? write.storing[name]) === undefined;
+      if (isDue) write.sent[name] = newest;
     }
   }
 
@@ -152,13 +160,25 @@ class Model {
     const sentBy = write.sent[name] as number;
     const own = this.#assignmentOf(state, name);
     delete write.sent[name];
-    if (this.#all(own).includes(name) && fence(own, this.assignment(sentBy)) === "serve") {
-      state.has[name] = true;
-      write.acks += name;
-    } else {
-      this.#shareNewest(state, name, write.by);
-    }
+    if (this.#all(own).includes(name) && this.#serves(state, name, sentBy)) write.storing[name] = sentBy;
+    else this.#shareNewest(state, name, write.by);
     this.#sendToReplicas(state);
+  }
+
+  /** The replica's disk has the write. The replica may have another assignment by now. */
+  #stored(state: State, name: string): void {
+    const { write } = state;
+    if (write === null) return;
+    const sentBy = write.storing[name] as number;
+    delete write.storing[name];
+    state.has[name] = true;
+    if (this.mistake === "acknowledges-late" || this.#serves(state, name, sentBy)) write.acks += name;
+    else this.#shareNewest(state, name, write.by);
+    this.#sendToReplicas(state);
+  }
+
+  #serves({ known }: State, name: string, by: number): boolean {
+    return Math.abs((known[name] as number) - by) <= (this.mistake === "previous-epoch" ? 1 : 0);
   }
 
   /** The member with the older assignment learns the newer one. */
@@ -177,7 +197,7 @@ class Model {
     if (read === null) return;
     const own = this.#assignmentOf(state, name);
     read.asked = read.asked.replace(name, "");
-    if (fence(own, this.assignment(read.plan)) !== "serve") {
+    if (!this.#serves(state, name, read.plan)) {
       // The coordinator repeats the read with the newer assignment.
       this.#shareNewest(state, name, read.by);
       state.read = null;
@@ -186,7 +206,7 @@ class Model {
     }
   }
 
-  #answer(read: NonNullable<State["read"]>, add: (change: (next: State) => void) => void): void {
+  #answer(read: NonNullable<State["read"]>, add: (event: Event) => void): void {
     const answers = Object.values(read.answers);
     if (answers.length < majority(readersOf(this.assignment(read.plan), anyone).length)) return;
     add((next) => void (next.verdict = answers.includes(true) ? "found" : "missed"));
@@ -212,18 +232,22 @@ function exploreAll(model: Model): { states: number; missed: boolean; found: boo
     seen.add(key);
     missed ||= state.verdict === "missed";
     found ||= state.verdict === "found";
-    pending.push(...model.next(state));
+    for (const event of model.events(state)) {
+      const next = JSON.parse(key) as State;
+      event(next);
+      pending.push(next);
+    }
   }
   return { states: seen.size, missed, found };
 }
 
 /** Follows one random history to its end. */
 function randomHistory(model: Model, rng: Rng): State["verdict"] {
-  let state = model.start();
+  const state = model.start();
   for (;;) {
-    const next = model.next(state);
-    if (next.length === 0) return state.verdict;
-    state = rng.pick(next);
+    const events = model.events(state);
+    if (events.length === 0) return state.verdict;
+    rng.pick(events)(state);
   }
 }
 
@@ -265,6 +289,8 @@ describe("a partition that changes owners", () => {
   it.each<[Mistake, Case]>([
     ["reads-unmerged", { from: "a", to: "b" }],
     ["merges-early", { from: "a", to: "b" }],
+    ["previous-epoch", { from: "a", to: "b" }],
+    ["acknowledges-late", { from: "a", to: "b" }],
   ])("loses sight of one when a rule is broken: %s", (mistake, each) => {
     expect(exploreAll(new Model(each, mistake)).missed).toBe(true);
   });

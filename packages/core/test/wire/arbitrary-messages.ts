@@ -110,6 +110,8 @@ const done = { context: bytes(), needed: byte, received: byte, fallbacks: byte7 
 const byRecord = { epoch: natural, phase: fc.constantFrom(1 as const, 2 as const, 3 as const) };
 const pageStatus = fc.constantFrom("ok" as const, "unknown" as const);
 
+const proposed = fc.uint8Array({ minLength: 1, maxLength: 40 });
+
 export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<MessageOf<K>> } = {
   hello: fc.record({
     kind: kind("hello"),
@@ -235,6 +237,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
   }),
   list: fc.record({
     kind: kind("list"),
+    epoch: natural,
     partition: u16,
     prefix: bytes(),
     fromHash: u64,
@@ -272,7 +275,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
       }),
     ),
   }),
-  pull: fc.record({ kind: kind("pull"), partition: u16, hashes: list(u64), bytesMax: natural }),
+  pull: fc.record({ kind: kind("pull"), partition: u16, epoch: natural, hashes: list(u64), bytesMax: natural }),
   pulled: fc.record({ kind: kind("pulled"), states: list(fc.record(state)), more: fc.boolean() }),
   ring: fc.record({ kind: kind("ring") }),
   recall: fc.record({ kind: kind("recall"), id: bytes(), operationId: bytes() }),
@@ -325,17 +328,18 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     ...{ exchanges: natural, keysRepaired: natural, bytesSent: natural, finishedAt: natural },
     ...{ done: natural, total: natural },
   }),
-  owners: fc.record({ kind: kind("owners"), ring: text, records: bytes(), begin: list(u16) }),
+  owners: fc.record({ kind: kind("owners"), ring: text, records: bytes(), begin: list(u16), proposed }),
   "owners-seen": fc.record({
     kind: kind("owners-seen"),
     ring: text,
     seen: list(fc.record({ partition: u16, epoch: natural, confirmed: fc.boolean() })),
     newer: bytes(),
+    proposed,
   }),
   fenced: fc.record({ kind: kind("fenced"), records: bytes() }),
   "owners-sync": fc.record({ kind: kind("owners-sync"), digests: list(u64) }),
   "owners-synced": fc.record({ kind: kind("owners-synced"), records: bytes() }),
-  index: fc.record({ kind: kind("index"), partition: u16, fromHash: u64, limit: natural }),
+  index: fc.record({ kind: kind("index"), partition: u16, epoch: natural, fromHash: u64, limit: natural }),
   indexed: fc.record({
     kind: kind("indexed"),
     entries: list(fc.record({ hash: u64, digest: u64 })),

@@ -20,6 +20,12 @@ export const injectedBugs = {
   "retry-mints-second-dot":
     "a coordinator does not look for the first attempt of a write, and keeps no trace of it (I13)",
   "stale-ring-accepted": "a replica serves requests with any epoch of the assignment, also a removed member's (I59)",
+  "previous-epoch-served": "a replica also serves requests whose epoch differs from its own by one (I59)",
+  "list-without-epoch": "a replica lists its keys for a member with any epoch of the assignment (I22, I59)",
+  "index-without-epoch": "a member gives its index and its states to one with any epoch of the assignment (I27, I59)",
+  "proposal-ignored":
+    "the successor of a removed author writes its own assignment, though an outsider may bring the author's (I310)",
+  "step-waits-for-all": "a partition changes owners only when all members have seen its assignment (I311)",
   "serves-before-data": "a new owner confirms as soon as it is told to merge (I58, scylladb #2308)",
   "one-source-is-enough": "a new owner counts as synced after it was merged from one member (I58)",
   "removed-owners-forgotten":

@@ -179,7 +179,7 @@ export class NodeParts {
     this.peers = new Peers({ self, clock, calls, deadlines, calleeOf: (name) => memberTable.callee(name) });
     this.placements = new Placements({ environment, table: assignments, memberTable, synced: options.synced });
     const { peers, placements } = this;
-    this.fence = new Fence({ environment, peers, table: assignments, placements });
+    this.fence = new Fence({ environment, peers, table: assignments, placements, synced: options.synced });
 
     // replica
     this.actors = new Actors(identity.instance, options.boot.boot, options.boot.floor, injectedBugs);
@@ -322,6 +322,7 @@ export class NodeParts {
       states,
       budget,
       table: assignments,
+      fence: this.fence,
       stateFormat: this.stateFormat,
       synced: options.synced,
       checkpoints: options.checkpoints,

@@ -26,7 +26,7 @@ export interface RequestParts {
 /** `refusal` returns the error for requests while this node can't serve any. */
 export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> | undefined): RequestParts {
   const { self, identity, settings, primitives, log, faults, injectedBugs } = parts.environment;
-  const { clock, storage, deadlines, budget, peers, membership, placements, assignments } = parts;
+  const { clock, storage, deadlines, budget, peers, membership, placements, fence } = parts;
   const { replica, states, stats, hints, overwritten } = parts;
   const replicaService = new ReplicaService({
     storage,
@@ -37,7 +37,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
     primitives,
     injectedBugs,
     placements,
-    assignments,
+    fence,
     replica,
     states,
     deleted: parts.deleted,
@@ -45,7 +45,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
     hints,
     overwritten,
   });
-  const sharedService = new SharedService({ placements, assignments, replica, states });
+  const sharedService = new SharedService({ placements, fence, replica, states });
   const coordinator = coordinatorOf(parts, sharedService, replicaService);
   const requestLog = new RequestLog({ self, clock, log, primitives, deadlines });
   const intake = new Intake({
@@ -59,7 +59,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
     faults,
     refusal,
   });
-  const listing = { self, identity, clock, primitives, peers, membership, placements };
+  const listing = { self, identity, clock, primitives, peers, membership, placements, fence };
   const lister = new KeyLister(listing, replicaService, (id, deadlineAtMs, done) => {
     const request = intake.request(id, { door: "node", timeoutMs: deadlineAtMs - clock.monotonicMs() });
     coordinator.isLive(request, (outcome) => {
@@ -138,12 +138,11 @@ function driversOf(
   parts: NodeParts,
   ownersAtRest: OwnersAtRest,
 ): { readonly reading: ReadParts; readonly putting: PutParts } {
-  const { self, identity, settings, clock, primitives, injectedBugs } = parts.environment;
-  const { deadlines, epochs, peers, membership, placements, assignments, buckets } = parts;
+  const { self, identity, settings, clock, injectedBugs } = parts.environment;
+  const { deadlines, epochs, peers, membership, placements, fence, buckets } = parts;
   const { replica, states, hints, readRepair } = parts;
-  const { assignmentSync } = parts.rebalancing;
   const repairWaits = new RepairWaits(limits.readRepairBytesMax);
-  const calling = { clock, primitives, peers, placements, assignments, assignmentSync };
+  const calling = { clock, peers, placements, fence };
   return {
     reading: {
       self,
@@ -155,7 +154,7 @@ function driversOf(
       epochs,
       membership,
       placements,
-      assignments,
+      fence,
       buckets,
       replica,
       states,
@@ -176,6 +175,7 @@ function driversOf(
       placements,
       replica,
       hints,
+      fence,
       ownersAtRest,
       stores: sharedStores(clock, parts.calls),
     },

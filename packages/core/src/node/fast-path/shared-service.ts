@@ -3,11 +3,10 @@
  * in memory. States are merged like those of a single `store` message.
  */
 import { digestIn } from "../../replication/record.js";
-import { fence } from "../../ring/assignment.js";
 import type { Message } from "../../wire/messages.js";
 import type { DigestSaid, KeyAsked, SharedRequest, StateGiven } from "../../wire/shared/shared-messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
-import type { AssignmentTable } from "../membership/assignment-table.js";
+import type { Fence } from "../membership/fence.js";
 import type { Placements } from "../membership/placements.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
@@ -17,7 +16,7 @@ const ABSENT: DigestSaid = { status: "absent", digest: 0n };
 
 export interface SharedServiceOptions {
   readonly placements: Placements;
-  readonly assignments: AssignmentTable;
+  readonly fence: Fence;
   readonly replica: Replica;
   readonly states: States;
 }
@@ -32,45 +31,37 @@ export class SharedService {
   }
 
   handle(request: SharedRequest, from: string, answer: (message: Message) => void): void {
-    if (request.kind === "stores") return this.#store(request.states, answer);
+    if (request.kind === "stores") return this.#store(request.states, from, answer);
     this.lastReader = from;
     answer({ kind: "digests-said", digests: request.keys.map((asked) => this.#digestOf(asked)) });
   }
 
   #digestOf(asked: KeyAsked): DigestSaid {
-    const { placements, replica } = this.#options;
+    const { placements, fence, replica } = this.#options;
     const key = placements.keyOf(asked.id);
-    const record = this.#serves(key.partition, asked) ? replica.glance(key) : undefined;
+    const isServed = placements.isOwner(key.partition) && fence.serves(key.partition, asked);
+    const record = isServed ? replica.glance(key) : undefined;
     if (record === undefined) return UNKNOWN;
     return record === "absent" ? ABSENT : { status: "state", digest: digestIn(record) };
   }
 
   /** All states are flushed together, so one reply for all costs no time. */
-  #store(states: readonly StateGiven[], answer: (message: Message) => void): void {
+  #store(states: readonly StateGiven[], from: string, answer: (message: Message) => void): void {
     const statuses: StoredStatus[] = states.map(() => "refused");
     let left = states.length;
     for (let i = 0; i < states.length; i++) {
-      this.#merge(states[i] as StateGiven, (status) => {
+      this.#merge(states[i] as StateGiven, from, (status) => {
         statuses[i] = status;
         if (--left === 0) answer({ kind: "stores-said", statuses });
       });
     }
   }
 
-  #merge(given: StateGiven, done: (status: StoredStatus) => void): void {
-    const { placements, replica, states } = this.#options;
+  #merge(given: StateGiven, from: string, done: (status: StoredStatus) => void): void {
+    const { placements, fence, replica, states } = this.#options;
     const key = placements.keyOf(given.id);
-    const arrived = this.#serves(key.partition, given) ? states.receive(given.body) : undefined;
+    const arrived = fence.admits(key.partition, given, from) ? states.receive(given.body) : undefined;
     if (arrived === undefined) done("refused");
-    else replica.merge(key, arrived, false, done);
-  }
-
-  /**
-   * Whether this node owns the partition, and its assignment is close enough to the sender's that their quorums overlap
-   * (I59).
-   */
-  #serves(partition: number, by: KeyAsked): boolean {
-    const { placements, assignments } = this.#options;
-    return placements.isOwner(partition) && fence(assignments.record(partition), by) === "serve";
+    else replica.merge(key, arrived, false, (status) => done(fence.serves(key.partition, given) ? status : "refused"));
   }
 }

@@ -1,25 +1,21 @@
 /**
  * The assignments of all partitions that this node knows. An assignment is on disk before the node uses it or confirms
- * it to another member, so that a restart does not forget it (I57). They are stored in blocks of neighbouring
- * partitions, so that a change of the whole ring needs only a few writes.
+ * it to another member, so that a restart does not forget it (I57).
  */
 import { assert } from "../../base/assert.js";
-import { MalformedError, Reader } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
 import { scratchFor } from "../../base/scratch.js";
-import { seal, unseal } from "../../base/sealed.js";
 import type { MetaWrite, Storage } from "../../ports/storage.js";
 import { assignmentProblem, isTooFarAhead } from "../../ring/assignment-check.js";
-import { decodeAssignments, readAssignments, writeAssignments } from "../../ring/assignment-codec.js";
+import { decodeAssignments, writeAssignments } from "../../ring/assignment-codec.js";
 import {
   compareAssignments,
   UNKNOWN_ASSIGNMENT,
   type Assignment,
   type PartitionAssignment,
 } from "../../ring/assignment.js";
-
-const metaPrefix = "owners/";
-const PARTITIONS_A_BLOCK = 64;
+import { blockOf, encodeBlock, knownIn, loadBlocks, PARTITIONS_A_BLOCK } from "./assignment-blocks.js";
+import { Proposals } from "./proposals.js";
 
 export interface AssignmentTableOptions {
   readonly primitives: Primitives;
@@ -28,6 +24,7 @@ export interface AssignmentTableOptions {
 }
 
 export class AssignmentTable {
+  readonly proposals: Proposals;
   readonly #options: AssignmentTableOptions;
   /** The assignments that are on disk and in use. */
   readonly #inForce: Assignment[];
@@ -37,8 +34,16 @@ export class AssignmentTable {
   /** Called with the partitions for which a newer assignment is now in use. */
   onChange: (partitions: readonly number[]) => void = () => {};
 
-  constructor(options: AssignmentTableOptions, known: Iterable<PartitionAssignment>) {
+  constructor(
+    options: AssignmentTableOptions,
+    known: Iterable<PartitionAssignment>,
+    proposed: readonly PartitionAssignment[] = [],
+  ) {
     this.#options = options;
+    this.proposals = new Proposals(
+      options,
+      proposed.filter((each) => assignmentProblem(each, options.partitions) === undefined),
+    );
     this.#inForce = Array.from({ length: options.partitions }, () => UNKNOWN_ASSIGNMENT);
     for (const each of known)
       if (assignmentProblem(each, options.partitions) === undefined) this.#inForce[each.partition] = each.assignment;
@@ -52,14 +57,11 @@ export class AssignmentTable {
    * again.
    */
   static load(options: AssignmentTableOptions, done: (table: AssignmentTable, damaged: number) => void): void {
-    const known: PartitionAssignment[] = [];
-    let damaged = 0;
-    const read = (name: string, value: Uint8Array): void => {
-      const records = decodeBlock(options.primitives, name, value);
-      if (records === undefined) damaged++;
-      else known.push(...records);
-    };
-    options.storage.scanMeta(metaPrefix, read, () => done(new AssignmentTable(options, known), damaged));
+    loadBlocks(options, "owners/", (known, damaged) =>
+      loadBlocks(options, "proposed/", (proposed, more) =>
+        done(new AssignmentTable(options, known, proposed), damaged + more),
+      ),
+    );
   }
 
   /** The facts that a new node writes together with its identity. */
@@ -69,7 +71,7 @@ export class AssignmentTable {
       const block = blockOf(each.partition);
       blocks.set(block, [...(blocks.get(block) ?? []), each]);
     }
-    return [...blocks].map(([block, records]) => encodeBlock(primitives, block, records));
+    return [...blocks].map(([block, records]) => encodeBlock(primitives, "owners/", block, records));
   }
 
   get partitions(): number {
@@ -82,7 +84,7 @@ export class AssignmentTable {
 
   /** All known assignments, ordered by partition. */
   all(): PartitionAssignment[] {
-    return knownOf(this.#inForce, 0, this.#inForce.length);
+    return this.#digests.flatMap((_, block) => knownIn(this.#inForce, block));
   }
 
   /** Members that know the same assignments have the same digest. */
@@ -96,10 +98,7 @@ export class AssignmentTable {
 
   /** The assignments of all blocks whose digest differs from `digests`, which another member has sent. */
   differing(digests: readonly bigint[]): PartitionAssignment[] {
-    return this.#digests.flatMap((digest, block) => {
-      const first = block * PARTITIONS_A_BLOCK;
-      return digest === digests[block] ? [] : knownOf(this.#inForce, first, first + PARTITIONS_A_BLOCK);
-    });
+    return this.#digests.flatMap((digest, block) => (digest === digests[block] ? [] : knownIn(this.#inForce, block)));
   }
 
   /** What is wrong with assignments that another member sent; undefined when they may be taken. @throws MalformedError */
@@ -128,17 +127,12 @@ export class AssignmentTable {
         this.#written[partition] = assignment;
     }
     if (blocks.size === 0) return done(true);
-    const written = [...blocks].map((block) => ({ block, records: this.#writtenIn(block) }));
-    const meta = written.map(({ block, records }) => encodeBlock(this.#options.primitives, block, records));
+    const written = [...blocks].map((block) => ({ block, records: knownIn(this.#written, block) }));
+    const meta = written.map(({ block, records }) => encodeBlock(this.#options.primitives, "owners/", block, records));
     this.#options.storage.apply({ meta }, (error) => {
       if (error === undefined) this.#enforce(written.flatMap(({ records }) => records));
       done(error === undefined);
     });
-  }
-
-  #writtenIn(block: number): PartitionAssignment[] {
-    const first = block * PARTITIONS_A_BLOCK;
-    return knownOf(this.#written, first, first + PARTITIONS_A_BLOCK);
   }
 
   #enforce(placed: readonly PartitionAssignment[]): void {
@@ -163,37 +157,5 @@ export class AssignmentTable {
     writeAssignments(writer, [{ partition, assignment: record }]);
     const block = blockOf(partition);
     this.#digests[block] = (this.#digests[block] ?? 0n) ^ this.#options.primitives.hash64(writer.view());
-  }
-}
-
-/** The known assignments of the partitions from `first` to before `end`. */
-function knownOf(records: readonly Assignment[], first: number, end: number): PartitionAssignment[] {
-  const known: PartitionAssignment[] = [];
-  for (let partition = first; partition < Math.min(end, records.length); partition++) {
-    const record = records[partition] as Assignment;
-    if (record.epoch > 0) known.push({ partition, assignment: record });
-  }
-  return known;
-}
-
-function blockOf(partition: number): number {
-  return Math.floor(partition / PARTITIONS_A_BLOCK);
-}
-
-function encodeBlock(primitives: Primitives, block: number, records: readonly PartitionAssignment[]): MetaWrite {
-  const name = metaPrefix + block.toString(16).padStart(4, "0");
-  const writer = scratchFor(primitives.text);
-  writeAssignments(writer, records);
-  return { name, value: seal(primitives, name, writer.view()) };
-}
-
-function decodeBlock(primitives: Primitives, name: string, value: Uint8Array): PartitionAssignment[] | undefined {
-  const bytes = unseal(primitives, name, value);
-  if (bytes === undefined) return undefined;
-  try {
-    return readAssignments(new Reader(primitives.text, bytes));
-  } catch (error) {
-    if (error instanceof MalformedError) return undefined;
-    throw error;
   }
 }

@@ -18,6 +18,8 @@ export interface FenceOptions {
   readonly peers: Peers;
   readonly table: AssignmentTable;
   readonly placements: Placements;
+  /** The partitions that this instance has merged from every other owner. */
+  readonly synced: ReadonlySet<number>;
 }
 
 export class Fence {
@@ -30,7 +32,9 @@ export class Fence {
   constructor(options: FenceOptions) {
     const { injectedBugs } = options.environment;
     this.#options = options;
-    this.#slack = injectedBugs.has("stale-ring-accepted") ? Infinity : 0;
+    this.#slack = injectedBugs.has("stale-ring-accepted")
+      ? Infinity
+      : Number(injectedBugs.has("previous-epoch-served"));
   }
 
   /**
@@ -39,6 +43,13 @@ export class Fence {
    */
   serves(partition: number, by: Pick<AssignmentEpoch, "epoch">): boolean {
     return Math.abs(this.#options.table.record(partition).epoch - by.epoch) <= this.#slack;
+  }
+
+  /** Whether this node may store a state that `member` has sent as to an owner, and acknowledge it. */
+  admits(partition: number, by: Pick<AssignmentEpoch, "epoch">, member: string): boolean {
+    if (!this.#options.placements.isOwner(partition) || !this.serves(partition, by)) return false;
+    if (!this.isVouchedFor(partition)) this.vouch(partition, member);
+    return this.isVouchedFor(partition);
   }
 
   /** The answer to a request that this node does not serve. */
@@ -64,7 +75,8 @@ export class Fence {
    * it, which may have been out of date. So until it has merged the partition, another owner must have shown its epoch.
    */
   isVouchedFor(partition: number): boolean {
-    return !this.#options.placements.isSyncing(partition) || this.#vouched.has(partition);
+    const { placements, synced } = this.#options;
+    return synced.has(partition) || this.#vouched.has(partition) || !placements.isOwner(partition);
   }
 
   /** `member` has sent or served a request with this node's epoch. */

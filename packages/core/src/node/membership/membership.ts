@@ -211,6 +211,11 @@ export class Membership {
     return this.#ringStatus.someKnow();
   }
 
+  /** Whether all reachable members have the same ring and assignments. Some partitions may still wait for a member. */
+  allKnowAssignments(): boolean {
+    return !this.isIsolated && this.#ringStatus.allKnowAssignments();
+  }
+
   /** Whether all reachable members have the same ring and assignments, and no partition has to be moved or received. */
   settled(): boolean {
     return !this.isIsolated && this.#ringStatus.settled();

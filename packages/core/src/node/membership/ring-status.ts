@@ -62,14 +62,17 @@ export class RingStatus {
     return members().some(({ name, instance }) => name !== self && this.of(instance)?.version === version());
   }
 
+  /** Whether all reachable members have this node's ring and assignments. */
+  allKnowAssignments(): boolean {
+    const version = this.#options.version();
+    return this.#everyReachable((state) => state?.version === version && state.assignments === this.#own.assignments);
+  }
+
   /** Whether all reachable members have the same ring and assignments, and no partition has to be moved or received. */
   settled(): boolean {
-    const { syncing, changing, assignments } = this.#own;
+    const { syncing, changing } = this.#own;
     if (syncing > 0 || changing > 0) return false;
-    const version = this.#options.version();
-    return this.#everyReachable(
-      (state) => state?.version === version && state.syncing === 0 && state.assignments === assignments,
-    );
+    return this.allKnowAssignments() && this.#everyReachable((state) => state?.syncing === 0);
   }
 
   #everyReachable(test: (state: RingState | undefined) => boolean): boolean {

@@ -1,7 +1,7 @@
 /**
  * Keeps this node's assignments up to date (I57). It learns of newer ones in three ways: the author of an assignment
- * sends it, gossip shows that another member knows others, or a replica refuses a request because it knows a newer one.
- * All of them are stored in the assignment table.
+ * sends it to the participants, gossip shows that another member knows others, or a replica refuses a request
+ * (membership/fence.ts). All of them are stored in the assignment table.
  */
 import { decodeAssignments, encodeAssignments } from "../../ring/assignment-codec.js";
 import { compareAssignments, type PartitionAssignment } from "../../ring/assignment.js";
@@ -47,17 +47,21 @@ export class AssignmentSync {
     this.#cancel?.();
   }
 
-  /** Stores assignments that their author has sent, and answers when they are on disk. */
+  /** Stores the assignments and proposals that their author has sent, and answers when they are on disk. */
   told(message: MessageOf<"owners">, answer: Answer): void {
-    const { table, transfers } = this.#options;
+    const { membership, table, transfers } = this.#options;
     const told = this.#decode(message.records);
-    table.take(told, (kept) => {
-      // Do not answer, so that the author asks again: an assignment that is not on this disk must not count as seen.
-      if (!kept) return;
-      const epochs = new Map(told.map(({ partition, assignment }) => [partition, assignment.epoch]));
-      for (const partition of message.begin) transfers.begin(partition, epochs.get(partition) ?? 0);
-      answer(this.#seen(told));
-    });
+    // The sender of another log may not be the author any more, and its successor may have asked for proposals already.
+    const proposed = message.ring === membership.memberTable.ring.version ? message.proposed : undefined;
+    // Without an answer the author asks again: what is not on this disk must not count.
+    table.proposals.keep(proposed === undefined ? [] : this.#decode(proposed), (isProposed) =>
+      table.take(told, (kept) => {
+        if (!isProposed || !kept) return;
+        const epochs = new Map(told.map(({ partition, assignment }) => [partition, assignment.epoch]));
+        for (const partition of message.begin) transfers.begin(partition, epochs.get(partition) ?? 0);
+        answer(this.#seen(told));
+      }),
+    );
   }
 
   /** This node has merged a partition from every source. Tells the author immediately, so that it need not ask. */
@@ -82,24 +86,20 @@ export class AssignmentSync {
     this.#syncSoon();
   }
 
-  /**
-   * A replica has refused a request and returned its own assignment. Calls `done` when this node uses the newer one of
-   * the two.
-   */
-  fenced(message: MessageOf<"fenced">, done: () => void): void {
-    this.#options.table.take(this.#decode(message.records), () => done());
-  }
-
   #seen(told: readonly PartitionAssignment[]): Message {
     const { membership, table, transfers } = this.#options;
     const newer: PartitionAssignment[] = [];
+    const proposed: PartitionAssignment[] = [];
     const seen = told.map(({ partition, assignment }) => {
       const own = table.record(partition);
       if (compareAssignments(own, assignment) > 0) newer.push({ partition, assignment: own });
+      const proposal = table.proposals.after(partition, own.epoch);
+      if (proposal !== undefined) proposed.push({ partition, assignment: proposal });
       const confirmed = transfers.hasConfirmed(partition, own.epoch);
       return { partition, epoch: own.epoch, confirmed };
     });
-    return { kind: "owners-seen", ring: membership.memberTable.ring.version, seen, newer: this.#encode(newer) };
+    const ring = membership.memberTable.ring.version;
+    return { kind: "owners-seen", ring, seen, newer: this.#encode(newer), proposed: this.#encode(proposed) };
   }
 
   #syncSoon(delayMs = SYNC_DELAY_MS): void {

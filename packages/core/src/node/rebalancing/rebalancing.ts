@@ -4,7 +4,7 @@
  * (transfers.ts), and deletes that of partitions which other members own now (sweeper.ts).
  */
 import type { KeyId } from "../../base/key-id.js";
-import { authorOf, isOpen, isSameList } from "../../ring/assignment.js";
+import { authorOf, isSameList } from "../../ring/assignment.js";
 import type { Ring } from "../../ring/ring.js";
 import type { MessageOf } from "../../wire/messages.js";
 import type { Outbidding } from "../consensus/outbidding.js";
@@ -56,6 +56,7 @@ export class Rebalancing {
       peers,
       memberTable,
       placements,
+      fence: options.fence,
       replica,
       states,
       budget,
@@ -68,7 +69,15 @@ export class Rebalancing {
     });
     const { transfers } = this;
     this.assignmentSync = new AssignmentSync({ environment, peers, membership, table, transfers });
-    this.#driver = new AssignmentDriver({ environment, peers, memberTable, table, transfers });
+    this.#driver = new AssignmentDriver({
+      environment,
+      peers,
+      membership,
+      memberTable,
+      table,
+      transfers,
+      needsAll: () => this.#needsAll,
+    });
     this.#sweeper = new Sweeper({
       clock: environment.clock,
       placements,
@@ -112,18 +121,18 @@ export class Rebalancing {
 
   /** The members that seem down and without which partitions cannot reach their owners in `ring`. */
   waitingFor(ring: Ring = this.#options.placements.ring): readonly Awaited[] {
-    const { membership, table, stateFormat } = this.#options;
+    const { membership, table } = this.#options;
     const seemsDown = (name: string): boolean =>
       membership.memberTable.isMember(name) && membership.seemsOf(name) === "down";
-    return awaitedMembers({ ring, table, needsAll: !stateFormat.isKnownToAll, seemsDown });
+    return awaitedMembers({ ring, table, needsAll: this.#needsAll, seemsDown });
   }
 
   /** Whether this node owns no partition and takes part in no change, so that it may leave. */
   get isEmpty(): boolean {
     const { environment, table } = this.#options;
     for (let partition = 0; partition < environment.identity.partitions; partition++) {
-      const record = table.record(partition);
-      if (isOpen(record) || record.to.includes(environment.self)) return false;
+      const { from, to } = table.record(partition);
+      if (from.includes(environment.self) || to.includes(environment.self)) return false;
     }
     return true;
   }
@@ -133,6 +142,11 @@ export class Rebalancing {
     this.assignmentSync.stop();
     this.#driver.stop();
     this.#sweeper.stop();
+  }
+
+  get #needsAll(): boolean {
+    const { environment, stateFormat } = this.#options;
+    return !stateFormat.isKnownToAll || environment.injectedBugs.has("step-waits-for-all");
   }
 
   #assignmentsChanged(partitions: readonly number[]): void {

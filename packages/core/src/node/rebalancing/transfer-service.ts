@@ -5,6 +5,7 @@
 import { HASH_MAX, type IndexEntry, type Storage } from "../../ports/storage.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
+import type { Fence } from "../membership/fence.js";
 import type { Placements } from "../membership/placements.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
@@ -18,6 +19,7 @@ export interface TransferServiceOptions {
   readonly environment: Environment;
   readonly storage: Storage;
   readonly placements: Placements;
+  readonly fence: Fence;
   readonly replica: Replica;
   readonly stats: PartitionStats;
 }
@@ -32,12 +34,21 @@ export class TransferService {
   handle(request: TransferRequest, answer: Answer): void {
     switch (request.kind) {
       case "index":
-        return this.#index(request, answer);
+        return this.#fenced(request, answer, (served) => this.#index(request, served));
       case "pull":
-        return this.#pull(request, answer);
+        return this.#fenced(request, answer, (served) => this.#pull(request, served));
       case "weigh":
         return weighPartitions(this.#options, (partitions) => answer({ kind: "weighed", partitions }));
     }
+  }
+
+  /** With another epoch, the asker may take this node for an owner though it has deleted its copies, or still lacks some. */
+  #fenced(request: MessageOf<"index" | "pull">, answer: Answer, serve: (answer: Answer) => void): void {
+    const { environment, fence } = this.#options;
+    const { partition } = request;
+    if (environment.injectedBugs.has("index-without-epoch")) return serve(answer);
+    if (!fence.serves(partition, request)) return answer(fence.refusal(partition));
+    serve((reply) => answer(fence.serves(partition, request) ? reply : fence.refusal(partition)));
   }
 
   #index({ partition, fromHash, limit }: MessageOf<"index">, answer: Answer): void {

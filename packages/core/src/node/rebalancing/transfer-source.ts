@@ -7,6 +7,7 @@ import { limits } from "../../base/limits.js";
 import { HASH_MAX, type Storage } from "../../ports/storage.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
+import type { Fence } from "../membership/fence.js";
 import type { Placements } from "../membership/placements.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
@@ -26,6 +27,7 @@ export interface TransferSourceParts {
   readonly storage: Storage;
   readonly peers: Peers;
   readonly placements: Placements;
+  readonly fence: Fence;
   readonly replica: Replica;
   readonly states: States;
   readonly budget: Budget;
@@ -70,8 +72,10 @@ export class TransferSource {
 
   run(): void {
     const { partition, fromHash } = this;
-    this.#ask({ kind: "index", partition, fromHash, limit: limits.indexEntriesMax }, (reply) => {
+    const { epoch } = this.#parts.placements.of(partition);
+    this.#ask({ kind: "index", partition, epoch, fromHash, limit: limits.indexEntriesMax }, (reply) => {
       if (reply.kind !== "indexed" || !this.#isNext(reply)) return this.#end(false);
+      this.#parts.fence.vouch(partition, this.from);
       this.total = Math.max(reply.total, this.done + reply.entries.length);
       this.#spend(reply.entries.length * ENTRY_BYTES, () => this.#compare(reply));
     });
@@ -123,7 +127,8 @@ export class TransferSource {
     if (this.#stopped) return;
     if (wanted.length === 0) return this.#pageDone(page, toHash);
     const hashes = wanted.slice(0, HASHES_AT_ONCE);
-    const pull: Message = { kind: "pull", partition: this.partition, hashes, bytesMax: PULL_BYTES_MAX };
+    const { epoch } = this.#parts.placements.of(this.partition);
+    const pull: Message = { kind: "pull", partition: this.partition, epoch, hashes, bytesMax: PULL_BYTES_MAX };
     this.#ask(pull, (reply) => {
       if (reply.kind !== "pulled") return this.#end(false);
       const last = reply.states.at(-1);
@@ -182,7 +187,9 @@ export class TransferSource {
   #ask(message: Message, take: (reply: Message | NoReply) => void): void {
     if (this.#stopped) return;
     this.#parts.peers.askWithin(this.from, message, ANSWER_TIMEOUT_MS, (reply) => {
-      if (!this.#stopped) take(reply);
+      if (this.#stopped) return;
+      if (reply.kind === "fenced") this.#parts.fence.reconcile(this.from, this.partition, reply, () => take(reply));
+      else take(reply);
     });
   }
 }

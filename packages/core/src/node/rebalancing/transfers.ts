@@ -132,8 +132,8 @@ export class Transfers {
   }
 
   /**
-   * The author of an assignment tells this new owner to start. By now every member has seen the assignment and also
-   * writes to the new owners. So what is merged from now on includes all earlier writes.
+   * The author of an assignment tells this new owner to start. By now every participant has seen the assignment, and
+   * refuses writes that go only to the old owners. So what is merged from now on includes all earlier writes.
    */
   begin(partition: number, epoch: number): void {
     const { environment, memberTable, table, synced } = this.#options;

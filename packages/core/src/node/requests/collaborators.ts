@@ -5,14 +5,13 @@ import type { Settle } from "../../wire/replica-messages.js";
 import type { Environment } from "../environment.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import type { Hints } from "../handoff/hints.js";
-import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
 import type { Suffrage } from "../consensus/api.js";
 import type { Buckets } from "../membership/buckets.js";
+import type { Fence } from "../membership/fence.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { StateFormat } from "../membership/state-format.js";
-import type { AssignmentSync } from "../rebalancing/assignment-sync.js";
 import type { Actors } from "../replica/actors.js";
 import type { OverwrittenValues } from "../replica/overwritten-values.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
@@ -28,11 +27,10 @@ import type { SharedStores } from "../fast-path/shared-stores.js";
 import type { ReadRepair } from "./read-repair.js";
 
 /** One call to an owner, which may have a newer assignment of the partition. */
-export interface CallParts extends Pick<Environment, "clock" | "primitives"> {
+export interface CallParts extends Pick<Environment, "clock"> {
   readonly peers: Pick<Peers, "ask" | "abandon">;
-  readonly placements: Pick<Placements, "epochOf" | "ring">;
-  readonly assignments: Pick<AssignmentTable, "record">;
-  readonly assignmentSync: Pick<AssignmentSync, "fenced">;
+  readonly placements: Pick<Placements, "of">;
+  readonly fence: Pick<Fence, "reconcile">;
 }
 
 /** The choice of fallbacks. */
@@ -47,8 +45,8 @@ export interface ReadParts extends Pick<Environment, "self" | "identity" | "sett
   readonly deadlines: Deadlines;
   readonly epochs: InFlightEpochs;
   readonly membership: Pick<Membership, "seemsAlive" | "status">;
-  readonly placements: Pick<Placements, "of" | "isOwner" | "fallbacks">;
-  readonly assignments: Pick<AssignmentTable, "record">;
+  readonly placements: Pick<Placements, "of" | "fallbacks">;
+  readonly fence: Pick<Fence, "serves">;
   readonly buckets: Pick<Buckets, "modeOf">;
   readonly replica: Pick<Replica, "read">;
   readonly states: States;
@@ -65,6 +63,7 @@ export interface PutParts extends Pick<Environment, "self" | "identity" | "setti
   readonly membership: Pick<Membership, "seemsAlive" | "status">;
   readonly placements: Pick<Placements, "of" | "fallbacks">;
   readonly replica: Pick<Replica, "modify" | "replace">;
+  readonly fence: Pick<Fence, "isVouchedFor" | "vouch">;
   readonly ownersAtRest: OwnersAtRest;
   readonly stores: SharedStores;
   readonly hints: Hints;
@@ -150,12 +149,13 @@ export interface ListParts extends Pick<Environment, "self" | "identity" | "cloc
   readonly peers: Pick<Peers, "gather">;
   readonly membership: Pick<Membership, "seemsAlive">;
   readonly placements: Pick<Placements, "of" | "keyOf">;
+  readonly fence: Pick<Fence, "reconcile">;
 }
 
 /** The answers to other coordinators. */
 export interface ServiceParts extends Pick<Environment, "settings" | "clock" | "primitives" | "injectedBugs"> {
   readonly placements: Pick<Placements, "of" | "keyOf" | "isOwner" | "isSyncing">;
-  readonly assignments: Pick<AssignmentTable, "record">;
+  readonly fence: Pick<Fence, "serves" | "admits" | "refusal">;
   readonly replica: Replica;
   readonly states: States;
   readonly buckets: Pick<Buckets, "consistent">;

@@ -132,6 +132,8 @@ export class GetDriver {
       if (this.#finished) return;
       call.endedAtMs = this.node.clock.monotonicMs();
       call.answer = held.kind;
+      // The assignment may have changed while the store was reading.
+      if (!this.node.fence.serves(request.key.partition, this.plan)) return this.#moved(this.node.self);
       if (!this.#isOwner()) this.#accumulator.addFallback(this.node.self);
       this.#startWith(held);
     });
@@ -195,13 +197,8 @@ export class GetDriver {
   #takeOwn(held: Held): void {
     const self = this.node.self;
     const copy = recordOf(held);
-    // The assignment may have changed while the store was reading.
-    const { partition } = this.order.request.key;
-    const now = this.node.assignments.record(partition);
-    const isNear = this.node.placements.isOwner(partition) && Math.abs(now.epoch - this.plan.epoch) <= 1;
-    const isOwner = isNear || !this.#isOwner();
-    if (held.kind === "absent" && isOwner) this.#accumulator.absent(self);
-    else if (held.kind !== "state" || !isOwner) this.#accumulator.unknown(self, copy, copy?.digest ?? 0n);
+    if (held.kind === "absent") this.#accumulator.absent(self);
+    else if (held.kind !== "state") this.#accumulator.unknown(self, copy, copy?.digest ?? 0n);
     else this.#accumulator.state(self, held.record, held.record.digest);
   }
 

@@ -6,9 +6,10 @@ import { compareBytes, MalformedError, Reader, Writer } from "../../base/bytes.j
 import { decodeBase64url, encodeBase64url } from "../../base/base64url.js";
 import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import { idOf, namesOf, type KeyKind } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
 import { readMajority } from "../../quorum/needed.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
-import type { Listed, ListedKey, ListKeys } from "../../wire/messages.js";
+import type { Listed, ListedKey, ListKeys, Message } from "../../wire/messages.js";
 import type { KeyPage, Reply } from "../api/api.js";
 import type { ListParts } from "./collaborators.js";
 import type { Gathered } from "../rpc/peers.js";
@@ -46,6 +47,8 @@ const AHEAD_SHORT = { keysMax: 256, partitionsMax: 64 };
 const READS_AT_ONCE = 32;
 /** The remaining owners are asked when the first ones have not answered within this share of the remaining time. */
 const FIRST_TRY_SHARE = 1 / 3;
+/** Each owner may be behind once. */
+const REFUSALS_MAX = limits.ownersMax;
 
 /** A key with a value. `body`: its state, if the page shall contain it. */
 type Found = Pick<ListedKey, "id" | "body">;
@@ -191,30 +194,46 @@ class Listing {
     else done(ahead.pages);
   }
 
-  /** Gets the pages of a majority of the partition's owners. */
-  #ask(place: Place, done: TakePages): void {
+  /** Gets the pages of a majority of the partition's owners. `refusals`: how often owners have had another epoch. */
+  #ask(place: Place, done: TakePages, refusals = 0): void {
     const { node, door } = this.lister;
+    const { partition } = place;
     const wanted = this.query.limit - this.#keys.length;
-    const { reads: owners, readsRemoved } = node.placements.of(place.partition);
+    const { epoch, reads: owners, readsRemoved } = node.placements.of(partition);
     const needed = readMajority(owners.length, readsRemoved);
-    const message: ListKeys = { kind: "list", ...place, prefix: this.#prefix, limit: wanted };
-    const own = (answer: (listed: Listed) => void): void =>
-      door.list(
-        message,
-        (listed) => {
-          if (listed.kind === "listed") answer(listed);
-        },
-        this.query.withStates === true ? this.#bodyOf : undefined,
-      );
+    const message: ListKeys = { kind: "list", ...place, epoch, prefix: this.#prefix, limit: wanted };
+    const own = (answer: (listed: Message) => void): void =>
+      door.list(message, answer, this.query.withStates === true ? this.#bodyOf : undefined);
     // This node reads its own keys when the requests have left, so that all owners work at the same time.
     const self: typeof own = owners.length === 1 ? own : (answer) => void node.clock.after(0, () => own(answer));
+    const pages: Listed[] = [];
+    const gather = (names: readonly string[], untilMs: number, tooFew: () => void): void =>
+      node.peers.gather(names, message, untilMs, self, (replies) => {
+        pages.push(...goodPages(node, place, replies));
+        if (pages.length >= needed) return done(ok(pages));
+        this.#reconcile(partition, replies, (isLevel) => {
+          const hasMoved = node.placements.of(partition).reads !== owners;
+          const isWorthIt = hasMoved || (isLevel && refusals < REFUSALS_MAX);
+          if (!isWorthIt || node.clock.monotonicMs() >= this.deadlineAtMs) return tooFew();
+          this.#ask(place, done, hasMoved ? 0 : refusals + 1);
+        });
+      });
+    const giveUp = (): void => {
+      const detail = `partition ${partition} needs ${needed} of ${owners.length} owners to be listed and ${pages.length} answered in time; try again`;
+      done(fail("quorum-not-met", detail, "none", { needed, received: pages.length }));
+    };
     const now = node.clock.monotonicMs();
-    const firstUntilMs = now + (this.deadlineAtMs - now) * FIRST_TRY_SHARE;
-    node.peers.gather(this.#quorumOf(owners, needed), message, firstUntilMs, self, (replies) => {
-      const pages = goodPages(node, place, replies);
-      if (pages.length >= needed) return done(ok(pages));
-      this.#askTheOthers(place, message, owners, replies, needed, self, done);
-    });
+    const ranked = this.#ranked(owners);
+    gather(ranked.slice(0, needed), now + (this.deadlineAtMs - now) * FIRST_TRY_SHARE, () =>
+      gather(ranked.slice(needed), this.deadlineAtMs, giveUp),
+    );
+  }
+
+  /** Settles the epoch with one owner that has refused it. `done` receives whether there was one, and they agree now. */
+  #reconcile(partition: number, replies: Gathered, done: (isLevel: boolean) => void): void {
+    for (const [name, reply] of replies)
+      if (reply.kind === "fenced") return this.lister.node.fence.reconcile(name, partition, reply, done);
+    done(false);
   }
 
   readonly #bodyOf = (body: Uint8Array): Uint8Array | undefined => {
@@ -224,32 +243,11 @@ class Listing {
     return body;
   };
 
-  /** Returns so many of the owners: this node first, then members that seem alive. */
-  #quorumOf(owners: readonly string[], needed: number): string[] {
+  /** The owners in the order in which they are asked: this node first, then members that seem alive. */
+  #ranked(owners: readonly string[]): string[] {
     const { node } = this.lister;
     const rank = (name: string): number => (name === node.self ? 0 : node.membership.seemsAlive(name) ? 1 : 2);
-    return [...owners].sort((a, b) => rank(a) - rank(b)).slice(0, needed);
-  }
-
-  #askTheOthers(
-    place: Place,
-    message: ListKeys,
-    owners: readonly string[],
-    asked: Gathered,
-    needed: number,
-    self: (answer: (listed: Listed) => void) => void,
-    done: TakePages,
-  ): void {
-    const others = owners.filter((owner) => !asked.has(owner));
-    this.lister.node.peers.gather(others, message, this.deadlineAtMs, self, (replies) => {
-      const pages = [...goodPages(this.lister.node, place, asked), ...goodPages(this.lister.node, place, replies)];
-      if (pages.length >= needed) return done(ok(pages));
-      // The partition got new owners in the meantime, and they have all of its data: ask them.
-      const hasMoved = this.lister.node.placements.of(place.partition).reads !== owners;
-      if (hasMoved && this.lister.node.clock.monotonicMs() < this.deadlineAtMs) return this.#ask(place, done);
-      const detail = `partition ${place.partition} needs ${needed} of ${owners.length} owners to be listed and ${pages.length} answered in time; try again`;
-      done(fail("quorum-not-met", detail, "none", { needed, received: pages.length }));
-    });
+    return owners.toSorted((a, b) => rank(a) - rank(b));
   }
 
   #take(place: Place, pages: readonly Listed[]): void {

@@ -1,11 +1,8 @@
 /**
- * Sends one request to a replica, with the epoch of the assignment that this node knows. If the replica's epoch differs
- * by more than one phase, it answers `fenced` and sends its own assignment. Then the one with the older assignment
- * takes over the newer one: this node starts again with the new owners, or the replica is asked again. So no client
- * request fails because a partition changes owners.
+ * Sends one request to a replica, with the epoch of the assignment by which it was chosen. A replica with another epoch
+ * answers `fenced`, and the one with the older assignment takes the newer one: this node goes on with the new owners, or
+ * the replica is asked again. So no client request fails because a partition changes owners.
  */
-import { decodeAssignments, encodeAssignments } from "../../ring/assignment-codec.js";
-import { compareAssignments } from "../../ring/assignment.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { ByAssignment } from "../../wire/ring-messages.js";
 import type { TracedAnswer, TracedQuestion } from "../../base/trace.js";
@@ -13,18 +10,19 @@ import type { CallRecord, Request } from "../api/request.js";
 import type { CallParts } from "./collaborators.js";
 import type { NoReply } from "../rpc/calls.js";
 
-/** The replica had a newer assignment, which this node now has too. The owners may have changed. */
+/** The replica has refused, and this node has a newer assignment than that of the call. The owners may have changed. */
 export interface Moved {
   readonly kind: "moved";
 }
 
-/** A replica that refuses after it was sent the newer assignment this many times is treated as unreachable. */
-const LESSONS_MAX = 5;
+/** A replica that has refused this many times, although it has the assignment by then, is treated as unreachable. */
+const LESSONS_MAX = 2;
 
 export class OwnerCall implements CallRecord {
   readonly askedAtMs: number;
   endedAtMs = 0;
   answer: TracedAnswer = "none";
+  readonly #by: ByAssignment;
   #requestId = 0;
   #ended = false;
   #lessons = 0;
@@ -38,11 +36,12 @@ export class OwnerCall implements CallRecord {
     readonly done: (reply: Message | NoReply | Moved) => void,
   ) {
     this.askedAtMs = node.clock.monotonicMs();
+    this.#by = { epoch: request.placement.epoch, phase: request.placement.phase };
     request.calls.push(this);
   }
 
   start(): void {
-    this.#ask(this.message(this.node.placements.epochOf(this.request.key.partition)), (reply) => {
+    this.#ask(this.message(this.#by), (reply) => {
       if (reply.kind === "fenced") this.#fenced(reply);
       else this.#end(reply);
     });
@@ -57,23 +56,12 @@ export class OwnerCall implements CallRecord {
   }
 
   #fenced(reply: MessageOf<"fenced">): void {
+    const { fence, placements } = this.node;
     const { partition } = this.request.key;
-    const theirs = decodeAssignments(this.node.primitives.text, reply.records).find(
-      (each) => each.partition === partition,
-    )?.assignment;
-    const mine = this.node.assignments.record(partition);
-    if (theirs === undefined) return this.#end({ kind: "lost" });
-    if (compareAssignments(theirs, mine) > 0) {
-      this.node.assignmentSync.fenced(reply, () => this.#end({ kind: "moved" }));
-      return;
-    }
-    // Both have the same assignment now: this node received it after it sent the request.
-    if (compareAssignments(theirs, mine) === 0) return this.#end({ kind: "moved" });
-    if (++this.#lessons > LESSONS_MAX) return this.#end({ kind: "lost" });
-    const records = encodeAssignments(this.node.primitives.text, [{ partition, assignment: mine }]);
-    this.#ask({ kind: "owners", ring: this.node.placements.ring.version, records, begin: [] }, (answer) => {
-      if (answer.kind === "owners-seen") this.start();
-      else this.#end(answer);
+    fence.reconcile(this.member, partition, reply, (isLevel) => {
+      if (placements.of(partition).epoch !== this.#by.epoch) this.#end({ kind: "moved" });
+      else if (isLevel && ++this.#lessons <= LESSONS_MAX) this.start();
+      else this.#end({ kind: "lost" });
     });
   }
 

@@ -259,19 +259,20 @@ export class PutDriver<T> implements StoreListener {
     call.start();
   }
 
-  /** The replica has a newer assignment. It gets the state again if it is still an owner. */
+  /** The replica has refused an earlier epoch than this node has now. It gets the state again if it is still an owner. */
   #moved(name: string): void {
     this.#given = this.#given.filter((owner) => owner !== name);
     if (this.#answered || !this.#follow()) return this.#take(name, "refused");
+    if (this.#owners.includes(name) && !this.#given.includes(name)) this.#give(name);
     this.#proceed();
   }
 
   /**
    * Uses a newer assignment, if there is one. The write needs W members in each set of the owners at its *end*:
-   * otherwise only former owners might have it.
+   * otherwise only former owners might have it. Returns false if the new owners are too few for W.
    */
   #follow(): boolean {
-    if (this.node.placements.of(this.order.request.key.partition).epoch === this.#epoch) return false;
+    if (this.node.placements.of(this.order.request.key.partition).epoch === this.#epoch) return true;
     const now = this.#plan();
     if (!now.ok) return false;
     this.#epoch = now.value.epoch;
@@ -302,11 +303,20 @@ export class PutDriver<T> implements StoreListener {
   #take(from: string, reply: PutReply): void {
     const isTwice = from === this.node.self && this.node.injectedBugs.has("quorum-counts-twice");
     if (isTwice) this.#accumulator.reply(this.#owners.find((other) => other !== from) ?? from, reply);
-    this.#accumulator.reply(from, reply);
+    this.#count(from, reply);
     if (!this.#answered && this.#started) this.#follow();
     if (!this.#answered && this.#started && reply !== "durable") this.#replace(from);
     if (!this.#answered) this.#proceed();
     if (this.#answered && this.#calls.length === 0 && this.#own !== undefined) this.#finish();
+  }
+
+  /** This node's own copy counts only after another owner has accepted its epoch, if none has before (I312). */
+  #count(from: string, reply: PutReply): void {
+    const { fence, self } = this.node;
+    const { partition } = this.order.request.key;
+    if (from !== self && reply === "durable" && !fence.isVouchedFor(partition)) fence.vouch(partition, from);
+    if (from !== self || reply !== "durable") this.#accumulator.reply(from, reply);
+    if (this.#own === "durable" && fence.isVouchedFor(partition)) this.#accumulator.reply(self, "durable");
   }
 
   /** The member will not store the state, so a fallback is asked to keep it. */

@@ -6,13 +6,10 @@ import { bucketProblem } from "../../base/names.js";
 import { ballotIn, expiryIn, hasIntent } from "../../consensus/register.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
-import { encodeAssignments } from "../../ring/assignment-codec.js";
-import { fence } from "../../ring/assignment.js";
 import type { Placement } from "../../ring/placement.js";
 import { encodePast } from "../../versions/past-operation.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
-import type { ByAssignment } from "../../wire/ring-messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import { listConflicts } from "./conflict-page.js";
 import { rememberReceipts } from "./receipt-memory.js";
@@ -31,14 +28,15 @@ export type ReplicaRequest = MessageOf<
 export class ReplicaService {
   constructor(readonly node: ServiceParts) {}
 
-  handle(request: ReplicaRequest, answer: Answer): void {
+  /** `from`: the member that has sent the request. */
+  handle(request: ReplicaRequest, answer: Answer, from = ""): void {
     switch (request.kind) {
       case "fetch":
         return this.#load(request, answer, (held) => answer(this.#fetched(request.id, held)));
       case "digest":
         return this.#load(request, answer, (held) => answer(digested(held)));
       case "store":
-        return this.#store(request, answer);
+        return this.#store(request, from, answer);
       case "list":
         return this.list(request, answer);
       case "inventory":
@@ -71,26 +69,28 @@ export class ReplicaService {
    */
   #load(request: MessageOf<"fetch" | "digest">, answer: Answer, done: (held: Held) => void): void {
     const key = this.node.placements.keyOf(request.id);
-    if (!this.#serves(key.partition, request)) return this.#fence(key.partition, answer);
+    const { fence } = this.node;
+    if (!fence.serves(key.partition, request)) return answer(fence.refusal(key.partition));
     // The whole record, also for its digest: that may only vouch for a record that can be read (decision 13).
     this.node.replica.read(key, (held) => {
+      if (!fence.serves(key.partition, request)) return answer(fence.refusal(key.partition));
       if (held.kind === "unknown" || this.node.placements.isOwner(key.partition)) return done(held);
       done({ kind: "unknown", record: recordOf(held), damaged: false });
     });
   }
 
-  #store(request: MessageOf<"store">, answer: Answer): void {
+  #store(request: MessageOf<"store">, from: string, answer: Answer): void {
     const key = this.node.placements.keyOf(request.id);
-    // If this node does not own the key according to its own assignment, it stores nothing and returns the assignment:
-    // one of the two is out of date.
-    const isOwner = this.node.placements.isOwner(key.partition);
-    if (!isOwner || !this.#serves(key.partition, request)) return this.#fence(key.partition, answer);
+    const { fence } = this.node;
+    if (!fence.admits(key.partition, request, from)) return answer(fence.refusal(key.partition));
     // Checked before it is stored: a state that can't be decoded later would make the key unreadable here.
     const arrived = this.node.states.receive(request.body);
     if (arrived === undefined) return answer({ kind: "stored", status: "refused" });
     // Only its repair makes a damaged register complete: it has to end the rounds that may count on the lost vote.
     const isComplete = request.complete && !isRegister(key.id);
-    this.node.replica.merge(key, arrived, isComplete, (status) => answer({ kind: "stored", status }));
+    this.node.replica.merge(key, arrived, isComplete, (status) =>
+      answer(fence.serves(key.partition, request) ? { kind: "stored", status } : fence.refusal(key.partition)),
+    );
   }
 
   #peek(id: Uint8Array, answer: Answer): void {
@@ -135,17 +135,6 @@ export class ReplicaService {
     replica.merge(key, arrived, false, done, take);
   }
 
-  /** Whether quorums of the sender's owners and of the owners known here still have a member in common (SPEC, I59). */
-  #serves(partition: number, by: ByAssignment): boolean {
-    if (this.node.injectedBugs.has("stale-ring-accepted")) return true;
-    return fence(this.node.assignments.record(partition), by) === "serve";
-  }
-
-  #fence(partition: number, answer: Answer): void {
-    const assignment = this.node.assignments.record(partition);
-    answer({ kind: "fenced", records: encodeAssignments(this.node.primitives.text, [{ partition, assignment }]) });
-  }
-
   #buckets(): MessageOf<"inventoried">["buckets"] {
     const { stats, clock, buckets } = this.node;
     const totals = stats.liveByBucket((partition) => this.node.placements.isOwner(partition), clock.wallMs());
@@ -156,6 +145,9 @@ export class ReplicaService {
 
   /** `bodyOf`: which of the states to add to the answer. That is only possible on this node. */
   list(request: MessageOf<"list">, answer: Answer, bodyOf?: (body: Uint8Array) => Uint8Array | undefined): void {
+    const { fence, injectedBugs } = this.node;
+    const isServed = (): boolean => fence.serves(request.partition, request) || injectedBugs.has("list-without-epoch");
+    if (!isServed()) return answer(fence.refusal(request.partition));
     const keys: MessageOf<"listed">["keys"][number][] = [];
     const nowMs = this.node.clock.wallMs();
     const wantsRegisters = isRegister(request.prefix);
@@ -184,6 +176,7 @@ export class ReplicaService {
       return true;
     };
     this.#page(request, take, (damaged) => {
+      if (!isServed()) return answer(fence.refusal(request.partition));
       const unknown =
         damaged > 0 ||
         !this.node.placements.isOwner(request.partition) ||

@@ -123,7 +123,7 @@ describe("requests of clients over the peer protocol", () => {
     };
     const id = cluster.id("b", "k");
     const store = { kind: "store", id, body: id, complete: true, epoch: 1, phase: 3 } as const;
-    const pull = { kind: "pull", partition: 0, hashes: [0n], bytesMax: 10 } as const;
+    const pull = { kind: "pull", epoch: 1, partition: 0, hashes: [0n], bytesMax: 10 } as const;
     cluster.node("n1").dispatcher.receive({ requestId: 1, deadlineMs: 100, message: store }, link);
     cluster.node("n1").dispatcher.receive({ requestId: 2, deadlineMs: 100, message: pull }, link);
     for (const name of ["n2", "n3"]) cluster.member(name).alive = false;

@@ -1,0 +1,179 @@
+/** Sends an author's assignments and proposals to the members that its steps wait for, and records their answers. */
+import { decodeAssignments, encodeAssignments } from "../../ring/assignment-codec.js";
+import type { Step } from "../../ring/assignment-step.js";
+import { compareAssignments, type Assignment, type PartitionAssignment } from "../../ring/assignment.js";
+import type { MessageOf } from "../../wire/messages.js";
+import type { Environment } from "../environment.js";
+import type { AssignmentTable } from "../membership/assignment-table.js";
+import type { MemberTable } from "../membership/member-table.js";
+import type { Peers } from "../rpc/peers.js";
+import type { Transfers } from "./transfers.js";
+
+const ANSWER_TIMEOUT_MS = 2_000;
+/** After this time, a new owner that has not confirmed is asked again. */
+const ASK_AGAIN_MS = 1_000;
+const ASSIGNMENTS_AT_ONCE = 256;
+
+/**
+ * What members have answered about an assignment. They are identified by instance, because a new instance with the same
+ * name has seen nothing.
+ */
+export interface Progress {
+  readonly epoch: number;
+  /** Members that have the assignment on disk. */
+  readonly seen: Set<number>;
+  /** New owners that have merged the partition. */
+  readonly confirmed: Set<number>;
+  /** When each new owner was last told to start merging. */
+  readonly begunAtMs: Map<number, number>;
+  /** Members that have this node's proposal on disk. */
+  readonly accepted: Set<number>;
+  /** A proposal that another member has. */
+  reported: Assignment | undefined;
+}
+
+/** An assignment whose step waits for a member. */
+export interface ToTell {
+  readonly partition: number;
+  readonly record: Assignment;
+  readonly step: Step;
+}
+
+export interface ParticipantCallsParts {
+  readonly environment: Environment;
+  readonly peers: Peers;
+  readonly memberTable: MemberTable;
+  readonly table: AssignmentTable;
+  readonly transfers: Transfers;
+}
+
+export class ParticipantCalls {
+  readonly #parts: ParticipantCallsParts;
+  readonly #onEnded: (isNews: boolean) => void;
+  readonly #progress = new Map<number, Progress>();
+  /** Members that have not answered the last message. Their answer starts the next run, which sends the rest. */
+  readonly #asking = new Set<string>();
+  #stopped = false;
+
+  /** `onEnded` is called when a call has ended: with false if the member did not answer, or has another ring. */
+  constructor(parts: ParticipantCallsParts, onEnded: (isNews: boolean) => void) {
+    this.#parts = parts;
+    this.#onEnded = onEnded;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  progressOf(partition: number, epoch: number): Progress {
+    const known = this.#progress.get(partition);
+    if (known?.epoch === epoch) return known;
+    const sets = { seen: new Set<number>(), confirmed: new Set<number>(), accepted: new Set<number>() };
+    const progress: Progress = { epoch, ...sets, begunAtMs: new Map(), reported: undefined };
+    this.#progress.set(partition, progress);
+    return progress;
+  }
+
+  /** What members have seen and accepted counts only together with the ring that they had. */
+  ringChanged(): void {
+    for (const { seen, accepted } of this.#progress.values()) {
+      seen.clear();
+      accepted.clear();
+    }
+  }
+
+  /** Stores this node's own proposals. */
+  propose(proposed: readonly PartitionAssignment[], done: (kept: boolean) => void): void {
+    const { environment, memberTable, table } = this.#parts;
+    const { version } = memberTable.ring;
+    table.proposals.keep(proposed, (kept) => {
+      if (kept && version === memberTable.ring.version) this.#accepted(environment.identity.instance, proposed);
+      done(kept);
+    });
+  }
+
+  tell(name: string, told: readonly ToTell[]): void {
+    const { environment, memberTable, transfers } = this.#parts;
+    const instance = memberTable.instanceOf(name);
+    if (name === environment.self) {
+      for (const { partition, record } of told) transfers.begin(partition, record.epoch);
+    } else if (instance !== undefined && !this.#asking.has(name)) {
+      const due = told.filter((each) => this.#isDue(instance, each)).slice(0, ASSIGNMENTS_AT_ONCE);
+      if (due.length > 0) this.#ask(name, instance, due);
+    }
+  }
+
+  heard(instance: number, said: MessageOf<"owners-seen">): void {
+    const { memberTable, table } = this.#parts;
+    const isOfThisRing = said.ring === memberTable.ring.version;
+    const proposals = this.#decode(said.proposed);
+    for (const { partition, epoch, confirmed } of said.seen) {
+      if (epoch !== table.record(partition).epoch) continue;
+      const progress = this.progressOf(partition, epoch);
+      if (isOfThisRing) progress.seen.add(instance);
+      if (confirmed) progress.confirmed.add(instance);
+      const proposal = proposals.get(partition);
+      if (isOfThisRing && proposal?.epoch === epoch + 1) progress.reported = proposal;
+    }
+  }
+
+  #ask(name: string, instance: number, told: readonly ToTell[]): void {
+    const { environment, peers, memberTable, table } = this.#parts;
+    const { primitives, clock } = environment;
+    const ring = memberTable.ring.version;
+    const current = told.map(({ partition, record }) => ({ partition, assignment: record }));
+    const begun = told.filter(({ step }) => step.kind === "unconfirmed");
+    const proposed = told.flatMap(({ partition, step }) =>
+      step.kind === "unaccepted" ? { partition, assignment: step.next } : [],
+    );
+    const message = {
+      kind: "owners",
+      ring,
+      records: encodeAssignments(primitives.text, current),
+      begin: begun.map(({ partition }) => partition),
+      proposed: encodeAssignments(primitives.text, proposed),
+    } as const;
+    this.#asking.add(name);
+    peers.askWithin(name, message, ANSWER_TIMEOUT_MS, (reply) => {
+      this.#asking.delete(name);
+      if (this.#stopped) return;
+      if (reply.kind !== "owners-seen") return this.#onEnded(false);
+      for (const { partition, record } of begun)
+        this.#progressAt(partition, record.epoch)?.begunAtMs.set(instance, clock.monotonicMs());
+      const newer = decodeAssignments(primitives.text, reply.newer);
+      if (newer.length > 0) table.take(newer, () => this.#onEnded(true));
+      if (reply.ring !== ring || ring !== memberTable.ring.version) return this.#onEnded(false);
+      this.heard(instance, reply);
+      const stored = this.#decode(reply.proposed);
+      // A member of release 0.1 stores no proposals, and needs none: while there is one, all members see each step.
+      const isStored = ({ partition, assignment }: PartitionAssignment): boolean => {
+        const theirs = stored.get(partition);
+        return theirs === undefined ? reply.proposed === undefined : compareAssignments(theirs, assignment) === 0;
+      };
+      this.#accepted(instance, proposed.filter(isStored));
+      this.#onEnded(newer.length === 0);
+    });
+  }
+
+  #accepted(instance: number, proposed: readonly PartitionAssignment[]): void {
+    for (const { partition, assignment } of proposed)
+      this.#progressAt(partition, assignment.epoch - 1)?.accepted.add(instance);
+  }
+
+  #isDue(instance: number, { partition, record, step }: ToTell): boolean {
+    const atMs =
+      step.kind === "unconfirmed" ? this.#progressAt(partition, record.epoch)?.begunAtMs.get(instance) : undefined;
+    return atMs === undefined || this.#parts.environment.clock.monotonicMs() - atMs >= ASK_AGAIN_MS;
+  }
+
+  /** Undefined if the partition has another assignment by now. */
+  #progressAt(partition: number, epoch: number): Progress | undefined {
+    const known = this.#progress.get(partition);
+    return known?.epoch === epoch ? known : undefined;
+  }
+
+  #decode(records: Uint8Array | undefined): ReadonlyMap<number, Assignment> {
+    const placed = records === undefined ? [] : decodeAssignments(this.#parts.environment.primitives.text, records);
+    return new Map(placed.map(({ partition, assignment }) => [partition, assignment]));
+  }
+}
