@@ -224,7 +224,7 @@ test("the settings dialog changes only what was edited, and a bucket is deleted"
   await page.getByRole("textbox", { name: "Type the bucket's name" }).fill("prices");
   await page.getByRole("button", { name: "Delete the bucket" }).click();
   await page.getByText("Deleted the bucket prices.").waitFor();
-  expect(await settings()).toEqual({ n: 3, r: "quorum", w: "quorum", conflicts: "siblings" });
+  expect(await settings()).toEqual({ n: 3, r: "quorum", w: "quorum", conflicts: "siblings", consistency: "available" });
   await opened.check();
 });
 

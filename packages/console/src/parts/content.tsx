@@ -12,7 +12,7 @@ export interface StoredValue {
 
 const TEXT_CHARS_MAX = 2_000;
 
-function bytesOf({ value, encoding }: Pick<StoredValue, "value" | "encoding">): Uint8Array<ArrayBuffer> {
+export function bytesOf({ value, encoding }: Pick<StoredValue, "value" | "encoding">): Uint8Array<ArrayBuffer> {
   if (encoding === "utf8") return new TextEncoder().encode(value);
   return Uint8Array.from(atob(value), (letters) => letters.charCodeAt(0));
 }

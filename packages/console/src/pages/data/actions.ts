@@ -3,7 +3,8 @@ import type { WrittenValue } from "@kvorum/core/checks";
 import { tellDecided } from "../../app/undo.js";
 import { ask, get, path, send } from "../../data/api.js";
 import { decide, post, type KeyName, type Resolved } from "../../data/decisions.js";
-import type { BucketChange, KeyPage, Preview, StoredKey, Version } from "./types.js";
+import { writeRegister } from "./register-writes.js";
+import type { BucketChange, BucketConfig, KeyPage, Preview, StoredKey, Version } from "./types.js";
 
 const ENVELOPE = "application/vnd.kvorum+json";
 const JSON_TYPE = { "Content-Type": "application/json" };
@@ -14,6 +15,10 @@ const LIST_WITHIN_MS = 100;
 export async function readKey({ bucket, key }: KeyName, signal?: AbortSignal): Promise<StoredKey> {
   const options = { headers: { Accept: ENVELOPE }, signal, statuses: [404] };
   return (await (await send("GET", path("v1", "kv", bucket, key), options)).json()) as StoredKey;
+}
+
+export function readConfig(bucket: string, signal?: AbortSignal): Promise<BucketConfig> {
+  return get(path("v1", "buckets", bucket), { signal });
 }
 
 /** `cursor`: that of the page before. */
@@ -36,11 +41,16 @@ export async function readPreviews(
 
 /** Writes a value in the place of what was shown. */
 export async function writeKey(shown: StoredKey, value: WrittenValue): Promise<void> {
+  // A key without a value does not tell the kind of its bucket.
+  const mayBeRegister = shown.context === null;
+  if (mayBeRegister && (await readConfig(shown.bucket)).consistency === "consistent")
+    return writeRegister(shown, value);
   const how = shown.siblings.length === 0 ? "wrote the first value" : "changed the value";
   tellOf(shown, "Saved", await decide(shown, value, how));
 }
 
 export async function deleteKey(shown: StoredKey): Promise<void> {
+  if (shown.version !== undefined) return writeRegister(shown, undefined);
   tellOf(shown, "Deleted", await decide(shown, { delete: true }, "deleted the key"));
 }
 

@@ -1,5 +1,6 @@
 /** How a bucket is read, written and merged: makes a new one, or changes one. */
 import { bucketProblem, changesSettings, parseLifetime } from "@kvorum/core/checks";
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { go, link } from "../../app/router.js";
 import { tell } from "../../app/undo.js";
@@ -13,7 +14,7 @@ type Quorum = BucketConfig["r"];
 
 interface Props {
   /** Undefined for a new bucket. */
-  readonly bucket?: { readonly name: string; readonly config: BucketConfig };
+  readonly bucket?: { readonly name: string; readonly config: BucketConfig; readonly isEmpty: boolean };
   readonly close: () => void;
   readonly changed: () => void;
 }
@@ -22,15 +23,25 @@ export function BucketSettings({ bucket, close, changed }: Props) {
   // The settings that the dialog has shown. Only those that differ from them are sent, so that changes of others stay.
   const [shown] = useState(() => withDefaults(bucket?.config ?? {}));
   const [conflicts, setConflicts] = useState(shown.conflicts);
+  const wasConsistent = shown.consistency === "consistent";
+  const [isConsistent, setConsistent] = useState(wasConsistent);
+  const choose = (mode: typeof conflicts): void => {
+    setConflicts(mode);
+    setConsistent(false);
+  };
   const save = async (form: FormData): Promise<void> => {
     const name = bucket?.name ?? typed(form, "name");
     refuse(bucketProblem(name));
     const seconds = parseLifetime(typed(form, "ttl") || "0");
     if (typeof seconds === "string") throw new Error(`the time ${seconds}`);
-    const entered: BucketChange = {
-      ...{ r: quorumOf(typed(form, "r")), w: quorumOf(typed(form, "w")), conflicts, ttl: seconds || null },
-      ...(conflicts === "siblings" && mergeSettingsIn(form)),
-    };
+    const ttl = seconds || null;
+    // A consistent bucket has the defaults of all other settings.
+    const entered: BucketChange = isConsistent
+      ? { ...withDefaults({}), consistency: "consistent", ttl }
+      : {
+          ...{ r: quorumOf(typed(form, "r")), w: quorumOf(typed(form, "w")), conflicts, ttl },
+          ...(conflicts === "siblings" && mergeSettingsIn(form)),
+        };
     const edited = Object.entries(entered).filter(
       ([setting, value]) => JSON.stringify(value) !== JSON.stringify(shown[setting as keyof typeof shown]),
     );
@@ -49,27 +60,35 @@ export function BucketSettings({ bucket, close, changed }: Props) {
           <input name="name" required maxLength={64} autocomplete="off" />
         </label>
       )}
-      <fieldset>
-        <legend>When two programs change a key at the same time</legend>
-        <label class="check">
-          <input
-            type="radio"
-            name="conflicts"
-            checked={conflicts === "siblings"}
-            onChange={() => setConflicts("siblings")}
-          />
-          Keep both versions until a program merges them or a person decides
-        </label>
-        <label class="check">
-          <input type="radio" name="conflicts" checked={conflicts === "lww"} onChange={() => setConflicts("lww")} />
-          Keep the newest, and lose the other
-        </label>
-      </fieldset>
-      {conflicts === "siblings" && <MergeFields merge={shown.merge} changes={shown.changes} />}
-      <div class="fields-row">
-        <QuorumField name="r" label="A read waits for" value={shown.r} />
-        <QuorumField name="w" label="A write is on the disks of" value={shown.w} />
-      </div>
+      {wasConsistent ? (
+        <p>This bucket is consistent, and stays so until it is deleted.</p>
+      ) : (
+        <fieldset>
+          <legend>When two programs change a key at the same time</legend>
+          <Way isChosen={!isConsistent && conflicts === "siblings"} choose={() => choose("siblings")}>
+            Keep both versions until a program merges them or a person decides
+          </Way>
+          <Way isChosen={!isConsistent && conflicts === "lww"} choose={() => choose("lww")}>
+            Keep the newest, and lose the other
+          </Way>
+          <Way isChosen={isConsistent} isDisabled={bucket?.isEmpty === false} choose={() => setConsistent(true)}>
+            Let only one win: a consistent bucket{bucket?.isEmpty === false && ". It must be empty for that"}
+          </Way>
+        </fieldset>
+      )}
+      {isConsistent && !wasConsistent && (
+        <p class="dim">
+          A key then can't be read or written while most of its copies are out of reach. Programs open the bucket with{" "}
+          <code>consistentBucket</code>. This can't be changed later.
+        </p>
+      )}
+      {!isConsistent && conflicts === "siblings" && <MergeFields merge={shown.merge} changes={shown.changes} />}
+      {!isConsistent && (
+        <div class="fields-row">
+          <QuorumField name="r" label="A read waits for" value={shown.r} />
+          <QuorumField name="w" label="A write is on the disks of" value={shown.w} />
+        </div>
+      )}
       <label>
         Seconds until a value expires, or a time such as 30m; empty: it stays
         <input name="ttl" defaultValue={String(shown.ttl ?? "")} />
@@ -78,8 +97,24 @@ export function BucketSettings({ bucket, close, changed }: Props) {
   );
 }
 
+function Way(props: {
+  readonly isChosen: boolean;
+  readonly isDisabled?: boolean;
+  readonly choose: () => void;
+  readonly children: ComponentChildren;
+}) {
+  const { isChosen, isDisabled = false, choose, children } = props;
+  return (
+    <label class={isDisabled ? "check dim" : "check"}>
+      <input type="radio" name="conflicts" checked={isChosen} disabled={isDisabled} onChange={choose} />
+      {children}
+    </label>
+  );
+}
+
 function withDefaults(config: Partial<BucketConfig>) {
   const {
+    consistency = "available",
     r = "quorum",
     w = "quorum",
     conflicts = "siblings",
@@ -87,7 +122,7 @@ function withDefaults(config: Partial<BucketConfig>) {
     merge = {},
     changes = changesSettings[0],
   } = config;
-  return { r, w, conflicts, ttl, merge, changes };
+  return { consistency, r, w, conflicts, ttl, merge, changes };
 }
 
 function QuorumField({

@@ -1,11 +1,11 @@
 /** One bucket: its settings in a sentence, and its keys by prefix. */
 import { useState } from "preact/hooks";
 import { go, link, route } from "../../app/router.js";
-import { get, path } from "../../data/api.js";
 import { useResource } from "../../data/resource.js";
 import { Empty, Loading, Trouble } from "../../parts/states.js";
 import { count } from "../../parts/text.js";
 import { duration } from "../../parts/time.js";
+import { readConfig } from "./actions.js";
 import { BucketSettings } from "./bucket-settings.js";
 import { DeleteBucket, EmptyBucket } from "./destroy-bucket.js";
 import { useKeySearch, type KeySearch } from "./key-search.js";
@@ -24,7 +24,7 @@ interface Props {
 export function BucketView({ bucket, counted, changed }: Props) {
   const prefix = route.value.query.get("prefix") ?? "";
   const [open, setOpen] = useState<"settings" | "empty" | "delete" | "key">();
-  const config = useResource((signal) => get<BucketConfig>(path("v1", "buckets", bucket), { signal }), [bucket]);
+  const config = useResource((signal) => readConfig(bucket, signal), [bucket]);
   const search = useKeySearch(bucket, prefix);
   const close = (): void => setOpen(undefined);
   const isChanged = (): void => {
@@ -53,7 +53,11 @@ export function BucketView({ bucket, counted, changed }: Props) {
         </div>
       </header>
       {open === "settings" && config.value !== undefined && (
-        <BucketSettings bucket={{ name: bucket, config: config.value }} close={close} changed={isChanged} />
+        <BucketSettings
+          bucket={{ name: bucket, config: config.value, isEmpty: (counted?.total ?? 0) === 0 }}
+          close={close}
+          changed={isChanged}
+        />
       )}
       {open === "empty" && <EmptyBucket bucket={bucket} close={close} changed={isChanged} />}
       {open === "delete" && <DeleteBucket bucket={bucket} close={close} changed={changed} />}
@@ -108,12 +112,18 @@ function Settings({ of: config }: { readonly of: BucketConfig | undefined }) {
   return (
     <p class="settings">
       {config !== undefined && inWords(config)}
-      {config?.conflicts === "siblings" && <MergeSummary merge={config.merge} changes={config.changes} />}
+      {config?.conflicts === "siblings" && config.consistency !== "consistent" && (
+        <MergeSummary merge={config.merge} changes={config.changes} />
+      )}
     </p>
   );
 }
 
-function inWords({ conflicts, r, w, ttl }: BucketConfig): string {
+function inWords({ consistency, conflicts, r, w, ttl }: BucketConfig): string {
+  if (consistency === "consistent") {
+    const life = ttl === undefined ? "" : ` Values stay for ${duration(1_000 * ttl)}.`;
+    return `Consistent: a key has one value, and of two writers only one wins. Reads and writes need most copies.${life}`;
+  }
   const kept = conflicts === "siblings" ? "Keeps all versions until they are merged" : "Keeps the newest version";
   const life = ttl === undefined ? "" : `, each for ${duration(1_000 * ttl)}`;
   return `${kept}${life}. Reads wait for ${copies(r)}, writes for ${copies(w)}.`;

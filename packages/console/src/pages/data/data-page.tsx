@@ -44,6 +44,7 @@ export function DataPage() {
                   <a href={link("data", [each.name])} aria-current={each.name === bucket ? "true" : undefined}>
                     <span class="mono cut">{each.name}</span>
                     <span class="dim">{keysIn(each)}</span>
+                    {each.consistency === "consistent" && <small class="dim">consistent</small>}
                   </a>
                 </li>
               ))}

@@ -9,6 +9,7 @@ import { Loaded, Trouble } from "../../parts/states.js";
 import { clockTime } from "../../parts/time.js";
 import { deleteKey, readKey } from "./actions.js";
 import { Overwritten } from "./overwritten.js";
+import { isOvertaken } from "./register-writes.js";
 import { Replicas } from "./replicas.js";
 import { TracedRead } from "./traced-read.js";
 import type { StoredKey } from "./types.js";
@@ -27,9 +28,11 @@ export function KeyView({ bucket, name }: { readonly bucket: string; readonly na
   // What was shown first stays while the person changes it, also if another client writes the key.
   const [held, setHeld] = useState<StoredKey>();
   const shown = held?.bucket === bucket && held.key === name ? held : stored.value;
+  // If the read fails, the page's own read says why.
+  const look = (): Promise<void> => readKey({ bucket, key: name }).then(stored.replace, () => {});
   const changed = async (): Promise<void> => {
-    // The next change must begin with the result of this one. If the read fails, the page's own read says why.
-    await readKey({ bucket, key: name }).then(stored.replace, () => {});
+    // The next change must begin with the result of this one.
+    await look();
     setHeld(undefined);
     stored.again();
   };
@@ -39,7 +42,9 @@ export function KeyView({ bucket, name }: { readonly bucket: string; readonly na
       await deleteKey(key);
       await changed();
     } catch (failure) {
-      setError(failure as Error);
+      if (!isOvertaken(failure)) return setError(failure as Error);
+      setError(new Error("nothing was deleted: the key has changed since it was shown"));
+      await look();
     }
   };
   return (
@@ -56,7 +61,9 @@ export function KeyView({ bucket, name }: { readonly bucket: string; readonly na
       </header>
       {error !== undefined && <Trouble error={error} />}
       <Loaded of={stored} what="the value">
-        {(newest) => <Value shown={shown ?? newest} newest={newest} hold={() => setHeld(shown)} changed={changed} />}
+        {(newest) => (
+          <Value shown={shown ?? newest} newest={newest} hold={() => setHeld(shown)} look={look} changed={changed} />
+        )}
       </Loaded>
       {shown !== undefined && <Overwritten shown={shown} changed={changed} />}
       <Replicas bucket={bucket} name={name} versions={shown?.siblings.map(({ dot }) => dot).join() ?? ""} />
@@ -66,7 +73,7 @@ export function KeyView({ bucket, name }: { readonly bucket: string; readonly na
 }
 
 function Value(props: EditorProps) {
-  const { bucket, key, siblings } = props.shown;
+  const { bucket, key, version, siblings } = props.shown;
   const [only, ...others] = siblings;
   if (others.length > 0) {
     return (
@@ -85,8 +92,14 @@ function Value(props: EditorProps) {
         {only === undefined
           ? "This key has no value."
           : `Saved by ${only.origin.writer ?? "a program without a name"} on ${only.origin.node}, ${clockTime(only.timestamp)}.`}
+        {version !== undefined && (
+          <>
+            {" "}
+            Version <code class="version">{version}</code>
+          </>
+        )}
       </p>
-      <ValueEditor {...props} key={`${bucket}/${key} ${only?.dot ?? ""}`} />
+      <ValueEditor {...props} key={`${bucket}/${key} ${version ?? only?.dot ?? ""}`} />
     </>
   );
 }

@@ -1,7 +1,9 @@
 /** The documents about buckets and keys. */
-import type { ContentKind } from "@kvorum/core";
+import type { BucketConfig, BucketCount, ContentKind } from "@kvorum/core";
 
-export type { BucketChange, BucketConfig, BucketCount as Bucket } from "@kvorum/core";
+export type { BucketChange, BucketConfig } from "@kvorum/core";
+
+export type Bucket = BucketCount & Pick<BucketConfig, "consistency">;
 
 export interface KeyPage {
   readonly keys: readonly string[];
@@ -35,7 +37,9 @@ export interface Version {
 export interface StoredKey {
   readonly bucket: string;
   readonly key: string;
-  /** Null for a key that was never written. */
+  /** Null for a key that was never written, and in a consistent bucket. */
   readonly context: string | null;
+  /** Of the value in a consistent bucket. */
+  readonly version?: string | undefined;
   readonly siblings: readonly Version[];
 }

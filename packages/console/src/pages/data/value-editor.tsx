@@ -2,15 +2,15 @@
 import { writeBack, type WrittenValue } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
-import { get, path } from "../../data/api.js";
 import { useResource } from "../../data/resource.js";
 import { base64Of, Content, isImage } from "../../parts/content.js";
 import { typed } from "../../parts/dialog.js";
 import { asStored, isJson, readable } from "../../parts/readable.js";
 import { Trouble } from "../../parts/states.js";
-import { duration } from "../../parts/time.js";
-import { writeKey } from "./actions.js";
-import type { BucketConfig, StoredKey } from "./types.js";
+import { clockTime, duration } from "../../parts/time.js";
+import { readConfig, writeKey } from "./actions.js";
+import { isOvertaken } from "./register-writes.js";
+import type { StoredKey } from "./types.js";
 
 /** Longer texts are changed in an editor of one's own. */
 const EDITED_CHARS_MAX = 200_000;
@@ -23,11 +23,13 @@ export interface EditorProps {
   readonly newest: StoredKey;
   /** The person has begun a change: `shown` must stay. */
   readonly hold: () => void;
+  /** Reads `newest` again. */
+  readonly look: () => Promise<void>;
   /** Shows the key as it is now. */
   readonly changed: () => Promise<void>;
 }
 
-export function ValueEditor({ shown, newest, hold, changed }: EditorProps) {
+export function ValueEditor({ shown, newest, hold, look, changed }: EditorProps) {
   const [version] = shown.siblings;
   const isText = version === undefined || (version.encoding === "utf8" && !isImage(version));
   const isEdited = isText && (version?.value.length ?? 0) <= EDITED_CHARS_MAX;
@@ -35,8 +37,9 @@ export function ValueEditor({ shown, newest, hold, changed }: EditorProps) {
   const [error, setError] = useState<Error>();
   const [isSaving, setSaving] = useState(false);
   const { bucket } = shown;
-  const config = useResource((signal) => get<BucketConfig>(path("v1", "buckets", bucket), { signal }), [bucket]).value;
+  const config = useResource((signal) => readConfig(bucket, signal), [bucket]).value;
   const keepsLastWrite = config?.conflicts === "lww";
+  const isConsistent = config?.consistency === "consistent";
   const hasNews = dotsOf(newest) !== dotsOf(shown);
   const shownType = version?.contentType ?? "text/plain; charset=utf-8";
 
@@ -58,14 +61,17 @@ export function ValueEditor({ shown, newest, hold, changed }: EditorProps) {
       ...expiry,
     };
   };
-  const save = async (form: FormData): Promise<void> => {
+  /** `replaced`: the state of the key that the person has seen and wants to replace. */
+  const save = async (form: FormData, replaced = shown): Promise<void> => {
+    hold();
     setSaving(true);
     setError(undefined);
     try {
-      await writeKey(shown, await valueOf(form));
+      await writeKey(replaced, await valueOf(form));
       await changed();
     } catch (failure) {
-      setError(failure as Error);
+      if (isOvertaken(failure)) await look();
+      else setError(failure as Error);
     }
     setSaving(false);
   };
@@ -91,7 +97,15 @@ export function ValueEditor({ shown, newest, hold, changed }: EditorProps) {
           onInput={(event) => setText(event.currentTarget.value)}
         />
       )}
-      {hasNews && (
+      {hasNews && isConsistent && (
+        <Overtaken
+          newest={newest}
+          isSaving={isSaving}
+          replace={() => form && void save(new FormData(form), newest)}
+          drop={changed}
+        />
+      )}
+      {hasNews && !isConsistent && (
         <p class="news" role="status">
           <span>
             <strong>This key was changed while you were typing.</strong>{" "}
@@ -120,7 +134,7 @@ export function ValueEditor({ shown, newest, hold, changed }: EditorProps) {
       </div>
       {error !== undefined && <Trouble error={error} />}
       <div class="save">
-        <button type="submit" class="btn main" disabled={isSaving}>
+        <button type="submit" class="btn main" disabled={isSaving || (hasNews && isConsistent)}>
           {isSaving ? "Saving" : "Save"} <kbd>Ctrl ↵</kbd>
         </button>
         <small>
@@ -128,7 +142,9 @@ export function ValueEditor({ shown, newest, hold, changed }: EditorProps) {
           {version === undefined &&
             config?.ttl !== undefined &&
             ` Without a date it expires after ${duration(1_000 * config.ttl)}, as the bucket says.`}
+          {version !== undefined && isConsistent && "Saves only if the key still has this version."}
           {version !== undefined &&
+            !isConsistent &&
             (keepsLastWrite ? "Replaces the key's value." : "Replaces the value that is shown, and nothing newer.")}
         </small>
       </div>
@@ -136,8 +152,40 @@ export function ValueEditor({ shown, newest, hold, changed }: EditorProps) {
   );
 }
 
-function dotsOf({ siblings }: StoredKey): string {
-  return siblings.map(({ dot }) => dot).join();
+interface OvertakenProps {
+  readonly newest: StoredKey;
+  readonly isSaving: boolean;
+  readonly replace: () => void;
+  readonly drop: () => Promise<void>;
+}
+
+/** In a consistent bucket only one writer wins. The person sees the winner's value, and chooses. */
+function Overtaken({ newest, isSaving, replace, drop }: OvertakenProps) {
+  const [winner] = newest.siblings;
+  const who = winner?.origin.writer ?? "a program without a name";
+  return (
+    <div class="news overtaken" role="alert">
+      <p>
+        <strong>Your change is not saved.</strong>{" "}
+        {winner === undefined
+          ? "The key was deleted meanwhile, or has expired."
+          : `This was saved meanwhile by ${who}, ${clockTime(winner.timestamp)}:`}
+      </p>
+      {winner !== undefined && <Content of={winner} name={newest.key} key={newest.version} />}
+      <div class="save">
+        <button type="button" class="btn" disabled={isSaving} onClick={replace}>
+          {winner === undefined ? "Save mine anyway" : "Replace it with mine"}
+        </button>
+        <button type="button" class="btn" onClick={() => void drop()}>
+          Drop my change
+        </button>
+      </div>
+    </div>
+  );
+}
+
+function dotsOf({ version, siblings }: StoredKey): string {
+  return version ?? siblings.map(({ dot }) => dot).join();
 }
 
 /** Not the types of JSON Lines and of JSON sequences, whose values hold many documents. */
