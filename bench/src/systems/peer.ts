@@ -23,8 +23,8 @@ export interface Peer {
   readonly about: string;
   /** The program, which must be on the PATH. */
   readonly program: string;
-  /** The npm package of the client. Kvorum does not depend on it: install it with `npm install --no-save`. */
-  readonly library: string;
+  /** The npm package of the client, if it needs one. Kvorum does not depend on it: install it with `npm install --no-save`. */
+  readonly library?: string;
   readonly processes: number;
   /** The arguments of process `i`, with its files below `folder`. */
   args(i: number, base: number, folder: string): readonly string[] | Promise<readonly string[]>;
@@ -39,7 +39,7 @@ export function isInstalled({ program }: Peer): boolean {
 
 export function hasLibrary({ library }: Peer): boolean {
   try {
-    import.meta.resolve(library);
+    if (library !== undefined) import.meta.resolve(library);
     return true;
   } catch {
     return false;

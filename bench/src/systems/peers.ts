@@ -4,6 +4,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { lookUntil } from "../until.js";
+import { etcdClient } from "./etcd-client.js";
 import { load, type Peer, type PeerClient } from "./peer.js";
 
 const run = promisify(execFile);
@@ -97,16 +98,8 @@ const nats: Peer = {
   },
 };
 
-interface EtcdClient {
-  get(key: string): { buffer(): Promise<Uint8Array | null> };
-  put(key: string): { value(value: Buffer | string): { exec(): Promise<unknown> } };
-}
-interface EtcdLibrary {
-  readonly Etcd3: new (options: { readonly hosts: readonly string[] }) => EtcdClient;
-}
-
-const etcd: Peer = {
-  ...{ name: "etcd", program: "etcd", library: "etcd3", processes: 3 },
+export const etcd: Peer = {
+  ...{ name: "etcd", program: "etcd", processes: 3 },
   about: "etcd, 3 members; a write is flushed on 2 disks, a read is linearizable",
   args(i, base, folder) {
     const client = `http://127.0.0.1:${base + i}`;
@@ -117,17 +110,16 @@ const etcd: Peer = {
     return [...own, ...clients, "--listen-peer-urls", peer(i), "--initial-advertise-peer-urls", peer(i)];
   },
   async connect(base): Promise<PeerClient> {
-    const { Etcd3 } = (await load("etcd3")) as EtcdLibrary;
-    const hosts = NODES.map((i) => `http://127.0.0.1:${base + i}`);
-    const clients = Array.from({ length: 4 }, () => new Etcd3({ hosts }));
-    let turn = 0;
-    const next = (): EtcdClient => clients[turn++ % clients.length] as EtcdClient;
-    await lookUntil("etcd has a leader", () => next().put("first").value("1").exec(), PATIENCE);
-    return {
-      get: (key) => next().get(key).buffer(),
-      put: (key, value) => next().put(key).value(value).exec(),
-    };
+    const leader = await lookUntil("etcd has a leader", () => leaderAmong(base), PATIENCE);
+    return etcdClient(leader);
   },
 };
+
+async function leaderAmong(base: number): Promise<string | undefined> {
+  for (const url of NODES.map((i) => `http://127.0.0.1:${base + i}`)) {
+    if (/^etcd_server_is_leader 1$/m.test(await (await fetch(`${url}/metrics`)).text())) return url;
+  }
+  return undefined;
+}
 
 export const peers: readonly Peer[] = [redis, nats, etcd];

@@ -24,7 +24,7 @@ export interface Target {
 
 export interface LoadOptions {
   readonly target: Target;
-  readonly workload: Workload;
+  readonly workload: Pick<Workload, "nextOp" | "nextKey">;
   readonly values: ValueSource;
   /**
    * The number of operations in flight. In an open loop this is the maximum: further operations start late, and their

@@ -1,0 +1,142 @@
+/**
+ * `npm run bench -- consistent`: consistent buckets beside available ones on the same three members, and beside three members of etcd. They take turns in
+ * short rounds, and each share compares rounds that ran next to each other. Then 64 writers change one key.
+ */
+import { parseArgs } from "node:util";
+import { clientTarget } from "../../../packages/server/dist/bench/client-target.js";
+import { BENCH_BUCKET } from "../../../packages/server/dist/bench/cluster-setup.js";
+import type { Target } from "../../../packages/server/dist/bench/load.js";
+import { recordKey, ValueSource } from "../../../packages/server/dist/bench/workloads.js";
+import { positive, refuse, whole } from "../arguments.js";
+import { Cluster } from "../cluster.js";
+import { failuresOf, IN_FLIGHT, measureLoad, slowest, type Measured } from "../measure.js";
+import { median } from "../median.js";
+import { goalText, machine, markdown } from "../output.js";
+import type { Goal } from "../summary.js";
+import { isInstalled, startPeer } from "../systems/peer.js";
+import { etcd } from "../systems/peers.js";
+import { filledOnce } from "../systems/system.js";
+import { contend, hotWays } from "./hot-key.js";
+
+const USAGE = `usage: npm run bench -- consistent [--rounds 7] [--seconds 1] [--hot-seconds 10] [--records 20000] [--value-size 1024] [--check]
+etcd runs if it is on the PATH (Debian: etcd-server). With --check, a missed goal gives exit code 1.`;
+const WAIT_MAX_MS = 2_000;
+
+const flags = flagsOf();
+const rounds = whole("--rounds", flags.rounds);
+const roundMs = 1_000 * positive("--seconds", flags.seconds);
+const hotMs = 1_000 * positive("--hot-seconds", flags["hot-seconds"]);
+const options = {
+  records: whole("--records", flags.records),
+  valueBytes: whole("--value-size", flags["value-size"]),
+  members: 3,
+};
+
+interface Contender {
+  readonly name: string;
+  readonly pids: readonly number[];
+  readonly target: Target;
+  readonly done: Record<"update" | "read", Measured[]>;
+}
+
+const cluster = await Cluster.start(options.members);
+const client = await cluster.connect();
+const consistent = await onKvorum("consistent bucket", "bench-consistent", true);
+const available = await onKvorum("available bucket", "bench-default", false);
+const lww = await onKvorum("available bucket, last-write-wins", BENCH_BUCKET, false);
+const peer = isInstalled(etcd) ? await onEtcd() : console.error("etcd is not on the PATH, so it is left out");
+const contenders = [consistent, available, lww, ...(peer ? [peer] : [])];
+
+const lines = [];
+for (const op of ["update", "read"] as const) {
+  for (const contender of contenders) await run(contender, op, 2 * roundMs);
+  for (let round = 0; round < rounds; round++) {
+    for (const each of round % 2 === 0 ? contenders : contenders.toReversed())
+      each.done[op].push(await run(each, op, roundMs));
+  }
+  for (const { name, done } of contenders) {
+    lines.push({
+      request: op === "read" ? "get" : "put",
+      system: name,
+      "a second": median(done[op].map(({ opsPerSecond }) => opsPerSecond)),
+      "share of the available bucket": shareOf(done[op], available.done[op]).toFixed(2),
+      "servers' µs": median(done[op].map(({ serverMicrosPerOp }) => serverMicrosPerOp ?? NaN)),
+      "p99, ms": median(done[op].map((each) => slowest(each, "p99Ms"))).toFixed(1),
+      failed: done[op].reduce((sum, each) => sum + failuresOf(each), 0),
+    });
+  }
+}
+const method = `${options.records.toLocaleString("en")} keys of ${options.valueBytes.toLocaleString("en")} bytes, each in its turn, ${IN_FLIGHT} in flight`;
+console.log(
+  `${method}, medians of ${rounds} rounds of ${roundMs / 1_000} s. ${machine.model}, ${machine.cpus} cores, Node ${machine.node}.\n`,
+);
+console.log(`${markdown(lines)}\n`);
+
+const goals = [
+  atLeast("consistent puts, as a share of available ones", shareOf(consistent.done.update, available.done.update), 0.8),
+];
+if (peer)
+  goals.push(atLeast("consistent puts, as a multiple of etcd's", shareOf(consistent.done.update, peer.done.update), 3));
+const hotLines = [];
+for (const way of hotWays) {
+  const { changes, fewest, longestMs, failed, isExact } = await contend(cluster, way, hotMs);
+  hotLines.push({
+    [`${IN_FLIGHT} writers on one key`]: way.title,
+    "a second": (1_000 * changes) / hotMs,
+    "fewest of one writer": fewest,
+    "longest wait, ms": longestMs,
+    failed,
+    "the sum is": isExact ? "exact" : "WRONG",
+  });
+  const met = longestMs <= WAIT_MAX_MS && failed === 0 && isExact;
+  goals.push({ what: `longest wait in ms, ${way.title}`, wanted: WAIT_MAX_MS, reached: longestMs, met });
+}
+console.log(markdown(hotLines));
+for (const goal of goals) console.error(goalText(goal));
+if (flags.check && !goals.every(({ met }) => met)) process.exitCode = 1;
+
+async function onKvorum(name: string, bucket: string, isConsistent: boolean): Promise<Contender> {
+  const target = await filledOnce(name, clientTarget(client, bucket, options.valueBytes, isConsistent), options)();
+  return { name, pids: cluster.pids, target, done: { update: [], read: [] } };
+}
+
+async function onEtcd(): Promise<Contender> {
+  const system = await startPeer(etcd, options);
+  const target = (await system.prepare("put")) as Target;
+  return { name: "etcd", pids: system.servers.pids, target, done: { update: [], read: [] } };
+}
+
+/** The keys take turns, so that no two requests in flight have the same key. */
+function run({ pids, target }: Contender, op: "update" | "read", durationMs: number): Promise<Measured> {
+  let next = Math.floor(Math.random() * options.records);
+  const workload = { nextOp: () => op, nextKey: () => recordKey(next++ % options.records) };
+  const values = new ValueSource(options.valueBytes, 1);
+  return measureLoad(pids, { target, workload, values, concurrency: IN_FLIGHT, warmupMs: 0, durationMs });
+}
+
+function shareOf(own: readonly Measured[], others: readonly Measured[]): number {
+  return median(own.map(({ ops }, round) => ops / (others[round]?.ops ?? NaN)));
+}
+
+function atLeast(what: string, reached: number, least: number): Goal {
+  return { what, wanted: least, reached, met: reached >= least };
+}
+
+function flagsOf() {
+  const text = (otherwise: string) => ({ type: "string", default: otherwise }) as const;
+  const numbers = {
+    rounds: text("7"),
+    seconds: text("1"),
+    "hot-seconds": text("10"),
+    records: text("20000"),
+    "value-size": text("1024"),
+  };
+  try {
+    const { values } = parseArgs({ options: { ...numbers, check: { type: "boolean" }, help: { type: "boolean" } } });
+    if (!values.help) return values;
+    console.log(USAGE);
+    return process.exit(0);
+  } catch (error) {
+    return refuse(`${(error as Error).message}\n${USAGE}`);
+  }
+}

@@ -1,0 +1,70 @@
+/** Many writers that add to one counter in a consistent bucket, each again as soon as it has its answer. */
+import { json, type ConsistentBucket } from "@kvorum/client";
+import type { Cluster } from "../cluster.js";
+import { IN_FLIGHT } from "../measure.js";
+
+type Counters = ConsistentBucket<{ count: number }>;
+
+export interface HotWay {
+  readonly title: string;
+  /** Clients know nothing of each other, whether they are in one process or not. */
+  readonly clients: number;
+  readonly add: (counters: Counters, key: string) => Promise<unknown>;
+}
+
+const update: HotWay["add"] = (counters, key) => counters.update(key, (now) => ({ count: (now?.count ?? 0) + 1 }));
+const patch: HotWay["add"] = (counters, key) => counters.patch(key, { increment: { "/count": 1 } });
+
+export const hotWays: readonly HotWay[] = [
+  { title: "`update`, one client", clients: 1, add: update },
+  { title: "`update`, 8 clients", clients: 8, add: update },
+  { title: `\`update\`, ${IN_FLIGHT} clients`, clients: IN_FLIGHT, add: update },
+  { title: `\`patch\`, ${IN_FLIGHT} clients`, clients: IN_FLIGHT, add: patch },
+];
+
+export interface Contended {
+  readonly changes: number;
+  /** The changes of the writer that made fewest. */
+  readonly fewest: number;
+  /** Also of calls that failed. */
+  readonly longestMs: number;
+  readonly failed: number;
+  /** Whether the counter has every change that succeeded, and beyond those at most the failed ones. */
+  readonly isExact: boolean;
+}
+
+export async function contend(
+  cluster: Cluster,
+  { title, clients, add }: HotWay,
+  durationMs: number,
+): Promise<Contended> {
+  const connected = await Promise.all(Array.from({ length: clients }, () => cluster.connect()));
+  const buckets = connected.map((kv): Counters => kv.consistentBucket("bench-hot", { codec: json() }));
+  for (const bucket of buckets) await bucket.get(title);
+  const endMs = performance.now() + durationMs;
+  let [longestMs, failed] = [0, 0];
+  const write = async (counters: Counters): Promise<number> => {
+    let changes = 0;
+    for (let beganMs = performance.now(); beganMs < endMs; beganMs = performance.now()) {
+      await add(counters, title).then(
+        () => changes++,
+        () => failed++,
+      );
+      longestMs = Math.max(longestMs, performance.now() - beganMs);
+    }
+    return changes;
+  };
+  const each = await Promise.all(
+    Array.from({ length: IN_FLIGHT }, (_, at) => write(buckets[at % clients] as Counters)),
+  );
+  const changes = each.reduce((sum, count) => sum + count, 0);
+  const count = (await buckets[0]?.get(title))?.value.count ?? 0;
+  await Promise.all(connected.map((kv) => kv.close()));
+  return {
+    changes,
+    fewest: Math.min(...each),
+    longestMs,
+    failed,
+    isExact: count >= changes && count <= changes + failed,
+  };
+}
