@@ -45,7 +45,11 @@ describe("when a member fails", () => {
     expect(first.message.operation?.maybeRetry).toBe(false);
     first.cut();
     const second = await inboxOf(nodes).take("put");
-    expect(second.message.operation).toEqual({ ...first.message.operation, maybeRetry: true });
+    expect(second.message.operation).toEqual({
+      ...first.message.operation,
+      maybeRetry: true,
+      ageMs: expect.any(Number),
+    });
     second.reply(putDone());
     expect((await write).quorum).toEqual({ needed: 2, received: 3, fallbacks: 0 });
   });

@@ -365,7 +365,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     ...{ bucket: text, r: quorum, w: quorum },
     conflicts: fc.constantFrom("siblings" as const, "lww" as const, undefined),
     ttl: fc.oneof(natural, fc.constantFrom(null, undefined)),
-    merging,
+    more: merging,
   }),
   "client-puts": fc.record({
     ...{ kind: kind("client-puts"), bucket: text, contentType: text, writer: text },
@@ -411,7 +411,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     ...{ n: byte, r: setQuorum, w: setQuorum },
     conflicts: fc.constantFrom("siblings" as const, "lww" as const),
     ttl: fc.oneof(natural, fc.constant(undefined)),
-    merging,
+    more: merging,
   }),
   reap: fc.record({
     kind: kind("reap"),

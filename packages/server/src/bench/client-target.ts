@@ -3,8 +3,11 @@ import { bytes, KvorumError, resolvers, type Kvorum } from "@kvorum/client";
 import type { Target } from "./load.js";
 
 /** A read counts as finished when the siblings are decoded and the value's bytes are copied. */
-export function clientTarget(kv: Kvorum, bucket: string, valueBytes: number): Target {
-  const records = kv.bucket(bucket, { codec: bytes(), resolve: resolvers.lww() });
+export function clientTarget(kv: Kvorum, bucket: string, valueBytes: number, isConsistent = false): Target {
+  const codec = bytes();
+  const records = isConsistent
+    ? kv.consistentBucket(bucket, { codec })
+    : kv.bucket(bucket, { codec, resolve: resolvers.lww() });
   return {
     async read(key) {
       const found = await records.get(key);

@@ -20,7 +20,7 @@ const RETRY_MS = 50;
 const clusterSchema = z.object({
   members: z.array(z.object({ address: z.string(), http: z.string(), status: z.string() })),
 });
-const bucketSchema = z.object({ conflicts: z.enum(["siblings", "lww"]) });
+const bucketSchema = z.object({ conflicts: z.enum(["siblings", "lww"]), consistency: z.string().optional() });
 
 export type BucketConflicts = z.infer<typeof bucketSchema>["conflicts"];
 
@@ -61,7 +61,8 @@ export async function prepareBucket(
   const path = `/v1/buckets/${bucket}`;
   const [first] = urls;
   if (first === undefined) throw new SetupError("no member to ask");
-  if (bucket !== BENCH_BUCKET) return (await ask(new URL(path, first), bucketSchema, credentials)).conflicts;
+  const { conflicts, consistency } = await ask(new URL(path, first), bucketSchema, credentials);
+  if (bucket !== BENCH_BUCKET || consistency === "consistent") return conflicts;
   await ask(new URL(path, first), bucketSchema, credentials, JSON.stringify({ conflicts: "lww" }));
   const deadline = performance.now() + SETTLE_TIMEOUT_MS;
   for (const url of urls) {

@@ -12,6 +12,8 @@ export interface BenchReport extends LoadResult {
    * How the bucket handles conflicts. Null if only peer addresses were given, because the peer protocol does not say.
    */
   readonly conflicts: BucketConflicts | null;
+  /** Absent for an available bucket. */
+  readonly consistency?: "consistent";
   readonly records: number;
   readonly valueBytes: number;
   readonly concurrency: number;
@@ -33,7 +35,8 @@ export function reportText(report: BenchReport): string {
   return [head, conflictsText(report), table.toString(), total, ...errorLines(report)].join("\n");
 }
 
-function conflictsText({ bucket, conflicts }: BenchReport): string {
+function conflictsText({ bucket, conflicts, consistency }: BenchReport): string {
+  if (consistency !== undefined) return `bucket ${bucket} is consistent: reads and writes are linearizable`;
   switch (conflicts) {
     case "lww":
       return `bucket ${bucket} is last-write-wins: updates overwrite blindly, as YCSB's do`;

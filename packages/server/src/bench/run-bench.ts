@@ -35,6 +35,8 @@ export interface BenchOptions {
   /** What the cluster asks for: a token, and TLS. */
   readonly credentials?: Credentials;
   readonly bucket?: string;
+  /** Makes the bucket consistent. One that is so already is measured as such in any case. */
+  readonly consistent?: boolean;
   /** False if the records exist from an earlier run. */
   readonly load?: boolean;
   /** Runs with the same seed use the same keys in the same order. */
@@ -79,14 +81,16 @@ export async function runBench(options: BenchOptions, output: BenchOutput = proc
 }
 
 async function bench(options: BenchOptions, output: BenchOutput): Promise<BenchReport> {
-  const { workload, records, valueBytes, concurrency, rate, seconds, bucket = BENCH_BUCKET, seed = 1 } = options;
+  const { workload, records, valueBytes, concurrency, rate, seconds, consistent = false, seed = 1 } = options;
+  const { bucket = consistent ? `${BENCH_BUCKET}-consistent` : BENCH_BUCKET } = options;
   const { seeds, conflicts } = await findCluster(options, bucket);
   const client = await connect(seeds, {
     timeout: options.timeoutMs ?? limits.requestTimeoutMs,
     ...options.credentials,
   });
   try {
-    const target = clientTarget(client, bucket, valueBytes);
+    const isConsistent = consistent || (await client.configuration(bucket)).consistency === "consistent";
+    const target = clientTarget(client, bucket, valueBytes, isConsistent);
     const values = new ValueSource(valueBytes, seed);
     if (options.load !== false) await load(target, records, values, concurrency, output);
     const result = await runLoad({
@@ -98,19 +102,21 @@ async function bench(options: BenchOptions, output: BenchOutput): Promise<BenchR
       warmupMs: (options.warmupSeconds ?? WARMUP_SECONDS) * 1000,
       durationMs: seconds * 1000,
     });
-    return { workload, bucket, conflicts, records, valueBytes, concurrency, ...result };
+    const kind = isConsistent ? ({ conflicts: null, consistency: "consistent" } as const) : { conflicts };
+    return { workload, bucket, ...kind, records, valueBytes, concurrency, ...result };
   } finally {
     await client.close();
   }
 }
 
 async function findCluster(
-  { seeds, url, credentials }: BenchOptions,
+  { seeds, url, credentials, consistent }: BenchOptions,
   bucket: string,
 ): Promise<{ readonly seeds: readonly string[]; readonly conflicts: BucketConflicts | null }> {
   if (seeds !== undefined && url === undefined) return { seeds, conflicts: null };
   const found = await discover(url ?? DEFAULT_URL, credentials);
-  return { seeds: seeds ?? found.seeds, conflicts: await prepareBucket(bucket, found.urls, credentials) };
+  const conflicts = consistent === true ? null : await prepareBucket(bucket, found.urls, credentials);
+  return { seeds: seeds ?? found.seeds, conflicts };
 }
 
 async function load(

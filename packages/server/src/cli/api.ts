@@ -45,6 +45,8 @@ export interface Envelope {
   readonly bucket: string;
   readonly key: string;
   readonly context: string | null;
+  /** In a consistent bucket, instead of a context. */
+  readonly version?: string;
   readonly siblings: readonly SiblingView[];
   /** If a merge was asked for: what it could not decide. */
   readonly paths?: readonly { readonly path: string; readonly kind: "conflict" | "unknown" }[];
@@ -72,6 +74,8 @@ export interface WriteOptions extends QuorumOptions {
   readonly context?: string | undefined;
   readonly contentType?: string | undefined;
   readonly ifAbsent?: boolean | undefined;
+  /** With or without the quotes of its ETag. */
+  readonly ifVersion?: string | undefined;
   /** A duration, seconds, or `none`. */
   readonly ttl?: string | undefined;
   /** Milliseconds since the epoch. */
@@ -90,7 +94,9 @@ export interface WriteOptions extends QuorumOptions {
 
 /** The result of a write. */
 export interface Stored {
-  readonly context: string;
+  /** Undefined in a consistent bucket, where a value has a version instead. */
+  readonly context: string | undefined;
+  readonly version?: string | undefined;
   /** The number of values that the key has now. */
   readonly siblings: number;
 }
@@ -197,6 +203,14 @@ export class KvorumApi {
   /** How a bucket is configured. */
   bucket(bucket: string): Promise<BucketConfig> {
     return this.json(`/v1/buckets/${bucketSegment(bucket)}`);
+  }
+
+  /** False also if the bucket's settings cannot be read: a token may lack the right. */
+  isConsistent(bucket: string): Promise<boolean> {
+    return this.bucket(bucket).then(
+      ({ consistency }) => consistency === "consistent",
+      () => false,
+    );
   }
 
   setBucket(bucket: string, change: BucketChange): Promise<BucketConfig> {
@@ -336,7 +350,7 @@ function writeQuery({ r, w, strict, timeoutMs }: QuorumOptions): string {
 }
 
 function writeHeaders(
-  { context, ifAbsent, ttl, expires, idempotencyKey, attempt, isUnrelated }: WriteOptions,
+  { context, ifAbsent, ifVersion, ttl, expires, idempotencyKey, attempt, isUnrelated }: WriteOptions,
   writer: string | undefined,
 ): Record<string, string> {
   const headers: Record<string, string> = {};
@@ -346,6 +360,7 @@ function writeHeaders(
   if (expires !== undefined) headers["kvorum-expires"] = String(expires);
   if (isUnrelated === true) headers["kvorum-changes"] = "unknown";
   if (ifAbsent === true) headers["if-none-match"] = "*";
+  if (ifVersion !== undefined) headers["if-match"] = entityTagOf(ifVersion);
   if (idempotencyKey !== undefined) headers["idempotency-key"] = idempotencyKey;
   if (attempt !== undefined) headers["kvorum-attempt"] = String(attempt);
   return headers;
@@ -364,9 +379,22 @@ function headerSafe(context: string): string {
 }
 
 function storedOf(reply: HttpReply): Stored {
-  const context = reply.headers[contextHeader];
-  if (context === undefined) throw failedError("not-kvorum", "Not a Kvorum node", "the answer carries no context");
-  return { context, siblings: Number(reply.headers["kvorum-siblings"] ?? 1) };
+  const { [contextHeader]: context, "kvorum-siblings": siblings } = reply.headers;
+  if ((context ?? siblings) === undefined)
+    throw failedError("not-kvorum", "Not a Kvorum node", "the answer carries no context");
+  const version = versionOf(reply);
+  return { context, ...(version !== undefined && { version }), siblings: Number(siblings ?? 1) };
+}
+
+/** Undefined unless the key is in a consistent bucket and has a value. A proxy may have marked the tag as weak. */
+export function versionOf({ headers: { etag } }: HttpReply): string | undefined {
+  return etag === undefined ? undefined : /"(.*)"/.exec(etag)?.[1];
+}
+
+function entityTagOf(version: string): string {
+  const [, , bare] = /^("?)([\x21\x23-\x7e]+)\1$/.exec(version) ?? [];
+  if (bare !== undefined) return `"${bare}"`;
+  throw usageError(`--if-version is ${JSON.stringify(version)}: it takes a version as kvorum get and put print it`);
 }
 
 function isEnvelope(reply: HttpReply): boolean {

@@ -9,6 +9,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   put: [
     "kvorum put carts alice '{\"book\":1}'",
     "kvorum put sessions s17 token --ttl 30m",
+    "kvorum put names ada u17 --if-absent",
+    'kvorum put seats 12a ada --if-version "$(kvorum get seats 12a --only-version)"',
     "kvorum put images logo --content-type image/png < logo.png",
   ],
   patch: [
@@ -28,6 +30,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   buckets: ["kvorum buckets"],
   bucket: [
     "kvorum bucket carts",
+    "kvorum bucket names --consistent",
     "kvorum bucket sessions --conflicts lww --ttl 1h",
     "kvorum bucket shop --merge /stock=sum --merge /lines=by:sku",
   ],

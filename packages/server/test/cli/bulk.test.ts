@@ -256,7 +256,7 @@ describe("import", () => {
   async function importLines(stdin: string, options: Partial<ImportOptions> = {}) {
     const http = new HttpClient(fake.url);
     const source = readInput(Readable.from([Buffer.from(stdin)]));
-    const store = new HttpStore(new KvorumApi(http), "b", undefined, [1, 1, 1]);
+    const store = new HttpStore(new KvorumApi(http), { name: "b", isConsistent: false }, undefined, [1, 1, 1]);
     return await importAll(store, source, { concurrency: 4, blind: false, ...options }).finally(() => http.close());
   }
 

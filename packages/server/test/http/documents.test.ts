@@ -12,7 +12,7 @@ import { openDoor } from "./harness.js";
 import type { Answer, Harness } from "./harness.js";
 
 let door: Harness;
-const DEFAULT = { n: 3, r: "quorum", w: "quorum", conflicts: "siblings" };
+const DEFAULT = { n: 3, r: "quorum", w: "quorum", conflicts: "siblings", consistency: "available" };
 
 beforeAll(async () => {
   door = await openDoor();
@@ -64,7 +64,7 @@ test("a bucket without settings has the defaults, and a change keeps the setting
   expect((await door.ask("GET", "/v1/buckets/carts")).json()).toEqual(DEFAULT);
   const answer = await putBucket({ conflicts: "lww", w: 1 });
   expect([answer.status, answer.json()]).toEqual([200, { ...DEFAULT, conflicts: "lww", w: 1 }]);
-  expect((await putBucket({ n: 3, r: "all" })).json()).toEqual({ n: 3, r: "all", w: 1, conflicts: "lww" });
+  expect((await putBucket({ n: 3, r: "all" })).json()).toEqual({ ...DEFAULT, r: "all", w: 1, conflicts: "lww" });
   expect((await putBucket({})).status).toBe(200);
 });
 

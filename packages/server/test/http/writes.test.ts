@@ -195,8 +195,10 @@ test.each([
   [{ "kvorum-attempt": "first" }, "Kvorum-Attempt"],
   [{ "content-type": "x".repeat(256) }, "Content-Type"],
   [{ "content-type": "caf\u00e9" }, "Content-Type"],
-  [{ "if-none-match": '"tag"' }, "If-None-Match"],
-  [{ "if-match": "*" }, "if-match"],
+  [{ "if-none-match": '"tag' }, "If-None-Match"],
+  [{ "if-match": '*, "tag"' }, "If-Match"],
+  [{ "if-match": '"a" "b"' }, "If-Match"],
+  [{ "if-match": "" }, "If-Match"],
   [{ "content-range": "bytes 0-1/2" }, "content-range"],
   [{ "content-encoding": "gzip" }, "content-encoding"],
 ])("a header that the server cannot obey is refused with its name: %j", async (headers, name) => {
@@ -207,13 +209,12 @@ test.each([
   expect(door.node.puts.length).toBe(0);
 });
 
-test("If-None-Match: * writes only if the key has no value, and is refused for a DELETE", async () => {
+test("If-None-Match: * writes only if the key has no value", async () => {
   await door.ask("PUT", KEY, { body: "x", headers: { "if-none-match": "*" } });
   expect(lastPut().command.ifAbsent).toBe(true);
   door.node.put_ = fail("exists", "a quorum read sees a value");
   const answer = await door.ask("PUT", KEY, { body: "x", headers: { "if-none-match": "*" } });
   expect([answer.status, answer.json()["type"]]).toEqual([412, "urn:kvorum:exists"]);
-  expect((await door.ask("DELETE", KEY, { headers: { "if-none-match": "*" } })).status).toBe(400);
 });
 
 const statuses: Readonly<Record<FailureCode, number>> = {
@@ -238,6 +239,11 @@ const statuses: Readonly<Record<FailureCode, number>> = {
   forbidden: 403,
   siblings: 409,
   unpatchable: 422,
+  "kind-fixed": 409,
+  "transaction-conflict": 409,
+  "condition-failed": 412,
+  "outcome-unknown": 409,
+  "majority-lost": 409,
 };
 
 test.each(failureCodes)("the node's failure is returned with its name, status and effect: %s", async (code) => {

@@ -7,7 +7,7 @@ import { ConnectionError } from "../http-client.js";
 import { allKeys } from "./all-keys.js";
 import { bodyOf, versionsOf, type ImportEntry } from "./entry.js";
 import { refuseOtherCluster } from "./same-cluster.js";
-import type { BulkStore, ListedKey } from "./store.js";
+import type { BulkBucket, BulkStore, ListedKey } from "./store.js";
 
 /** Together longer than a node needs to restart. */
 const RETRY_MS = [100, 200, 400, 800, 1600, 3200] as const;
@@ -19,7 +19,7 @@ export class HttpStore implements BulkStore {
 
   constructor(
     readonly api: KvorumApi,
-    readonly bucket: string,
+    readonly bucket: BulkBucket,
     /** The id of the cluster, if it is known. */
     readonly cluster: string | undefined,
     /** The pauses between attempts. A write is tried once more than there are pauses. */
@@ -29,7 +29,10 @@ export class HttpStore implements BulkStore {
   gather(): undefined {}
 
   async write(entry: ImportEntry, blind: boolean): Promise<void> {
-    const context = blind ? undefined : await this.#persist(() => this.api.context(this.bucket, entry.key));
+    const context =
+      blind || this.bucket.isConsistent
+        ? undefined
+        : await this.#persist(() => this.api.context(this.bucket.name, entry.key));
     for (const version of versionsOf(entry)) await this.#put(version, context);
   }
 
@@ -43,16 +46,16 @@ export class HttpStore implements BulkStore {
     await this.#persist((attempt) =>
       // If the server cut the connection while it received the body, it may have refused the body. So the next attempt
       // asks before it sends the body.
-      this.api.put(this.bucket, entry.key, body, { ...kept, attempt, offer: attempt > 1 }),
+      this.api.put(this.bucket.name, entry.key, body, { ...kept, attempt, offer: attempt > 1 }),
     );
   }
 
   async *list(prefix: string | undefined): AsyncGenerator<readonly ListedKey[]> {
-    for await (const key of allKeys(this.api, this.bucket, { prefix })) yield [{ key, only: undefined }];
+    for await (const key of allKeys(this.api, this.bucket.name, { prefix })) yield [{ key, only: undefined }];
   }
 
   async read(key: string): Promise<readonly SiblingView[]> {
-    const { envelope } = await this.api.envelope(this.bucket, key);
+    const { envelope } = await this.api.envelope(this.bucket.name, key);
     return envelope.siblings;
   }
 

@@ -1,10 +1,11 @@
-/** The settings of the bucket that an import fills. They are only asked for if the input has settings or siblings: a token may lack the right. */
+/** The settings of the bucket that an import fills. A token may lack the right to read them, which matters only if the input has settings or siblings. */
 import { isDeepStrictEqual } from "node:util";
 import type { BucketChange, BucketConfig } from "@kvorum/core";
 import type { KvorumApi } from "../api.js";
 import { messageOf } from "../exit.js";
 
 export class ImportedBucket {
+  isConsistent = false;
   #config: Promise<BucketConfig> | undefined;
 
   constructor(
@@ -14,8 +15,15 @@ export class ImportedBucket {
     readonly onNote: (note: string) => void,
   ) {}
 
-  async keepsSiblings(): Promise<boolean> {
-    return (await (this.#config ??= this.api.bucket(this.name))).conflicts !== "lww";
+  async learnKind(): Promise<void> {
+    this.isConsistent = await this.api.isConsistent(this.name);
+  }
+
+  /** Why the bucket would keep only one of several siblings; undefined if it keeps all. */
+  async siblingsProblem(): Promise<string | undefined> {
+    if (this.isConsistent) return "it is consistent";
+    const { conflicts } = await (this.#config ??= this.api.bucket(this.name));
+    return conflicts === "lww" ? 'its setting "conflicts" is lww' : undefined;
   }
 
   /** Changes only what differs, so that a second import needs no right to configure. */
@@ -29,7 +37,7 @@ export class ImportedBucket {
       if (changes.length === 0) return;
       const change = Object.fromEntries(changes);
       this.#config = this.api.submit<BucketConfig>("PUT", `/v1/buckets/${encodeURIComponent(this.name)}`, change);
-      await this.#config;
+      this.isConsistent = (await this.#config).consistency === "consistent";
       this.onNote(`settings: ${JSON.stringify(change)}`);
     } catch (error) {
       const advice = "--no-settings imports without them";

@@ -142,9 +142,8 @@ class Importer {
       const live = this.#withoutExpired(entry);
       if (live === undefined) return;
       if (live.bytes >= this.#refusedBytes) return this.#tooLarge(live);
-      if (live.later !== undefined && (await this.options.bucket?.keepsSiblings()) === false) {
-        throw new Error('has siblings, of which this bucket would keep one: its setting "conflicts" is lww');
-      }
+      const problem = live.later && (await this.options.bucket?.siblingsProblem());
+      if (problem !== undefined) throw new Error(`has siblings, of which this bucket would keep one: ${problem}`);
       await this.to.write(live, this.options.blind);
       this.ended(live, undefined);
     } catch (error) {

@@ -93,10 +93,13 @@ export function settingsOf(fields: Fields): BucketChange | undefined {
 }
 
 /** Without `n`, which belongs to the cluster. */
-export function settingsLine({ conflicts, r, w, ttl, merge, changes }: BucketConfig): {
+export function settingsLine({ conflicts, r, w, ttl, merge, changes, consistency }: BucketConfig): {
   readonly settings: BucketChange;
 } {
-  return { settings: { conflicts, r, w, ttl: ttl ?? null, ...(merge && { merge }), ...(changes && { changes }) } };
+  const kind = consistency === "consistent" && { consistency };
+  return {
+    settings: { ...kind, conflicts, r, w, ttl: ttl ?? null, ...(merge && { merge }), ...(changes && { changes }) },
+  };
 }
 
 export interface LineStyle {

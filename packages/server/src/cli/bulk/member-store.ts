@@ -18,7 +18,7 @@ import { readAll } from "../io.js";
 import { allKeys } from "./all-keys.js";
 import { bodyOf, versionsOf, type ImportEntry } from "./entry.js";
 import { KeyFilter } from "./key-filter.js";
-import type { BulkStore, Gathering, ListedKey, StoredValue } from "./store.js";
+import type { BulkBucket, BulkStore, Gathering, ListedKey, StoredValue } from "./store.js";
 
 const CONNECT_MS = 2_000;
 /** For one write with its retries: longer than a node needs to restart. */
@@ -44,7 +44,7 @@ export class MemberStore implements BulkStore {
 
   private constructor(
     readonly api: KvorumApi,
-    readonly bucket: string,
+    readonly bucket: BulkBucket,
     readonly raw: RawClient,
     readonly transport: RetryingTransport,
   ) {}
@@ -52,7 +52,7 @@ export class MemberStore implements BulkStore {
   /** Undefined if no member of this cluster can be reached at its peer address. */
   static async open(
     api: KvorumApi,
-    bucket: string,
+    bucket: BulkBucket,
     { cluster, members }: ClusterView,
   ): Promise<MemberStore | undefined> {
     const seeds = members.filter(({ status }) => status === "up").map(({ address }) => address);
@@ -72,7 +72,11 @@ export class MemberStore implements BulkStore {
   }
 
   gather(onEnd: (entry: ImportEntry, error: unknown) => void): Gathering {
-    const { raw, transport, bucket } = this;
+    const {
+      raw,
+      transport,
+      bucket: { name: bucket },
+    } = this;
     const batches = new PutBatches<ImportEntry>({ raw, transport, bucket, trace: this.#counts, onEnd });
     this.#batches = batches;
     return {
@@ -82,21 +86,23 @@ export class MemberStore implements BulkStore {
     };
   }
 
-  /** A value is only gathered if its key is new, so that it replaces nothing, and if it is in memory, alone and does not expire. */
+  /** A value is only gathered if its bucket is available and its key is new, so that it replaces nothing, and if it is in memory, alone and does not expire. */
   #gather(batches: PutBatches<ImportEntry>, entry: ImportEntry, blind: boolean): boolean {
     const { key, value, contentType, expires } = entry;
     const isPlain =
       typeof value !== "function" && expires === undefined && entry.later === undefined && batches.takes(value.length);
-    if (!isPlain || (!this.#isListed && !blind)) return false;
-    const id = this.raw.keyOf(this.bucket, key);
+    if (!isPlain || this.bucket.isConsistent || (!this.#isListed && !blind)) return false;
+    const id = this.raw.keyOf(this.bucket.name, key);
     if (this.#known.add(id.hash)) return false;
     batches.add(key, id, value, contentType, entry);
     return true;
   }
 
   async write(entry: ImportEntry, blind: boolean): Promise<void> {
+    // A write of a register replaces its value without a read.
+    if (this.bucket.isConsistent) return this.#put(entry, undefined);
     const { key } = entry;
-    const mayExist = this.#known.add(this.raw.keyOf(this.bucket, key).hash) || !this.#isListed;
+    const mayExist = this.#known.add(this.raw.keyOf(this.bucket.name, key).hash) || !this.#isListed;
     if (mayExist) await this.#batches?.ended(key);
     if (++this.#written === FEW_KEYS && !blind) void this.#list();
     const context = blind || !mayExist ? undefined : await this.#contextOf(key);
@@ -107,7 +113,8 @@ export class MemberStore implements BulkStore {
     const { key, contentType, expires } = entry;
     const body = await bodyOf(entry);
     const value = "open" in body ? await readAll(body.open()) : body;
-    await this.transport.put(this.bucket, key, value, {
+    await this.transport.put(this.bucket.name, key, value, {
+      consistent: this.bucket.isConsistent,
       context,
       // Compared with the value that it replaces, one of two imported siblings could look unchanged, and lose a merge.
       changes: context && NO_CHANGES,
@@ -127,7 +134,7 @@ export class MemberStore implements BulkStore {
     // Members of an earlier release don't know this request, and end the connection.
     const first = await this.#page(prefix, undefined).catch(() => undefined);
     if (first === undefined) {
-      for await (const key of allKeys(this.api, this.bucket, { prefix })) yield [{ key, only: undefined }];
+      for await (const key of allKeys(this.api, this.bucket.name, { prefix })) yield [{ key, only: undefined }];
       return;
     }
     let page: ValuePage | undefined = first;
@@ -147,11 +154,12 @@ export class MemberStore implements BulkStore {
   }
 
   #page(prefix = "", cursor: string | undefined): Promise<ValuePage> {
-    return listValues(this.raw, this.bucket, { prefix, limit: VALUES_LISTED, cursor }, { timeoutMs: LIST_MS });
+    return listValues(this.raw, this.bucket.name, { prefix, limit: VALUES_LISTED, cursor }, { timeoutMs: LIST_MS });
   }
 
   async read(key: string): Promise<readonly SiblingView[]> {
-    const { siblings } = await this.transport.get(this.bucket, key, { trace: this.#counts });
+    const { name, isConsistent: consistent } = this.bucket;
+    const { siblings } = await this.transport.get(name, key, { trace: this.#counts, consistent });
     return siblings.map(viewOf);
   }
 
@@ -160,7 +168,7 @@ export class MemberStore implements BulkStore {
   }
 
   async #contextOf(key: string): Promise<Uint8Array> {
-    const { context } = await this.transport.get(this.bucket, key, { trace: this.#counts });
+    const { context } = await this.transport.get(this.bucket.name, key, { trace: this.#counts });
     return context;
   }
 
@@ -168,9 +176,9 @@ export class MemberStore implements BulkStore {
   async #list(): Promise<void> {
     let keys = 0;
     try {
-      for await (const key of allKeys(this.api, this.bucket)) {
+      for await (const key of allKeys(this.api, this.bucket.name)) {
         if (++keys > LISTED_MAX) return;
-        this.#known.add(this.raw.keyOf(this.bucket, key).hash);
+        this.#known.add(this.raw.keyOf(this.bucket.name, key).hash);
       }
       this.#isListed = true;
     } catch {

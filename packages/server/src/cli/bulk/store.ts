@@ -2,6 +2,12 @@
 import type { SiblingView } from "../api.js";
 import type { ImportEntry } from "./entry.js";
 
+/** An import may make its bucket consistent, so a store must look at each write. */
+export interface BulkBucket {
+  readonly name: string;
+  readonly isConsistent: boolean;
+}
+
 export interface Gathering {
   /** Takes a value, or returns false if it must be written alone. */
   take(entry: ImportEntry, blind: boolean): boolean;

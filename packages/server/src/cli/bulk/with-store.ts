@@ -3,13 +3,17 @@ import type { KvorumApi } from "../api.js";
 import { HttpStore } from "./http-store.js";
 import { MemberStore } from "./member-store.js";
 import { refuseOtherCluster } from "./same-cluster.js";
-import type { BulkStore } from "./store.js";
+import type { BulkBucket, BulkStore } from "./store.js";
 
 /**
  * Runs `work` with the store of a bucket, and closes it. The members' peer ports cost a fraction of HTTP. They are used
  * if they can be reached from here, which a proxy or a container may prevent.
  */
-export async function withStore<T>(api: KvorumApi, bucket: string, work: (store: BulkStore) => Promise<T>): Promise<T> {
+export async function withStore<T>(
+  api: KvorumApi,
+  bucket: BulkBucket,
+  work: (store: BulkStore) => Promise<T>,
+): Promise<T> {
   // Undefined if the token may not see the members.
   const view = await api.cluster().catch(() => undefined);
   const store = (view && (await MemberStore.open(api, bucket, view))) ?? new HttpStore(api, bucket, view?.cluster);

@@ -17,6 +17,7 @@ interface BenchCommandOptions extends ClientOptions {
   readonly warmup: number;
   readonly seeds?: string;
   readonly bucket?: string;
+  readonly consistent?: boolean;
   readonly load: boolean;
   readonly seed: number;
 }
@@ -41,6 +42,7 @@ export function addBenchCommand(program: Command, cli: Cli): void {
     .option("--warmup <seconds>", "full load before that, not measured", secondsOf, 2)
     .option("--seeds <host:port,…>", "peer addresses (default: asked for at --url)")
     .option("--bucket <bucket>", "default: bench, which is set to last write wins")
+    .option("--consistent", "measure a consistent bucket, which is created if need be (default: bench-consistent)")
     .option("--no-load", "the records are there from an earlier run")
     .option("--seed <number>", "the same seed asks for the same keys", wholeNumber(0, WHOLE_MAX), 1)
     .action((options: BenchCommandOptions) => runBench(cli, options));
@@ -84,6 +86,7 @@ function benchOptions(cli: Cli, options: BenchCommandOptions): BenchOptions {
     ...(url === "" ? {} : { url }),
     ...(seeds === undefined ? {} : { seeds: seedList(seeds) }),
     ...(bucket === undefined ? {} : { bucket }),
+    ...(options.consistent === true && { consistent: true }),
     ...(json === undefined ? {} : { json }),
   };
 }

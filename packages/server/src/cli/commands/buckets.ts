@@ -9,6 +9,7 @@ import { keyLine, plural, printable } from "../output.js";
 import { columns } from "../table.js";
 
 interface BucketOptions extends ClientOptions {
+  readonly consistent?: boolean;
   readonly conflicts?: BucketConfig["conflicts"];
   readonly ttl?: string;
   readonly r?: string;
@@ -40,16 +41,28 @@ export function addBucketCommands(program: Command, cli: Cli): void {
 
   addClientCommand(program, "buckets", "list the buckets").action((options: ClientOptions) =>
     cli.client(options, async (api) => {
-      const found = await api.json<{ readonly buckets: readonly { name: string; keys: number }[] }>("/v1/buckets");
+      const found = await api.json<{
+        readonly buckets: readonly { name: string; keys: number; consistency?: string }[];
+      }>("/v1/buckets");
       if (options.json === true) return await cli.printJson(found);
-      const rows = found.buckets.map(({ name, keys }) => [printable(name), keys] as const);
+      const hasKinds = found.buckets.some(({ consistency }) => consistency !== undefined);
+      const rows = found.buckets.map(({ name, keys, consistency = "available" }) => [
+        printable(name),
+        keys,
+        ...(hasKinds ? [consistency] : []),
+      ]);
       if (rows.length === 0) cli.say("there are no buckets yet: the first value makes one");
-      else await cli.print(columns(cli.colours, ["bucket", "keys, at least"], rows));
+      else
+        await cli.print(columns(cli.colours, ["bucket", "keys, at least", ...(hasKinds ? ["consistency"] : [])], rows));
     }),
   );
 
   addClientCommand(program, "bucket", "show how a bucket is configured, change it, or delete it")
     .argument("<bucket>")
+    .option(
+      "--consistent",
+      "make an empty bucket consistent, for good: only one of several writers wins, and each needs a majority",
+    )
     .addOption(
       new Option("--conflicts <mode>", "siblings: keep concurrent writes; lww: keep the newest").choices([
         "siblings",
@@ -69,6 +82,7 @@ export function addBucketCommands(program: Command, cli: Cli): void {
     )
     .addOption(
       new Option("--delete", "delete its keys and its settings, for good").conflicts([
+        "consistent",
         "conflicts",
         "ttl",
         "r",
@@ -93,9 +107,12 @@ async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: Buc
   const change = { ...changeOf(options), ...(rules !== undefined && { merge: rules }) };
   const config = Object.keys(change).length > 0 ? await api.setBucket(bucket, change) : await api.bucket(bucket);
   if (options.json === true) return await cli.printJson(config);
-  const { conflicts, ttl, r, w, n, changes = changesSettings[0], merge = {} } = config;
+  const { consistency = "available", conflicts, r, w, n, changes = changesSettings[0], merge = {} } = config;
+  const ttl = config.ttl === undefined ? "none" : formatDuration(config.ttl * 1_000);
   const rows = [
-    ...Object.entries({ conflicts, ttl: ttl === undefined ? "none" : formatDuration(ttl * 1_000), r, w, n, changes }),
+    ...Object.entries(
+      consistency === "consistent" ? { consistency, ttl, n } : { consistency, conflicts, ttl, r, w, n, changes },
+    ),
     ...Object.entries(merge).map(
       ([path, rule]) => ["merge", printable(`${path}=${typeof rule === "string" ? rule : `by:${rule.by}`}`)] as const,
     ),
@@ -118,10 +135,11 @@ function changedRules(rules: MergeRules = {}, changes: readonly RuleChange[]): M
   return Object.fromEntries(all.filter((entry): entry is [string, MergeRule] => entry[1] !== undefined));
 }
 
-function changeOf({ conflicts, ttl, r, w, changes }: BucketOptions): BucketChange {
+function changeOf({ consistent, conflicts, ttl, r, w, changes }: BucketOptions): BucketChange {
   const quorum = (text: string): number | string => (/^\d+$/.test(text) ? Number(text) : text);
   const seconds = ttl === undefined ? undefined : secondsOf(ttl);
   return {
+    ...(consistent === true && { consistency: "consistent" }),
     ...(conflicts !== undefined && { conflicts }),
     ...(changes !== undefined && { changes }),
     ...(seconds !== undefined && { ttl: seconds === "none" ? null : Number(seconds) }),

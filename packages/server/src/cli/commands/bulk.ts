@@ -162,6 +162,12 @@ async function runImport(
   source: Source,
   options: ImportCommandOptions,
 ): Promise<ExitCode> {
+  const imported = new ImportedBucket(api, bucket, options.settings, (note) => cli.say(note));
+  await imported.learnKind();
+  if (imported.isConsistent && options.blind === true)
+    throw usageError(
+      `the bucket ${bucket} is consistent, so existing values cannot remain as siblings: leave out --blind`,
+    );
   const bar = progressBar(cli.io.stderr, source.total);
   const started = performance.now();
   const { importAll } = await import("../bulk/importer.js");
@@ -169,11 +175,11 @@ async function runImport(
   const importOptions = {
     concurrency: options.concurrency,
     blind: options.blind ?? false,
-    bucket: new ImportedBucket(api, bucket, options.settings, (note) => cli.say(note)),
+    bucket: imported,
     onProgress: (by: number, now: ImportSummary) =>
       bar.advance(by, () => `${plural(now.stored, "key")} stored, ${formatBytes(now.bytes)}`),
   };
-  const summary = await withStore(api, bucket, (store) => importAll(store, source.items, importOptions));
+  const summary = await withStore(api, imported, (store) => importAll(store, source.items, importOptions));
   const seconds = Math.max(0.001, (performance.now() - started) / 1000);
   bar.clear();
   tellImport(cli, summary, seconds);
@@ -239,7 +245,7 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
       if (lines !== "") await print();
     }
   };
-  const summary = await withStore(api, bucket, run);
+  const summary = await withStore(api, { name: bucket, isConsistent: config.consistency === "consistent" }, run);
   if (json) await cli.printJson({ bucket, entries, conflicts: summary.conflicts });
   return tellExport(cli, summary, siblings);
 }

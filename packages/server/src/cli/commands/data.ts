@@ -3,34 +3,34 @@ import { isUtf8 } from "node:buffer";
 import { randomUUID } from "node:crypto";
 import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE, patchTypeFor, quoted } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
-import { envelopeOf, contextHeader } from "../api.js";
-import type { Envelope, KvorumApi, QuorumOptions, ReadOptions, Stored } from "../api.js";
+import type { KvorumApi, Stored, WriteOptions } from "../api.js";
 import { addClientCommand, addQuorumOptions, ofOneNode, type Cli, type ClientOptions } from "../cli.js";
-import { CliError, exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
-import type { HttpReply } from "../http-client.js";
+import { CliError, usageError } from "../exit.js";
 import { readAll } from "../io.js";
-import { formatBytes, plural, printable, printableLines } from "../output.js";
-import { resolveCommand } from "../resolve-command.js";
+import { plural } from "../output.js";
+import { getValue, printValue, quorumOf, type GetOptions } from "./get.js";
 
-interface DataOptions extends ClientOptions {
-  readonly r?: string;
-  readonly w?: string;
-  readonly strict?: boolean;
+interface DataOptions extends GetOptions {
   readonly context?: string;
   readonly blind?: boolean;
   readonly contentType?: string;
   readonly ifAbsent?: boolean;
+  readonly ifVersion?: string;
   readonly ttl?: string;
-  readonly local?: boolean;
-  readonly sibling?: string;
-  readonly raw?: boolean;
-  readonly merge?: boolean;
-  readonly onlyContext?: boolean;
   readonly type?: keyof typeof patchTypes;
   readonly idempotencyKey?: string;
 }
 
 const patchTypes = { merge: MERGE_PATCH_TYPE, kvorum: KVORUM_PATCH_TYPE };
+
+function ifVersionOption(): Option {
+  const help = "in a consistent bucket: only if the value has this version, which get and put print; otherwise exit 1";
+  return new Option("--if-version <version>", help).conflicts(["context", "blind", "ifAbsent"]);
+}
+
+function idempotencyKeyOption(what: string): Option {
+  return new Option("--idempotency-key <key>", `names this ${what}: with the same key it takes effect once`);
+}
 
 export function addDataCommands(program: Command, cli: Cli): void {
   const put = addClientCommand(
@@ -50,7 +50,12 @@ export function addDataCommands(program: Command, cli: Cli): void {
       "--ttl <duration>",
       "hide the value after this time, such as 30m; none: keep it, even if its bucket has a ttl",
     )
-    .option("--if-absent", "only if a quorum sees no value");
+    .option(
+      "--if-absent",
+      "only if a quorum sees no value, otherwise exit 1; in a consistent bucket only one such write wins",
+    )
+    .addOption(ifVersionOption())
+    .addOption(idempotencyKeyOption("write"));
   addQuorumOptions(put, ["w"]).action((bucket: string, key: string, value: string | undefined, options: DataOptions) =>
     cli.client(options, (api) => putValue(cli, api, bucket, key, value, options)),
   );
@@ -69,7 +74,8 @@ export function addDataCommands(program: Command, cli: Cli): void {
       ),
     )
     .option("--ttl <duration>", "hide the value after this time, such as 30m; none: keep it (default: as it is)")
-    .option("--idempotency-key <key>", "names this patch: with the same key it takes effect once");
+    .addOption(ifVersionOption())
+    .addOption(idempotencyKeyOption("patch"));
   addQuorumOptions(patch, ["r", "w"]).action(
     (bucket: string, key: string, text: string | undefined, options: DataOptions) =>
       cli.client(options, (api) => patchValue(cli, api, bucket, key, text, options)),
@@ -92,6 +98,12 @@ export function addDataCommands(program: Command, cli: Cli): void {
         "sibling",
       ]),
     )
+    .addOption(
+      new Option(
+        "--only-version",
+        "in a consistent bucket: print the version for --if-version, and no value",
+      ).conflicts(["json", "sibling", "onlyContext"]),
+    )
     .option("--raw", "write the value's bytes also to a terminal, which may act on them");
   addQuorumOptions(get, ["r"]).action((bucket: string, key: string, options: DataOptions) =>
     cli.client(options.local === true ? ofOneNode(cli, options) : options, (api) =>
@@ -106,24 +118,46 @@ export function addDataCommands(program: Command, cli: Cli): void {
   )
     .argument("<bucket>")
     .argument("<key>")
-    .option("--context <context>", "of the read that this delete follows");
+    .option("--context <context>", "of the read that this delete follows")
+    .addOption(ifVersionOption())
+    .addOption(idempotencyKeyOption("delete"));
   addQuorumOptions(remove, ["w"]).action((bucket: string, key: string, options: DataOptions) =>
     cli.client(options, async (api) => {
       // Only to say it: the answer to a DELETE does not tell.
-      const isThere = options.json === true || options.context !== undefined || (await api.exists(bucket, key));
-      const stored = await api.delete(bucket, key, { ...quorumOf(options), context: options.context });
+      const { json = false, context, ifVersion } = options;
+      const isThere = json || (context ?? ifVersion) !== undefined || (await api.exists(bucket, key));
+      const stored = await written(options, ifVersion !== undefined, (each) =>
+        api.delete(bucket, key, { ...each, context }),
+      );
       await told(cli, options, isThere ? "deleted" : "nothing stood there", stored, 0);
     }),
   );
 }
 
-function quorumOf({ r, w, strict, timeout }: DataOptions): QuorumOptions {
-  return {
-    ...(r === undefined ? {} : { r }),
-    ...(w === undefined ? {} : { w }),
-    ...(strict === undefined ? {} : { strict }),
-    ...(timeout === undefined ? {} : { timeoutMs: timeout }),
-  };
+/** `needsKey`: the same command could not simply run again, because it would increment twice, or fail for its own first attempt. */
+function written<T>(options: DataOptions, needsKey: boolean, send: (each: WriteOptions) => Promise<T>): Promise<T> {
+  const each = { ...quorumOf(options), ifVersion: options.ifVersion, ttl: options.ttl };
+  if (!needsKey && options.idempotencyKey === undefined) return send(each);
+  return withOwnKey(options, (named) => send({ ...each, ...named }));
+}
+
+/** Sends a write that must not take effect twice. If its outcome is unknown, the error tells the idempotency key with which to repeat it. */
+export async function withOwnKey<T>(
+  { idempotencyKey: given }: { readonly idempotencyKey?: string },
+  send: (named: { readonly idempotencyKey: string; readonly attempt?: number }) => Promise<T>,
+): Promise<T> {
+  const idempotencyKey = given ?? randomUUID();
+  if (!/^[\x20-\x7e]+$/.test(idempotencyKey)) throw usageError("--idempotency-key takes printable ASCII characters");
+  try {
+    return await send({ idempotencyKey, ...(given === undefined && { attempt: 1 }) });
+  } catch (error) {
+    if (!(error instanceof CliError) || error.problem["effect"] !== "unknown") throw error;
+    // No retry can settle that one.
+    if (error.problem.type === "urn:kvorum:outcome-unknown") throw error;
+    const advice = `; run the command again with --idempotency-key ${quoted(idempotencyKey)}`;
+    const detail = error.problem.detail.replace(/(; run the command again)?$/, () => advice);
+    throw new CliError(error.exit, { ...error.problem, detail, idempotencyKey });
+  }
 }
 
 /**
@@ -134,14 +168,15 @@ export async function told(
   cli: Cli,
   { json }: ClientOptions,
   what: string,
-  { context, siblings }: Stored,
+  { context, version, siblings }: Stored,
   own = 1,
 ): Promise<void> {
-  if (json === true) return await cli.printJson({ context, siblings });
+  if (json === true) return await cli.printJson({ context, version, siblings });
   const others = siblings - own;
   const verb = others === 1 ? "remains" : "remain";
   const beside = others > 0 ? `\n${plural(others, "other version")} ${verb}: ${cli.command("get")} shows all` : "";
-  cli.say(`${what}${beside}\ncontext ${context}`);
+  const next = version === undefined ? context && `\ncontext ${context}` : `\nversion ${version}`;
+  cli.say(`${what}${beside}${next ?? ""}`);
 }
 
 /**
@@ -171,14 +206,17 @@ async function putValue(
   options: DataOptions,
 ): Promise<void> {
   const body = await givenOrRead(cli, value, "value");
-  const { ifAbsent, blind = false } = options;
-  const { context = blind || ifAbsent === true ? undefined : "current", ttl, contentType = typeOf(body) } = options;
-  await told(
-    cli,
-    options,
-    "stored",
-    await api.put(bucket, key, body, { ...quorumOf(options), context, ifAbsent, ttl, contentType }),
+  const { ifAbsent = false, blind = false, contentType = typeOf(body) } = options;
+  if (blind && (await api.isConsistent(bucket)))
+    throw usageError(
+      `the bucket ${bucket} is consistent, so a write cannot leave a value as its sibling: use --if-absent`,
+    );
+  const isConditional = ifAbsent || options.ifVersion !== undefined;
+  const { context = blind || isConditional ? undefined : "current" } = options;
+  const stored = await written(options, isConditional, (each) =>
+    api.put(bucket, key, body, { ...each, context, ifAbsent, contentType }),
   );
+  await told(cli, options, "stored", stored);
 }
 
 export async function givenOrRead(cli: Cli, given: string | undefined, what: string): Promise<Buffer> {
@@ -197,120 +235,9 @@ async function patchValue(
 ): Promise<void> {
   const body = await givenOrRead(cli, text, "patch");
   const contentType = options.type === undefined ? patchTypeFor(body.toString()) : patchTypes[options.type];
-  const writing = { ...quorumOf(options), contentType, ttl: options.ttl };
-  const { value } = await withOwnKey(options, (named) => api.patch(bucket, key, body, { ...writing, ...named }));
-  await printValue(cli, value.at(-1) === 0x0a ? value : Buffer.concat([value, Buffer.from("\n")]), options);
-}
-
-/** Sends a write that must not take effect twice. If its outcome is unknown, the error tells the idempotency key with which to repeat it. */
-export async function withOwnKey<T>(
-  { idempotencyKey: given }: { readonly idempotencyKey?: string },
-  send: (named: { readonly idempotencyKey: string; readonly attempt?: number }) => Promise<T>,
-): Promise<T> {
-  const idempotencyKey = given ?? randomUUID();
-  if (!/^[\x20-\x7e]+$/.test(idempotencyKey)) throw usageError("--idempotency-key takes printable ASCII characters");
-  try {
-    return await send({ idempotencyKey, ...(given === undefined && { attempt: 1 }) });
-  } catch (error) {
-    if (!(error instanceof CliError) || error.problem["effect"] !== "unknown") throw error;
-    const advice = `; run the command again with --idempotency-key ${quoted(idempotencyKey)}`;
-    const detail = error.problem.detail.replace(/(; run the command again)?$/, () => advice);
-    throw new CliError(error.exit, { ...error.problem, detail, idempotencyKey });
-  }
-}
-
-async function getValue(
-  cli: Cli,
-  api: KvorumApi,
-  bucket: string,
-  key: string,
-  options: DataOptions,
-): Promise<ExitCode> {
-  const read = { ...quorumOf(options), local: options.local ?? false, merge: options.merge ?? false };
-  if (options.onlyContext === true) return await getContext(cli, api, bucket, key, read);
-  if (options.json === true) return await getEnvelope(cli, api, bucket, key, read);
-  if (options.sibling !== undefined) return await getSibling(cli, api, { bucket, key }, options.sibling, options);
-  const reply = await api.get(bucket, key, read);
-  if (reply.status === 300) return await showSiblings(cli, envelopeOf(reply), options);
-  await printValue(cli, reply.body, options);
-  if (cli.io.stdout.isTTY === true) tellOfValue(cli, reply);
-  return exitCodes.done;
-}
-
-/** A key that was deleted has a context, too. */
-async function getContext(cli: Cli, api: KvorumApi, bucket: string, key: string, read: ReadOptions): Promise<ExitCode> {
-  const { context } = (await api.envelope(bucket, key, read)).envelope;
-  if (context === null) throw notFoundError(bucket, key);
-  await cli.print(`${context}\n`);
-  return exitCodes.done;
-}
-
-/** Writes the bytes as they are, except to a terminal, which a value could otherwise clear or rename. */
-async function printValue(cli: Cli, value: Buffer, { raw = false }: DataOptions): Promise<void> {
-  if (raw || cli.io.stdout.isTTY !== true) return await cli.print(value);
-  if (isUtf8(value)) return await cli.print(printableLines(value.toString("utf8")));
-  cli.say(`${formatBytes(value.length)} that are no text: write them to a file with > FILE, or here with --raw`);
-}
-
-async function getSibling(
-  cli: Cli,
-  api: KvorumApi,
-  { bucket, key }: { readonly bucket: string; readonly key: string },
-  version: string,
-  options: DataOptions,
-): Promise<ExitCode> {
-  const { envelope } = await api.envelope(bucket, key, { ...quorumOf(options), local: options.local ?? false });
-  const { siblings } = envelope;
-  if (siblings.length === 0) throw notFoundError(bucket, key);
-  const sibling = siblings.find(({ dot }, at) => dot === version || String(at + 1) === version);
-  if (sibling === undefined) {
-    throw usageError(`--sibling ${version}: there ${siblings.length === 1 ? "is 1 value" : `are ${siblings.length}`}`);
-  }
-  await printValue(cli, Buffer.from(sibling.value, sibling.encoding), options);
-  return exitCodes.done;
-}
-
-/** Shows a value's details on stderr, and only at a terminal, so that a pipe receives only the value. */
-function tellOfValue(cli: Cli, { body, headers }: HttpReply): void {
-  if (body.length > 0 && body.at(-1) !== 0x0a) cli.say("");
-  cli.say(cli.colours.dim(`context ${headers[contextHeader] ?? "none"}`));
-}
-
-async function getEnvelope(
-  cli: Cli,
-  api: KvorumApi,
-  bucket: string,
-  key: string,
-  read: ReadOptions,
-): Promise<ExitCode> {
-  const { envelope, reply } = await api.envelope(bucket, key, read);
-  if (envelope.siblings.length > 0) {
-    await cli.print(`${reply.body.toString("utf8")}\n`);
-    const isOpen = envelope.paths === undefined ? envelope.siblings.length > 1 : envelope.paths.length > 0;
-    return isOpen ? exitCodes.siblings : exitCodes.done;
-  }
-  // A 404 answer contains either an empty envelope with a context, or a problem document. `--json` prints the same
-  // document for both.
-  const detail = `${bucket}/${key} has no value`;
-  await cli.printJson({ ...envelope, type: "urn:kvorum:not-found", title: "Not found", status: 404, detail });
-  cli.say(`kvorum get: ${detail}`);
-  return exitCodes.notFound;
-}
-
-const openWords = {
-  conflict: "conflict, several versions changed it",
-  unknown: "unknown, the versions differ and do not tell which changed it",
-};
-
-async function showSiblings(cli: Cli, envelope: Envelope, options: ClientOptions): Promise<ExitCode> {
-  const { siblings, context, paths = [] } = envelope;
-  const { siblingTables } = await import("../sibling-view.js");
-  await cli.print(siblingTables(siblings, cli.width, cli.colours));
-  for (const { path, kind } of paths)
-    cli.say(`${path === "" ? "the whole value" : printable(path)}: ${openWords[kind]}`);
-  cli.say(
-    `${plural(siblings.length, "sibling")}, whose writers had not seen each other's value. Choose one of these; later writes stay ` +
-      `(--pick N, --value V or --merge):\n${resolveCommand(cli, envelope, "--pick 1", options)}\ncontext ${context ?? "none"}`,
+  const { value, version } = await written(options, true, (each) =>
+    api.patch(bucket, key, body, { ...each, contentType }),
   );
-  return exitCodes.siblings;
+  await printValue(cli, value.at(-1) === 0x0a ? value : Buffer.concat([value, Buffer.from("\n")]), options);
+  if (version !== undefined) cli.say(cli.colours.dim(`version ${version}`));
 }

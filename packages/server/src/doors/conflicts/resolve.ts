@@ -51,6 +51,10 @@ export class Unmerged extends Error {
 
 export async function resolve(keys: NodeKeys, name: Name, decision: Decision): Promise<Resolved> {
   const { context: seen, how, by, batch } = decision;
+  if (keys.node.bucketConfig(name.bucket).consistency === "consistent")
+    throw refusal(
+      `the bucket ${name.bucket} is consistent, so its keys have no conflicts to resolve: write the value instead`,
+    );
   const found = await keys.read(name);
   const shown = shownIn(keys, found.state, seen);
   const { result } = decision;

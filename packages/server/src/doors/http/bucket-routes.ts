@@ -29,7 +29,12 @@ function list(exchange: Exchange, { query }: Target): void {
   const timeoutMs = timeoutOf(door, parseQuery(query, ["timeout"]));
   exchange.ask<readonly BucketCount[]>(
     (reply) => door.node.listBuckets(timeoutMs, reply),
-    (buckets) => exchange.json(200, { buckets: buckets.filter(({ name }) => exchange.caller.may("list", name)) }),
+    (all) => {
+      const buckets = all
+        .filter(({ name }) => exchange.caller.may("list", name))
+        .map((bucket) => ({ ...bucket, consistency: door.node.bucketConfig(bucket.name).consistency }));
+      exchange.json(200, { buckets });
+    },
   );
 }
 

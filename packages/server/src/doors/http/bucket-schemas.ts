@@ -76,6 +76,7 @@ export const bucketList = z.object({
       keys: count.meta({ description: "Live keys of the member that has most of them" }),
       total: count.meta({ description: "Live keys in the whole cluster" }),
       estimated: z.boolean().meta({ description: "Members did not answer or data is moving, so total is an estimate" }),
+      consistency: z.literal("consistent").optional().meta({ description: "Left out for an available bucket" }),
     }),
   ),
 });

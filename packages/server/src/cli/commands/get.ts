@@ -1,0 +1,142 @@
+/** What `get` prints: a value's bytes, its siblings, or what a write that follows needs. */
+import { isUtf8 } from "node:buffer";
+import { contextHeader, envelopeOf, versionOf } from "../api.js";
+import type { Envelope, KvorumApi, QuorumOptions, ReadOptions } from "../api.js";
+import type { Cli, ClientOptions } from "../cli.js";
+import { exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
+import type { HttpReply } from "../http-client.js";
+import { formatBytes, plural, printable, printableLines } from "../output.js";
+import { resolveCommand } from "../resolve-command.js";
+
+export interface GetOptions extends ClientOptions {
+  readonly r?: string;
+  readonly w?: string;
+  readonly strict?: boolean;
+  readonly local?: boolean;
+  readonly sibling?: string;
+  readonly raw?: boolean;
+  readonly merge?: boolean;
+  readonly onlyContext?: boolean;
+  readonly onlyVersion?: boolean;
+}
+
+export function quorumOf({ r, w, strict, timeout }: GetOptions): QuorumOptions {
+  return {
+    ...(r === undefined ? {} : { r }),
+    ...(w === undefined ? {} : { w }),
+    ...(strict === undefined ? {} : { strict }),
+    ...(timeout === undefined ? {} : { timeoutMs: timeout }),
+  };
+}
+
+export async function getValue(
+  cli: Cli,
+  api: KvorumApi,
+  bucket: string,
+  key: string,
+  options: GetOptions,
+): Promise<ExitCode> {
+  const read = { ...quorumOf(options), local: options.local ?? false, merge: options.merge ?? false };
+  if (options.onlyContext === true) return await getContext(cli, api, bucket, key, read);
+  if (options.onlyVersion === true) return await getVersion(cli, api, bucket, key, read);
+  if (options.json === true) return await getEnvelope(cli, api, bucket, key, read);
+  if (options.sibling !== undefined) return await getSibling(cli, api, { bucket, key }, options.sibling, options);
+  const reply = await api.get(bucket, key, read);
+  if (reply.status === 300) return await showSiblings(cli, envelopeOf(reply), options);
+  await printValue(cli, reply.body, options);
+  tellOfValue(cli, reply);
+  return exitCodes.done;
+}
+
+/** A key that was deleted has a context, too. */
+async function getContext(cli: Cli, api: KvorumApi, bucket: string, key: string, read: ReadOptions): Promise<ExitCode> {
+  const { context, version } = (await api.envelope(bucket, key, read)).envelope;
+  if (version !== undefined)
+    throw usageError(`the bucket ${bucket} is consistent, and has no contexts: use --only-version`);
+  if (context === null) throw notFoundError(bucket, key);
+  await cli.print(`${context}\n`);
+  return exitCodes.done;
+}
+
+async function getVersion(cli: Cli, api: KvorumApi, bucket: string, key: string, read: ReadOptions): Promise<ExitCode> {
+  const { siblings, version } = (await api.envelope(bucket, key, read)).envelope;
+  if (siblings.length === 0) throw notFoundError(bucket, key);
+  if (version === undefined)
+    throw usageError(`the bucket ${bucket} is available, and has no versions: use --only-context`);
+  await cli.print(`${version}\n`);
+  return exitCodes.done;
+}
+
+/** Writes the bytes as they are, except to a terminal, which a value could otherwise clear or rename. */
+export async function printValue(cli: Cli, value: Buffer, { raw = false }: GetOptions): Promise<void> {
+  if (raw || cli.io.stdout.isTTY !== true) return await cli.print(value);
+  if (isUtf8(value)) return await cli.print(printableLines(value.toString("utf8")));
+  cli.say(`${formatBytes(value.length)} that are no text: write them to a file with > FILE, or here with --raw`);
+}
+
+async function getSibling(
+  cli: Cli,
+  api: KvorumApi,
+  { bucket, key }: { readonly bucket: string; readonly key: string },
+  version: string,
+  options: GetOptions,
+): Promise<ExitCode> {
+  const { envelope } = await api.envelope(bucket, key, { ...quorumOf(options), local: options.local ?? false });
+  const { siblings } = envelope;
+  if (siblings.length === 0) throw notFoundError(bucket, key);
+  const sibling = siblings.find(({ dot }, at) => dot === version || String(at + 1) === version);
+  if (sibling === undefined) {
+    throw usageError(`--sibling ${version}: there ${siblings.length === 1 ? "is 1 value" : `are ${siblings.length}`}`);
+  }
+  await printValue(cli, Buffer.from(sibling.value, sibling.encoding), options);
+  return exitCodes.done;
+}
+
+/** Shows a value's version on stderr. A context is long, and is shown only at a terminal. */
+function tellOfValue(cli: Cli, reply: HttpReply): void {
+  const { body, headers } = reply;
+  const version = versionOf(reply);
+  const isTerminal = cli.io.stdout.isTTY === true;
+  if (isTerminal && body.length > 0 && body.at(-1) !== 0x0a) cli.say("");
+  if (version !== undefined) cli.say(cli.colours.dim(`version ${version}`));
+  else if (isTerminal) cli.say(cli.colours.dim(`context ${headers[contextHeader] ?? "none"}`));
+}
+
+async function getEnvelope(
+  cli: Cli,
+  api: KvorumApi,
+  bucket: string,
+  key: string,
+  read: ReadOptions,
+): Promise<ExitCode> {
+  const { envelope, reply } = await api.envelope(bucket, key, read);
+  if (envelope.siblings.length > 0) {
+    await cli.print(`${reply.body.toString("utf8")}\n`);
+    const isOpen = envelope.paths === undefined ? envelope.siblings.length > 1 : envelope.paths.length > 0;
+    return isOpen ? exitCodes.siblings : exitCodes.done;
+  }
+  // A 404 answer contains either an empty envelope with a context, or a problem document. `--json` prints the same
+  // document for both.
+  const detail = `${bucket}/${key} has no value`;
+  await cli.printJson({ ...envelope, type: "urn:kvorum:not-found", title: "Not found", status: 404, detail });
+  cli.say(`kvorum get: ${detail}`);
+  return exitCodes.notFound;
+}
+
+const openWords = {
+  conflict: "conflict, several versions changed it",
+  unknown: "unknown, the versions differ and do not tell which changed it",
+};
+
+async function showSiblings(cli: Cli, envelope: Envelope, options: ClientOptions): Promise<ExitCode> {
+  const { siblings, context, paths = [] } = envelope;
+  const { siblingTables } = await import("../sibling-view.js");
+  await cli.print(siblingTables(siblings, cli.width, cli.colours));
+  for (const { path, kind } of paths)
+    cli.say(`${path === "" ? "the whole value" : printable(path)}: ${openWords[kind]}`);
+  cli.say(
+    `${plural(siblings.length, "sibling")}, whose writers had not seen each other's value. Choose one of these; later writes stay ` +
+      `(--pick N, --value V or --merge):\n${resolveCommand(cli, envelope, "--pick 1", options)}\ncontext ${context ?? "none"}`,
+  );
+  return exitCodes.siblings;
+}
