@@ -39,6 +39,7 @@ import { fencingStrays } from "./requests/stray-fence.js";
 import type { Calls } from "./rpc/calls.js";
 import { MessageCheck } from "./rpc/message-check.js";
 import type { SharedService } from "./fast-path/shared-service.js";
+import type { Notes } from "./tombstones/notes.js";
 import type { ReapService } from "./tombstones/reap-service.js";
 
 type Answer = (message: Message) => void;
@@ -56,6 +57,7 @@ export interface DispatcherOptions {
   readonly replicaService: ReplicaService;
   readonly sharedService: SharedService;
   readonly outbidding: Outbidding;
+  readonly notes: Notes;
   readonly reapService: ReapService;
   readonly antiEntropy: AntiEntropy;
   readonly rebalancing: Rebalancing;
@@ -106,18 +108,19 @@ export class Dispatcher {
   }
 
   #handle(message: MessageFor<"handler">, { requestId, deadlineMs }: Envelope, link: Link, answer: Answer): void {
-    const { environment, api, buckets, calls, membership, placements, rebalancing } = this.#options;
+    const { environment, api, buckets, calls, membership, placements, rebalancing, notes } = this.#options;
     switch (message.kind) {
       case "fetch":
+      case "peek":
+      case "settle":
+        return this.#options.replicaService.handle(message, fencingStrays(buckets, message, notes.answering(link.hello.name, answer, message.id)), link.hello.name);
       case "digest":
       case "store":
       case "list":
       case "inventory":
       case "conflicts":
       case "store-hint":
-      case "peek":
       case "recall":
-      case "settle":
         return this.#options.replicaService.handle(message, fencingStrays(buckets, message, answer), link.hello.name);
       case "digests":
       case "stores":
@@ -126,7 +129,7 @@ export class Dispatcher {
       case "branch":
       case "recheck":
       case "merge":
-        return this.#options.antiEntropy.handle(message, link.hello.name, answer);
+        return this.#options.antiEntropy.handle(message, link.hello.name, notes.answering(link.hello.name, answer));
       case "repair":
         return this.#options.repairAdmin.handle(message.start, answer);
       case "owners":
@@ -136,7 +139,7 @@ export class Dispatcher {
       case "index":
       case "pull":
       case "weigh":
-        return this.#options.transferService.handle(message, answer);
+        return this.#options.transferService.handle(message, notes.answering(link.hello.name, answer));
       case "owners-seen":
         // Without a request id it is no reply: a new owner reports on its own that it has merged a partition.
         if (requestId === 0) rebalancing.heard(link.hello.instance, message);

@@ -34,6 +34,7 @@ import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
 import { NodeParts, type NodeOptions } from "./compose/parts.js";
 import { composeRequests } from "./compose/requests.js";
 import { Dispatcher } from "./dispatch.js";
+import type { CopyNotes } from "../replication/copy-notes.js";
 import type { Hints } from "./handoff/hints.js";
 import type { Membership } from "./membership/membership.js";
 import { settleOwnZone } from "./membership/own-zone.js";
@@ -163,6 +164,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       sharedService,
       outbidding: parts.outbidding,
       reapService,
+      notes: parts.notes,
       antiEntropy,
       rebalancing,
       transferService,
@@ -264,6 +266,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   get hints(): Hints {
     return this.#parts.hints;
+  }
+
+  get notes(): Pick<CopyNotes, "of"> {
+    return this.#parts.notes.copies;
   }
 
   /** The number of damaged records that are not repaired yet. */

@@ -5,7 +5,7 @@
  */
 import { assert } from "../base/assert.js";
 import { equalBytes } from "../base/bytes.js";
-import { InFlightEpochs, type InFlightEpoch } from "./in-flight-epochs.js";
+import type { InFlightEpochs } from "./in-flight-epochs.js";
 import { hintName, slotOf, type Hint, type HintTarget } from "./hint.js";
 
 export interface HintLimits {
@@ -36,16 +36,18 @@ export class HintQueue {
   /** The most hints that one key hash ever had: keys with equal hashes get numbered slots in their names. */
   #slots = 1;
   /**
-   * The in-flight epoch of each hint. Tombstones are not reaped before it has drained. A hint that replaces another, or
-   * is restored, keeps the earlier epoch.
+   * The in-flight epoch in which each hint was taken. A hint that replaces another, or is restored, keeps the earlier
+   * epoch.
    */
-  readonly #epochOf = new Map<QueuedHint, InFlightEpoch>();
+  readonly #epochOf = new Map<QueuedHint, number>();
+  /** For each partition, how many hints it has of each epoch, oldest first. */
+  readonly #byPartition = new Map<number, Map<number, number>>();
   /** For each hint that is not durable yet, the hint that it replaced, which becomes current again if the write fails. */
   readonly #replaced = new Map<QueuedHint, QueuedHint | undefined>();
 
   constructor(
     readonly limits: HintLimits,
-    readonly epochs = new InFlightEpochs(0, 0),
+    readonly epochs: Pick<InFlightEpochs, "current"> = { current: 0 },
   ) {}
 
   get count(): number {
@@ -75,6 +77,12 @@ export class HintQueue {
 
   countFor(instance: number): number {
     return this.#byTarget.get(instance)?.hints.size ?? 0;
+  }
+
+  /** Whether the partition has a hint of this in-flight epoch or an earlier one. Its tombstones wait for these. */
+  hasHintUpTo(partition: number, epoch: number): boolean {
+    const [oldest] = this.#byPartition.get(partition)?.keys() ?? [];
+    return oldest !== undefined && oldest <= epoch;
   }
 
   /** Loads the hints found on disk at the start. */
@@ -144,7 +152,7 @@ export class HintQueue {
   /** The hint's removal is durable, or the hint was never stored: it is no longer in flight. */
   dropStored(hint: QueuedHint): void {
     const epoch = this.#epochOf.get(hint);
-    if (this.#epochOf.delete(hint) && epoch !== undefined) this.epochs.leave(epoch);
+    if (this.#epochOf.delete(hint) && epoch !== undefined) this.#tally(hint.partition, epoch, -1);
   }
 
   /** Removes a hint that was handed over, unless it was replaced meanwhile. It counts as in flight until `over` is called. */
@@ -220,9 +228,20 @@ export class HintQueue {
     const known = queue.hints.get(name);
     queue.hints.set(name, hint);
     if (known !== undefined) this.#inherit(known, hint);
-    else if (!this.#epochOf.has(hint)) this.#epochOf.set(hint, this.epochs.enter());
+    else if (!this.#epochOf.has(hint)) {
+      this.#epochOf.set(hint, this.epochs.current);
+      this.#tally(hint.partition, this.epochs.current, 1);
+    }
     this.#count += known === undefined ? 1 : 0;
     this.#bytes += bytes - (known?.bytes ?? 0);
+  }
+
+  #tally(partition: number, epoch: number, change: 1 | -1): void {
+    const counts = this.#byPartition.get(partition) ?? new Map<number, number>();
+    const count = (counts.get(epoch) ?? 0) + change;
+    if (count > 0) counts.set(epoch, count);
+    else counts.delete(epoch);
+    this.#byPartition.set(partition, counts);
   }
 
   /** The current hint of this name, followed by those that it replaced and that are not settled on disk yet, newest first. */

@@ -1,7 +1,7 @@
 /**
- * Tells whether states that were in flight at some moment still are: sent and possibly not arrived, read and possibly
- * about to be written, or held as hints. Tombstones are only removed when no older state can arrive any more (decision
- * 23).
+ * Tells whether states that were in flight at some moment still are: sent and possibly not arrived, or read and possibly
+ * about to be written. Tombstones are only removed when no older state can arrive any more (decision 23). All this
+ * ends within a bound. Hints do not, so hint-queue.ts counts them for each partition, by the numbers of these epochs.
  *
  * No clocks are compared. Each unit of work joins the current epoch; a question from another member ends that epoch and
  * begins the next. An epoch has drained when all work that joined it or an earlier one has ended.
@@ -41,6 +41,11 @@ export class InFlightEpochs {
   /** The number of units of work in flight. */
   get open(): number {
     return this.#earlier.reduce((sum, epoch) => sum + epoch.open, this.#now.open);
+  }
+
+  /** The number of the current epoch. */
+  get current(): number {
+    return this.#now.number;
   }
 
   /** Joins the current epoch. Pass the result to {@link leave} or {@link giveUp} once. */

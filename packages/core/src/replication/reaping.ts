@@ -2,10 +2,12 @@
  * Decides which tombstones may be removed, from what all owners of their partition answer (decision 23; known disaster
  * 16). In the step `ask` each owner says whether it holds the same state or nothing. After a quiescence check, each
  * owner marks the record (`mark`), and then removes what it marked (`remove`), the asking owner last. Every step
- * compares digests again. An owner that does not answer or holds another state stops the removal of that record.
+ * compares digests again. An owner that does not answer or holds another state stops the removal of that record, and so
+ * does any other member that is away and may hold an older state (decision 66).
  */
 import { assert } from "../base/assert.js";
 import type { ReapStep, ReapAnswer } from "../base/reap-answers.js";
+import { EVERYONE } from "./copy-notes.js";
 
 export interface DeadRecord {
   readonly id: Uint8Array;
@@ -13,6 +15,43 @@ export interface DeadRecord {
   readonly digest: bigint;
   /** When its newest version was written: milliseconds since the epoch. */
   readonly sinceMs: number;
+  /** The instances in its version vector. They have created the versions that it covers. */
+  readonly actors: readonly number[];
+  /** Whether it also deletes versions that its vector does not cover, as under last-write-wins. Any member may have one. */
+  readonly needsAll: boolean;
+}
+
+export interface AwayMember {
+  readonly name: string;
+  readonly instance: number;
+}
+
+/** Members that are away and may hold an older state of a key, and why they may. */
+export interface AwayHolders {
+  readonly reason: "owner" | "actor" | "noted" | "notes-lost" | "needs-all";
+  readonly names: readonly string[];
+}
+
+/**
+ * Those of the members `away` that the removal of a record must wait for; undefined if none (I50). `noted`: the
+ * partition's notes on all other members. The first absent member that got a covered version has created it, or has
+ * received it from a member that is present, which has noted that or counts it as an owner.
+ */
+export function awayHolders(
+  { actors, needsAll }: Pick<DeadRecord, "actors" | "needsAll">,
+  away: readonly AwayMember[],
+  owners: readonly string[],
+  noted: ReadonlySet<string>,
+): AwayHolders | undefined {
+  const reasonOf = ({ name, instance }: AwayMember): AwayHolders["reason"] | undefined => {
+    if (owners.includes(name)) return "owner";
+    if (actors.includes(instance)) return "actor";
+    if (noted.has(name)) return "noted";
+    if (needsAll) return "needs-all";
+    return noted.has(EVERYONE) ? "notes-lost" : undefined;
+  };
+  const reason = away.map(reasonOf).find((each) => each !== undefined);
+  return reason && { reason, names: away.filter((each) => reasonOf(each) === reason).map(({ name }) => name) };
 }
 
 /** The answers with which a step has succeeded. After `mark` every owner must hold the marked record or nothing. */
@@ -55,6 +94,11 @@ export class ReapBatch {
   /** The records that no owner has stopped. Answers of owners come in this order. */
   get records(): readonly DeadRecord[] {
     return this.#records;
+  }
+
+  /** Leaves out the records that must wait. */
+  keep(mayGo: (record: DeadRecord) => boolean): void {
+    this.#records = this.#records.filter(mayGo);
   }
 
   /**

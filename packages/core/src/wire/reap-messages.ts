@@ -1,4 +1,5 @@
-/** Messages between members about the reaping of tombstones (decision 23). */
+/** Messages between members about the reaping of tombstones (decisions 23 and 66). */
+import type { Reader } from "../base/bytes.js";
 import { reapAnswers, reapSteps, type ReapAnswer, type ReapStep } from "../base/reap-answers.js";
 import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
 import { reply, request, type Described } from "./descriptor.js";
@@ -27,6 +28,15 @@ export interface AskQuiescence {
   readonly kind: "quiescence";
   readonly boot: number;
   readonly epoch: number;
+  /** Undefined while members of protocol 1 are in the cluster: the question is then about all partitions at once. */
+  readonly about: QuiescenceScope | undefined;
+}
+
+export interface QuiescenceScope {
+  /** Identifies the set of members that have left the cluster; 0 if none has. */
+  readonly departures: number;
+  /** Each with the epoch of the assignment that the sender knows. */
+  readonly partitions: readonly { readonly partition: number; readonly epoch: number }[];
 }
 
 /** The epoch asked about, or the one begun. `waitsFor`: what keeps it from draining, for people; empty if it has drained. */
@@ -36,6 +46,15 @@ export interface QuiescenceSaid {
   readonly epoch: number;
   readonly isDrained: boolean;
   readonly waitsFor: string;
+  /** See `PartitionReply` in replication/quiescence-check.ts. Only in the answer to a question `about` some. */
+  readonly partitions: readonly PartitionSaid[] | undefined;
+}
+
+interface PartitionSaid {
+  readonly partition: number;
+  readonly isHeld: boolean;
+  readonly isProven: boolean;
+  readonly noted: readonly string[];
 }
 
 export const reapMessages = {
@@ -70,31 +89,63 @@ export const reapMessages = {
   }),
   quiescence: request<AskQuiescence>({
     number: 72,
-    size: "small",
+    size: "list",
     carries: "no-state",
-    write(writer, message) {
-      writer.uvarint(message.boot);
-      writer.uvarint(message.epoch);
+    check: ({ about }, valid) => valid.each(about?.partitions ?? [], ({ partition }) => valid.partition(partition)),
+    write(writer, { boot, epoch, about }) {
+      writer.uvarint(boot);
+      writer.uvarint(epoch);
+      writeFlags(writer, about !== undefined);
+      if (about === undefined) return;
+      writer.uvarint(about.departures);
+      writeList(writer, about.partitions, (each) => {
+        writer.u16(each.partition);
+        writer.uvarint(each.epoch);
+      });
     },
-    read: (reader) => ({ kind: "quiescence", boot: reader.uvarint(), epoch: reader.uvarint() }),
+    read: (reader, protocol) => ({
+      kind: "quiescence",
+      boot: reader.uvarint(),
+      epoch: reader.uvarint(),
+      about: protocol > 1 && readFlags(reader, 1)(0) ? readScope(reader) : undefined,
+    }),
   }),
   "quiescence-said": reply<QuiescenceSaid>({
     number: 73,
-    size: "small",
+    size: "any",
     write(writer, message) {
       writer.uvarint(message.boot);
       writer.uvarint(message.epoch);
       writeFlags(writer, message.isDrained);
       writer.string(message.waitsFor);
+      writeFlags(writer, message.partitions !== undefined);
+      if (message.partitions === undefined) return;
+      writeList(writer, message.partitions, ({ partition, isHeld, isProven, noted }) => {
+        writer.u16(partition);
+        writeFlags(writer, isHeld, isProven);
+        writeList(writer, noted, (name) => writer.string(name));
+      });
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "quiescence-said",
       boot: reader.uvarint(),
       epoch: reader.uvarint(),
       isDrained: readFlags(reader, 1)(0),
       waitsFor: reader.string(),
+      partitions: protocol > 1 && readFlags(reader, 1)(0) ? readList(reader, () => readPartition(reader)) : undefined,
     }),
   }),
 };
+
+function readScope(reader: Reader): QuiescenceScope {
+  const departures = reader.uvarint();
+  return { departures, partitions: readList(reader, () => ({ partition: reader.u16(), epoch: reader.uvarint() })) };
+}
+
+function readPartition(reader: Reader): PartitionSaid {
+  const partition = reader.u16();
+  const flag = readFlags(reader, 2);
+  return { partition, isHeld: flag(0), isProven: flag(1), noted: readList(reader, () => reader.string()) };
+}
 
 export type ReapRequest = Described<typeof reapMessages, "handler">;

@@ -1,10 +1,37 @@
 /** Scenarios of tombstones that are removed by proof, and of expiry (known disasters 1, 16, 17 and 20). */
 import type { Scenario } from "./scenario.js";
+import type { Scene } from "./scene.js";
 
 /** Enough time for reaping when nothing delays it: its rounds, and the lifetime of a message. */
 const REAPED_MS = 30_000;
 const hintsAlone = { hints: true, readRepair: false, antiEntropy: false };
 const ALL = { quorum: "all" } as const;
+
+/** The members that keep a hint although they do not own the key. */
+function fallbacksWithHints(scene: Scene, key: string): string[] {
+  const keepsOne = (name: string): boolean => (scene.world.node(name)?.hints.queue.count ?? 0) > 0;
+  return scene.world.names.filter((name) => !scene.owners(key).includes(name) && keepsOne(name));
+}
+
+function kill(scene: Scene, watcher: string, names: readonly string[]): void {
+  for (const name of names) scene.world.crash(name, "kill");
+  scene.until("they seem down", () => names.every((name) => scene.seesDown(watcher, name)));
+}
+
+/** The key's owners return and delete it. The member `away` returns when there has been time to reap the tombstone. */
+function deleteWithout(scene: Scene, key: string, away: string): void {
+  const owners = scene.owners(key);
+  const [first = ""] = owners;
+  for (const owner of owners) scene.world.start(owner);
+  scene.until("the owners are up", () => owners.every((name) => scene.world.isUp(name) && !scene.seesDown(first, name)));
+  scene.world.run(REAPED_MS / 3);
+  scene.get(first, key, { ...ALL, by: "c3" });
+  scene.delete(first, key, { ...ALL, by: "c3", context: "last" });
+  scene.world.run(REAPED_MS / 2);
+  scene.world.start(away);
+  scene.settle();
+  scene.get(first, key, { by: "c2" });
+}
 
 export const reaping: readonly Scenario[] = [
   {
@@ -27,19 +54,70 @@ export const reaping: readonly Scenario[] = [
     shape: { nodes: 5, healers: hintsAlone },
     play: (scene) => {
       const [first = "", , away = ""] = scene.owners("k");
-      scene.world.crash(away, "kill");
-      scene.until("it seems down", () => scene.seesDown(first, away));
+      kill(scene, first, [away]);
       scene.put(first, "k", { ...ALL, sloppy: true });
-      const keepsIt = (name: string): boolean => (scene.world.node(name)?.hints.queue.count ?? 0) > 0;
-      const fallback = scene.world.names.find((name) => !scene.owners("k").includes(name) && keepsIt(name)) ?? "";
+      const [fallback = ""] = fallbacksWithHints(scene, "k");
       scene.world.crash(fallback, "kill");
-      scene.world.start(away);
-      scene.until("the owners are up", () => scene.world.isUp(away) && !scene.seesDown(first, away));
+      deleteWithout(scene, "k", fallback);
+    },
+  },
+  {
+    name: "a coordinator that loses its power knows afterwards which fallback it has sent a state",
+    finds: ["noted-after-sending"],
+    shape: { nodes: 5, healers: { ...hintsAlone, readRepair: true } },
+    play: (scene) => {
+      const [first = "", , away = ""] = scene.owners("k");
+      kill(scene, first, [away]);
+      scene.world.slowDisk(first, 50);
+      scene.begin("put", first, "k", { sloppy: true });
+      scene.until("a fallback has a hint", () => fallbacksWithHints(scene, "k").length > 0);
+      scene.world.run(10);
+      const [fallback = ""] = fallbacksWithHints(scene, "k");
+      scene.world.crash(first, "power");
+      scene.world.crash(fallback, "kill");
+      scene.world.slowDisk(first, 1);
+      deleteWithout(scene, "k", fallback);
+    },
+  },
+  {
+    name: "the note of a fallback that is away outlasts that of one which has handed its hint over",
+    finds: ["note-ends-early"],
+    shape: { nodes: 5, healers: { ...hintsAlone, readRepair: true } },
+    play: (scene) => {
+      const [first = "", ...others] = scene.owners("k");
+      kill(scene, first, others);
+      scene.put(first, "k", { ...ALL, sloppy: true });
+      const [fallback = ""] = fallbacksWithHints(scene, "k");
+      scene.world.crash(fallback, "kill");
+      deleteWithout(scene, "k", fallback);
+    },
+  },
+  {
+    name: "a value that only the fallback has which coordinated it stays deleted, though no note names that fallback",
+    finds: ["actors-not-asked"],
+    shape: { nodes: 5 },
+    play: (scene) => {
+      const [first = ""] = scene.owners("k");
+      const fallback = scene.world.names.find((name) => !scene.owners("k").includes(name)) ?? "";
+      const others = scene.world.names.filter((name) => name !== fallback);
+      const heal = scene.world.partition([fallback], others, "both");
+      scene.until("it is alone", () => others.every((name) => scene.seesDown(fallback, name)));
+      scene.put(fallback, "k", { quorum: 1, sloppy: true });
       scene.delete(first, "k", { ...ALL, context: "last" });
-      scene.world.run(REAPED_MS);
-      scene.world.start(fallback);
+      scene.world.run(REAPED_MS / 2);
+      heal();
       scene.settle();
       scene.get(first, "k", { by: "c2" });
+    },
+  },
+  {
+    name: "one of eight is down and the others keep hints for it: tombstones of its partitions wait, and all others go",
+    finds: ["reaping-waits-for-all"],
+    shape: { nodes: 8 },
+    play: (scene) => {
+      kill(scene, "n1", ["n8"]);
+      for (let i = 0; i < 16; i++) scene.put(`n${1 + (i % 7)}`, `k${i}`, { sloppy: true });
+      scene.demandReapingProgress();
     },
   },
   {

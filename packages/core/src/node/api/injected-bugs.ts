@@ -44,6 +44,10 @@ export const injectedBugs = {
     "members that have just started and whose clocks disagree compute expiries by the earlier clock (I81)",
   "reaped-early":
     "a tombstone is removed though a member is away, and without asking whether older states are in flight (I50)",
+  "noted-after-sending": "a state is sent to a fallback before the note of that fallback is on disk (I320)",
+  "note-ends-early": "a check ends a partition's notes though a noted member has not answered (I321)",
+  "actors-not-asked": "a tombstone is removed though a member is away that has created a version which it covers (I50)",
+  "reaping-waits-for-all": "a tombstone waits for members that cannot hold a copy of its key (I322)",
   "settings-published-whole": "a member that changes one setting of a bucket publishes all from its own copy (I230)",
   "admin-change-on-one-disk": "a member acknowledges an administrative change when it is on its own disk (I231)",
   "gossip-resurrects": "a removed member is a member again as soon as gossip brings a heartbeat of it (CASSANDRA-5216)",

@@ -47,9 +47,11 @@ import { Calls } from "../rpc/calls.js";
 import { Deadlines } from "../rpc/deadlines.js";
 import { Peers } from "../rpc/peers.js";
 import { BucketSweeper } from "../tombstones/bucket-sweeper.js";
-import { ReapService } from "../tombstones/reap-service.js";
-import { ReapTime } from "../tombstones/reap-time.js";
-import { Reaper } from "../tombstones/reaper.js";
+import type { FoundNotes } from "../tombstones/note-blocks.js";
+import { Notes } from "../tombstones/notes.js";
+import type { ReapService } from "../tombstones/reap-service.js";
+import type { Reaper } from "../tombstones/reaper.js";
+import { composeReaping } from "./reaping.js";
 
 export interface NodeOptions {
   readonly environment: Environment;
@@ -70,6 +72,7 @@ export interface NodeOptions {
   readonly promises: Promises;
   /** The hints that are on disk. */
   readonly hints: readonly QueuedHint[];
+  readonly notes: FoundNotes;
   /** Called when the node has left the cluster, so that the process may end. */
   readonly onDeparted: () => void;
   /** Called when the node cannot continue. `reason` is text for people. */
@@ -108,6 +111,7 @@ export class NodeParts {
   readonly boot: Boot;
   readonly hints: Hints;
   readonly handoff: Handoff;
+  readonly notes: Notes;
   readonly reapService: ReapService;
   readonly reaper: Reaper;
   readonly antiEntropy: AntiEntropy;
@@ -180,6 +184,9 @@ export class NodeParts {
     this.placements = new Placements({ environment, table: assignments, memberTable, synced: options.synced });
     const { peers, placements } = this;
     this.fence = new Fence({ environment, peers, table: assignments, placements, synced: options.synced });
+    const { boot } = options.boot;
+    this.notes = new Notes({ environment, storage, placements, epochs, boot, found: options.notes });
+    const { notes } = this;
 
     // replica
     this.actors = new Actors(identity.instance, options.boot.boot, options.boot.floor, injectedBugs);
@@ -212,6 +219,7 @@ export class NodeParts {
       placements,
       modeOf,
       raiseWith: (partition, term) => promises.raiseWith(partition, term),
+      onWrite: (partition) => notes.copies.use(partition),
       onDamage: (key) => this.#foundDamage(key),
       onDoubtful: (key) => this.recordRepair.found(key),
       onFull: (partition) => this.keyCount.recount(partition),
@@ -250,33 +258,13 @@ export class NodeParts {
     this.hints = new Hints({ environment, memberTable, placements, replica, epochs, found: options.hints });
     const { hints } = this;
     this.handoff = new Handoff({ environment, peers, membership, placements, replica, budget, hints });
-    const partitionsToSweep = (): number => this.rebalancing.partitionsToSweep;
-    const wasTold = (): boolean => membership.wasTimeTold;
-    const reapTime = new ReapTime({ primitives, clock, storage, log, wasTold });
-    this.reapService = new ReapService({
-      environment,
-      storage,
-      placements,
-      replica,
-      states,
-      time: reapTime,
-      actors,
-      epochs,
-      partitionsToSweep,
+    const reaping = composeReaping({
+      ...{ environment, storage, peers, membership, placements, replica, states, stats, budget, epochs },
+      ...{ notes, boot, modeOf, hints: hints.queue, stateFormat: this.stateFormat },
+      sweep: (partition) => this.rebalancing.sweep(partition),
     });
-    this.reaper = new Reaper({
-      environment,
-      storage,
-      peers,
-      membership,
-      placements,
-      replica,
-      states,
-      stats,
-      budget,
-      time: reapTime,
-      service: this.reapService,
-    });
+    this.reapService = reaping.service;
+    this.reaper = reaping.reaper;
 
     const { overwritten } = this;
     this.bucketSweeper = new BucketSweeper({ environment, storage, replica, stats, tags, deleted, overwritten });
@@ -328,7 +316,10 @@ export class NodeParts {
       checkpoints: options.checkpoints,
       outbidding: this.outbidding,
       isKept: (key) => hints.queue.hasHintFor(key),
-      onPlacements: () => trees.placementsChanged(identity.partitions),
+      onPlacements: () => {
+        trees.placementsChanged(identity.partitions);
+        notes.placementsChanged();
+      },
       onProgress: () => this.#reportProgress(),
     });
     this.departure = new Departure({
@@ -342,7 +333,7 @@ export class NodeParts {
     });
 
     // requests
-    this.readRepair = new ReadRepair({ self, peers, placements, replica, states });
+    this.readRepair = new ReadRepair({ self, peers, placements, replica, states, notes: notes.copies });
   }
 
   ringChanged(ring: Ring): void {
@@ -386,6 +377,7 @@ export class NodeParts {
     this.antiEntropy.stop();
     this.recordRepair.stop();
     this.reaper.stop();
+    this.notes.stop();
     this.bucketSweeper.stop();
   }
 

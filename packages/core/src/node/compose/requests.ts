@@ -177,6 +177,7 @@ function driversOf(
       hints,
       fence,
       ownersAtRest,
+      notes: parts.notes,
       stores: sharedStores(clock, parts.calls),
     },
   };

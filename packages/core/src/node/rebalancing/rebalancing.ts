@@ -102,9 +102,9 @@ export class Rebalancing {
     this.#driver.heard(instance, said);
   }
 
-  /** The number of partitions that other members own now, but whose copies this node has not deleted yet. */
-  get partitionsToSweep(): number {
-    return this.#sweeper.pending;
+  /** Deletes this node's copies of the partition, if other members own it. */
+  sweep(partition: number): void {
+    this.#sweeper.placementsChanged([partition]);
   }
 
   /** The number of partitions that are changing owners or must do so. */

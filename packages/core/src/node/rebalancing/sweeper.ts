@@ -34,11 +34,6 @@ export class Sweeper {
     this.#options = options;
   }
 
-  /** The number of partitions whose copies may still have to be deleted. */
-  get pending(): number {
-    return this.#due.size + Number(this.#running);
-  }
-
   placementsChanged(partitions: Iterable<number>): void {
     for (const partition of partitions) {
       if (this.#isForeign(partition)) this.#due.add(partition);

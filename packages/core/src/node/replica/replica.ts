@@ -62,6 +62,8 @@ export interface ReplicaOptions {
   readonly modeOf: (id: Uint8Array) => ConflictMode;
   /** Called once for each damaged record. If a scan has found it, only the key's hash is known, and its id is empty. */
   readonly onDamage: (key: KeyId) => void;
+  /** Called before a state of this partition is stored. */
+  readonly onWrite: (partition: number) => void;
   /** Called when a record is read that may lack writes. */
   readonly onDoubtful: (key: KeyId) => void;
   /** Called when the disk had no space for a change in this partition. The change was undone. */
@@ -363,6 +365,7 @@ export class Replica {
   ): void {
     const { storage, tags } = this.#options;
     const { partition, hash, id } = key;
+    this.#options.onWrite(partition);
     const isEarly = this.#acknowledgesEarly;
     const tag = tags.tagFor(id);
     const fact = tags.factFor(tag);

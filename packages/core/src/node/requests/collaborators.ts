@@ -24,6 +24,7 @@ import type { FastReadsOptions } from "../fast-path/fast-reads.js";
 import type { FastWrites } from "../fast-path/fast-writes.js";
 import type { OwnersAtRest } from "../fast-path/owners-at-rest.js";
 import type { SharedStores } from "../fast-path/shared-stores.js";
+import type { Notes } from "../tombstones/notes.js";
 import type { ReadRepair } from "./read-repair.js";
 
 /** One call to an owner, which may have a newer assignment of the partition. */
@@ -66,6 +67,7 @@ export interface PutParts extends Pick<Environment, "self" | "identity" | "setti
   readonly fence: Pick<Fence, "isVouchedFor" | "vouch">;
   readonly ownersAtRest: OwnersAtRest;
   readonly stores: SharedStores;
+  readonly notes: Pick<Notes, "before">;
   readonly hints: Hints;
 }
 

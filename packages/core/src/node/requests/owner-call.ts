@@ -47,6 +47,11 @@ export class OwnerCall implements CallRecord {
     });
   }
 
+  /** Ends the call without sending it. */
+  fail(): void {
+    this.#end({ kind: "unsent" });
+  }
+
   /** `done` will not be called any more. */
   cancel(): void {
     if (this.#ended) return;

@@ -256,7 +256,8 @@ export class PutDriver<T> implements StoreListener {
       else this.#take(name, isBusy(reply) ? "busy" : "unreachable");
     });
     this.#calls.push(call);
-    call.start();
+    if (asked === "store") return call.start();
+    this.node.notes.before(this.order.request.key.partition, name, (isNoted) => (isNoted ? call.start() : call.fail()));
   }
 
   /** The replica has refused an earlier epoch than this node has now. It gets the state again if it is still an owner. */

@@ -1,6 +1,7 @@
 /** Read repair (Dynamo §4.5): sends the merged state of a key to a member whose copy was older. */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import type { CopyNotes } from "../../replication/copy-notes.js";
 import type { Placements } from "../membership/placements.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
@@ -12,6 +13,7 @@ export interface ReadRepairOptions {
   readonly placements: Placements;
   readonly replica: Replica;
   readonly states: States;
+  readonly notes: Pick<CopyNotes, "use">;
 }
 
 export class ReadRepair {
@@ -31,6 +33,7 @@ export class ReadRepair {
     const { self, peers, placements, replica, states } = this.#options;
     this.count++;
     if (name === self) return replica.merge(key, states.parse(body), complete, () => {});
+    this.#options.notes.use(key.partition);
     const { epoch, phase } = placements.epochOf(key.partition);
     const message = { kind: "store", id: key.id, body, complete, epoch, phase } as const;
     // The reply is ignored. But the state counts as in flight until it arrives, which delays the removal of tombstones.

@@ -100,7 +100,8 @@ export class Calls {
     // Only the requests that are pending now: a callback may send a new one to the same address, over a new connection.
     for (const [requestId, { done, epoch }] of this.#pending.matching(({ callee }) => callee.address === address)) {
       if (this.#pending.take(requestId) === undefined) continue;
-      this.#giveUp(epoch);
+      if (sent) this.#giveUp(epoch);
+      else if (epoch !== undefined) this.epochs.leave(epoch);
       done({ kind: sent ? "lost" : "unsent" });
     }
   }

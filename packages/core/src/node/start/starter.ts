@@ -53,13 +53,14 @@ import { BucketTags } from "../replica/bucket-tags.js";
 import { WatchedStorage } from "../replica/watched-storage.js";
 import { reportUnusable } from "./fact-report.js";
 import { Joining, welcomeProblem } from "./joining.js";
+import { loadNotes } from "../tombstones/note-blocks.js";
 import { OwnCredentials } from "./own-credentials.js";
 import type { StartOptions } from "./start-options.js";
 
 /** Everything that was read from the data folder. */
 type Known = Pick<
   NodeOptions,
-  "boot" | "start" | "facts" | "synced" | "tags" | "promises" | "hints" | "assignments" | "checkpoints"
+  "boot" | "start" | "facts" | "synced" | "tags" | "promises" | "hints" | "notes" | "assignments" | "checkpoints"
 >;
 
 const SECRET_BYTES = 32;
@@ -368,13 +369,21 @@ export class Starter implements NetworkHandler {
             if (damaged > 0) log("error", "damaged hints; rebuilt from their records", { count: damaged });
             this.#loadAssignments(identity, (assignments, checkpoints) =>
               Promises.load(storage, (promises) =>
-                this.#begin(identity, { boot, start, facts, synced, tags, promises, hints, assignments, checkpoints }),
+                this.#loadNotes(boot, (notes) =>
+                  this.#begin(identity, { boot, start, facts, synced, tags, promises, hints, notes, assignments, checkpoints }),
+                ),
               ),
             );
           });
         });
       });
     });
+  }
+
+  /** If records were lost, later notes may be among them. */
+  #loadNotes({ boot }: BootRecord, done: (notes: Known["notes"]) => void): void {
+    if (this.#hasLosses) done(new Map());
+    else loadNotes(this.#options.primitives, this.#options.storage, boot, done);
   }
 
   #loadAssignments(identity: Identity, done: (assignments: AssignmentTable, checkpoints: Checkpoints) => void): void {

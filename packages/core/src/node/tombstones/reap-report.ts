@@ -1,8 +1,39 @@
 /** Explains to operators why tombstones are not removed yet: for each partition, the oldest one and the reason. */
+import { durationText } from "../../base/duration-text.js";
 import { namesOf } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
-import type { DeadRecord } from "../../replication/reaping.js";
+import { HOLDS } from "../../replication/quiescence-check.js";
+import type { AwayHolders, DeadRecord, ReapWait } from "../../replication/reaping.js";
 import type { OldestTombstone } from "../api/api.js";
+
+/** Records that an earlier owner has to remove are not reported here, because that owner reports the actual reason. */
+const ofOwners: Readonly<Partial<Record<ReapWait["reason"], (owner: string) => string>>> = {
+  "owner-away": (owner) => `${owner}, an owner, does not answer`,
+  "owner-differs": (owner) => `${owner} holds another state of it`,
+  "owner-unsure": (owner) =>
+    `${owner} can't tell: it is being filled, has a damaged record, or its clock says that it is too early`,
+};
+
+const ofHolders: Readonly<Record<AwayHolders["reason"], string>> = {
+  owner: "every owner must confirm the delete",
+  actor: "a member that has written the key may hold an older version",
+  noted: "a fallback or former owner of the partition may hold an older version",
+  "notes-lost": "after a removal, an upgrade or damage, every member must say once that it holds nothing older",
+  "needs-all": "under last-write-wins, any member may hold a write that the delete has won over",
+};
+
+/** Why a tombstone waits, as text for people. */
+export const reasons = {
+  changing: "the partition's owners are changing",
+  again: "the members have changed, or this one is too slow: they are asked again",
+  owner: ({ reason, owner }: ReapWait): string | undefined => ofOwners[reason]?.(owner),
+  held: (member: string): string => `${member} ${HOLDS}`,
+  tooEarly: (leftMs: number): string =>
+    `it may go in ${durationText(Math.max(1_000, leftMs))} at the earliest: until then clients may retry a write of it, or clocks may differ`,
+  /** `skipped`: members that seemed up when the check began, with the reason why they have not confirmed. */
+  away: ({ reason, names }: AwayHolders, skipped?: ReadonlyMap<string, string>): string =>
+    `${names.map((name) => `${name} ${skipped?.get(name) ?? "is away"}`).join(", ")}: ${ofHolders[reason]}`,
+};
 
 interface Waiting {
   readonly record: DeadRecord;

@@ -1,20 +1,16 @@
-/**
- * Answers two questions of other members, for the removal of tombstones: in which state this node has certain records,
- * and whether older states are still in flight here.
- */
+/** Carries out the steps of reaping on this node's records, for the owner that asks. */
 import type { ReapStep, ReapAnswer } from "../../base/reap-answers.js";
 import type { Storage } from "../../ports/storage.js";
-import type { EpochState, InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { LocalRecord } from "../../replication/record.js";
 import { reapableFromMs } from "../../versions/reapable.js";
 import type { Message } from "../../wire/messages.js";
 import type { Reap, ReapRequest } from "../../wire/reap-messages.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
-import type { Actors } from "../replica/actors.js";
 import type { Decided, Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
+import type { QuiescenceService } from "./quiescence-service.js";
 import type { ReapTime } from "./reap-time.js";
 
 type Answer = (message: Message) => void;
@@ -32,10 +28,7 @@ export interface ReapServiceOptions {
   readonly replica: Replica;
   readonly states: States;
   readonly time: ReapTime;
-  readonly actors: Actors;
-  readonly epochs: InFlightEpochs;
-  /** The number of partitions that other members own now, but whose copies this node has not deleted yet. */
-  readonly partitionsToSweep: () => number;
+  readonly quiescenceService: QuiescenceService;
 }
 
 export class ReapService {
@@ -48,7 +41,7 @@ export class ReapService {
   }
 
   handle(request: ReapRequest, answer: Answer): void {
-    if (request.kind === "quiescence") return answer(this.#epochState(request));
+    if (request.kind === "quiescence") return this.#options.quiescenceService.handle(request, answer);
     if (!this.#isAtRest(request)) return answer({ kind: "reaped", answers: [] });
     this.take(request.step, request.records, (answers) => answer({ kind: "reaped", answers }));
   }
@@ -108,28 +101,4 @@ export class ReapService {
     const placement = placements.of(partition);
     return placement.phase === 3 && placement.epoch === epoch && placement.all.includes(environment.self);
   }
-
-  #epochState({ boot, epoch }: { readonly boot: number; readonly epoch: number }): Message {
-    const { environment, epochs, actors, partitionsToSweep } = this.#options;
-    const own = actors.boot;
-    if (boot !== own) {
-      return {
-        kind: "quiescence-said",
-        boot: own,
-        epoch: epochs.turn(),
-        isDrained: false,
-        waitsFor: "was only asked just now",
-      };
-    }
-    const sweeps = partitionsToSweep() > 0 ? "has copies of partitions that it owns no more" : "";
-    const waitsFor = reasons[epochs.stateOf(epoch, environment.clock.monotonicMs())] || sweeps;
-    return { kind: "quiescence-said", boot, epoch, isDrained: waitsFor === "", waitsFor };
-  }
 }
-
-/** Why an in-flight epoch has not ended, as text for people. */
-const reasons: Readonly<Record<EpochState, string>> = {
-  drained: "",
-  open: "has not finished older hints, requests or repairs",
-  "given-up": "gave up messages that may still arrive",
-};

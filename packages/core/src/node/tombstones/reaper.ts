@@ -1,18 +1,18 @@
 /**
  * Removes tombstones and expired values (I50, decision 23). For the dead records that this node has as an owner, it
- * carries out four steps: all owners confirm that they have the same state, every member confirms that no older state
- * is in flight (replication/quiescence-check.ts), each owner marks the record, and each owner removes it. The rules are
- * in replication/reaping.ts.
+ * carries out four steps: all owners confirm that they have the same state, every member that can be reached confirms
+ * that no older state is in flight (quiescence.ts), each owner marks the record, and each owner removes it. A record
+ * waits while a member is away that may hold an older state. The rules are in replication/reaping.ts.
  *
  * There is no queue. Dead records are found in the store's index, and the marks are in the records, so the work
  * continues after a restart. The first owner of a partition removes the records that it has. Later owners check less
  * often, for records that the first one lacks.
  */
 import { limits } from "../../base/limits.js";
-import { durationText } from "../../base/duration-text.js";
 import type { ReapStep, ReapAnswer } from "../../base/reap-answers.js";
-import { QuiescenceCheck } from "../../replication/quiescence-check.js";
-import { ReapBatch, type DeadRecord, type ReapWait } from "../../replication/reaping.js";
+import { EVERYONE } from "../../replication/copy-notes.js";
+import type { QuiescenceCheck } from "../../replication/quiescence-check.js";
+import { awayHolders, ReapBatch, type DeadRecord } from "../../replication/reaping.js";
 import type { Message } from "../../wire/messages.js";
 import type { TombstonesView } from "../api/api.js";
 
@@ -21,7 +21,10 @@ import type { Placements } from "../membership/placements.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 
 import type { Peers } from "../rpc/peers.js";
-import { ReapReport } from "./reap-report.js";
+import type { NoteReview } from "./note-review.js";
+import type { Notes } from "./notes.js";
+import type { Quiescence } from "./quiescence.js";
+import { ReapReport, reasons } from "./reap-report.js";
 import type { ReapService } from "./reap-service.js";
 import { TombstoneScan, type TombstoneScanOptions } from "./tombstone-scan.js";
 
@@ -29,29 +32,18 @@ import { TombstoneScan, type TombstoneScanOptions } from "./tombstone-scan.js";
 const LATER_EVERY = 6;
 /** Partitions without dead records need no pause. But after this many in a row, other work gets its turn. */
 const LOOKS_AT_ONCE = 64;
-/** If members still have older states in flight, they are asked again soon, and then after longer and longer pauses. */
-const CHECK_PAUSE_MIN_MS = 10;
-const CHECK_PAUSE_MAX_MS = 2_000;
 /** The pause before the next round, if this one did not reach the end of a partition. */
 const AGAIN_MS = 100;
-
-/**
- * The reasons as text for people. Records that an earlier owner has to remove are not reported here, because that owner
- * reports the actual reason.
- */
-const waitReasons: Readonly<Partial<Record<ReapWait["reason"], (owner: string) => string>>> = {
-  "owner-away": (owner) => `${owner}, an owner, does not answer`,
-  "owner-differs": (owner) => `${owner} holds another state of it`,
-  "owner-unsure": (owner) =>
-    `${owner} can't tell: it is being filled, has a damaged record, or its clock says that it is too early`,
-};
 
 export interface ReaperOptions extends TombstoneScanOptions {
   readonly peers: Peers;
   readonly membership: Membership;
   readonly placements: Placements;
   readonly stats: PartitionStats;
-  /** Gives this node's own answers, as one of the owners and members. */
+  readonly notes: Notes;
+  readonly quiescence: Quiescence;
+  readonly review: NoteReview;
+  /** Gives this node's own answers, as one of the owners. */
   readonly service: ReapService;
 }
 
@@ -71,13 +63,16 @@ export class Reaper {
   }
 
   start(): void {
-    const { environment, time } = this.#options;
+    const { environment, time, review } = this.#options;
+    review.start();
     time.load(() => this.#later(environment.settings.reapIntervalMs, () => this.#begin()));
   }
 
   stop(): void {
     this.#stopped = true;
     this.#cancel?.();
+    this.#options.review.stop();
+    this.#options.quiescence.stop();
   }
 
   view(): TombstonesView {
@@ -98,12 +93,7 @@ export class Reaper {
     this.#hasMore = false;
     this.#options.time.look();
     const batches: ReapBatch[] = [];
-    this.#collect(0, batches, () => {
-      if (batches.length === 0) return this.#end();
-      const away = this.#memberAway();
-      if (away !== undefined) return this.#endWaiting(batches, isAway(away));
-      this.#step("ask", batches, () => this.#prove(batches, this.#newCheck(), CHECK_PAUSE_MIN_MS));
-    });
+    this.#collect(0, batches, () => this.#step("ask", batches, () => this.#prove(batches)));
   }
 
   /** Checks the partitions from this one on. In most of them this node has nothing to remove, so a loop skips them. */
@@ -142,16 +132,18 @@ export class Reaper {
   }
 
   #lookAt(partition: number, batches: ReapBatch[], done: () => void): void {
-    const { environment, placements } = this.#options;
+    const { environment, placements, notes } = this.#options;
     const { all, epoch, phase } = placements.of(partition);
     const place = all.indexOf(environment.self);
     this.#scan.find(partition, ({ due, notYet, more }) => {
+      if (notYet !== undefined) this.#report.waits(partition, notYet.record, this.#whyNotYet(notYet.dueMs));
+      const batch = new ReapBatch(partition, epoch, all, new Set(all.slice(0, place)), due);
+      if (phase === 3) this.#withoutAwaited(batch, notes.copies.of(partition));
+      else this.#stop(batch, reasons.changing);
       // Continue soon only if some of the records can be removed now. Otherwise the next round continues after them at
       // its usual time.
-      this.#hasMore ||= more && due.length > 0;
-      if (notYet !== undefined) this.#report.waits(partition, notYet.record, this.#whyNotYet(notYet.dueMs));
-      if (phase !== 3) this.#wait(partition, due, "the partition's owners are changing");
-      else if (due.length > 0) batches.push(new ReapBatch(partition, epoch, all, new Set(all.slice(0, place)), due));
+      this.#hasMore ||= more && batch.records.length > 0;
+      if (batch.records.length > 0) batches.push(batch);
       done();
     });
   }
@@ -188,7 +180,7 @@ export class Reaper {
         for (const owner of asked) answers.set(owner, answers.get(owner) ?? allGone(records));
       if (step === "remove") answers.set(self, allGone(records));
       for (const { record, wait } of batch.take(step, answers)) {
-        const why = waitReasons[wait.reason]?.(wait.owner);
+        const why = reasons.owner(wait);
         if (why !== undefined) this.#report.waits(partition, record, why);
       }
       if (step !== "remove" || batch.records.length === 0) return done();
@@ -198,61 +190,51 @@ export class Reaper {
 
   // ── The proof ──
 
-  #newCheck(): QuiescenceCheck {
-    return new QuiescenceCheck(
-      this.#options.environment.injectedBugs.has("reaped-early") ? new Map<string, number>() : this.#members(),
-    );
-  }
-
-  /**
-   * Asks all members repeatedly, until each has confirmed in every round of the check that it has no older state in
-   * flight.
-   */
-  #prove(batches: readonly ReapBatch[], check: QuiescenceCheck, pauseMs: number): void {
-    if (this.#stopped) return;
-    if (batches.every(({ records }) => records.length === 0)) return this.#end();
-    const isEarly = this.#options.environment.injectedBugs.has("reaped-early");
-    if (check.isPassed || isEarly) {
-      return this.#step("mark", batches, () => this.#step("remove", batches, () => this.#end()));
-    }
-    const away = this.#memberAway();
-    if (away !== undefined) return this.#endWaiting(batches, isAway(away));
-    if (!check.isOf(this.#members()))
-      return this.#endWaiting(batches, "the members have changed: they are asked again");
-    const round = check.round;
-    this.#askMembers(check, () => {
-      if (!check.isPassed) for (const batch of batches) this.#wait(batch.partition, batch.records, check.why);
-      const isMoving = check.round > round || check.isPassed;
-      const nextMs = isMoving ? CHECK_PAUSE_MIN_MS : Math.min(pauseMs * 2, CHECK_PAUSE_MAX_MS);
-      this.#later(isMoving ? 0 : pauseMs, () => this.#prove(batches, check, nextMs));
+  #prove(asked: readonly ReapBatch[]): void {
+    const { environment, quiescence } = this.#options;
+    const batches = asked.filter(({ records }) => records.length > 0);
+    const remove = (): void => this.#step("mark", batches, () => this.#step("remove", batches, () => this.#end()));
+    if (batches.length === 0 || environment.injectedBugs.has("reaped-early")) return remove();
+    quiescence.prove({
+      partitions: batches.map(({ partition, epoch }) => ({ partition, epoch })),
+      members: [EVERYONE],
+      onWait: (why) => {
+        for (const batch of batches) this.#wait(batch, why);
+      },
+      done: (check) => {
+        for (const batch of batches) this.#afterCheck(batch, check);
+        remove();
+      },
     });
   }
 
-  #askMembers(check: QuiescenceCheck, done: () => void): void {
-    const { environment, peers, service } = this.#options;
-    let waiting = check.waitingFor.length;
-    for (const name of check.waitingFor) {
-      const message = { kind: "quiescence", ...check.markOf(name) } as const;
-      const answerSelf = (answer: (reply: Message) => void): void => service.handle(message, answer);
-      const deadlineAtMs = environment.clock.monotonicMs() + limits.reapStepMs;
-      peers.gather([name], message, deadlineAtMs, answerSelf, (replies) => {
-        const reply = replies.get(name);
-        check.take(name, reply?.kind === "quiescence-said" ? reply : undefined);
-        if (--waiting === 0) done();
-      });
-    }
+  #afterCheck(batch: ReapBatch, check: QuiescenceCheck | undefined): void {
+    const { membership, quiescence } = this.#options;
+    const { partition } = batch;
+    if (check === undefined) return this.#stop(batch, reasons.again);
+    const holder = check.leftOut.get(partition);
+    if (holder !== undefined) return this.#stop(batch, reasons.held(holder));
+    const isUnknown = (name: string): boolean => !membership.memberTable.isMember(name);
+    if (quiescence.left(check, partition).some(isUnknown)) return this.#stop(batch, reasons.again);
+    this.#withoutAwaited(batch, check.noted(partition), check);
   }
 
-  #members(): ReadonlyMap<string, number> {
-    const members = this.#options.membership.memberTable.members();
-    return new Map(members.map(({ name, instance }) => [name, instance]));
-  }
-
-  #memberAway(): string | undefined {
-    const { environment, membership } = this.#options;
-    if (environment.injectedBugs.has("reaped-early")) return undefined;
-    const others = membership.memberTable.members().filter(({ name }) => name !== environment.self);
-    return others.find(({ name }) => !membership.seemsAlive(name))?.name;
+  /**
+   * Leaves out the records that wait for a member that has not confirmed in the check. Before the check, this spares
+   * the work for those that this node knows to be waiting for a member that seems down.
+   */
+  #withoutAwaited(batch: ReapBatch, notes: Iterable<string>, check?: QuiescenceCheck): void {
+    const { environment, quiescence } = this.#options;
+    const { injectedBugs } = environment;
+    const away = injectedBugs.has("reaped-early") ? [] : quiescence.away(check);
+    const noted = new Set(notes);
+    if (injectedBugs.has("reaping-waits-for-all")) noted.add(EVERYONE);
+    batch.keep((record) => {
+      const known = injectedBugs.has("actors-not-asked") ? { ...record, actors: [] } : record;
+      const holders = awayHolders(known, away, batch.owners, noted);
+      if (holders !== undefined) this.#report.waits(batch.partition, record, reasons.away(holders, check?.skipped));
+      return holders === undefined;
+    });
   }
 
   // ── The end of a round ──
@@ -260,16 +242,16 @@ export class Reaper {
   #whyNotYet(dueMs: number): string {
     const { environment, time } = this.#options;
     const leftMs = dueMs - environment.clock.wallMs();
-    return (leftMs <= 0 ? time.doubt : undefined) ?? tooEarly(leftMs);
+    return (leftMs <= 0 ? time.doubt : undefined) ?? reasons.tooEarly(leftMs);
   }
 
-  #wait(partition: number, records: readonly DeadRecord[], why: string): void {
+  #wait({ partition, records }: ReapBatch, why: string): void {
     for (const record of records) this.#report.waits(partition, record, why);
   }
 
-  #endWaiting(batches: readonly ReapBatch[], why: string): void {
-    for (const { partition, records } of batches) this.#wait(partition, records, why);
-    this.#end();
+  #stop(batch: ReapBatch, why: string): void {
+    this.#wait(batch, why);
+    batch.keep(() => false);
   }
 
   #end(): void {
@@ -288,12 +270,4 @@ function isPause(partition: number): boolean {
 
 function allGone(records: readonly DeadRecord[]): readonly ReapAnswer[] {
   return records.map(() => "gone");
-}
-
-function isAway(member: string): string {
-  return `${member} is away: every member must say that it holds nothing older`;
-}
-
-function tooEarly(leftMs: number): string {
-  return `it may go in ${durationText(Math.max(1_000, leftMs))} at the earliest: until then clients may retry a write of it, or clocks may differ`;
 }

@@ -7,7 +7,7 @@ import { limits } from "../../base/limits.js";
 
 import { HASH_MAX, MARK_MAX, type IndexEntry, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { DeadRecord } from "../../replication/reaping.js";
-import { newestStamp } from "../../versions/key-state.js";
+import { newestStamp, type ConflictMode } from "../../versions/key-state.js";
 import { reapableFromMs } from "../../versions/reapable.js";
 import type { Environment } from "../environment.js";
 import type { Replica } from "../replica/replica.js";
@@ -31,6 +31,7 @@ export interface TombstoneScanOptions {
   readonly states: States;
   readonly budget: Budget;
   readonly time: ReapTime;
+  readonly modeOf: (id: Uint8Array) => ConflictMode;
 }
 
 /** The records that must be read, and the result so far. */
@@ -100,7 +101,9 @@ export class TombstoneScan {
     const dueMs = reapableFromMs(state);
     if (dueMs === Infinity) return;
     const sinceMs = stampMs(newestStamp(state));
-    const dead = { id: stored.key.slice(), hash: stored.hash, digest: record.digest, sinceMs };
+    const actors = state.vector.lifetimes.map(({ instance }) => instance);
+    const needsAll = this.#options.modeOf(stored.key) === "lww";
+    const dead = { id: stored.key.slice(), hash: stored.hash, digest: record.digest, sinceMs, actors, needsAll };
     if (dueMs <= time.nowMs) search.due.push(dead);
     else if (
       states.liveCount(record.body, environment.clock.wallMs()) === 0 &&

@@ -52,6 +52,7 @@ function replicaOn(readDelayMs: number) {
     modeOf: () => "siblings",
     raiseWith: () => [],
     onDamage: () => void found.push(timeline.nowMs),
+    onWrite: () => {},
     onDoubtful: () => {},
     onFull: () => {},
   });

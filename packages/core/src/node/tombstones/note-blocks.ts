@@ -1,0 +1,57 @@
+/** The bytes of the notes on copies. They are stored in blocks of neighbouring partitions, like the assignments. */
+import { Reader, Writer } from "../../base/bytes.js";
+import type { Primitives } from "../../base/primitives.js";
+import { seal, unseal } from "../../base/sealed.js";
+import type { MetaWrite, Storage } from "../../ports/storage.js";
+import type { StoredNotes } from "../../replication/copy-notes.js";
+import { readList, writeList } from "../../wire/codec-parts.js";
+
+const metaPrefix = "notes/";
+export const PARTITIONS_A_BLOCK = 256;
+
+/** The notes that were on disk at the start, by partition. Those that are missing were lost. */
+export type FoundNotes = ReadonlyMap<number, StoredNotes>;
+
+/** `boot`: the number of this start. */
+export function encodeNotes(
+  primitives: Primitives,
+  block: number,
+  boot: number,
+  notes: readonly StoredNotes[],
+): MetaWrite {
+  const name = metaPrefix + block.toString(16).padStart(2, "0");
+  const writer = new Writer(primitives.text);
+  writer.uvarint(boot);
+  writeList(writer, notes, ({ epoch, provenFor, names }) => {
+    writer.uvarint(epoch);
+    writer.uvarint(provenFor);
+    writeList(writer, names, (each) => writer.string(each));
+  });
+  return { name, value: seal(primitives, name, writer.take()) };
+}
+
+/**
+ * Reads the notes at the start with the number `boot`. Each start writes all blocks, and only those of the start before
+ * count. A folder that was restored or reinstated skips numbers, and its notes may be older than what it has sent.
+ */
+export function loadNotes(
+  primitives: Primitives,
+  storage: Storage,
+  boot: number,
+  done: (found: FoundNotes) => void,
+): void {
+  const found = new Map<number, StoredNotes>();
+  const read = (name: string, value: Uint8Array): void => {
+    const bytes = unseal(primitives, name, value);
+    const reader = bytes && new Reader(primitives.text, bytes);
+    if (reader?.uvarint() !== boot - 1) return;
+    const first = Number.parseInt(name.slice(metaPrefix.length), 16) * PARTITIONS_A_BLOCK;
+    const notes = readList(reader, () => ({
+      epoch: reader.uvarint(),
+      provenFor: reader.uvarint(),
+      names: readList(reader, () => reader.string()),
+    }));
+    for (const [at, each] of notes.entries()) found.set(first + at, each);
+  };
+  storage.scanMeta(metaPrefix, read, () => done(found));
+}

@@ -1,0 +1,78 @@
+/**
+ * Ends notes while the noted members are up, also in partitions without tombstones (I321). Otherwise a member that once
+ * had a copy would hold up that partition's tombstones whenever it is away.
+ */
+import { EVERYONE } from "../../replication/copy-notes.js";
+import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
+import type { Environment } from "../environment.js";
+import type { Placements } from "../membership/placements.js";
+import type { StateFormat } from "../membership/state-format.js";
+import type { Notes } from "./notes.js";
+import type { Quiescence } from "./quiescence.js";
+
+export interface NoteReviewOptions {
+  readonly environment: Environment;
+  readonly placements: Placements;
+  readonly stateFormat: StateFormat;
+  readonly epochs: InFlightEpochs;
+  readonly notes: Notes;
+  readonly quiescence: Quiescence;
+}
+
+export class NoteReview {
+  readonly #options: NoteReviewOptions;
+  #cancel: (() => void) | undefined;
+  #isStopped = false;
+
+  constructor(options: NoteReviewOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    const { clock, settings } = this.#options.environment;
+    if (!this.#isStopped) this.#cancel = clock.after(settings.reapIntervalMs, () => this.#review());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancel?.();
+  }
+
+  #review(): void {
+    const { environment, placements, stateFormat, epochs, notes, quiescence } = this.#options;
+    // A member of an earlier release goes on sending copies without notes.
+    const due = stateFormat.isKnownToAll ? this.#due() : [];
+    if (due.length === 0) return this.start();
+    const partitions = due.map((partition) => ({ partition, epoch: placements.of(partition).epoch }));
+    const members = due.flatMap((partition) => [...placements.of(partition).all, ...notes.copies.of(partition)]);
+    const since = epochs.turn();
+    const isEarly = environment.injectedBugs.has("note-ends-early");
+    quiescence.prove({
+      partitions,
+      members,
+      done: (check) => {
+        for (const { partition, epoch } of partitions) {
+          if (check?.partitions.has(partition) !== true || placements.of(partition).epoch !== epoch) continue;
+          notes.end(partition, since, isEarly ? [] : quiescence.left(check, partition));
+        }
+        this.start();
+      },
+    });
+  }
+
+  /** The partitions in which a check can end a note, or make up for the notes of members that have left. */
+  #due(): number[] {
+    const { environment, placements, notes, quiescence } = this.#options;
+    const { copies, departures } = notes;
+    const mayEnd = (name: string): boolean => name === EVERYONE || quiescence.isUp(name) || quiescence.isRemoved(name);
+    const due = new Set([...copies.partitions].filter((partition) => copies.of(partition).some(mayEnd)));
+    for (let partition = 0; departures !== 0 && partition < environment.identity.partitions; partition++) {
+      if (copies.provenFor(partition) !== departures && placements.isOwner(partition)) due.add(partition);
+    }
+    // Hints for an owner that is away, and for a partition that is changing owners, would let no check pass.
+    return [...due].filter((partition) => {
+      const { phase, all } = placements.of(partition);
+      return phase === 3 && all.every((owner) => quiescence.isUp(owner));
+    });
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * Keeps this node's notes on copies (replication/copy-notes.ts) on disk. A state goes to a member that is no owner only
+ * when the note of that member is durable (I320). Only the first one waits for a flush.
+ */
+import type { Storage } from "../../ports/storage.js";
+import { CopyNotes } from "../../replication/copy-notes.js";
+import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
+import { membersAfter } from "../../ring/members.js";
+import type { Ring } from "../../ring/ring.js";
+import { INSTANCE_MAX } from "../../versions/actor.js";
+import type { Message } from "../../wire/messages.js";
+import type { Environment } from "../environment.js";
+import type { Placements } from "../membership/placements.js";
+import { encodeNotes, PARTITIONS_A_BLOCK, type FoundNotes } from "./note-blocks.js";
+
+export interface NotesOptions {
+  readonly environment: Environment;
+  readonly storage: Storage;
+  readonly placements: Placements;
+  readonly epochs: InFlightEpochs;
+  /** The number of this start. */
+  readonly boot: number;
+  readonly found: FoundNotes;
+}
+
+type Answer = (message: Message) => void;
+type Noted = (isNoted: boolean) => void;
+
+/** After the disk has refused notes. */
+const RETRY_MS = 1_000;
+
+export class Notes {
+  readonly copies: CopyNotes;
+  readonly #options: NotesOptions;
+  /** The blocks that differ from those on disk, each with the number of its last change. */
+  readonly #unstored = new Map<number, number>();
+  #changes = 0;
+  #waiting: Noted[] = [];
+  #isDue = false;
+  #cancel: (() => void) | undefined;
+  #isStopped = false;
+  #departures: { readonly ring: Ring; readonly sum: number } | undefined;
+
+  constructor(options: NotesOptions) {
+    const { environment, placements, epochs, boot, found } = options;
+    const placed = Array.from({ length: environment.identity.partitions }, (_, partition) => placements.of(partition));
+    this.#options = options;
+    this.copies = new CopyNotes(environment.self, placed, () => epochs.current);
+    for (const partition of placed.keys()) {
+      if (boot > 1) this.copies.restore(partition, found.get(partition));
+      this.#changed(partition);
+    }
+  }
+
+  /** Identifies the set of instances that were removed or replaced; 0 if there is none. */
+  get departures(): number {
+    const { ring } = this.#options.placements;
+    if (this.#departures?.ring !== ring) {
+      const sum = [...membersAfter(ring.events).retired].reduce((all, each) => ((all + each) % INSTANCE_MAX) + 1, 0);
+      this.#departures = { ring, sum };
+    }
+    return this.#departures.sum;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancel?.();
+  }
+
+  /** Must be called when partitions have new owners. */
+  placementsChanged(): void {
+    const { environment, placements } = this.#options;
+    for (let partition = 0; partition < environment.identity.partitions; partition++) {
+      if (this.copies.follow(partition, placements.of(partition))) this.#changed(partition);
+    }
+  }
+
+  /** Calls `send` when a state of the partition may go to this member, or with false if the disk refuses the note. */
+  before(partition: number, name: string, send: Noted): void {
+    const note = this.copies.sending(partition, name);
+    if (note === "new") this.#changed(partition);
+    const isStored = note === "needless" || !this.#unstored.has(blockOf(partition));
+    if (isStored || this.#options.environment.injectedBugs.has("noted-after-sending")) return send(true);
+    this.#waiting.push((isNoted) => {
+      // A check may have ended the note while the disk was busy.
+      if (isNoted && this.copies.sending(partition, name) === "new") {
+        this.#changed(partition);
+        this.before(partition, name, send);
+      } else send(isNoted);
+    });
+    this.#writeAfter(0);
+  }
+
+  /** Wraps the function that answers a member's request. `id`: the key that was asked for, if the reply does not name it. */
+  answering(name: string, answer: Answer, id?: Uint8Array): Answer {
+    return (reply) => {
+      const partitions = new Set(idsIn(reply, id).map((each) => this.#options.placements.keyOf(each).partition));
+      let waiting = partitions.size;
+      let areNoted = true;
+      if (waiting === 0) return answer(reply);
+      for (const partition of partitions) {
+        this.before(partition, name, (isNoted) => {
+          areNoted &&= isNoted;
+          if (--waiting === 0) answer(areNoted ? reply : NOT_NOTED);
+        });
+      }
+    };
+  }
+
+  /** See {@link CopyNotes.end}. */
+  end(partition: number, since: number, left: readonly string[]): void {
+    this.copies.end(partition, since, left, this.departures);
+    this.#changed(partition);
+  }
+
+  #changed(partition: number): void {
+    this.#unstored.set(blockOf(partition), ++this.#changes);
+    this.#writeAfter(0);
+  }
+
+  /** Never at once: the caller may hold a record that is only valid until the store is used. */
+  #writeAfter(delayMs: number): void {
+    if (this.#isStopped || this.#isDue) return;
+    this.#isDue = delayMs === 0;
+    this.#cancel?.();
+    this.#cancel = this.#options.environment.clock.after(delayMs, () => this.#write());
+  }
+
+  #write(): void {
+    const { environment, storage, boot } = this.#options;
+    const { primitives, identity } = environment;
+    const [blocks, waiting] = [[...this.#unstored], this.#waiting];
+    this.#waiting = [];
+    this.#isDue = false;
+    const meta = blocks.map(([block]) => {
+      const first = block * PARTITIONS_A_BLOCK;
+      const length = Math.min(PARTITIONS_A_BLOCK, identity.partitions - first);
+      const notes = Array.from({ length }, (_, at) => this.copies.stored(first + at));
+      return encodeNotes(primitives, block, boot, notes);
+    });
+    storage.apply({ meta }, (error) => {
+      if (error !== undefined) this.#writeAfter(RETRY_MS);
+      else for (const [block, change] of blocks) if (this.#unstored.get(block) === change) this.#unstored.delete(block);
+      for (const send of waiting) send(error === undefined);
+    });
+  }
+}
+
+const NOT_NOTED: Message = {
+  kind: "failed",
+  failure: { code: "storage-full", detail: "this member cannot store a note of the copy", effect: "none" },
+};
+
+function blockOf(partition: number): number {
+  return Math.floor(partition / PARTITIONS_A_BLOCK);
+}
+
+/** The keys whose states a reply contains. */
+function idsIn(reply: Message, asked: Uint8Array | undefined): Uint8Array[] {
+  if (reply.kind === "fetched") return reply.body === undefined || asked === undefined ? [] : [asked];
+  return reply.kind === "pulled" || reply.kind === "merged" ? reply.states.map(({ id }) => id) : [];
+}
