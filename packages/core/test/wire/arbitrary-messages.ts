@@ -421,8 +421,15 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     records: list(fc.record({ id: bytes(), digest: u64 })),
   }),
   reaped: fc.record({ kind: kind("reaped"), answers: list(fc.constantFrom(...reapAnswers)) }),
-  quiescence: fc.record({ kind: kind("quiescence"), boot: natural, epoch: natural,
-    about: fc.option(fc.record({ departures: natural, partitions: list(fc.record({ partition: fc.nat(0xffff), epoch: natural })) }), { nil: undefined }) }),
+  quiescence: fc.record({
+    kind: kind("quiescence"),
+    boot: natural,
+    epoch: natural,
+    about: fc.option(
+      fc.record({ departures: natural, partitions: list(fc.record({ partition: fc.nat(0xffff), epoch: natural })) }),
+      { nil: undefined },
+    ),
+  }),
   start: fc.record({
     ...{ kind: kind("start"), instance: u48 },
     starts: fc.array(fc.record({ boot: natural, start: u48 }), { maxLength: 4 }),
@@ -454,7 +461,10 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     epoch: natural,
     isDrained: fc.boolean(),
     waitsFor: text,
-    partitions: fc.option(list(fc.record({ partition: fc.nat(0xffff), isHeld: fc.boolean(), isProven: fc.boolean(), noted: list(text) })), { nil: undefined }),
+    partitions: fc.option(
+      list(fc.record({ partition: fc.nat(0xffff), isHeld: fc.boolean(), isProven: fc.boolean(), noted: list(text) })),
+      { nil: undefined },
+    ),
   }),
 };
 

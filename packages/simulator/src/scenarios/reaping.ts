@@ -23,7 +23,9 @@ function deleteWithout(scene: Scene, key: string, away: string): void {
   const owners = scene.owners(key);
   const [first = ""] = owners;
   for (const owner of owners) scene.world.start(owner);
-  scene.until("the owners are up", () => owners.every((name) => scene.world.isUp(name) && !scene.seesDown(first, name)));
+  scene.until("the owners are up", () =>
+    owners.every((name) => scene.world.isUp(name) && !scene.seesDown(first, name)),
+  );
   scene.world.run(REAPED_MS / 3);
   scene.get(first, key, { ...ALL, by: "c3" });
   scene.delete(first, key, { ...ALL, by: "c3", context: "last" });

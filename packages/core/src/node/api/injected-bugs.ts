@@ -65,7 +65,8 @@ export const injectedBugs = {
     "a client's session returns the result of every read, also if it lacks what the session has seen (I75)",
   "abort-without-compare-and-set": "a transaction's record becomes aborted, though it is committed already (I370)",
   "checked-key-without-intent": "a transaction stores no intent at a key that it only reads or checks (I371)",
-  "unlisted-intent-applied": "every intent of a committed transaction is applied, also a duplicate that came late (I375)",
+  "unlisted-intent-applied":
+    "every intent of a committed transaction is applied, also a duplicate that came late (I375)",
 } as const satisfies Readonly<Record<string, string>>;
 
 export type InjectedBug = keyof typeof injectedBugs;

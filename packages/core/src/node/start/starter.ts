@@ -370,7 +370,18 @@ export class Starter implements NetworkHandler {
             this.#loadAssignments(identity, (assignments, checkpoints) =>
               Promises.load(storage, (promises) =>
                 this.#loadNotes(boot, (notes) =>
-                  this.#begin(identity, { boot, start, facts, synced, tags, promises, hints, notes, assignments, checkpoints }),
+                  this.#begin(identity, {
+                    boot,
+                    start,
+                    facts,
+                    synced,
+                    tags,
+                    promises,
+                    hints,
+                    notes,
+                    assignments,
+                    checkpoints,
+                  }),
                 ),
               ),
             );

@@ -16,9 +16,10 @@ const ofOwners: Readonly<Partial<Record<ReapWait["reason"], (owner: string) => s
 
 const ofHolders: Readonly<Record<AwayHolders["reason"], string>> = {
   owner: "every owner must confirm the delete",
-  actor: "a member that has written the key may hold an older version",
-  noted: "a fallback or former owner of the partition may hold an older version",
-  "notes-lost": "after a removal, an upgrade or damage, every member must say once that it holds nothing older",
+  actor: "it has written the key, and may hold an older version",
+  noted:
+    "it may hold an older version as a fallback or former owner, or has not answered since a removal or an upgrade",
+  "notes-lost": "it may hold an older version, because a removal, an upgrade or damage has left open where copies went",
   "needs-all": "under last-write-wins, any member may hold a write that the delete has won over",
 };
 

@@ -7,6 +7,7 @@ import { TestCluster } from "../cluster.js";
 const quick: Partial<NodeSettings> = { reapIntervalMs: 200, messageLifeMs: 500 };
 /** Several times what reaping takes with these settings. */
 const REAPED_MS = 8_000;
+const NOTED = "it may hold an older version";
 const keys = Array.from({ length: 60 }, (_, i) => `k${i}`);
 
 class Stage {
@@ -15,7 +16,8 @@ class Stage {
   constructor(readonly cluster: TestCluster) {}
 
   get running(): string[] {
-    return this.cluster.node("n1").ring.members.flatMap(({ name }) => (this.down.has(name) ? [] : name));
+    const names = Array.from({ length: 9 }, (_, at) => `n${at + 1}`);
+    return names.filter((name) => !this.down.has(name) && this.cluster.members.get(name)?.node !== undefined);
   }
 
   kill(name: string): void {
@@ -27,7 +29,7 @@ class Stage {
   restart(name: string): void {
     this.cluster.restart(name);
     this.down.delete(name);
-    this.until(() => this.running.every((each) => this.cluster.member(each).node !== undefined), "is up");
+    this.until(() => this.running.includes(name), "is up");
   }
 
   until(condition: () => boolean, what: string, withinMs = 120_000): void {
@@ -59,7 +61,9 @@ class Stage {
   }
 
   keyWithout(name: string): string {
-    return keys.find((key) => !this.cluster.owners(key).includes(name) && this.cluster.owners(key)[0] === "n1") as string;
+    return keys.find(
+      (key) => !this.cluster.owners(key).includes(name) && this.cluster.owners(key)[0] === "n1",
+    ) as string;
   }
 
   get why(): string {
@@ -78,30 +82,35 @@ class Stage {
 }
 
 describe("with one of eight members down, and the default settings", () => {
-  it.each(["before", "after"])("tombstones go in all other partitions if it dies %s the deletes, and a ninth joins", (when) => {
-    const stage = new Stage(TestCluster.of(8));
-    const { cluster } = stage;
-    if (when === "before") stage.kill("n2");
-    for (const key of keys) stage.writeAndDelete(key);
-    if (when === "after") stage.kill("n2");
-    for (const key of keys) stage.write(`stays-${key}`, "v");
-    const [waiting, free] = [true, false].map((is) => keys.filter((key) => cluster.owners(key).includes("n2") === is));
-    cluster.start("n9");
-    let writes = 0;
-    const isDone = (): boolean => {
-      stage.write(`load-${writes++}`, "v");
-      return free.every((key) => stage.isGone(key));
-    };
-    stage.until(isDone, "the tombstones are reaped");
-    expect(stage.running.filter((name) => cluster.node(name).hints.queue.count > 0).length).toBeGreaterThan(4);
-    expect(waiting.filter((key) => stage.isGone(key))).toEqual([]);
-    expect(stage.why).toContain("n2 is away: every owner");
-    stage.restart("n2");
-    cluster.settle();
-    for (const key of keys) {
-      expect([cluster.values("n2", key), cluster.values("n2", `stays-${key}`)]).toEqual([[], ["v"]]);
-    }
-  });
+  it.each(["before", "after"])(
+    "tombstones go in all other partitions if it dies %s the deletes, and a ninth joins",
+    (when) => {
+      const stage = new Stage(TestCluster.of(8));
+      const { cluster } = stage;
+      if (when === "before") stage.kill("n2");
+      for (const key of keys) stage.writeAndDelete(key);
+      if (when === "after") stage.kill("n2");
+      for (const key of keys) stage.write(`stays-${key}`, "v");
+      const [waiting, free] = [true, false].map((is) =>
+        keys.filter((key) => cluster.owners(key).includes("n2") === is),
+      );
+      cluster.start("n9");
+      let writes = 0;
+      const isDone = (): boolean => {
+        stage.write(`load-${writes++}`, "v");
+        return free.every((key) => stage.isGone(key));
+      };
+      stage.until(isDone, "the tombstones are reaped");
+      expect(stage.running.filter((name) => cluster.node(name).hints.queue.count > 0).length).toBeGreaterThan(4);
+      expect(waiting.filter((key) => stage.isGone(key))).toEqual([]);
+      expect(stage.why).toContain("n2 is away: every owner");
+      stage.restart("n2");
+      cluster.settle();
+      for (const key of keys) {
+        expect([cluster.values("n2", key), cluster.values("n2", `stays-${key}`)]).toEqual([[], ["v"]]);
+      }
+    },
+  );
 });
 
 describe("a tombstone waits for an absent member that is no owner", () => {
@@ -126,7 +135,7 @@ describe("a tombstone waits for an absent member that is no owner", () => {
     stage.cluster.cutPower("n1");
     stage.restart("n1");
     stage.write(key, undefined);
-    stage.expectWaitFor(fallback, key, "a fallback or former owner");
+    stage.expectWaitFor(fallback, key, NOTED);
   });
 
   it("but not if it has handed the hint over some time before it died", () => {
@@ -139,16 +148,18 @@ describe("a tombstone waits for an absent member that is no owner", () => {
     stage.until(() => stage.isGone(key), "it is reaped");
   });
 
-  it("if it has read the key from a replica, because it may repair another one with it", () => {
+  it("if it has read the key from a fallback, because it may repair an owner with it", () => {
     const stage = five();
-    const key = stage.keyWithout("n5");
-    stage.write(key, "v");
     const { cluster } = stage;
-    for (const owner of cluster.owners(key)) cluster.cut("n5", owner);
-    stage.until(() => cluster.owners(key).every((name) => !cluster.node("n5").membership.seemsAlive(name)), "cut off");
-    for (const owner of cluster.owners(key)) cluster.heal("n5", owner);
-    expect(cluster.values("n5", key, { sloppy: true })).toEqual(["v"]);
-    expect(stage.noted(key)).toEqual(["n5"]);
+    const key = stage.keyWithout("n5");
+    stage.kill(cluster.owners(key)[2] as string);
+    stage.write(key, "v");
+    const [fallback] = stage.noted(key);
+    const reader = stage.running.find((name) => name !== fallback && !cluster.owners(key).includes(name)) as string;
+    stage.until(() => cluster.node(fallback).hints.queue.count > 0, "the hint is stored");
+    for (const owner of cluster.owners(key)) cluster.cut(reader, owner);
+    expect(cluster.values(reader, key, { sloppy: true })).toEqual(["v"]);
+    expect(cluster.node(fallback).notes.of(cluster.place(key).partition)).toEqual([reader]);
   });
 
   it("if it has owned the partition until a moment ago", () => {
@@ -162,7 +173,7 @@ describe("a tombstone waits for an absent member that is no owner", () => {
     const key = keys.find(isDropped) as string;
     stage.kill("n5");
     stage.write(key, undefined);
-    stage.expectWaitFor("n5", key, "a fallback or former owner");
+    stage.expectWaitFor("n5", key, NOTED);
   });
 
   it("if a member was removed while it was away, and not in its next absence", () => {
@@ -177,8 +188,9 @@ describe("a tombstone waits for an absent member that is no owner", () => {
         (name) => !stage.down.has(name),
       );
     const key = keys.find(isUnconcerned) as string;
+    expect(stage.noted(key)).toEqual([]);
     stage.writeAndDelete(key);
-    stage.expectWaitFor("n5", key, "");
+    stage.expectWaitFor("n5", key, NOTED);
     stage.until(() => stage.noted(key).length === 0, "the notes end");
     stage.kill("n5");
     stage.writeAndDelete(key);
@@ -195,7 +207,7 @@ describe("a tombstone waits for an absent member that is no owner", () => {
     stage.restart("n2");
     expect(stage.noted(key)).toEqual([EVERYONE]);
     stage.writeAndDelete(key);
-    stage.expectWaitFor("n5", key, "");
+    stage.expectWaitFor("n5", key, NOTED);
   });
 
   it("under last-write-wins, because it may have taken an earlier write that no other member has seen", () => {
