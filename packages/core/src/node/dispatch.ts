@@ -111,17 +111,18 @@ export class Dispatcher {
     const { environment, api, buckets, calls, membership, placements, rebalancing, notes } = this.#options;
     switch (message.kind) {
       case "fetch":
-      case "peek":
-      case "settle":
-        return this.#options.replicaService.handle(message, fencingStrays(buckets, message, notes.answering(link.hello.name, answer, message.id)), link.hello.name);
       case "digest":
       case "store":
       case "list":
       case "inventory":
       case "conflicts":
       case "store-hint":
+      case "peek":
       case "recall":
-        return this.#options.replicaService.handle(message, fencingStrays(buckets, message, answer), link.hello.name);
+      case "settle": {
+        const noting = notes.answering(link.hello.name, answer, "id" in message ? message.id : undefined);
+        return this.#options.replicaService.handle(message, fencingStrays(buckets, message, noting), link.hello.name);
+      }
       case "digests":
       case "stores":
         return this.#options.sharedService.handle(message, link.hello.name, fencingStrays(buckets, message, answer));

@@ -94,10 +94,11 @@ export class Notes {
   /** Wraps the function that answers a member's request. `id`: the key that was asked for, if the reply does not name it. */
   answering(name: string, answer: Answer, id?: Uint8Array): Answer {
     return (reply) => {
-      const partitions = new Set(idsIn(reply, id).map((each) => this.#options.placements.keyOf(each).partition));
+      const ids = idsIn(reply, id);
+      if (ids.length === 0) return answer(reply);
+      const partitions = new Set(ids.map((each) => this.#options.placements.keyOf(each).partition));
       let waiting = partitions.size;
       let areNoted = true;
-      if (waiting === 0) return answer(reply);
       for (const partition of partitions) {
         this.before(partition, name, (isNoted) => {
           areNoted &&= isNoted;
