@@ -87,10 +87,10 @@ module.exports = {
     },
     {
       name: "wire-and-ports-import-only-base",
-      comment: "and each other",
+      comment: "and each other, and ballots, which the messages about registers name",
       severity: "error",
       from: { path: "^packages/core/src/(wire|ports)/" },
-      to: { pathNot: "^packages/core/src/(wire|ports|base)/" },
+      to: { pathNot: "^packages/core/src/((wire|ports|base)/|consensus/ballot\\.ts$)" },
     },
     ...nodeOrder.slice(0, -1).map((place, at) => ({
       name: "node-imports-downwards",

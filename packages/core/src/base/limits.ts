@@ -165,6 +165,13 @@ export const limits = /* @__PURE__ */ (() =>
     receiptLifeMs: 11 * 60_000 + 1_000,
     /** How many receipts a register's state has at most, of about 23 bytes each. As many again may be of refused retries. */
     receiptsMax: 256,
+    /** How many bytes of dropped receipts a node remembers, of all registers together. */
+    archivedReceiptBytesMax: 4 * 1024 * 1024,
+    /** How many operations on one register share a round, and after how many bytes of values no further one joins them. */
+    roundOperationsMax: 128,
+    roundBytesMax: 4 * 1024 * 1024,
+    /** How many versions a condition may list. */
+    conditionVersionsMax: 64,
     operationsRememberedMax: 512 * 1024,
     /** How many patches of one key share a read and a write, and after how many bytes of values no further one joins them. */
     patchesSharedMax: 128,

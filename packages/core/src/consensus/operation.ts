@@ -21,13 +21,18 @@ export interface Occasion {
 
 /**
  * What a function decides. The caller hears of it only when a majority has voted for the state that it was decided on.
- * - `done`: with `next` it changes the register. `result` is for the caller.
+ * - `done`: with `next` it changes the register. `result` is for the caller, who with `shows` gets the content too.
  * - `refused`: it changes nothing, for example because its condition has failed.
  * - `blocked`: it changes nothing, and must run again when the key's intent is resolved.
  * - `shown`: it changes nothing, and the caller gets the content.
  */
 export type Step =
-  | { readonly kind: "done"; readonly next?: Content | undefined; readonly result?: Uint8Array | undefined }
+  | {
+      readonly kind: "done";
+      readonly next?: Content | undefined;
+      readonly result?: Uint8Array | undefined;
+      readonly shows?: true;
+    }
   | { readonly kind: "refused"; readonly failure: Failure }
   | { readonly kind: "blocked" | "shown" };
 

@@ -2,9 +2,9 @@
  * A register's receipts: what its last operations were answered, so that a retry gets the same answer. They are chosen
  * together with the value. Every write copies them, so they stay encoded (docs/formats/register.md), the oldest first.
  */
-import { high32, low32, MalformedError, Reader, u32At, Writer } from "../base/bytes.js";
+import { high32, low32, MalformedError, Reader, u32At, u64At, Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";
-import { readBallot, writeBallot, type Ballot } from "./ballot.js";
+import { compareBallots, readBallot, writeBallot, type Ballot } from "./ballot.js";
 
 /** Identifies an operation across its attempts. */
 export interface OperationName {
@@ -31,6 +31,8 @@ export const NO_RECEIPTS = new Uint8Array();
 
 /** Behind the byte that gives a receipt's size. */
 const ID_AT = 1;
+const SECONDS_AT = ID_AT + 12;
+const BALLOT_AT = SECONDS_AT + 4;
 
 const writer = new Writer(noText);
 
@@ -42,9 +44,33 @@ export function findReceipt(receipts: Uint8Array, id: bigint): Receipt | undefin
   return undefined;
 }
 
-/** Each receipt, with the offset at which the next one begins. @throws MalformedError */
-export function* receiptsIn(receipts: Uint8Array): Generator<readonly [Receipt, number]> {
-  for (let at = 0; at < receipts.length; at = after(receipts, at)) yield [receiptAt(receipts, at), after(receipts, at)];
+export function idsIn(receipts: Uint8Array): bigint[] {
+  const ids: bigint[] = [];
+  for (let at = 0; at < receipts.length; at = after(receipts, at)) ids.push(u64At(receipts, at + ID_AT));
+  return ids;
+}
+
+/** Cuts the receipts into parts of about `bytes`, each with its last receipt. */
+export function* partsOf(
+  receipts: Uint8Array,
+  bytes: number,
+): Generator<{ readonly receipts: Uint8Array; readonly last: Place }> {
+  for (let from = 0, at = 0; at < receipts.length; at = after(receipts, at)) {
+    const end = after(receipts, at);
+    if (end - from < bytes && end < receipts.length) continue;
+    yield { receipts: receipts.subarray(from, end), last: receiptAt(receipts, at) };
+    from = end;
+  }
+}
+
+/** The receipts up to the one with this ballot; undefined if that is not among them. */
+export function receiptsUpTo(receipts: Uint8Array, ballot: Ballot): Uint8Array | undefined {
+  const reader = new Reader(noText, receipts);
+  for (let at = 0; at < receipts.length; at = after(receipts, at)) {
+    reader.moveTo(at + BALLOT_AT, receipts.length);
+    if (compareBallots(readBallot(reader), ballot) === 0) return receipts.subarray(0, after(receipts, at));
+  }
+  return undefined;
 }
 
 /**
@@ -88,9 +114,6 @@ export function checkReceipts(receipts: Uint8Array): void {
     readBallot(reader);
   }
 }
-
-const SECONDS_AT = ID_AT + 12;
-const BALLOT_AT = SECONDS_AT + 4;
 
 function after(receipts: Uint8Array, at: number): number {
   return at + 1 + (receipts[at] as number);

@@ -163,13 +163,14 @@ function readHeader(reader: Reader): number | undefined {
   return expiresAtMs;
 }
 
-/** Without its expiry. */
+/** Without the expiry, which a state has in its header. */
 export function writeValue(writer: Writer, value: Value): void {
   writer.string(value.contentType);
   writer.string(value.writer ?? "");
   writer.blob(value.bytes);
 }
 
+/** @throws MalformedError */
 export function readValue(reader: Reader, expiresAtMs: number | undefined): Value {
   const contentType = decodeText(reader);
   const writer = decodeText(reader);

@@ -23,6 +23,7 @@ import type { AntiEntropy } from "./anti-entropy/anti-entropy.js";
 import type { NodeApi } from "./api/api.js";
 import { serveClient } from "./client-service.js";
 import type { Outbidding } from "./consensus/outbidding.js";
+import type { Registers } from "./consensus/registers.js";
 import type { Environment } from "./environment.js";
 import type { AssignmentTable } from "./membership/assignment-table.js";
 import type { Buckets } from "./membership/buckets.js";
@@ -58,6 +59,7 @@ export interface DispatcherOptions {
   readonly sharedService: SharedService;
   readonly outbidding: Outbidding;
   readonly notes: Notes;
+  readonly registers: Registers;
   readonly reapService: ReapService;
   readonly antiEntropy: AntiEntropy;
   readonly rebalancing: Rebalancing;
@@ -146,6 +148,12 @@ export class Dispatcher {
         if (requestId === 0) rebalancing.heard(link.hello.instance, message);
         else calls.answer(requestId, message, link.hello);
         return;
+      case "prepare":
+      case "surveys":
+      case "accepts":
+      case "propose":
+      case "archive":
+        return this.#options.registers.handle(message, link.hello.name, deadlineMs, answer);
       case "outbid":
         return this.#options.outbidding.handle(message, link.hello.instance, answer);
       case "start":

@@ -163,6 +163,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       replicaService,
       sharedService,
       outbidding: parts.outbidding,
+      registers: parts.registers,
       reapService,
       notes: parts.notes,
       antiEntropy,

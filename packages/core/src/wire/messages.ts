@@ -10,6 +10,7 @@ import { listMessages } from "./list-messages.js";
 import { membershipMessages } from "./membership-messages.js";
 import { outbidMessages } from "./outbid-messages.js";
 import { reapMessages } from "./reap-messages.js";
+import { registerMessages } from "./register-messages.js";
 import { replicaMessages } from "./replica-messages.js";
 import { reportMessages } from "./report-messages.js";
 import { ringMessages } from "./ring-messages.js";
@@ -38,6 +39,7 @@ const topics = {
   ...membershipMessages,
   ...outbidMessages,
   ...reapMessages,
+  ...registerMessages,
   ...replicaMessages,
   ...reportMessages,
   ...ringMessages,

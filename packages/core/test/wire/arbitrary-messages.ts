@@ -37,6 +37,8 @@ const quorum = fc.option(setQuorum, { nil: undefined });
 const optional = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> => fc.option(item, { nil: undefined });
 const list = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(item, { maxLength: 5 });
 const state = { id: bytes(), body: bytes(2_000) };
+const term = fc.record({ epoch: u32, round: u32 });
+const ballot = fc.record({ epoch: u32, round: u32, n: u48 });
 const replicaStatus = fc.constantFrom(...replicaStatuses);
 const storedStatus = fc.constantFrom(...storedStatuses);
 const kind = <K extends MessageKind>(name: K): fc.Arbitrary<K> => fc.constant(name);
@@ -172,6 +174,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
       ...done,
       merging,
       expiredStamp: optional(fc.nat().map((value) => value as Stamp)),
+      version: optional(text),
     }),
   ),
   put: explained(
@@ -185,7 +188,13 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
         w: quorum,
         sloppy: fc.boolean(),
         ifAbsent: fc.boolean(),
-        operation: fc.option(fc.record({ id: sixteen, check: u64, maybeRetry: fc.boolean() }), { nil: undefined }),
+        operation: fc.option(
+          fc.record({ id: sixteen, check: u64, maybeRetry: fc.boolean(), ageMs: optional(natural) }),
+          { nil: undefined },
+        ),
+        ifMatch: optional(fc.oneof(fc.constant("any" as const), list(text))),
+        ifNoneMatch: optional(list(text)),
+        keepsValue: optional(fc.constant(true)),
         expiry: fc.constantFrom(
           {},
           { ttlSeconds: 0 },
@@ -203,7 +212,11 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
       // A delete has no content type; a write that says nothing of its expiry has no such field.
       .map(({ expiry, own, ...put }) => ({ ...put, ...expiry, ...own }))
       .map(({ writer, ...put }) => (writer === undefined ? put : { ...put, writer }))
-      .map((put) => (put.patch === undefined ? put : { ...put, context: new Uint8Array() }))
+      .map((put) =>
+        (put.patch ?? put.ifMatch ?? put.ifNoneMatch ?? put.keepsValue) === undefined
+          ? put
+          : { ...put, context: new Uint8Array() },
+      )
       .map((put) => (put.value === undefined ? { ...put, contentType: "" } : put)),
   ),
   "put-done": told(
@@ -212,6 +225,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
       siblings: natural,
       value: optional(bytes()),
       expiresAtMs: optional(natural),
+      version: optional(text),
       ...done,
     }),
   ),
@@ -452,6 +466,38 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
       }),
     ),
     strays: list(fc.record({ bucket: text, keys: natural })),
+  }),
+  prepare: fc.record({ kind: kind("prepare"), partition: u16, term }),
+  surveys: fc.record({ kind: kind("surveys"), keys: list(fc.record({ id: bytes(), term, known: ballot })) }),
+  accepts: fc.record({ kind: kind("accepts"), states: list(fc.record(state)) }),
+  "owner-said": fc.record({
+    kind: kind("owner-said"),
+    answers: list(
+      fc.oneof(
+        fc.record({ kind: fc.constantFrom("agreed", "nothing", "abstains", "full", "again") }),
+        fc.record({ kind: fc.constantFrom("vote", "copy"), ballot, body: bytes() }),
+        fc.record({ kind: fc.constant("outranked"), promise: term, proposer: text }),
+        fc.record({ kind: kind("fenced"), records: bytes() }),
+      ),
+    ),
+  }),
+  propose: fc.record({
+    ...{ kind: kind("propose"), id: bytes(), function: text, argument: bytes(), ageMs: natural },
+    ...{ name: optional(fc.record({ id: u64, check: u32 })), isRetry: fc.boolean(), insists: fc.boolean() },
+  }),
+  proposed: fc.record({
+    kind: kind("proposed"),
+    ending: fc.oneof(
+      fc.record({ kind: fc.constant("done"), ballot, result: bytes(), seen: bytes() }),
+      fc.record({ kind: fc.constantFrom("blocked", "shown"), seen: bytes() }),
+      fc.record({ kind: fc.constantFrom("refused", "setback", "outranked"), failure }),
+      fc.record({ kind: fc.constant("elsewhere"), proposer: text }),
+    ),
+  }),
+  archive: fc.record({ kind: kind("archive"), id: bytes(), upTo: ballot }),
+  "archive-said": fc.record({
+    ...{ kind: kind("archive-said"), receipts: bytes() },
+    horizon: optional(fc.record({ ballot, atSeconds: u32, agoMs: natural })),
   }),
   outbid: fc.record({ kind: kind("outbid"), partition: u16, epoch: u16, round: u16 }),
   "outbid-said": fc.record({ kind: kind("outbid-said"), epoch: u16, round: u16 }),

@@ -273,6 +273,8 @@ function settingsOf(config: RunConfig): ConstructorParameters<typeof Starter>[0]
     changesZone: config.changesZone === true,
     weight: 1,
     fastPath: true,
+    receiptsMax: limits.receiptsMax,
+    archivedReceiptBytesMax: limits.archivedReceiptBytesMax,
     seeds: config.seeds.map(formatAddress),
     gossipIntervalMs: config.gossipIntervalMs,
     siblingsMax: config.siblingsMax,

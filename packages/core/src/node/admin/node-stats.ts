@@ -5,6 +5,7 @@ import type { Scrub } from "../anti-entropy/scrub.js";
 import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import { memberStatuses, type MemberStatus, type NodeStats } from "../api/api.js";
 import type { Environment } from "../environment.js";
+import type { Registers } from "../consensus/registers.js";
 import type { Handoff } from "../handoff/handoff.js";
 import type { ClusterClock } from "../membership/cluster-clock.js";
 import type { Membership } from "../membership/membership.js";
@@ -19,6 +20,7 @@ import type { ReadRepair } from "../requests/read-repair.js";
 import type { Reaper } from "../tombstones/reaper.js";
 
 export interface CountingParts {
+  readonly registers: Pick<Registers, "stats">;
   readonly environment: Environment;
   readonly clock: ClusterClock;
   readonly storage: WatchedStorage;
@@ -53,6 +55,7 @@ export function nodeStats(parts: CountingParts, requests: RequestStats): NodeSta
     settled: parts.membership.settled(),
     backgroundBytesPerSecond: parts.budget.pace.bytesPerSecond,
     backgroundWaiting: parts.budget.waiting,
+    consensus: { ...parts.registers.stats },
     readRepairs: parts.readRepair.count,
     antiEntropyBytesSent: antiEntropy.bytesSent,
     antiEntropyKeysRepaired: antiEntropy.keysRepaired,

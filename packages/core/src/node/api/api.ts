@@ -12,6 +12,7 @@ import type { Sibling } from "../../versions/sibling.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { ConflictOrder, GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
+import type { ConsensusStats } from "./consensus-stats.js";
 import type { Request, RequestOptions } from "./request.js";
 
 export type Reply<T> = (outcome: Outcome<T>) => void;
@@ -326,6 +327,7 @@ export interface NodeStats {
   /** How many bytes a second background work may move now, and how many pieces of it wait for their turn. */
   readonly backgroundBytesPerSecond: number;
   readonly backgroundWaiting: number;
+  readonly consensus: Readonly<ConsensusStats>;
   readonly readRepairs: number;
   readonly antiEntropyBytesSent: number;
   readonly antiEntropyKeysRepaired: number;

@@ -67,6 +67,18 @@ export const injectedBugs = {
   "checked-key-without-intent": "a transaction stores no intent at a key that it only reads or checks (I371)",
   "unlisted-intent-applied":
     "every intent of a committed transaction is applied, also a duplicate that came late (I375)",
+  "copy-counts-as-vote": "an owner reports a register's state as its vote, though repair has brought it (I343)",
+  "no-read-round": "a proposer builds on its own record without asking a majority for theirs (I342)",
+  "no-write-back": "a read answers with the highest state that a majority shows, chosen or not (I343)",
+  "unflushed-vote-is-read": "an owner reports a vote that is not on its disk yet (I343)",
+  "term-kept-after-loss": "a proposer keeps its term though its own disk has refused a proposal (I345)",
+  "one-set-is-enough": "while a partition changes owners, the votes of one set of them choose a state (I341)",
+  "old-epoch-votes-read": "a read counts votes of an earlier assignment among today's owners (I343)",
+  "majority-without-removed": "a majority is counted among the owners that were not removed (I341)",
+  "n-counts-per-key": "ballots are counted for each key, so they begin again when its tombstone is reaped (I346)",
+  "expiry-only-hides": "a reader hides a register's expired value by its own clock, and no round deletes it (I347)",
+  "dropped-receipt-means-not-done": "a retry whose receipt may have been dropped runs again (I348)",
+  "retry-refused-without-accept": "a retry is refused without a proposal that outranks its first attempt (I349)",
 } as const satisfies Readonly<Record<string, string>>;
 
 export type InjectedBug = keyof typeof injectedBugs;

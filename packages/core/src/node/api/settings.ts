@@ -46,6 +46,9 @@ export interface NodeSettings {
   readonly messageLifeMs: number;
   /** How long overwritten values of last-write-wins buckets are kept; 0: not at all. */
   readonly lwwHistoryMs: number;
+  /** How many receipts a register's state has, and how many bytes of dropped ones the node remembers. Only tests lower them. */
+  readonly receiptsMax: number;
+  readonly archivedReceiptBytesMax: number;
   /** Off only in tests, which show that both paths give the same results (decision 36). */
   readonly fastPath: boolean;
 }
@@ -69,5 +72,7 @@ export const defaultSettings: NodeSettings = {
   reapIntervalMs: limits.reapIntervalMs,
   messageLifeMs: limits.messageLifeMs,
   lwwHistoryMs: limits.lwwHistoryMs,
+  receiptsMax: limits.receiptsMax,
+  archivedReceiptBytesMax: limits.archivedReceiptBytesMax,
   fastPath: true,
 };

@@ -14,6 +14,7 @@ import { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import { Boot, startsToReport } from "../boot/boot.js";
 import { Outbidding } from "../consensus/outbidding.js";
 import type { Promises } from "../consensus/promises.js";
+import type { Registers } from "../consensus/registers.js";
 import { OwnSuffrage } from "../consensus/suffrage.js";
 import type { Environment } from "../environment.js";
 import { Handoff } from "../handoff/handoff.js";
@@ -52,6 +53,7 @@ import { Notes } from "../tombstones/notes.js";
 import type { ReapService } from "../tombstones/reap-service.js";
 import type { Reaper } from "../tombstones/reaper.js";
 import { composeReaping } from "./reaping.js";
+import { composeRegisters } from "./registers.js";
 
 export interface NodeOptions {
   readonly environment: Environment;
@@ -97,6 +99,7 @@ export class NodeParts {
   readonly promises: Promises;
   readonly suffrage: OwnSuffrage;
   readonly outbidding: Outbidding;
+  readonly registers: Registers;
   readonly buckets: Buckets;
   readonly catchUp: CatchUp;
   readonly deleted: DeletedBuckets;
@@ -265,6 +268,7 @@ export class NodeParts {
     });
     this.reapService = reaping.service;
     this.reaper = reaping.reaper;
+    this.registers = composeRegisters(this, reaping.time);
 
     const { overwritten } = this;
     this.bucketSweeper = new BucketSweeper({ environment, storage, replica, stats, tags, deleted, overwritten });
@@ -366,6 +370,7 @@ export class NodeParts {
   quiet(): void {
     this.boot.stop();
     this.handoff.stop();
+    this.registers.stop();
     this.budget.stop();
     this.membership.stop();
     this.rebalancing.stop();
@@ -399,6 +404,7 @@ export class NodeParts {
     // message should be.
     if (lateMs > settings.messageLifeMs / 2) this.epochs.stalled(clock.monotonicMs());
     if (lateMs > limits.clockWaitMs) this.catchUpWithOthers();
+    this.registers.tick();
     this.buckets.checkMirrors();
     this.boot.ask();
   }

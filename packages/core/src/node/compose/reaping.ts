@@ -10,7 +10,11 @@ type Made = "time" | "service" | "quiescence" | "review";
 
 export type ReapingOptions = Omit<ReaperOptions & NoteReviewOptions & QuiescenceServiceOptions, Made>;
 
-export function composeReaping(options: ReapingOptions): { readonly service: ReapService; readonly reaper: Reaper } {
+export function composeReaping(options: ReapingOptions): {
+  readonly service: ReapService;
+  readonly reaper: Reaper;
+  readonly time: ReapTime;
+} {
   const { environment, storage, membership } = options;
   const { primitives, clock, log } = environment;
   const time = new ReapTime({ primitives, clock, storage, log, wasTold: () => membership.wasTimeTold });
@@ -18,5 +22,5 @@ export function composeReaping(options: ReapingOptions): { readonly service: Rea
   const quiescence = new Quiescence({ ...options, service: quiescenceService });
   const review = new NoteReview({ ...options, quiescence });
   const service = new ReapService({ ...options, time, quiescenceService });
-  return { service, reaper: new Reaper({ ...options, time, service, quiescence, review }) };
+  return { time, service, reaper: new Reaper({ ...options, time, service, quiescence, review }) };
 }

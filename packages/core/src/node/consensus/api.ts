@@ -28,22 +28,8 @@ export interface Suffrage {
   mayVote(partition: number): boolean;
 }
 
-/** Since the node's start. */
-export interface ConsensusStats {
-  /** Terms that this node has won, and those of them in which it replaced another proposer. */
-  terms: number;
-  takeovers: number;
-  /** Prepares and proposals of this node that failed because an owner had promised a higher term. */
-  outranked: number;
-  /** Proposals, and those that needed a read round first. */
-  rounds: number;
-  readRounds: number;
-  /** Operations that had to wait for an earlier round of their key. */
-  contended: number;
-  conditionsFailed: number;
-  /** Reads that the owners' reports did not decide, so that the proposer wrote the state again. */
-  writeBacks: number;
-  /** Retries that were answered from a receipt, and those whose outcome nobody could tell. */
-  repeats: number;
-  unsettled: number;
+/** The earliest and the latest that the time can be, in milliseconds since the epoch. They differ while a clock is in doubt. */
+export interface TimeBounds {
+  readonly earliestMs: number;
+  readonly latestMs: number;
 }

@@ -1,6 +1,8 @@
 /** This node's promise for each partition: the highest term that it has seen. A promise only rises, and counts once it is on disk. */
-import { MalformedError, Reader, Writer } from "../../base/bytes.js";
+import { Reader, Writer } from "../../base/bytes.js";
 import { noText } from "../../base/no-text.js";
+import type { Primitives } from "../../base/primitives.js";
+import { seal, unseal } from "../../base/sealed.js";
 import { compareTerms, NO_BALLOT, readTerm, writeTerm, type Term } from "../../consensus/ballot.js";
 import type { MetaWrite, Storage, StorageError } from "../../ports/storage.js";
 
@@ -14,18 +16,18 @@ export class Promises {
   /** Partitions whose stored promise could not be read. This node must not vote in them before they are refilled. */
   readonly unreadable: number[] = [];
 
-  private constructor(readonly storage: Storage) {}
+  private constructor(
+    readonly primitives: Primitives,
+    readonly storage: Storage,
+  ) {}
 
-  static load(storage: Storage, done: (promises: Promises) => void): void {
-    const promises = new Promises(storage);
+  static load(primitives: Primitives, storage: Storage, done: (promises: Promises) => void): void {
+    const promises = new Promises(primitives, storage);
     const visit = (name: string, value: Uint8Array): void => {
       const partition = Number(name.slice(PREFIX.length));
-      try {
-        promises.#terms.set(partition, readTerm(new Reader(noText, value)));
-      } catch (error) {
-        if (!(error instanceof MalformedError)) throw error;
-        promises.unreadable.push(partition);
-      }
+      const bytes = unseal(primitives, name, value);
+      if (bytes === undefined) promises.unreadable.push(partition);
+      else promises.#terms.set(partition, readTerm(new Reader(noText, bytes)));
     };
     storage.scanMeta(PREFIX, visit, () => done(promises));
   }
@@ -58,6 +60,7 @@ export class Promises {
   #factsOf(partition: number): readonly MetaWrite[] {
     const writer = new Writer(noText, 16);
     writeTerm(writer, this.of(partition));
-    return [{ name: `${PREFIX}${partition}`, value: writer.take() }];
+    const name = `${PREFIX}${partition}`;
+    return [{ name, value: seal(this.primitives, name, writer.view()) }];
   }
 }

@@ -73,10 +73,6 @@ export class OwnersAtRest {
 
   #check(other: OtherOwner, nowMs: number): void {
     const { membership } = this.#options;
-    const callee = membership.memberTable.callee(other.name);
-    other.checkedAtMs = nowMs;
-    other.isAlive = membership.seemsAlive(other.name);
-    other.instance = callee?.instance ?? 0;
-    other.address = callee?.address ?? "";
+    other.update(membership.memberTable.callee(other.name), membership.seemsAlive(other.name), nowMs);
   }
 }

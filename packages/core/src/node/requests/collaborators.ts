@@ -2,6 +2,7 @@
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Message } from "../../wire/messages.js";
 import type { Settle } from "../../wire/replica-messages.js";
+import type { Registers } from "../consensus/registers.js";
 import type { Environment } from "../environment.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import type { Hints } from "../handoff/hints.js";
@@ -126,12 +127,20 @@ export interface BatchParts extends Pick<Environment, "clock" | "primitives"> {
   readonly replica: Pick<Replica, "glance">;
 }
 
+/** Reads and writes in consistent buckets. */
+export interface RegisterParts extends Pick<Environment, "settings" | "clock" | "primitives" | "rng"> {
+  readonly membership: Pick<Membership, "clockDoubt">;
+  readonly states: Pick<States, "encode">;
+  readonly registers: Registers;
+}
+
 /** Choosing the way of a request. */
 export interface CoordinatorParts
   extends BatchParts, Pick<Environment, "self" | "identity" | "settings" | "clock" | "injectedBugs"> {
   readonly reading: ReadParts;
   readonly writing: WriteParts;
   readonly patching: PatchParts;
+  readonly consistent: RegisterParts;
   readonly membership: Pick<Membership, "clockDoubt">;
   readonly forwarding: ForwardingParts;
   readonly fastPath: FastReadsOptions;

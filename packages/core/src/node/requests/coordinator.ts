@@ -3,8 +3,9 @@
  * not own the key, it forwards the request once, to an owner. If no owner answers, it coordinates a sloppy request
  * itself, as a fallback (§4.6).
  */
+import { assert } from "../../base/assert.js";
 import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
-import type { KeyId } from "../../base/key-id.js";
+import { isRegister, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { IdempotencyMemory } from "../../replication/idempotency-memory.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
@@ -22,7 +23,8 @@ import { recordOf } from "../replica/held.js";
 import type { Copy } from "../replica/states.js";
 import { putBatch } from "./batch.js";
 import { Patches } from "./patches.js";
-import { planWrite, type RefusedWrite, type WritePlan } from "./write-plan.js";
+import { RegisterRequests } from "./register-requests.js";
+import { planWrite, type RefusedWrite, type RegisterPlan, type WritePlan } from "./write-plan.js";
 import { Writes } from "./writes.js";
 
 const NOTHING = new Uint8Array();
@@ -40,10 +42,12 @@ export class Coordinator {
   readonly #patches: Patches;
   readonly #fastReads: FastReads<ReadOrder>;
   readonly #forwarding: Forwarding;
+  readonly #registers: RegisterRequests;
   readonly #memory = new IdempotencyMemory(limits.operationMemoryMs, limits.idempotencyMemoryMax);
 
   constructor(readonly node: CoordinatorParts) {
     this.#forwarding = new Forwarding(node.forwarding);
+    this.#registers = new RegisterRequests(node.consistent);
     this.#writes = new Writes(node.writing, (order, done) => this.#read(order, done));
     this.#patches = new Patches(node.patching, this.#writes);
     this.#fastReads = new FastReads<ReadOrder>(node.fastPath, {
@@ -64,6 +68,7 @@ export class Coordinator {
     if (request.isCancelled) return done(CLIENT_GONE);
     const refusal = kindRefusal(this.node.buckets, request);
     if (refusal !== undefined) return done(refusal);
+    if (isRegister(command.id)) return this.#registers.get(request, command, done);
     if (command.local) return this.#getLocal(request, done);
     const read = (): void => this.#get(request, command, done);
     if (this.#isOwner(request)) return read();
@@ -104,6 +109,7 @@ export class Coordinator {
     if (done === undefined) return;
     const plan = this.#plan(command);
     if (plan.path === "refuse") return done({ ok: false, failure: plan.failure });
+    if (plan.path === "register") return this.#registers.put(request, command, plan, done);
     const context = this.node.states.openContext(key, command.context);
     if (context === undefined) {
       const detail =
@@ -114,6 +120,7 @@ export class Coordinator {
       // A write that was forwarded in vain has got an operation id meanwhile, and may be a retry now.
       const now = named === command ? plan : this.#plan(named);
       if (now.path === "refuse") return answer({ ok: false, failure: now.failure });
+      assert(now.path !== "register", "a key keeps its kind");
       const quorum = writeQuorum(request.placement, now.w, this.node.identity.replicas);
       if (!quorum.ok) return answer(quorum);
       const copies = quorum.value.sets[0]?.needed ?? 1;
@@ -205,7 +212,7 @@ export class Coordinator {
     return undefined;
   }
 
-  #plan(command: PutCommand): WritePlan | RefusedWrite {
+  #plan(command: PutCommand): WritePlan | RegisterPlan | RefusedWrite {
     const { buckets, settings, writing } = this.node;
     if (command.patch !== undefined && !writing.stateFormat.isKnownToAll) return NOT_UPGRADED;
     return planWrite(command, buckets.configOf(command.id), settings.valueBytesMax);

@@ -6,17 +6,23 @@ import { KVORUM_PATCH_TYPE, parsePatch, patchRulesProblem, patchTypes, type Patc
 import type { PutCommand } from "../../wire/messages.js";
 import type { BucketConfig } from "../api/api.js";
 
-export function checkedPatch({ text }: Primitives, command: PutCommand, bucket: BucketConfig): Outcome<Patch> {
+export function parsedPatch({ text }: Primitives, command: PutCommand): Outcome<Patch> {
   const type = patchTypes.find((each) => each === command.contentType);
-  if (type === undefined || command.value === undefined || command.ifAbsent || command.touch !== undefined)
-    return fail("bad-parameter", `a patch is ${patchTypes.join(" or ")}, without a condition`);
+  if (type === undefined || command.value === undefined || command.touch !== undefined || command.keepsValue === true)
+    return fail("bad-parameter", `a patch is ${patchTypes.join(" or ")}`);
   if (!isUtf8(text, command.value)) return fail("bad-parameter", "the patch is not UTF-8");
   const parsed = parsePatch(type, text.decode(command.value, 0, command.value.length));
-  if (!parsed.ok) return fail("bad-parameter", parsed.reason);
+  return parsed.ok ? ok(parsed.patch) : fail("bad-parameter", parsed.reason);
+}
+
+/** For an available bucket, where concurrent patches must be merged. */
+export function checkedPatch(primitives: Primitives, command: PutCommand, bucket: BucketConfig): Outcome<Patch> {
+  const patch = parsedPatch(primitives, command);
+  if (!patch.ok) return patch;
   const problem =
-    (type === KVORUM_PATCH_TYPE ? bucketProblem(bucket) : undefined) ??
-    patchRulesProblem(parsed.patch, bucket.merge ?? {});
-  return problem === undefined ? ok(parsed.patch) : fail("bad-parameter", problem);
+    (patch.value.type === KVORUM_PATCH_TYPE ? bucketProblem(bucket) : undefined) ??
+    patchRulesProblem(patch.value, bucket.merge ?? {});
+  return problem === undefined ? patch : fail("bad-parameter", problem);
 }
 
 function bucketProblem({ conflicts, changes }: BucketConfig): string | undefined {

@@ -38,6 +38,11 @@ export interface WritePlan {
   readonly changes: Uint8Array | "compare" | undefined;
 }
 
+/** The write becomes an operation in the queue of a register. */
+export interface RegisterPlan extends Pick<WritePlan, "ttlSeconds"> {
+  readonly path: "register";
+}
+
 export interface RefusedWrite {
   readonly path: "refuse";
   readonly failure: Failure;
@@ -48,7 +53,7 @@ export function planWrite(
   command: Handled<PutCommand, Deciding | Carried | Patching | OfRegisters>,
   bucket: Handled<BucketConfig, "n" | "r" | "w" | "conflicts" | "ttl" | "merge" | "changes" | "consistency">,
   valueBytesMax: number,
-): WritePlan | RefusedWrite {
+): WritePlan | RegisterPlan | RefusedWrite {
   const { value, context, ifAbsent, operation, w = bucket.w, expiresAtMs } = command;
   if (value !== undefined && value.length > valueBytesMax && !isOwnRecord(command.id, value)) {
     const { failure } = fail("too-large", `the value is ${value.length} bytes, and the limit is ${valueBytesMax}`);
@@ -59,9 +64,11 @@ export function planWrite(
     const detail = `the change record is ${command.changes.length} bytes, and the limit for this value is ${changesBytesMax}`;
     return { path: "refuse", failure: fail("too-large", detail).failure };
   }
-  const unmet = isRegister(command.id) ? undefined : conditionProblem(command);
+  const isOfRegister = isRegister(command.id);
+  const unmet = isOfRegister ? registerProblem(command) : conditionProblem(command);
   if (unmet !== undefined) return { path: "refuse", failure: fail("bad-parameter", unmet).failure };
   const ttlSeconds = value === undefined || expiresAtMs !== undefined ? undefined : (command.ttlSeconds ?? bucket.ttl);
+  if (isOfRegister) return { path: "register", ttlSeconds };
   const mode = bucket.conflicts;
   const changes = mode === "lww" || bucket.changes === "off" ? undefined : changesOf(command);
   switch (mode) {
@@ -92,6 +99,29 @@ function conditionProblem({
   if (ifMatch !== undefined || ifNoneMatch !== undefined || keepsValue === true) return NO_VERSIONS;
   if (!ifAbsent || (value !== undefined && patch === undefined)) return undefined;
   return "in an available bucket, only a put can have the condition that the key has no value";
+}
+
+/**
+ * What a consistent bucket cannot honour (I352). `sloppy` only permits fallbacks, and it uses none. The context
+ * `current` asks for what every write does there.
+ */
+function registerProblem(command: PutCommand): string | undefined {
+  const { value, context, changes, ifMatch, ifNoneMatch } = command;
+  if ((context.length > 0 && !isCurrentContext(context)) || command.replacesOwn === true)
+    return "a consistent bucket has versions instead of contexts: make the write conditional on the version that was read";
+  if ((changes !== undefined && changes.length > 0) || command.touch !== undefined)
+    return "a consistent bucket merges nothing, so a write cannot say what it has changed or repeated";
+  if (command.keepsValue === true && value?.length !== 0) return "a write that only sets the expiry has an empty value";
+  const listed = Math.max(typeof ifMatch === "object" ? ifMatch.length : 0, ifNoneMatch?.length ?? 0);
+  if (listed > limits.conditionVersionsMax)
+    return `the condition lists ${listed} versions, and the limit is ${limits.conditionVersionsMax}`;
+  return quorumProblem("w", command.w) ?? quorumProblem("r", command.patch?.r);
+}
+
+/** For a request in a consistent bucket. */
+export function quorumProblem(name: "r" | "w", quorum: QuorumArg | undefined): string | undefined {
+  if (quorum === undefined || quorum === "quorum") return undefined;
+  return `a consistent bucket always asks a majority of the key's owners, so ${name} cannot be ${quorum}`;
 }
 
 function changesOf({

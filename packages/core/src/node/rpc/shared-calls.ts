@@ -17,6 +17,14 @@ export class OtherOwner implements Callee {
   readonly alone: readonly OtherOwner[] = [this];
 
   constructor(readonly name: string) {}
+
+  /** `callee` is undefined if its address is not known. */
+  update(callee: Callee | undefined, isAlive: boolean, nowMs: number): void {
+    this.checkedAtMs = nowMs;
+    this.isAlive = isAlive;
+    this.instance = callee?.instance ?? 0;
+    this.address = callee?.address ?? "";
+  }
 }
 
 /** A request that takes part in such calls. */

@@ -368,7 +368,7 @@ export class Starter implements NetworkHandler {
           loadHints({ primitives, storage }, (hints, damaged) => {
             if (damaged > 0) log("error", "damaged hints; rebuilt from their records", { count: damaged });
             this.#loadAssignments(identity, (assignments, checkpoints) =>
-              Promises.load(storage, (promises) =>
+              Promises.load(primitives, storage, (promises) =>
                 this.#loadNotes(boot, (notes) =>
                   this.#begin(identity, {
                     boot,

@@ -73,6 +73,12 @@ export class ReapTime {
     return this.#last.wallMs - this.#leaptMs;
   }
 
+  /** The cluster's time `wallMs` without the leaps that are in doubt. */
+  beforeLeap(wallMs: number): number {
+    if (this.#last !== undefined) this.#follow();
+    return wallMs - this.#leaptMs;
+  }
+
   /** Why records are kept that could be removed by the cluster's time; undefined if that time is accepted. */
   get doubt(): string | undefined {
     if (this.#leaptMs === 0) return undefined;

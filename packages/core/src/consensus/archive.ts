@@ -1,0 +1,103 @@
+/**
+ * The receipts that a busy register has dropped, as one owner remembers them. The state of a key with thousands of
+ * writes a second has the receipts of some milliseconds only, and a retry comes later than that.
+ *
+ * An owner also sees states that are never chosen. But a ballot names one operation, and with it all that came before.
+ * So an archive that ends with the receipt which a state has dropped last is the past of that state, chosen or not.
+ */
+import { Writer } from "../base/bytes.js";
+import { noText } from "../base/no-text.js";
+import { compareBallots } from "./ballot.js";
+import { findReceipt, idsIn, NO_RECEIPTS, partsOf, receiptsUpTo, type Place, type Receipt } from "./receipts.js";
+import type { Register } from "./register.js";
+
+/** The newest receipt that is known no more. */
+export interface Horizon extends Place {
+  /** On this node's monotonic clock: a moment at which it had been made. */
+  readonly madeByMs: number;
+}
+
+interface Page {
+  receipts: Uint8Array;
+  last: Horizon;
+}
+
+/** A page takes further receipts until it has this size. Each page costs memory, and a search reads a whole one. */
+const PAGE_BYTES = 2048;
+
+export class Archive {
+  readonly #pages: Page[] = [];
+  /** The page of each receipt. Only a proposer looks for receipts, so it is built at the first search. */
+  #index: Map<bigint, Page> | undefined;
+  #horizon: Horizon | undefined;
+  bytes = 0;
+
+  /** Without a horizon, the archive begins with the register's first receipt. */
+  constructor(horizon: Horizon | undefined) {
+    this.#horizon = horizon;
+  }
+
+  get horizon(): Horizon | undefined {
+    return this.#horizon;
+  }
+
+  /** All receipts, the oldest first. */
+  get receipts(): Uint8Array {
+    return joined(this.#pages.map(({ receipts }) => receipts));
+  }
+
+  /** Whether the state's own receipts follow these without a gap. */
+  leadsTo({ dropped }: Pick<Register, "dropped">): boolean {
+    const last = this.#pages.at(-1)?.last ?? this.#horizon;
+    if (last === undefined || dropped === undefined) return last === dropped;
+    return compareBallots(last.ballot, dropped.ballot) === 0;
+  }
+
+  /** Adds what `after` has dropped of the receipts of `before`. False if the archive cannot lead to `after` that way. */
+  follow(before: Register, after: Register, nowMs: number): boolean {
+    if (this.leadsTo(after)) return true;
+    if (after.dropped === undefined || !this.leadsTo(before)) return false;
+    const receipts = receiptsUpTo(before.receipts, after.dropped.ballot);
+    if (receipts !== undefined) this.add(receipts, nowMs);
+    return receipts !== undefined;
+  }
+
+  /** `receipts` follow those that the archive has. They are copied. */
+  add(receipts: Uint8Array, nowMs: number): void {
+    for (const part of partsOf(receipts, PAGE_BYTES)) {
+      const last = { ballot: part.last.ballot, atSeconds: part.last.atSeconds, madeByMs: nowMs };
+      let page = this.#pages.at(-1);
+      if (page === undefined || page.receipts.length >= PAGE_BYTES)
+        this.#pages.push((page = { receipts: NO_RECEIPTS, last }));
+      page.receipts = joined([page.receipts, part.receipts]);
+      page.last = last;
+      this.bytes += part.receipts.length;
+      if (this.#index !== undefined) for (const id of idsIn(part.receipts)) this.#index.set(id, page);
+    }
+  }
+
+  /** Forgets the oldest receipts, until at most `bytesMax` are left. */
+  shrink(bytesMax: number): void {
+    while (this.bytes > bytesMax) {
+      const { receipts, last } = this.#pages.shift() as Page;
+      this.bytes -= receipts.length;
+      this.#horizon = last;
+      if (this.#index !== undefined) for (const id of idsIn(receipts)) this.#index.delete(id);
+    }
+  }
+
+  find(id: bigint): Receipt | undefined {
+    this.#index ??= new Map(this.#pages.flatMap((page) => idsIn(page.receipts).map((each) => [each, page] as const)));
+    const page = this.#index.get(id);
+    return page && findReceipt(page.receipts, id);
+  }
+}
+
+function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const writer = new Writer(
+    noText,
+    parts.reduce((sum, { length }) => sum + length, 0),
+  );
+  for (const part of parts) writer.raw(part);
+  return writer.view();
+}

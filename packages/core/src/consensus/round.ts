@@ -1,0 +1,168 @@
+/**
+ * Computes one proposal: applies the operations that wait for a key to its state, in order, each with a ballot of its
+ * own. Only the last state is proposed, and no answer is given before it is chosen.
+ */
+import { fail, failureCodes, type Failure } from "../base/failure.js";
+import type { Stamp } from "../base/hlc.js";
+import { limits } from "../base/limits.js";
+import type { Primitives } from "../base/primitives.js";
+import type { Archive, Horizon } from "./archive.js";
+import { NO_BALLOT, type Ballot } from "./ballot.js";
+import type { Answer, Seen, Step } from "./operation.js";
+import { findReceipt, RESULT_BYTES_MAX, withReceipts, type OperationName, type Receipt } from "./receipts.js";
+import { hasExpired, type Content, type Register } from "./register.js";
+import { isBeyond, type Attempt, type Now } from "./retries.js";
+
+export interface RoundSetting extends Now {
+  /** Between these lies the true time. They differ from `wallMs` only while a clock is in doubt. */
+  readonly earliestMs: number;
+  readonly latestMs: number;
+  readonly nextBallot: () => Ballot;
+  /** Of the versions that the round makes. */
+  readonly stamp: Stamp;
+  /** What this owner remembers of the receipts that the state has dropped. It must lead to that state. */
+  readonly archive: Archive | undefined;
+  readonly receiptsMax: number;
+  readonly primitives: Primitives;
+  readonly injectedBugs: ReadonlySet<string>;
+}
+
+const NO_RESULT = new Uint8Array();
+
+const MISMATCH = refused(
+  fail("idempotency-mismatch", "this idempotency key was used for another write; send a new key with a new write"),
+);
+const UNSETTLED = refused(
+  fail(
+    "outcome-unknown",
+    "the key was written so often since this write's first attempt that its receipt may be gone, so it is not run again; read the key to see what has happened. If this was a first attempt, send its number with its idempotency key",
+    "unknown",
+  ),
+);
+const TIME_IN_DOUBT = refused(
+  fail(
+    "clock-skew",
+    "this key has expired by a clock that may be wrong: start the members that are down, or set the clocks right (docs/guide/clocks.md)",
+  ),
+);
+
+export class Round {
+  #ballot = NO_BALLOT;
+  #content: Content;
+  #stamp: Stamp;
+  readonly #receipts: Receipt[] = [];
+  readonly #refusals: Receipt[] = [];
+  /** How many attempts were answered from a receipt. */
+  repeats = 0;
+
+  /** `base`: the state with the highest ballot among a majority that has promised the proposer's term. */
+  constructor(
+    readonly base: Register,
+    readonly setting: RoundSetting,
+  ) {
+    this.#content = base.content;
+    this.#stamp = base.stamp || setting.stamp;
+  }
+
+  /** Whether an operation has changed the content. */
+  get hasChanged(): boolean {
+    return this.#content !== this.base.content;
+  }
+
+  /** Whether the attempt would be told that its outcome is unknown. A longer archive may settle it. */
+  isUnsettled(attempt: Attempt): boolean {
+    const { name } = attempt.operation;
+    return name !== undefined && !this.#mayRun(attempt) && this.#repeated(name) === undefined;
+  }
+
+  apply(attempt: Attempt): Answer {
+    const { operation, isRetry } = attempt;
+    const { name } = operation;
+    const { wallMs: nowMs, earliestMs, latestMs, primitives, injectedBugs } = this.setting;
+    if (hasExpired(this.#content, earliestMs))
+      this.#change({ version: this.#next(), value: undefined, intent: undefined });
+    const ballot = this.#next();
+    const repeated = name && this.#repeated(name);
+    if (repeated !== undefined) {
+      this.repeats++;
+      return repeated;
+    }
+    if (name !== undefined && !this.#mayRun(attempt)) return UNSETTLED;
+    if (hasExpired(this.#content, latestMs)) return TIME_IN_DOUBT;
+    const step = operation.function.apply(this.#content, operation.argument, {
+      ballot,
+      nowMs,
+      primitives,
+      injectedBugs,
+    });
+    if (step.kind === "done" && step.next !== undefined) this.#change(step.next);
+    if (name !== undefined) this.#note(name, isRetry, ballot, step);
+    if (step.kind === "refused") return step;
+    if (step.kind !== "done") return { kind: step.kind, seen: this.#seen };
+    return { kind: "done", ballot, result: step.result ?? NO_RESULT, seen: step.shows && this.#seen };
+  }
+
+  /** The state to propose. Its ballot is that of the last operation. */
+  get proposal(): Register {
+    const { base } = this;
+    const { receiptsMax, earliestMs } = this.setting;
+    const sinceSeconds = Math.floor((earliestMs - limits.receiptLifeMs) / 1000);
+    const { receipts, dropped = base.dropped } = withReceipts(base.receipts, this.#receipts, receiptsMax, sinceSeconds);
+    const refusals = withReceipts(base.refusals, this.#refusals, receiptsMax, sinceSeconds).receipts;
+    return { ballot: this.#ballot, content: this.#content, stamp: this.#stamp, receipts, dropped, refusals };
+  }
+
+  get #seen(): Seen {
+    return { content: this.#content, stamp: this.#stamp };
+  }
+
+  #next(): Ballot {
+    return (this.#ballot = this.setting.nextBallot());
+  }
+
+  #change(next: Content): void {
+    if (next.version !== this.#content.version) this.#stamp = this.setting.stamp;
+    this.#content = next;
+  }
+
+  /** The answer that an earlier attempt has got. */
+  #repeated({ id, check }: OperationName): Answer | undefined {
+    const isSame = (receipt: Receipt): boolean => receipt.id === id;
+    const done = this.#receipts.find(isSame) ?? findReceipt(this.base.receipts, id) ?? this.setting.archive?.find(id);
+    const receipt = done ?? this.#refusals.find(isSame) ?? findReceipt(this.base.refusals, id);
+    if (receipt === undefined) return undefined;
+    if (receipt.check !== check) return MISMATCH;
+    if (done !== undefined) return { kind: "done", ballot: done.ballot, result: done.result, seen: this.#seen };
+    const code = failureCodes[receipt.result[0] ?? 0] ?? "condition-failed";
+    return refused(
+      fail(code, `an earlier attempt with this idempotency key was refused (${code}), so this one is too`),
+    );
+  }
+
+  #mayRun(attempt: Attempt): boolean {
+    const { archive, monotonicMs, injectedBugs } = this.setting;
+    if (injectedBugs.has("dropped-receipt-means-not-done")) return true;
+    const { dropped } = this.base;
+    const horizon: Horizon | undefined = archive ? archive.horizon : dropped && { ...dropped, madeByMs: monotonicMs };
+    return isBeyond(horizon, attempt, this.#content, this.setting);
+  }
+
+  /**
+   * A first attempt that changes nothing needs no receipt: if its answer is lost, it has not happened. A retry needs one
+   * in any case, because the first attempt may still arrive, and must not run then.
+   */
+  #note({ id, check }: OperationName, isRetry: boolean, ballot: Ballot, step: Step): void {
+    const atSeconds = Math.min(Math.floor(this.setting.wallMs / 1000), 2 ** 32 - 1);
+    if (step.kind === "done" && (isRetry || step.next !== undefined)) {
+      const result = step.result !== undefined && step.result.length <= RESULT_BYTES_MAX ? step.result : NO_RESULT;
+      this.#receipts.push({ id, check, ballot, atSeconds, result });
+    } else if (step.kind === "refused" && isRetry) {
+      const result = Uint8Array.of(failureCodes.indexOf(step.failure.code));
+      this.#refusals.push({ id, check, ballot, atSeconds, result });
+    }
+  }
+}
+
+function refused({ failure }: { readonly failure: Failure }): Answer {
+  return { kind: "refused", failure };
+}

@@ -1,0 +1,42 @@
+/** Creates the part of a node that serves consistent buckets. */
+import { limits } from "../../base/limits.js";
+import type { TimeBounds } from "../consensus/api.js";
+import { Registers, type RegistersOptions } from "../consensus/registers.js";
+import type { Membership } from "../membership/membership.js";
+import { TransferSource, type TransferSourceParts } from "../rebalancing/transfer-source.js";
+import type { ReapTime } from "../tombstones/reap-time.js";
+
+type Parts = Omit<RegistersOptions, "time" | "mergeFrom"> & TransferSourceParts & { readonly membership: Membership };
+
+export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
+  const { environment, deadlines, epochs, calls, peers, membership, placements, fence, buckets } = parts;
+  const { replica, promises, suffrage } = parts;
+  const mergeFrom: RegistersOptions["mergeFrom"] = (partition, from, onEnd) => {
+    const source = new TransferSource(parts, { partition, from, fromHash: 0n, onPage: () => {}, onEnd });
+    source.run();
+    return () => source.stop();
+  };
+  // Deleting an expired value cannot be undone, so a leap of the clock is doubted as it is for reaping (I83).
+  const time = (nowMs: number): TimeBounds => {
+    const doubt = membership.clockDoubt;
+    const isWide = doubt !== undefined && doubt.latestMs - doubt.earliestMs > limits.clockSkewMaxMs;
+    const earliestMs = Math.min(isWide ? doubt.earliestMs : nowMs, reapTime.beforeLeap(nowMs));
+    return { earliestMs, latestMs: isWide ? doubt.latestMs : nowMs };
+  };
+  return new Registers({
+    environment,
+    deadlines,
+    epochs,
+    calls,
+    peers,
+    membership,
+    placements,
+    fence,
+    buckets,
+    replica,
+    promises,
+    suffrage,
+    mergeFrom,
+    time,
+  });
+}

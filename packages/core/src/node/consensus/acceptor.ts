@@ -1,0 +1,206 @@
+/** An owner's side of consensus: it promises, reports what it has, and votes, by the rules of consensus/voting.ts. */
+import { MalformedError } from "../../base/bytes.js";
+import { isRegister, type KeyId } from "../../base/key-id.js";
+import { compareBallots, NO_BALLOT, type Term } from "../../consensus/ballot.js";
+import { ballotIn, decodeRegister, NO_REGISTER, receiveRegister, type Register } from "../../consensus/register.js";
+import { judgeAccept, judgePrepare, judgeReadRound, type Standing, type Verdict } from "../../consensus/voting.js";
+import type { StorageError } from "../../ports/storage.js";
+import { bodyIn, votedIn } from "../../replication/record.js";
+import type { Accepts, OwnerSaid, Prepare, Survey, Surveys } from "../../wire/register-messages.js";
+import type { Environment } from "../environment.js";
+import type { Fence } from "../membership/fence.js";
+import type { Placements } from "../membership/placements.js";
+import { recordOf, type Decided, type Held } from "../replica/held.js";
+import type { Replica } from "../replica/replica.js";
+import type { Suffrage } from "./api.js";
+import type { Archives } from "./archives.js";
+import type { KnownProposers } from "./known-proposers.js";
+import type { Promises } from "./promises.js";
+
+export interface AcceptorOptions {
+  readonly environment: Environment;
+  readonly placements: Pick<Placements, "of" | "keyOf" | "isOwner">;
+  readonly fence: Pick<Fence, "refusal">;
+  readonly replica: Pick<Replica, "glance" | "readRaw" | "modify">;
+  readonly promises: Promises;
+  readonly suffrage: Suffrage;
+  readonly proposers: KnownProposers;
+  readonly archives: Archives;
+}
+
+export type Say = (said: OwnerSaid) => void;
+
+const AGREED: OwnerSaid = { kind: "agreed" };
+const NOTHING: OwnerSaid = { kind: "nothing" };
+export const ABSTAINS: OwnerSaid = { kind: "abstains" };
+const NO_BODY = new Uint8Array();
+/** A reply takes no further state when it has this size. */
+const REPLY_BYTES_MAX = 4 * 1024 * 1024;
+
+export class Acceptor {
+  readonly #options: AcceptorOptions;
+  /** By the key's hash, how many of its votes are not on disk yet. The store shows their states already. */
+  readonly #unflushed = new Map<bigint, number>();
+
+  constructor(options: AcceptorOptions) {
+    this.#options = options;
+  }
+
+  /** Answers another member. @throws MalformedError */
+  handle(message: Prepare | Surveys | Accepts, from: string, answer: (answers: readonly OwnerSaid[]) => void): void {
+    const { environment, placements } = this.#options;
+    const keyOf = (id: Uint8Array): KeyId => {
+      if (!isRegister(id)) throw new MalformedError(`invalid ${message.kind}: not the id of a register`);
+      return placements.keyOf(id);
+    };
+    if (message.kind === "prepare")
+      return this.prepare(message.partition, message.term, from, (said) => answer([said]));
+    if (message.kind === "surveys") {
+      return gather(
+        message.keys,
+        (each, say) => this.survey(keyOf(each.id), each, from, say),
+        (all) => answer(fitted(all)),
+      );
+    }
+    const { text } = environment.primitives;
+    gather(
+      message.states,
+      ({ id, body }, say) => this.accept(keyOf(id), receiveRegister(text, body), body, from, say),
+      answer,
+    );
+  }
+
+  prepare(partition: number, term: Term, candidate: string, say: Say): void {
+    const { promises, proposers } = this.#options;
+    const refusal = this.#refusal(partition, judgePrepare(this.#standing(partition), term), "mayPromise");
+    if (refusal !== undefined) return say(refusal);
+    proposers.saw(partition, candidate, term);
+    promises.raise(partition, term, (error) => say(saidOf(error)));
+  }
+
+  survey(key: KeyId, survey: Survey, from: string, say: Say): void {
+    const { promises, proposers } = this.#options;
+    const { partition } = key;
+    const { term } = survey;
+    if (term.round === 0) return this.#report(key, survey, say);
+    const refusal = this.#refusal(partition, judgeReadRound(this.#standing(partition), term), "mayPromise");
+    if (refusal !== undefined) return say(refusal);
+    proposers.saw(partition, from, term);
+    promises.raise(partition, term, (error) =>
+      error === undefined ? this.#report(key, survey, say) : say(saidOf(error)),
+    );
+  }
+
+  /** `body` is `register`, encoded. */
+  accept(key: KeyId, register: Register, body: Uint8Array, proposer: string, say: Say): void {
+    const { environment, replica, promises, proposers, archives } = this.#options;
+    const { partition, hash } = key;
+    const { ballot } = register;
+    const decide = (held: Held): Decided => {
+      const before = recordOf(held)?.body;
+      const verdict = judgeAccept(
+        this.#standing(partition),
+        before === undefined ? NO_BALLOT : ballotIn(before),
+        ballot,
+      );
+      const refusal = this.#refusal(partition, verdict, "mayVote") ?? (isDamaged(held) ? ABSTAINS : undefined);
+      if (refusal !== undefined) return void say(refusal);
+      proposers.saw(partition, proposer, ballot);
+      if (register.dropped !== undefined) {
+        archives.follow(
+          key,
+          before === undefined ? NO_REGISTER : decodeRegister(environment.primitives.text, before),
+          register,
+        );
+      }
+      this.#unflushed.set(hash, (this.#unflushed.get(hash) ?? 0) + 1);
+      return { body, incomplete: false, lifetime: undefined, voted: true, meta: promises.raiseWith(partition, ballot) };
+    };
+    replica.modify(key, decide, (status) => {
+      const left = (this.#unflushed.get(hash) as number) - 1;
+      if (left === 0) this.#unflushed.delete(hash);
+      else this.#unflushed.set(hash, left);
+      say(status === "durable" ? AGREED : status === "full" ? saidOf(status) : ABSTAINS);
+    });
+  }
+
+  #report(key: KeyId, survey: Survey, say: Say): void {
+    const { replica } = this.#options;
+    const record = replica.glance(key);
+    if (record === "absent") return say(this.#said(key, survey, undefined, false));
+    if (record !== undefined)
+      return say(this.#said(key, survey, bodyIn(record), votedIn(record) && this.#isFlushed(key), true));
+    // The record that the disk returns is that of now. A vote may be flushed or undone until then.
+    const wasFlushed = this.#isFlushed(key);
+    replica.readRaw(key, (held) => {
+      const stored = recordOf(held);
+      const isVote = stored?.voted === true && wasFlushed && this.#isFlushed(key);
+      say(isDamaged(held) ? ABSTAINS : this.#said(key, survey, stored?.body, isVote));
+    });
+  }
+
+  #isFlushed({ hash }: KeyId): boolean {
+    return !this.#unflushed.has(hash) || this.#options.environment.injectedBugs.has("unflushed-vote-is-read");
+  }
+
+  /** `isBorrowed`: the body is valid only until the store is used again. */
+  #said(
+    { partition }: KeyId,
+    { term, known }: Survey,
+    body: Uint8Array | undefined,
+    isVote: boolean,
+    isBorrowed = false,
+  ): OwnerSaid {
+    const verdict = term.epoch === this.#options.placements.of(partition).epoch ? "agreed" : "fenced";
+    const refusal = this.#refusal(partition, verdict, body === undefined || term.round > 0 ? "mayPromise" : "mayVote");
+    if (refusal !== undefined || body === undefined) return refusal ?? NOTHING;
+    const ballot = ballotIn(body);
+    const kind = isVote || this.#options.environment.injectedBugs.has("copy-counts-as-vote") ? "vote" : "copy";
+    if (compareBallots(ballot, known) === 0) return { kind, ballot, body: NO_BODY };
+    return { kind, ballot, body: isBorrowed ? new Uint8Array(body) : body };
+  }
+
+  #standing(partition: number): Standing {
+    const { placements, promises } = this.#options;
+    return { epoch: placements.of(partition).epoch, promise: promises.of(partition) };
+  }
+
+  /** Undefined if this node agrees, and has the right to. */
+  #refusal(partition: number, verdict: Verdict, right: keyof Suffrage): OwnerSaid | undefined {
+    const { placements, fence, promises, suffrage, proposers } = this.#options;
+    if (verdict === "fenced") return fence.refusal(partition);
+    if (!placements.isOwner(partition) || !suffrage[right](partition)) return ABSTAINS;
+    if (verdict === "agreed") return undefined;
+    return { kind: "outranked", promise: promises.of(partition), proposer: proposers.nameOf(partition) ?? "" };
+  }
+}
+
+function isDamaged(held: Held): boolean {
+  return held.kind === "unknown" && held.damaged;
+}
+
+function saidOf(error: StorageError | undefined): OwnerSaid {
+  return error === undefined ? AGREED : error === "full" ? { kind: "full" } : ABSTAINS;
+}
+
+function gather<T>(items: readonly T[], ask: (item: T, say: Say) => void, done: (answers: OwnerSaid[]) => void): void {
+  const answers = new Array<OwnerSaid>(items.length);
+  let open = items.length;
+  if (open === 0) done(answers);
+  items.forEach((item, at) =>
+    ask(item, (said) => {
+      answers[at] = said;
+      if (--open === 0) done(answers);
+    }),
+  );
+}
+
+function fitted(answers: readonly OwnerSaid[]): OwnerSaid[] {
+  let bytes = 0;
+  return answers.map((said) => {
+    if (!("body" in said) || said.body.length === 0) return said;
+    const hasRoom = bytes < REPLY_BYTES_MAX;
+    bytes += said.body.length;
+    return hasRoom ? said : { kind: "again" };
+  });
+}

@@ -1,0 +1,53 @@
+/** Collects the owners' answers to one prepare, read round or accept, until a majority has agreed or none can. */
+import { NO_BALLOT, compareBallots, compareTerms, type Ballot, type Term } from "../../consensus/ballot.js";
+import { Poll } from "../../consensus/majorities.js";
+import type { Heard, Listener } from "./owners.js";
+import { setbackOf, type Setback } from "./setback.js";
+
+export class Canvass implements Listener {
+  readonly #poll: Poll;
+  #done: ((canvass: Canvass) => void) | undefined;
+  /** Why members have not agreed. */
+  #refusals: Map<string, Heard["kind"]> | undefined;
+  /** The highest promise that an owner has answered with. */
+  outrankedBy: Term | undefined;
+  /** The highest state that an owner has reported. Its body is empty if the asker has it. */
+  highest: { readonly ballot: Ballot; readonly body?: Uint8Array } = { ballot: NO_BALLOT };
+  /** Is told of every answer, also after the end. */
+  onHeard: ((member: string, heard: Heard) => void) | undefined;
+
+  /** `done` is called once, when the poll is decided. */
+  constructor(sets: readonly (readonly string[])[], done: (canvass: Canvass) => void) {
+    this.#poll = new Poll(sets);
+    this.#done = done;
+  }
+
+  get isWon(): boolean {
+    return this.#poll.state === "won";
+  }
+
+  hear(member: string, heard: Heard): void {
+    const done = this.#done;
+    if (done !== undefined && this.#poll.answer(member, this.#takes(member, heard)) !== "open") {
+      this.#done = undefined;
+      done(this);
+    }
+    this.onHeard?.(member, heard);
+  }
+
+  get setback(): Setback {
+    return setbackOf([...(this.#refusals ?? [])], this.#poll.count);
+  }
+
+  #takes(member: string, heard: Heard): boolean {
+    if (heard.kind === "agreed" || heard.kind === "nothing") return true;
+    if (heard.kind === "vote" || heard.kind === "copy") {
+      if (compareBallots(heard.ballot, this.highest.ballot) > 0) this.highest = heard;
+      return true;
+    }
+    if (heard.kind === "outranked" && compareTerms(heard.promise, this.outrankedBy ?? NO_BALLOT) >= 0)
+      this.outrankedBy = heard.promise;
+    (this.#refusals ??= new Map()).set(member, heard.kind);
+    return false;
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * One operation at the node that took it in. It goes to the proposer, and after a setback to the next likely one, until
+ * it is answered or its time is over. From the first attempt that may have been proposed, it is a retry.
+ */
+import { ok, type Failure } from "../../base/failure.js";
+import type { KeyId } from "../../base/key-id.js";
+import { READ } from "../../consensus/functions.js";
+import { isMajority, majorityOf } from "../../consensus/majorities.js";
+import type { Answer, Operation } from "../../consensus/operation.js";
+import type { Reply } from "../api/api.js";
+import type { CallRecord } from "../api/request.js";
+import type { Environment } from "../environment.js";
+import type { Placements } from "../membership/placements.js";
+import type { Deadline, Deadlines } from "../rpc/deadlines.js";
+import type { Forwarded, Forwarding } from "./forwarding.js";
+import type { KnownProposers } from "./known-proposers.js";
+import type { Owners } from "./owners.js";
+import type { Job, Proposer } from "./proposer.js";
+import { TOO_LATE, type Setback } from "./setback.js";
+
+export interface ErrandParts {
+  readonly environment: Environment;
+  readonly deadlines: Deadlines;
+  readonly placements: Pick<Placements, "of">;
+  readonly proposers: KnownProposers;
+  readonly proposer: Proposer;
+  readonly forwarding: Forwarding;
+  readonly owners: Owners;
+}
+
+/** The longest random pause after the first setback. It doubles with each further one, so that duels end. */
+const PAUSE_MS = 10;
+const PAUSE_MS_MAX = 200;
+const NOBODY: readonly string[] = [];
+
+export class Errand implements Job {
+  isGivenUp = false;
+  isProposed = false;
+  calls: CallRecord[] | undefined;
+  #done: Reply<Answer> | undefined;
+  #deadline: Deadline | undefined;
+  /** The members that have failed with it since all were last tried. */
+  #passed = NOBODY;
+  #setbacks = 0;
+  /** How often a proposer was given up that may still be at work. Each time, the next one gets longer. */
+  #losses = 0;
+  #failure = TOO_LATE.failure;
+
+  constructor(
+    readonly parts: ErrandParts,
+    readonly key: KeyId,
+    readonly operation: Operation,
+    public isRetry: boolean,
+    readonly beganAtMs: number,
+    readonly deadlineAtMs: number,
+  ) {}
+
+  /** May be called again after a `blocked` answer. */
+  run(done: Reply<Answer>): void {
+    this.#done = done;
+    this.isGivenUp = false;
+    this.#deadline = this.parts.deadlines.at(this.deadlineAtMs, () => this.#giveUp());
+    this.#route();
+  }
+
+  /** A failure that is not the operation's own answer leaves open what another attempt does. */
+  failed(failure: Failure): Failure {
+    const mayHaveRun = (this.isRetry || this.isProposed) && this.operation.function !== READ;
+    return { ...failure, effect: mayHaveRun ? "unknown" : failure.effect };
+  }
+
+  /** The answer of this node's own proposer. */
+  end(result: Answer | Setback): void {
+    if (this.isGivenUp) return;
+    if (!("kind" in result)) this.isRetry ||= this.isProposed;
+    this.isProposed = false;
+    this.#take(this.parts.environment.self, result);
+  }
+
+  #route(): void {
+    if (this.isGivenUp) return;
+    const member = this.parts.proposers.choose(this.key.partition, this.#passed);
+    if (member !== undefined) return this.#give(member, 0);
+    // Every owner has failed. While too few seem alive, the client need not wait for its deadline to hear that.
+    if (!this.#seemsPossible() || this.#failure.code === "storage-full") return this.#giveUp();
+    this.#passed = NOBODY;
+    this.#pause();
+  }
+
+  /** `redirects`: how many members have named another proposer since the last setback. */
+  #give(member: string, redirects: number): void {
+    const { environment, proposers, proposer, forwarding } = this.parts;
+    const { self, clock } = environment;
+    const { key, deadlineAtMs } = this;
+    if (member === self) return proposer.submit(key, this);
+    const call: CallRecord = {
+      member,
+      asked: "coordinate",
+      askedAtMs: clock.monotonicMs(),
+      endedAtMs: 0,
+      answer: "none",
+    };
+    this.calls?.push(call);
+    this.isProposed = true;
+    forwarding.send(
+      member,
+      key,
+      this,
+      { insists: redirects > 1, patience: 2 ** this.#losses, deadlineAtMs },
+      (result: Forwarded) => {
+        if (this.isGivenUp) return;
+        this.isProposed = false;
+        call.endedAtMs = clock.monotonicMs();
+        call.answer = "kind" in result ? "done" : "refused";
+        if ("elsewhere" in result) {
+          const isFit = redirects === 0 && proposers.isFit(key.partition, result.elsewhere, this.#passed);
+          return isFit ? this.#give(result.elsewhere, 1) : this.#give(member, 2);
+        }
+        if ("kind" in result) proposers.served(key.partition, member);
+        else if (result.failure.effect === "unknown") {
+          this.isRetry = true;
+          this.#losses++;
+        }
+        this.#take(member, result);
+      },
+    );
+  }
+
+  #take(member: string, result: Answer | Setback): void {
+    if ("kind" in result) return this.#finish(ok(result));
+    // A proposer that has counted its owners explains more than a member that was silent.
+    if (result.failure.needed !== undefined || this.#failure.needed === undefined) this.#failure = result.failure;
+    if (!result.isOutranked) this.#passed = [...this.#passed, member];
+    this.#pause();
+  }
+
+  #pause(): void {
+    const { clock, rng } = this.parts.environment;
+    clock.after(rng.float() * Math.min(PAUSE_MS_MAX, PAUSE_MS * 2 ** this.#setbacks++), () => this.#route());
+  }
+
+  #seemsPossible(): boolean {
+    const { placements, owners } = this.parts;
+    const placement = placements.of(this.key.partition);
+    return isMajority(
+      owners.electorateOf(placement).writers,
+      placement.all.filter((name) => owners.seemsAlive(name)),
+    );
+  }
+
+  #giveUp(): void {
+    const needed = majorityOf(this.parts.placements.of(this.key.partition).named.reads);
+    this.#finish({ ok: false, failure: this.failed({ needed, received: 0, ...this.#failure, effect: "none" }) });
+  }
+
+  #finish(outcome: Parameters<Reply<Answer>>[0]): void {
+    const done = this.#done;
+    this.#done = undefined;
+    this.isGivenUp = true;
+    this.#deadline?.cancel();
+    done?.(outcome);
+  }
+}

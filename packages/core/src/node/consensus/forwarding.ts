@@ -1,0 +1,170 @@
+/** Carries an operation to the proposer on another node, and its answer back. */
+import { MalformedError, Reader, Writer } from "../../base/bytes.js";
+import { fail } from "../../base/failure.js";
+import { isRegister, type KeyId } from "../../base/key-id.js";
+import type { Answer, RegisterFunction, Seen } from "../../consensus/operation.js";
+import { decodeRegister, encodeRegister, NO_REGISTER } from "../../consensus/register.js";
+import type { Attempt } from "../../consensus/retries.js";
+import type { Message } from "../../wire/messages.js";
+import type { Ending, Propose } from "../../wire/register-messages.js";
+import type { Environment } from "../environment.js";
+import type { Placements } from "../membership/placements.js";
+import type { NoReply } from "../rpc/calls.js";
+import type { Deadlines } from "../rpc/deadlines.js";
+import type { Peers } from "../rpc/peers.js";
+import type { KnownProposers } from "./known-proposers.js";
+import type { Job, Proposer } from "./proposer.js";
+import { ownSetback, TOO_LATE, type Setback } from "./setback.js";
+
+export interface ForwardingOptions {
+  readonly environment: Environment;
+  readonly deadlines: Deadlines;
+  readonly peers: Peers;
+  readonly placements: Pick<Placements, "keyOf">;
+  readonly proposers: KnownProposers;
+  readonly proposer: Proposer;
+  /** For how long this process may just have been stalled, in milliseconds. */
+  readonly stalledMs: () => number;
+}
+
+/** `elsewhere`: the member has done nothing, because it takes `proposer` for the proposer. */
+export type Forwarded = Answer | Setback | { readonly elsewhere: string };
+
+/** A member that has answered no operation for this long is replaced. One that is only slow with some keys is not. */
+const SILENCE_MS = 700;
+/** The proposer gets a little less than the remaining time, so that its reason for a failure still arrives. */
+const PROPOSER_SHARE = 0.9;
+const NOT_SEEN = new Uint8Array();
+
+export class Forwarding {
+  readonly #options: ForwardingOptions;
+  readonly #functions = new Map<string, RegisterFunction<unknown>>();
+  readonly #heardAtMs = new Map<string, number>();
+
+  constructor(options: ForwardingOptions) {
+    this.#options = options;
+  }
+
+  define(registerFunction: RegisterFunction<unknown>): void {
+    this.#functions.set(registerFunction.name, registerFunction);
+  }
+
+  /**
+   * Calls `done` once, by `deadlineAtMs`. A setback's effect tells whether the member may have proposed the operation.
+   * `patience` stretches the time for which it may be silent.
+   */
+  send(
+    member: string,
+    { id }: KeyId,
+    attempt: Attempt,
+    how: { readonly insists: boolean; readonly patience: number; readonly deadlineAtMs: number },
+    done: (result: Forwarded) => void,
+  ): void {
+    const { environment, deadlines, peers, proposers } = this.#options;
+    const { clock, primitives } = environment;
+    const { operation, isRetry } = attempt;
+    const { insists, deadlineAtMs } = how;
+    const sentAtMs = clock.monotonicMs();
+    const writer = new Writer(primitives.text);
+    operation.function.write(writer, operation.argument);
+    const ageMs = Math.ceil(sentAtMs - attempt.beganAtMs);
+    const message: Propose = {
+      kind: "propose",
+      id,
+      function: operation.function.name,
+      argument: writer.view(),
+      name: operation.name,
+      isRetry,
+      ageMs,
+      insists,
+    };
+    const dueAtMs = (): number =>
+      Math.min(deadlineAtMs, Math.max(sentAtMs, this.#heardAtMs.get(member) ?? 0) + SILENCE_MS * how.patience);
+    const take = (reply: Message | NoReply): void => {
+      timer.cancel();
+      if (reply.kind === "proposed") this.#heardAtMs.set(member, clock.monotonicMs());
+      else proposers.shun(member);
+      done(this.#resultOf(member, reply));
+    };
+    const look = (): void => {
+      if (clock.monotonicMs() < dueAtMs()) return void (timer = deadlines.at(dueAtMs(), look));
+      peers.abandon(requestId);
+      // A request with little time says nothing about the member.
+      if (clock.monotonicMs() - sentAtMs < SILENCE_MS) done(this.#resultOf(member, { kind: "lost" }));
+      else take({ kind: "lost" });
+    };
+    let timer = deadlines.at(dueAtMs(), look);
+    const requestId = peers.ask(member, message, (deadlineAtMs - sentAtMs) * PROPOSER_SHARE, take);
+  }
+
+  /** @throws MalformedError */
+  serve(message: Propose, from: string, leftMs: number, answer: (ending: Ending) => void): void {
+    const { environment, deadlines, placements, proposers, proposer, stalledMs } = this.#options;
+    const { self, clock, primitives } = environment;
+    if (!isRegister(message.id)) throw new MalformedError("invalid propose: not the id of a register");
+    const known = this.#functions.get(message.function);
+    if (known === undefined) {
+      return answer({
+        kind: "refused",
+        failure: fail("bad-parameter", `${self} runs a release that does not know this operation`).failure,
+      });
+    }
+    const reader = new Reader(primitives.text, message.argument);
+    const operation = { function: known, argument: known.read(reader), name: message.name };
+    reader.finish();
+    const key = placements.keyOf(message.id);
+    const other = message.insists ? undefined : proposers.nameOf(key.partition);
+    if (other !== undefined && other !== self && proposers.isFit(key.partition, other, [from]))
+      return answer({ kind: "elsewhere", proposer: other });
+    const nowMs = clock.monotonicMs();
+    const job: Job & { isGivenUp: boolean } = {
+      operation,
+      isRetry: message.isRetry,
+      beganAtMs: nowMs - message.ageMs - stalledMs(),
+      isGivenUp: false,
+      isProposed: false,
+      calls: undefined,
+      end: (result) => {
+        if (job.isGivenUp) return;
+        job.isGivenUp = true;
+        deadline.cancel();
+        answer(this.#endingOf(result, job.isProposed));
+      },
+    };
+    const deadline = deadlines.at(nowMs + leftMs, () => job.end(TOO_LATE));
+    proposer.submit(key, job);
+  }
+
+  #endingOf(result: Answer | Setback, isProposed: boolean): Ending {
+    if (!("kind" in result))
+      return {
+        kind: result.isOutranked ? "outranked" : "setback",
+        failure: { ...result.failure, effect: isProposed ? "unknown" : "none" },
+      };
+    if (result.kind === "refused") return result;
+    const writer = result.seen && new Writer(this.#options.environment.primitives.text);
+    if (writer !== undefined) encodeRegister(writer, { ...NO_REGISTER, ...result.seen });
+    return { ...result, seen: writer?.view() ?? NOT_SEEN };
+  }
+
+  #resultOf(member: string, reply: Message | NoReply): Forwarded {
+    if (reply.kind !== "proposed") {
+      const effect = reply.kind === "unsent" || reply.kind === "busy" || reply.kind === "failed" ? "none" : "unknown";
+      return { failure: { ...ownSetback(member, { kind: "silent" }).failure, effect }, isOutranked: false };
+    }
+    const { ending } = reply;
+    if (ending.kind === "elsewhere") return { elsewhere: ending.proposer };
+    if ("failure" in ending)
+      return ending.kind === "refused"
+        ? { kind: "refused", failure: ending.failure }
+        : { failure: ending.failure, isOutranked: ending.kind === "outranked" };
+    try {
+      const seenOf = (): Seen => decodeRegister(this.#options.environment.primitives.text, ending.seen);
+      if (ending.kind !== "done") return { kind: ending.kind, seen: seenOf() };
+      return { ...ending, seen: ending.seen.length === 0 ? undefined : seenOf() };
+    } catch (error) {
+      if (error instanceof MalformedError) return this.#resultOf(member, { kind: "lost" });
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,215 @@
+/**
+ * Puts a prepare, a survey or an accept to the owners of a partition, this node included. The surveys of one turn of
+ * the event loop share one message to each owner, and so do the accepts.
+ */
+import { MalformedError } from "../../base/bytes.js";
+import type { KeyId } from "../../base/key-id.js";
+import { compareBallots, type Term } from "../../consensus/ballot.js";
+import type { Electorate } from "../../consensus/majorities.js";
+import { receiveRegister, type Register } from "../../consensus/register.js";
+import type { Placement } from "../../ring/placement.js";
+import type { Message } from "../../wire/messages.js";
+import type { Accept, OwnerSaid, Survey } from "../../wire/register-messages.js";
+import type { Environment } from "../environment.js";
+import type { Fence } from "../membership/fence.js";
+import type { Membership } from "../membership/membership.js";
+import type { Calls, NoReply } from "../rpc/calls.js";
+import type { Peers } from "../rpc/peers.js";
+import { OtherOwner, SharedCalls, type Asker } from "../rpc/shared-calls.js";
+import { ABSTAINS, type Acceptor } from "./acceptor.js";
+import type { KnownProposers } from "./known-proposers.js";
+
+export interface OwnersOptions {
+  readonly environment: Environment;
+  readonly calls: Calls;
+  readonly peers: Peers;
+  readonly membership: Pick<Membership, "memberTable" | "seemsAlive">;
+  readonly fence: Pick<Fence, "reconcile">;
+  readonly acceptor: Acceptor;
+  readonly proposers: KnownProposers;
+}
+
+/** `silent`: it could not be reached, or did not answer in time. */
+export type Heard = OwnerSaid | { readonly kind: "silent" };
+
+export interface Listener {
+  /** Called once for each member that was asked. */
+  hear(member: string, heard: Heard): void;
+  /** Called if a member has not answered in the time that most replies need, and in the time that a healthy one needs. */
+  slow?(): void;
+  late?(): void;
+}
+
+/** How long an owner is waited for. */
+export const PATIENCE_MS = 2_000;
+/** For how long the address and the liveness of a member are not looked up again. */
+const VALID_MS = 50;
+export const SILENT: Heard = { kind: "silent" };
+
+/** One key's part of a shared message. */
+class Question<Item> implements Asker<OwnerSaid> {
+  isRepeated = false;
+
+  constructor(
+    readonly take: (this: Question<Item>, from: OtherOwner, said: OwnerSaid | undefined) => void,
+    readonly partition: number,
+    readonly item: Item,
+    readonly listener: Listener,
+  ) {}
+
+  slow(): void {
+    this.listener.slow?.();
+  }
+
+  late(): void {
+    this.listener.late?.();
+  }
+}
+
+/** The shared messages of one kind. */
+interface Channel<Item> {
+  readonly calls: SharedCalls<Question<Item>, OwnerSaid>;
+  readonly take: Question<Item>["take"];
+}
+
+export class Owners {
+  readonly #options: OwnersOptions;
+  readonly #members = new Map<string, OtherOwner>();
+  readonly #electorates = new WeakMap<Placement, Electorate>();
+  readonly #surveys: Channel<Survey>;
+  readonly #accepts: Channel<Accept>;
+
+  constructor(options: OwnersOptions) {
+    this.#options = options;
+    this.#surveys = this.#channel<Survey>(
+      (keys) => ({ kind: "surveys", keys }),
+      ({ id }) => id.length,
+    );
+    this.#accepts = this.#channel<Accept>(
+      (states) => ({ kind: "accepts", states }),
+      ({ id, body }) => id.length + body.length,
+    );
+  }
+
+  electorateOf(placement: Placement): Electorate {
+    let electorate = this.#electorates.get(placement);
+    if (electorate === undefined) {
+      const { injectedBugs } = this.#options.environment;
+      const { reads, writes } = injectedBugs.has("majority-without-removed") ? placement : placement.named;
+      electorate = {
+        epoch: placement.epoch,
+        readers: reads,
+        writers: injectedBugs.has("one-set-is-enough") ? [reads] : writes,
+      };
+      this.#electorates.set(placement, electorate);
+    }
+    return electorate;
+  }
+
+  seemsAlive(name: string): boolean {
+    return name === this.#options.environment.self || this.#memberOf(name).isAlive;
+  }
+
+  prepare(member: string, partition: number, term: Term, listener: Listener, isRepeated = false): void {
+    const { environment, peers, acceptor } = this.#options;
+    if (member === environment.self)
+      return acceptor.prepare(partition, term, member, (said) => listener.hear(member, said));
+    peers.askWithin(member, { kind: "prepare", partition, term }, PATIENCE_MS / 2, (reply) => {
+      const again = isRepeated ? undefined : (): void => this.prepare(member, partition, term, listener, true);
+      this.#take(member, partition, answersIn(reply)?.[0], listener, again);
+    });
+  }
+
+  survey(member: string, key: KeyId, survey: Survey, listener: Listener): void {
+    const { environment, acceptor } = this.#options;
+    if (member !== environment.self) return this.#ask(this.#surveys, member, key, survey, listener);
+    acceptor.survey(key, survey, member, (said) => listener.hear(member, said));
+  }
+
+  accept(member: string, key: KeyId, register: Register, accept: Accept, listener: Listener): void {
+    const { environment, acceptor } = this.#options;
+    if (member !== environment.self) return this.#ask(this.#accepts, member, key, accept, listener);
+    acceptor.accept(key, register, accept.body, member, (said) => listener.hear(member, said));
+  }
+
+  #ask<Item>(
+    { calls, take }: Channel<Item>,
+    member: string,
+    { partition }: KeyId,
+    item: Item,
+    listener: Listener,
+  ): void {
+    const owner = this.#memberOf(member);
+    if (owner.address === "") listener.hear(member, SILENT);
+    else calls.ask(owner, new Question(take, partition, item, listener));
+  }
+
+  #channel<Item>(message: (items: Item[]) => Message, bytesOf: (item: Item) => number): Channel<Item> {
+    const calls = new SharedCalls<Question<Item>, OwnerSaid>({
+      clock: this.#options.environment.clock,
+      calls: this.#options.calls,
+      message: (questions) => message(questions.map(({ item }) => item)),
+      bytesOf: ({ item }) => bytesOf(item),
+      answersIn,
+      patienceMs: PATIENCE_MS,
+    });
+    const taken = (question: Question<Item>, from: OtherOwner, said: OwnerSaid | undefined): void => {
+      if (said?.kind === "agreed") return question.listener.hear(from.name, said);
+      if (said?.kind === "again") return calls.ask(from, question);
+      const again = (): void => {
+        question.isRepeated = true;
+        calls.ask(from, question);
+      };
+      this.#take(from.name, question.partition, said, question.listener, question.isRepeated ? undefined : again);
+    };
+    return {
+      calls,
+      take(from, said) {
+        taken(this, from, said);
+      },
+    };
+  }
+
+  /** An owner with another assignment is asked `again` when both have the same. */
+  #take(
+    member: string,
+    partition: number,
+    said: OwnerSaid | undefined,
+    listener: Listener,
+    again: (() => void) | undefined,
+  ): void {
+    const { fence, proposers } = this.#options;
+    if (said === undefined || said.kind === "again") return listener.hear(member, SILENT);
+    if (said.kind === "fenced" && again !== undefined) {
+      return fence.reconcile(member, partition, said, (isLevel) => (isLevel ? again() : listener.hear(member, said)));
+    }
+    if (said.kind === "outranked" && said.proposer !== "") proposers.saw(partition, said.proposer, said.promise);
+    listener.hear(member, this.#isValid(said) ? said : ABSTAINS);
+  }
+
+  #isValid(said: OwnerSaid): boolean {
+    if (!("body" in said) || said.body.length === 0) return true;
+    try {
+      return (
+        compareBallots(receiveRegister(this.#options.environment.primitives.text, said.body).ballot, said.ballot) === 0
+      );
+    } catch (error) {
+      if (error instanceof MalformedError) return false;
+      throw error;
+    }
+  }
+
+  #memberOf(name: string): OtherOwner {
+    const { environment, membership } = this.#options;
+    let member = this.#members.get(name);
+    if (member === undefined) this.#members.set(name, (member = new OtherOwner(name)));
+    const nowMs = environment.clock.monotonicMs();
+    if (nowMs - member.checkedAtMs >= VALID_MS)
+      member.update(membership.memberTable.callee(name), membership.seemsAlive(name), nowMs);
+    return member;
+  }
+}
+
+function answersIn(reply: Message | NoReply): readonly OwnerSaid[] | undefined {
+  return reply.kind === "owner-said" ? reply.answers : undefined;
+}

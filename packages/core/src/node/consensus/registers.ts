@@ -1,0 +1,184 @@
+/** Consistent keys, as the rest of the node sees them: linearizable reads and operations, from any node (decision 68). */
+import { unreachable } from "../../base/assert.js";
+import { ok } from "../../base/failure.js";
+import type { KeyId } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { VersionTexts } from "../../consensus/ballot.js";
+import { clientFunctions, READ } from "../../consensus/functions.js";
+import type { Answer, Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
+import { hasExpired, NO_REGISTER, type Register } from "../../consensus/register.js";
+import type { Message } from "../../wire/messages.js";
+import type { Accepts, AskArchive, Prepare, Propose, Surveys } from "../../wire/register-messages.js";
+import type { Reply } from "../api/api.js";
+import type { ConsensusStats } from "../api/consensus-stats.js";
+import type { CallRecord } from "../api/request.js";
+import type { Placements } from "../membership/placements.js";
+import { Acceptor, type AcceptorOptions } from "./acceptor.js";
+import type { Intents, RegisterAccess } from "./api.js";
+import { Archives } from "./archives.js";
+import { Errand, type ErrandParts } from "./errand.js";
+import { Forwarding } from "./forwarding.js";
+import { KnownProposers } from "./known-proposers.js";
+import { Owners, type OwnersOptions } from "./owners.js";
+import { Proposer, type ProposerOptions } from "./proposer.js";
+import { Reader } from "./reader.js";
+import { Terms, type TermsOptions } from "./terms.js";
+
+type Own = "acceptor" | "archives" | "owners" | "proposers" | "stats" | "terms";
+export type RegistersOptions = Omit<AcceptorOptions & OwnersOptions & TermsOptions & ProposerOptions, Own> & {
+  readonly placements: Placements;
+};
+
+/** For how long after a stall the requests that arrive may have waited through it. */
+const AFTER_STALL_MS = 1_000;
+
+export class Registers implements RegisterAccess {
+  readonly versions: VersionTexts;
+  readonly stats: ConsensusStats = {
+    terms: 0,
+    takeovers: 0,
+    outranked: 0,
+    rounds: 0,
+    readRounds: 0,
+    contended: 0,
+    conditionsFailed: 0,
+    writeBacks: 0,
+    repeats: 0,
+    unsettled: 0,
+  };
+  /** Set when the node is composed. */
+  intents: Intents | undefined;
+  readonly #options: RegistersOptions;
+  readonly #acceptor: Acceptor;
+  readonly #archives: Archives;
+  readonly #terms: Terms;
+  readonly #parts: ErrandParts;
+  #roundAtMs: number;
+  #stall = { ms: 0, untilMs: 0 };
+
+  constructor(options: RegistersOptions) {
+    const { stats } = this;
+    const { identity, clock } = options.environment;
+    const proposers = new KnownProposers(options);
+    const archives = new Archives(options);
+    const acceptor = new Acceptor({ ...options, proposers, archives });
+    const owners = new Owners({ ...options, acceptor, proposers });
+    const terms = new Terms({ ...options, proposers, owners, stats });
+    const proposer = new Proposer({ ...options, terms, owners, archives, stats });
+    const forwarding = new Forwarding({
+      ...options,
+      proposers,
+      proposer,
+      stalledMs: () => this.#stalledMs(clock.monotonicMs()),
+    });
+    const { environment, deadlines, placements } = options;
+    this.#options = options;
+    this.#acceptor = acceptor;
+    this.#archives = archives;
+    this.#terms = terms;
+    this.#parts = { environment, deadlines, placements, proposers, proposer, forwarding, owners };
+    this.#roundAtMs = clock.monotonicMs();
+    this.versions = new VersionTexts(identity.clusterId);
+    for (const each of clientFunctions) this.define(each);
+  }
+
+  define<Argument>(registerFunction: RegisterFunction<Argument>): void {
+    this.#parts.forwarding.define(registerFunction);
+  }
+
+  run<Argument>(id: Uint8Array, operation: Operation<Argument>, deadlineAtMs: number, done: Reply<Answer>): void {
+    this.errand(this.#options.placements.keyOf(id), operation, undefined, deadlineAtMs).run(done);
+  }
+
+  read(id: Uint8Array, deadlineAtMs: number, done: Reply<Seen>): void {
+    this.readKey(this.#options.placements.keyOf(id), deadlineAtMs, undefined, done);
+  }
+
+  /** `ageMs`: of a retry, how long ago its first attempt began. */
+  errand(key: KeyId, operation: Operation, ageMs: number | undefined, deadlineAtMs: number): Errand {
+    const nowMs = this.#options.environment.clock.monotonicMs();
+    return new Errand(
+      this.#parts,
+      key,
+      operation,
+      ageMs !== undefined,
+      nowMs - (ageMs ?? 0) - this.#stalledMs(nowMs),
+      deadlineAtMs,
+    );
+  }
+
+  /** `calls` receives the calls to other members, for a trace. */
+  readKey(key: KeyId, deadlineAtMs: number, calls: CallRecord[] | undefined, done: Reply<Seen>): void {
+    const reader = new Reader(this.#parts, key, (register) => {
+      deadline.cancel();
+      const seen = register && this.#shown(key, register);
+      if (seen !== undefined) return done(ok(seen));
+      this.stats.writeBacks++;
+      const errand = this.errand(key, { function: READ, argument: undefined }, undefined, deadlineAtMs);
+      errand.calls = calls;
+      errand.run((outcome) => {
+        if (!outcome.ok) return done(outcome);
+        const answer = outcome.value;
+        done(answer.kind === "refused" ? { ok: false, failure: answer.failure } : ok(answer.seen ?? NO_REGISTER));
+      });
+    });
+    // This node's own disk may be the one that does not answer.
+    const { deadlines, environment } = this.#options;
+    const deadline = deadlines.at(
+      Math.min(deadlineAtMs, environment.clock.monotonicMs() + limits.fallbackAfterMs),
+      () => reader.late(),
+    );
+    reader.start(calls);
+  }
+
+  /** @throws MalformedError */
+  handle(
+    message: Prepare | Surveys | Accepts | Propose | AskArchive,
+    from: string,
+    leftMs: number,
+    answer: (reply: Message) => void,
+  ): void {
+    switch (message.kind) {
+      case "prepare":
+      case "surveys":
+      case "accepts":
+        return this.#acceptor.handle(message, from, (answers) => answer({ kind: "owner-said", answers }));
+      case "propose":
+        return this.#parts.forwarding.serve(message, from, Math.min(leftMs, limits.requestTimeoutMaxMs), (ending) =>
+          answer({ kind: "proposed", ending }),
+        );
+      case "archive":
+        return answer(this.#archives.lend(message));
+      default:
+        return unreachable(message);
+    }
+  }
+
+  /** Must be called at each round of gossip. A gap between two shows that the process was stalled. */
+  tick(): void {
+    const nowMs = this.#options.environment.clock.monotonicMs();
+    this.#stalledMs(nowMs);
+    this.#roundAtMs = nowMs;
+  }
+
+  stop(): void {
+    this.#terms.stop();
+  }
+
+  /** A request that is read after a stall may be that much older than it says. */
+  #stalledMs(nowMs: number): number {
+    const gapMs = nowMs - this.#roundAtMs;
+    if (gapMs > 2 * this.#options.environment.settings.gossipIntervalMs)
+      this.#stall = { ms: gapMs, untilMs: nowMs + AFTER_STALL_MS };
+    return nowMs < this.#stall.untilMs ? this.#stall.ms : 0;
+  }
+
+  /** Undefined if the value may have expired. No reader is told that before a round has deleted it: clocks differ. */
+  #shown(key: KeyId, register: Register): Seen | undefined {
+    const { environment, buckets, time } = this.#options;
+    if (register.stamp <= buckets.floorOf(key.id)) return NO_REGISTER;
+    if (register.content.value?.expiresAtMs === undefined) return register;
+    if (!hasExpired(register.content, time(environment.clock.wallMs()).latestMs)) return register;
+    return environment.injectedBugs.has("expiry-only-hides") ? NO_REGISTER : undefined;
+  }
+}

@@ -1,0 +1,39 @@
+/** Why a proposer could not answer an operation, in words for the client if no later attempt succeeds. */
+import { fail, type Failure } from "../../base/failure.js";
+import type { Heard } from "./owners.js";
+
+export interface Setback {
+  readonly failure: Failure;
+  /** A higher term was in the way. After any other setback, another owner should be tried. */
+  readonly isOutranked: boolean;
+}
+
+const NEEDS_MAJORITY = "a consistent bucket needs a majority of the key's owners";
+
+const REASONS: Partial<Record<Heard["kind"], string>> = {
+  abstains: "has just started or is being repaired",
+  full: "has a full disk",
+  fenced: "knows other owners",
+  outranked: "follows another proposer",
+};
+
+/** `refusals`: by member, what it has answered instead of agreeing. */
+export function setbackOf(
+  refusals: readonly (readonly [string, Heard["kind"]])[],
+  count?: Pick<Failure, "needed" | "received">,
+): Setback {
+  const why = refusals.map(([member, kind]) => `${member} ${REASONS[kind] ?? "did not answer"}`).join(", and ");
+  const code = refusals.every(([, kind]) => kind === "full") ? "storage-full" : "quorum-not-met";
+  const { failure } = fail(code, `${NEEDS_MAJORITY}, but ${why}`, "none", count);
+  return { failure, isOutranked: refusals.some(([, kind]) => kind === "outranked") };
+}
+
+/** This member cannot propose, because of what it has answered as an owner. */
+export function ownSetback(member: string, { kind }: Pick<Heard, "kind">): Setback {
+  return setbackOf([[member, kind]]);
+}
+
+export const TOO_LATE: Setback = {
+  failure: fail("quorum-not-met", `${NEEDS_MAJORITY}, but too few answered in time`).failure,
+  isOutranked: false,
+};

@@ -1,0 +1,183 @@
+/**
+ * This node's terms as a proposer. For each partition it is in one of three states:
+ *
+ * - follower: it has no term. The first operation that needs one makes it a
+ * - candidate: it has stored a higher promise, and asks the other owners for theirs. With a majority it is the
+ * - proposer, until it promises a higher term, the assignment changes, or a round fails.
+ *
+ * Terms are in memory only, so a restart ends them. There is no lease: any owner can take over in one round trip.
+ */
+import { compareTerms, NO_BALLOT, termAfter, type Ballot, type Term } from "../../consensus/ballot.js";
+import type { Electorate } from "../../consensus/majorities.js";
+import type { Placement } from "../../ring/placement.js";
+import type { ConsensusStats } from "../api/consensus-stats.js";
+import type { Environment } from "../environment.js";
+import type { Placements } from "../membership/placements.js";
+import type { Deadlines } from "../rpc/deadlines.js";
+import type { Suffrage } from "./api.js";
+import { Canvass } from "./canvass.js";
+import type { KnownProposers } from "./known-proposers.js";
+import { PATIENCE_MS, SILENT, type Heard, type Owners } from "./owners.js";
+import type { Promises } from "./promises.js";
+import { ownSetback, type Setback } from "./setback.js";
+
+export interface TermsOptions {
+  readonly environment: Environment;
+  readonly deadlines: Deadlines;
+  readonly placements: Pick<Placements, "of">;
+  readonly promises: Promises;
+  readonly suffrage: Suffrage;
+  readonly proposers: KnownProposers;
+  readonly owners: Owners;
+  readonly stats: ConsensusStats;
+  /** Merges a partition from a member, in the background. Returns a function that stops it. */
+  readonly mergeFrom: (partition: number, member: string, done: (isMerged: boolean) => void) => () => void;
+}
+
+/** A catch-up compares the whole partition. It is worth that if a term needs this many read rounds. */
+const CATCH_UP_AFTER = 3;
+const CATCH_UP_PAUSE_MS = 5_000;
+
+/** A term that this node has won. */
+export class Tenure {
+  #n = 0;
+  /** The readers that are known to have promised the term. */
+  readonly promised = new Set<string>();
+  /** Whether this node has merged the partition from every other reader, each after its promise. It needs no read rounds then. */
+  isCaughtUp = false;
+  readRounds = 0;
+  /** Before this time no catch-up begins. */
+  catchUpAtMs = 0;
+  stopCatchUp: (() => void) | undefined;
+
+  constructor(
+    readonly partition: number,
+    readonly term: Term,
+    readonly electorate: Electorate,
+  ) {}
+
+  readonly nextBallot = (): Ballot => ({ epoch: this.term.epoch, round: this.term.round, n: ++this.#n });
+}
+
+type Waiter = (result: Tenure | Setback) => void;
+
+export class Terms {
+  readonly #options: TermsOptions;
+  readonly #tenures = new Map<number, Tenure>();
+  readonly #candidacies = new Map<number, Waiter[]>();
+  /** The highest promise that other owners have answered with. */
+  readonly #highest = new Map<number, Term>();
+
+  constructor(options: TermsOptions) {
+    this.#options = options;
+  }
+
+  /** Undefined unless this node is the partition's proposer. */
+  of(partition: number): Tenure | undefined {
+    const { placements, promises, suffrage } = this.#options;
+    const tenure = this.#tenures.get(partition);
+    if (tenure === undefined) return undefined;
+    const isInForce =
+      compareTerms(promises.of(partition), tenure.term) === 0 && placements.of(partition).epoch === tenure.term.epoch;
+    if (isInForce && suffrage.mayPromise(partition)) return tenure;
+    this.end(tenure);
+    return undefined;
+  }
+
+  /** `outrankedBy`: the promise of an owner that has refused it. */
+  end(tenure: Tenure, outrankedBy?: Term): void {
+    const { partition } = tenure;
+    tenure.stopCatchUp?.();
+    if (this.#tenures.get(partition) === tenure) this.#tenures.delete(partition);
+    if (outrankedBy === undefined) return;
+    this.#options.stats.outranked++;
+    if (compareTerms(outrankedBy, this.#highest.get(partition) ?? NO_BALLOT) > 0)
+      this.#highest.set(partition, outrankedBy);
+  }
+
+  stop(): void {
+    for (const tenure of this.#tenures.values()) this.end(tenure);
+  }
+
+  /** Calls `done` with this node's term, after winning one if it has none. */
+  hold(partition: number, done: Waiter): void {
+    const tenure = this.of(partition);
+    if (tenure !== undefined) return done(tenure);
+    const waiting = this.#candidacies.get(partition);
+    if (waiting !== undefined) return void waiting.push(done);
+    const waiters = [done];
+    this.#candidacies.set(partition, waiters);
+    this.#stand(partition, (result) => {
+      this.#candidacies.delete(partition);
+      for (const waiter of waiters) waiter(result);
+    });
+  }
+
+  /** The tenure needs a read round. Enough of them start a catch-up. */
+  neededReadRound(tenure: Tenure): void {
+    const { environment, placements, stats } = this.#options;
+    stats.readRounds++;
+    if (++tenure.readRounds < CATCH_UP_AFTER || environment.clock.monotonicMs() < tenure.catchUpAtMs) return;
+    const others = placements.of(tenure.partition).named.reads.filter((name) => name !== environment.self);
+    if (!others.every((name) => tenure.promised.has(name))) return;
+    tenure.catchUpAtMs = Infinity;
+    this.#catchUp(tenure, others);
+  }
+
+  #catchUp(tenure: Tenure, [next, ...rest]: readonly string[]): void {
+    const { environment, mergeFrom } = this.#options;
+    if (next === undefined) return void (tenure.isCaughtUp = true);
+    if (this.#tenures.get(tenure.partition) !== tenure) return;
+    tenure.stopCatchUp = mergeFrom(tenure.partition, next, (isMerged) => {
+      if (isMerged) this.#catchUp(tenure, rest);
+      else tenure.catchUpAtMs = environment.clock.monotonicMs() + CATCH_UP_PAUSE_MS;
+    });
+  }
+
+  /** The candidate's own promise is on its disk before it asks for others. Else it could use a term again after a crash. */
+  #stand(partition: number, done: Waiter): void {
+    const { environment, deadlines, placements, promises, proposers, owners } = this.#options;
+    const { self, clock } = environment;
+    const placement = placements.of(partition);
+    if (!placement.reads.includes(self)) return done(ownSetback(self, { kind: "fenced" }));
+    const heard = this.#highest.get(partition) ?? NO_BALLOT;
+    const own = promises.of(partition);
+    const term = termAfter(
+      heard.epoch === placement.epoch && compareTerms(heard, own) > 0 ? heard : own,
+      placement.epoch,
+    );
+    const tenure = new Tenure(partition, term, owners.electorateOf(placement));
+    const before = proposers.nameOf(partition);
+    let isOver = false;
+    const hear = (_: string, said: Heard): void => {
+      if (isOver) return;
+      isOver = true;
+      deadline.cancel();
+      if (said.kind === "agreed") this.#canvass(tenure, placement, before !== undefined && before !== self, done);
+      else done(ownSetback(self, said));
+    };
+    const deadline = deadlines.at(clock.monotonicMs() + PATIENCE_MS / 2, () => hear(self, SILENT));
+    owners.prepare(self, partition, term, { hear });
+  }
+
+  #canvass(tenure: Tenure, { reads }: Placement, isTakeover: boolean, done: Waiter): void {
+    const { environment, owners, stats } = this.#options;
+    const { partition, term, electorate } = tenure;
+    const canvass = new Canvass([electorate.readers], ({ isWon, outrankedBy }) => {
+      if (!isWon) {
+        this.end(tenure, outrankedBy);
+        return done(canvass.setback);
+      }
+      stats.terms++;
+      if (isTakeover) stats.takeovers++;
+      this.#tenures.set(partition, tenure);
+      done(tenure);
+    });
+    canvass.onHeard = (member, { kind }) => void (kind === "agreed" && tenure.promised.add(member));
+    for (const member of electorate.readers) {
+      if (member === environment.self) canvass.hear(member, { kind: "agreed" });
+      else if (reads.includes(member)) owners.prepare(member, partition, term, canvass);
+      else canvass.hear(member, SILENT);
+    }
+  }
+}

@@ -1,0 +1,167 @@
+/** Clients' reads and writes in consistent buckets: turns a command into an operation on a register, and its answer into a result. */
+import { joined, low32 } from "../../base/bytes.js";
+import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
+import { expiryAt } from "../../base/ttl.js";
+import { compareBallots } from "../../consensus/ballot.js";
+import type { Condition, Versions } from "../../consensus/conditions.js";
+import { PATCH, TOUCH, WRITE } from "../../consensus/functions.js";
+import { majorityOf } from "../../consensus/majorities.js";
+import type { Answer, Operation, Seen } from "../../consensus/operation.js";
+import type { OperationName } from "../../consensus/receipts.js";
+import { asKeyState } from "../../consensus/shown.js";
+import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
+import type { Reply } from "../api/api.js";
+import type { CallRecord, Request } from "../api/request.js";
+import type { Errand } from "../consensus/errand.js";
+import { timedWriteRefusal } from "./clock-check.js";
+import type { RegisterParts } from "./collaborators.js";
+import { parsedPatch } from "./patch-check.js";
+import { quorumProblem, type RegisterPlan } from "./write-plan.js";
+
+const NOTHING = new Uint8Array();
+const EMPTY_OBJECT = Uint8Array.of(0x7b, 0x7d);
+const NO_CONDITION: Condition = { match: undefined, noneMatch: undefined };
+const CLAIMED = fail("transaction-conflict", "a transaction holds this key; try again");
+const NOT_LOCAL = fail(
+  "bad-parameter",
+  "one node's copy of a consistent key may be a write that never takes effect, so it cannot be read with local; explain shows what each owner has",
+);
+
+export class RegisterRequests {
+  constructor(readonly node: RegisterParts) {}
+
+  get(request: Request, command: GetCommand, reply: Reply<Got>): void {
+    const { registers } = this.node;
+    const { key, deadlineAtMs } = request;
+    const problem = quorumProblem("r", command.r);
+    if (problem !== undefined) return reply(fail("bad-parameter", problem));
+    if (command.local) return reply(NOT_LOCAL);
+    const answer: Reply<Seen> = (outcome) => reply(outcome.ok ? ok(this.#got(request, outcome.value)) : outcome);
+    registers.readKey(key, deadlineAtMs, callsOf(request), (outcome) => {
+      if (!outcome.ok || outcome.value.content.intent === undefined) return answer(outcome);
+      if (registers.intents === undefined) return reply(CLAIMED);
+      registers.intents.view(key.id, outcome.value, deadlineAtMs, answer);
+    });
+  }
+
+  put(request: Request, command: PutCommand, plan: RegisterPlan, reply: Reply<PutDone>): void {
+    const expiry = this.#expiryOf(request, command, plan);
+    if (!expiry.ok) return reply(expiry);
+    const operation = this.#operationOf(command, expiry.value);
+    if (!operation.ok) return reply(operation);
+    const tag = command.operation;
+    const ageMs = tag?.maybeRetry === true ? Math.min(tag.ageMs ?? Infinity, limits.operationMemoryMs) : undefined;
+    const errand = this.node.registers.errand(request.key, operation.value, ageMs, request.deadlineAtMs);
+    errand.calls = callsOf(request);
+    this.#run(errand, (outcome) =>
+      reply(outcome.ok ? ok(this.#done(request, command, expiry.value, outcome.value)) : outcome),
+    );
+  }
+
+  /** A write that meets an intent has it resolved, and runs again. */
+  #run(errand: Errand, reply: Reply<Extract<Answer, { kind: "done" }>>): void {
+    const { intents, stats } = this.node.registers;
+    const failed = (failure: Failure): void => reply({ ok: false, failure });
+    errand.run((outcome) => {
+      if (!outcome.ok) return reply(outcome);
+      const answer = outcome.value;
+      if (answer.kind === "done") return reply(ok(answer));
+      if (answer.kind === "refused") {
+        const { code } = answer.failure;
+        if (code === "exists" || code === "condition-failed") stats.conditionsFailed++;
+        if (code === "outcome-unknown") stats.unsettled++;
+        // This refusal has left no receipt, so another attempt may still run.
+        return failed(code === "clock-skew" ? errand.failed(answer.failure) : answer.failure);
+      }
+      if (intents === undefined) return failed(errand.failed(CLAIMED.failure));
+      intents.clear(errand.key.id, answer.seen, errand.deadlineAtMs, (cleared) => {
+        if (cleared.ok) this.#run(errand, reply);
+        else failed(errand.failed({ ...cleared.failure, effect: "none" }));
+      });
+    });
+  }
+
+  /** In milliseconds since the epoch. Of clocks that differ a little the latest counts, so that no value ends early. */
+  #expiryOf(request: Request, { expiresAtMs }: PutCommand, { ttlSeconds }: RegisterPlan): Outcome<number | undefined> {
+    if (!ttlSeconds) return ok(expiresAtMs);
+    const { clock, membership } = this.node;
+    const doubt = membership.clockDoubt;
+    const refusal = doubt && timedWriteRefusal(doubt, majorityFor(request));
+    return refusal ?? ok(expiryAt(Math.max(clock.wallMs(), doubt?.latestMs ?? 0), ttlSeconds, undefined));
+  }
+
+  #operationOf(command: PutCommand, expiresAtMs: number | undefined): Outcome<Operation> {
+    const { primitives, settings } = this.node;
+    const { value: bytes, contentType, writer } = command;
+    const name = this.#nameOf(command.operation);
+    const condition = this.#conditionOf(command);
+    const value = bytes && { bytes, contentType, expiresAtMs, writer };
+    if (command.patch === undefined) {
+      return ok({ function: command.keepsValue === true ? TOUCH : WRITE, argument: { condition, value }, name });
+    }
+    const patch = parsedPatch(primitives, command);
+    if (!patch.ok) return patch;
+    const keepsExpiry = command.ttlSeconds === undefined && command.expiresAtMs === undefined;
+    const argument = { condition, value, patch: patch.value, keepsExpiry, valueBytesMax: settings.valueBytesMax };
+    return ok({ function: PATCH, argument, name });
+  }
+
+  /** A write without an id gets one: this node repeats it if the proposer changes. */
+  #nameOf(tag: OperationTag | undefined): OperationName {
+    const { primitives, rng } = this.node;
+    if (tag !== undefined) return { id: primitives.hash64(tag.id), check: low32(tag.check) };
+    return { id: joined(rng.float() * 2 ** 32, rng.float() * 2 ** 32), check: 0 };
+  }
+
+  /** A text that is no version of this cluster matches nothing. */
+  #conditionOf({ ifAbsent, ifMatch, ifNoneMatch }: PutCommand): Condition {
+    if (!ifAbsent && ifMatch === undefined && ifNoneMatch === undefined) return NO_CONDITION;
+    const parsed = (texts: PutCommand["ifMatch"]): Versions | undefined =>
+      typeof texts === "object" ? texts.flatMap((text) => this.node.registers.versions.parse(text) ?? []) : texts;
+    return { match: parsed(ifMatch), noneMatch: ifAbsent ? "any" : parsed(ifNoneMatch) };
+  }
+
+  #got(request: Request, seen: Seen): Got {
+    const { registers, states } = this.node;
+    const { value, version } = seen.content;
+    const needed = majorityFor(request);
+    const body = value === undefined ? NOTHING : states.encode(asKeyState(seen));
+    const text = value && registers.versions.format(version);
+    return { kind: "got", body, context: NOTHING, needed, received: needed, fallbacks: 0, version: text };
+  }
+
+  #done(
+    request: Request,
+    command: PutCommand,
+    expiry: number | undefined,
+    { ballot, result, seen }: Extract<Answer, { kind: "done" }>,
+  ): PutDone {
+    const isDelete = command.value === undefined;
+    const needed = majorityFor(request);
+    const shown = seen?.content.value;
+    // A retried patch whose result was too large for its receipt is told the value of now.
+    const value = command.patch && (result.length > 0 ? result : (shown?.bytes ?? EMPTY_OBJECT));
+    return {
+      kind: "put-done",
+      context: NOTHING,
+      siblings: isDelete ? 0 : 1,
+      value,
+      expiresAtMs:
+        seen !== undefined && compareBallots(seen.content.version, ballot) === 0 ? shown?.expiresAtMs : expiry,
+      version: isDelete ? undefined : this.node.registers.versions.format(ballot),
+      needed,
+      received: needed,
+      fallbacks: 0,
+    };
+  }
+}
+
+function majorityFor({ placement }: Request): number {
+  return majorityOf(placement.named.reads);
+}
+
+/** Noting every call would slow all requests down. */
+function callsOf(request: Request): CallRecord[] | undefined {
+  return request.isExplained || request.onTrace !== undefined ? request.calls : undefined;
+}

@@ -1,0 +1,271 @@
+/** What a proposer or a reader asks the owners of registers, and how an operation reaches the proposer (decision 68). */
+import { unreachable } from "../base/assert.js";
+import type { Reader, Writer } from "../base/bytes.js";
+import type { Failure } from "../base/failure.js";
+import { readBallot, readTerm, writeBallot, writeTerm, type Ballot, type Term } from "../consensus/ballot.js";
+import { hasFlag, readBits, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
+import { reply, request } from "./descriptor.js";
+import { readFailure, writeFailure } from "./failure-codec.js";
+
+/** Asks for a promise. */
+export interface Prepare {
+  readonly kind: "prepare";
+  readonly partition: number;
+  readonly term: Term;
+}
+
+/** Asks what an owner has of a key. */
+export interface Survey {
+  readonly id: Uint8Array;
+  /** The proposer's, in a read round. A plain read has the round 0: it needs no promise, and makes none. */
+  readonly term: Term;
+  /** The ballot of the state that the asker has, and need not be sent. */
+  readonly known: Ballot;
+}
+
+export interface Surveys {
+  readonly kind: "surveys";
+  readonly keys: readonly Survey[];
+}
+
+/** Asks for a vote. The state contains its ballot. */
+export interface Accept {
+  readonly id: Uint8Array;
+  readonly body: Uint8Array;
+}
+
+export interface Accepts {
+  readonly kind: "accepts";
+  readonly states: readonly Accept[];
+}
+
+/**
+ * An owner's answer to a prepare, a survey or an accept.
+ * - `agreed`: the promise or the vote is on its disk.
+ * - `vote`, `copy`, `nothing`: what it has (consensus/reading.ts). `body` is empty if the asker knows the state.
+ * - `outranked`: it has promised `promise`; to `proposer`, unless that is empty.
+ * - `fenced`: it has another assignment.
+ * - `abstains`: it may have lost promises or votes. `full`: its disk has no space. `again`: the reply had none.
+ */
+export type OwnerSaid =
+  | { readonly kind: "agreed" | "nothing" | "abstains" | "full" | "again" }
+  | { readonly kind: "vote" | "copy"; readonly ballot: Ballot; readonly body: Uint8Array }
+  | { readonly kind: "outranked"; readonly promise: Term; readonly proposer: string }
+  | { readonly kind: "fenced"; readonly records: Uint8Array };
+
+const saidKinds = ["agreed", "nothing", "abstains", "full", "again", "vote", "copy", "outranked", "fenced"] as const;
+
+/** In the order of the questions. */
+export interface OwnersSaid {
+  readonly kind: "owner-said";
+  readonly answers: readonly OwnerSaid[];
+}
+
+/** An operation, for the member that the sender takes for the proposer. */
+export interface Propose {
+  readonly kind: "propose";
+  readonly id: Uint8Array;
+  readonly function: string;
+  readonly argument: Uint8Array;
+  readonly name: { readonly id: bigint; readonly check: number } | undefined;
+  readonly isRetry: boolean;
+  readonly ageMs: number;
+  /** The sender has found no other proposer, so the receiver shall become one. */
+  readonly insists: boolean;
+}
+
+/**
+ * What has become of the operation. `seen` is a register without receipts, or empty.
+ * - `done`, `refused`, `blocked`, `shown`: see consensus/operation.ts.
+ * - `elsewhere`: nothing, because another member proposes.
+ * - `setback`, `outranked`: no state with it is known to be chosen. The failure's effect tells whether one was proposed.
+ */
+export type Ending =
+  | { readonly kind: "done"; readonly ballot: Ballot; readonly result: Uint8Array; readonly seen: Uint8Array }
+  | { readonly kind: "blocked" | "shown"; readonly seen: Uint8Array }
+  | { readonly kind: "refused" | "setback" | "outranked"; readonly failure: Failure }
+  | { readonly kind: "elsewhere"; readonly proposer: string };
+
+const endingKinds = ["done", "blocked", "shown", "refused", "setback", "outranked", "elsewhere"] as const;
+
+export interface Proposed {
+  readonly kind: "proposed";
+  readonly ending: Ending;
+}
+
+/** Asks for the receipts that a key has dropped, up to the one with this ballot (consensus/archive.ts). */
+export interface AskArchive {
+  readonly kind: "archive";
+  readonly id: Uint8Array;
+  readonly upTo: Ballot;
+}
+
+export interface ArchiveSaid {
+  readonly kind: "archive-said";
+  /** Empty if the owner has none that lead there. */
+  readonly receipts: Uint8Array;
+  /** The newest receipt that it has forgotten, which was made at least `agoMs` ago. */
+  readonly horizon: { readonly ballot: Ballot; readonly atSeconds: number; readonly agoMs: number } | undefined;
+}
+
+export const registerMessages = {
+  prepare: request<Prepare>({
+    number: 120,
+    size: "small",
+    carries: "no-state",
+    check: ({ partition }, valid) => valid.partition(partition),
+    write(writer, { partition, term }) {
+      writer.uvarint(partition);
+      writeTerm(writer, term);
+    },
+    read: (reader) => ({ kind: "prepare", partition: reader.uvarint(), term: readTerm(reader) }),
+  }),
+  surveys: request<Surveys>({
+    number: 121,
+    size: "list",
+    carries: "no-state",
+    check: ({ keys }, valid) => valid.ids(keys),
+    write(writer, { keys }) {
+      writeList(writer, keys, ({ id, term, known }) => {
+        writer.blob(id);
+        writeTerm(writer, term);
+        writeBallot(writer, known);
+      });
+    },
+    read: (reader) => ({
+      kind: "surveys",
+      keys: readList(reader, () => ({ id: reader.blob(), term: readTerm(reader), known: readBallot(reader) })),
+    }),
+  }),
+  accepts: request<Accepts>({
+    number: 122,
+    size: "any",
+    carries: "writes",
+    check: ({ states }, valid) => valid.ids(states),
+    write(writer, { states }) {
+      writeList(writer, states, ({ id, body }) => {
+        writer.blob(id);
+        writer.blob(body);
+      });
+    },
+    read: (reader) => ({
+      kind: "accepts",
+      states: readList(reader, () => ({ id: reader.blob(), body: reader.blob() })),
+    }),
+  }),
+  "owner-said": reply<OwnersSaid>({
+    number: 123,
+    size: "any",
+    check: ({ answers }, valid) =>
+      valid.each(answers, (said) => (said.kind === "fenced" ? valid.assignments(said.records) : undefined)),
+    write: (writer, { answers }) => writeList(writer, answers, (said) => writeSaid(writer, said)),
+    read: (reader) => ({ kind: "owner-said", answers: readList(reader, () => readSaid(reader)) }),
+  }),
+  propose: request<Propose>({
+    number: 124,
+    size: "any",
+    carries: "no-state",
+    check: ({ id }, valid) => valid.id(id),
+    write(writer, message) {
+      const { name } = message;
+      writer.blob(message.id);
+      writer.string(message.function);
+      writer.blob(message.argument);
+      writer.uvarint(message.ageMs);
+      writeFlags(writer, name !== undefined, message.isRetry, message.insists);
+      if (name === undefined) return;
+      writer.u64(name.id);
+      writer.u32(name.check);
+    },
+    read(reader) {
+      const [id, named, argument, ageMs] = [reader.blob(), reader.string(), reader.blob(), reader.uvarint()];
+      const bits = readBits(reader, 3);
+      const name = hasFlag(bits, 0) ? { id: reader.u64(), check: reader.u32() } : undefined;
+      const [isRetry, insists] = [hasFlag(bits, 1), hasFlag(bits, 2)];
+      return { kind: "propose", id, function: named, argument, name, isRetry, ageMs, insists };
+    },
+  }),
+  proposed: reply<Proposed>({
+    number: 125,
+    size: "any",
+    write: (writer, { ending }) => writeEnding(writer, ending),
+    read: (reader) => ({ kind: "proposed", ending: readEnding(reader) }),
+  }),
+  archive: request<AskArchive>({
+    number: 126,
+    size: "small",
+    carries: "no-state",
+    check: ({ id }, valid) => valid.id(id),
+    write(writer, { id, upTo }) {
+      writer.blob(id);
+      writeBallot(writer, upTo);
+    },
+    read: (reader) => ({ kind: "archive", id: reader.blob(), upTo: readBallot(reader) }),
+  }),
+  "archive-said": reply<ArchiveSaid>({
+    number: 127,
+    size: "any",
+    write(writer, { receipts, horizon }) {
+      writer.blob(receipts);
+      writeFlags(writer, horizon !== undefined);
+      if (horizon === undefined) return;
+      writeBallot(writer, horizon.ballot);
+      writer.uvarint(horizon.atSeconds);
+      writer.uvarint(horizon.agoMs);
+    },
+    read(reader) {
+      const receipts = reader.blob();
+      if (readBits(reader, 1) === 0) return { kind: "archive-said", receipts, horizon: undefined };
+      const horizon = { ballot: readBallot(reader), atSeconds: reader.uvarint(), agoMs: reader.uvarint() };
+      return { kind: "archive-said", receipts, horizon };
+    },
+  }),
+};
+
+function writeSaid(writer: Writer, said: OwnerSaid): void {
+  writeOneOf(writer, saidKinds, said.kind);
+  if (said.kind === "vote" || said.kind === "copy") {
+    writeBallot(writer, said.ballot);
+    writer.blob(said.body);
+  } else if (said.kind === "outranked") {
+    writeTerm(writer, said.promise);
+    writer.string(said.proposer);
+  } else if (said.kind === "fenced") {
+    writer.blob(said.records);
+  }
+}
+
+function readSaid(reader: Reader): OwnerSaid {
+  const kind = readOneOf(reader, saidKinds);
+  if (kind === "vote" || kind === "copy") return { kind, ballot: readBallot(reader), body: reader.blob() };
+  if (kind === "outranked") return { kind, promise: readTerm(reader), proposer: reader.string() };
+  return kind === "fenced" ? { kind, records: reader.blob() } : { kind };
+}
+
+function writeEnding(writer: Writer, ending: Ending): void {
+  writeOneOf(writer, endingKinds, ending.kind);
+  switch (ending.kind) {
+    case "done":
+      writeBallot(writer, ending.ballot);
+      writer.blob(ending.result);
+      return writer.blob(ending.seen);
+    case "blocked":
+    case "shown":
+      return writer.blob(ending.seen);
+    case "refused":
+    case "setback":
+    case "outranked":
+      return writeFailure(writer, ending.failure);
+    case "elsewhere":
+      return writer.string(ending.proposer);
+    default:
+      return unreachable(ending);
+  }
+}
+
+function readEnding(reader: Reader): Ending {
+  const kind = readOneOf(reader, endingKinds);
+  if (kind === "done") return { kind, ballot: readBallot(reader), result: reader.blob(), seen: reader.blob() };
+  if (kind === "blocked" || kind === "shown") return { kind, seen: reader.blob() };
+  return kind === "elsewhere" ? { kind, proposer: reader.string() } : { kind, failure: readFailure(reader) };
+}

@@ -1,0 +1,239 @@
+/** Reads and writes in a consistent bucket, on whole nodes in virtual time. */
+import { describe, expect, it } from "vitest";
+import type { Outcome } from "../../../src/base/failure.js";
+import { CURRENT_CONTEXT } from "../../../src/versions/context-token.js";
+import type { PutCommand, PutDone } from "../../../src/wire/messages.js";
+import { AS_PATCH, codeOf, INCREMENT, RegisterCluster, tag, valueOf, versionOf } from "./register-cluster.js";
+
+describe("a register", () => {
+  const r = new RegisterCluster(4);
+  const { cluster } = r;
+  const names = ["n1", "n2", "n3", "n4"];
+
+  it("I340: shows each write at every node as soon as it is answered, with a greater version", () => {
+    expect(names.map((name) => r.read(name, "k"))).toEqual(names.map(() => undefined));
+    let last = "";
+    for (const writer of names) {
+      const version = versionOf(r.put(writer, "k", writer));
+      expect(version > last).toBe(true);
+      for (const reader of names) expect(r.read(reader, "k")).toEqual({ value: writer, version });
+      last = version;
+    }
+    expect(r.count("writeBacks")).toBe(0);
+  });
+
+  it("writes only if the condition holds", () => {
+    const first = versionOf(r.put("n1", "cas", "1", { ifAbsent: true }));
+    expect(codeOf(r.put("n2", "cas", "x", { ifAbsent: true }))).toBe("exists");
+    const second = versionOf(r.put("n3", "cas", "2", { ifMatch: ["no version", first] }));
+    for (const condition of [
+      { ifMatch: [first] },
+      { ifMatch: [] },
+      { ifNoneMatch: [second] },
+      { ifMatch: [`0${second}`] },
+    ]) {
+      expect(r.put("n4", "cas", undefined, condition)).toMatchObject({
+        failure: { code: "condition-failed", effect: "none" },
+      });
+    }
+    expect(r.read("n1", "cas")).toEqual({ value: "2", version: second });
+    expect(valueOf(r.put("n2", "cas", undefined, { ifMatch: [second] })).version).toBeUndefined();
+    expect(codeOf(r.put("n1", "cas", "3", { ifMatch: "any" }))).toBe("condition-failed");
+    expect(versionOf(r.put("n1", "cas", "3", { ifAbsent: true })) > second).toBe(true);
+  });
+
+  it("I347: deletes an expired value by a round, and a touch postpones that", () => {
+    r.put("n1", "lock", "mine", { ttlSeconds: 1 });
+    const version = versionOf(r.put("n2", "lock", "", { keepsValue: true, ttlSeconds: 3 }));
+    cluster.timeline.run(2_000);
+    expect(r.read("n3", "lock")).toEqual({ value: "mine", version });
+    cluster.timeline.run(1_100);
+    expect(r.read("n3", "lock")).toBeUndefined();
+    expect(codeOf(r.put("n2", "lock", "", { keepsValue: true, ttlSeconds: 3 }))).toBe("not-found");
+    expect(codeOf(r.put("n4", "lock", "yours", { ifAbsent: true }))).toBe("ok");
+  });
+
+  it("patches without a rule, keeps the expiry, and refuses what is no JSON", () => {
+    const { expiresAtMs } = valueOf(r.put("n1", "doc", '{"n":5}', { ttlSeconds: 60 }));
+    for (const name of names) expect(valueOf(r.put(name, "doc", INCREMENT, AS_PATCH)).expiresAtMs).toBe(expiresAtMs);
+    expect(r.read("n1", "doc")?.value).toBe('{"n":9}');
+    r.put("n1", "text", "hello");
+    expect(codeOf(r.put("n2", "text", INCREMENT, AS_PATCH))).toBe("unpatchable");
+  });
+
+  it.each<Partial<PutCommand>>([
+    { context: Uint8Array.of(1, 2, 3) },
+    { w: 1 },
+    { w: "all" },
+    { replacesOwn: true },
+    { changes: Uint8Array.of(1) },
+    { touch: Uint8Array.of(1) },
+    { keepsValue: true },
+    { ...AS_PATCH, patch: { r: 1 } },
+    { ifMatch: Array<string>(65).fill("v") },
+  ])("I352: refuses an option that it cannot honour (%#)", (option) => {
+    expect(r.put("n1", "never", "{}", option)).toMatchObject({ failure: { code: "bad-parameter", effect: "none" } });
+    expect(r.read("n1", "never")).toBeUndefined();
+  });
+
+  it("I352: refuses reads of fewer replicas, and takes the options that ask for what it does anyway", () => {
+    for (const option of [{ r: 1 }, { local: true }])
+      expect(codeOf(cluster.get("n1", "", { id: r.id("k"), ...option }))).toBe("bad-parameter");
+    expect(codeOf(r.put("n1", "k", "v", { w: "quorum", context: CURRENT_CONTEXT }))).toBe("ok");
+  });
+
+  it("tells in a trace which owners have voted", () => {
+    const { trace } = valueOf(r.put(r.owners("k")[0], "k", "v", { explain: true }));
+    expect(trace?.replicas.filter(({ asked, counted }) => asked === "store" && counted).length).toBeGreaterThanOrEqual(
+      2,
+    );
+  });
+
+  it("I351: lets 64 writers on one key share rounds, so that none waits long", () => {
+    const rounds = r.count("rounds");
+    let [done, longestMs] = [0, 0];
+    const write = (name: string, left: number): void => {
+      const sinceMs = cluster.timeline.nowMs;
+      r.begin(name, "hot", INCREMENT, AS_PATCH, (outcome) => {
+        valueOf(outcome);
+        done++;
+        longestMs = Math.max(longestMs, cluster.timeline.nowMs - sinceMs);
+        if (left > 1) write(name, left - 1);
+      });
+    };
+    for (let i = 0; i < 64; i++) write(names[i % 4] as string, 10);
+    cluster.timeline.until(() => done === 640, 5_000, "all writes");
+    expect(r.read("n1", "hot")?.value).toBe('{"n":640}');
+    expect(longestMs).toBeLessThan(100);
+    expect(r.count("rounds") - rounds).toBeLessThan(60);
+  });
+
+  it("I344: needs no read round for a new key once its proposer has caught up", () => {
+    const keys = Array.from({ length: 1_000 }, (_, i) => `key${i}`).filter(
+      (key) => cluster.node("n1").keyOf("c", key).partition === 0,
+    );
+    for (const key of keys.splice(0, 4)) valueOf(r.put("n1", key, "v"));
+    cluster.timeline.run(2_000);
+    const readRounds = r.count("readRounds");
+    expect(keys.map((key) => codeOf(r.put("n1", key, "v")))).toContain("ok");
+    expect(r.count("readRounds")).toBe(readRounds);
+  });
+});
+
+describe("when owners fail", () => {
+  it.each(["dies", "is cut off"])("I350: a key is written again within 2 s after its proposer %s", (fault) => {
+    const r = new RegisterCluster(4);
+    const { cluster } = r;
+    const [first, second] = r.owners("k");
+    const others = [...cluster.members.keys()].filter((name) => name !== first);
+    let version = versionOf(r.put(second, "k", "before"));
+    if (fault === "dies") cluster.kill(first);
+    else for (const other of others) cluster.cut(first, other);
+    const sinceMs = cluster.timeline.nowMs;
+    for (const name of others) version = versionOf(r.put(name, "k", name, { ifMatch: [version] }));
+    expect(cluster.timeline.nowMs - sinceMs).toBeLessThan(2_000);
+    expect(r.count("takeovers")).toBe(1);
+  });
+
+  it("I350: the minority refuses in time and says why, while an available bucket goes on", () => {
+    const r = new RegisterCluster();
+    const { cluster } = r;
+    const [first, second, third] = r.owners("k");
+    r.put(first, "k", "old");
+    cluster.cut(first, second);
+    cluster.cut(first, third);
+    const sinceMs = cluster.timeline.nowMs;
+    expect(r.put(first, "k", "lost")).toMatchObject({
+      failure: { code: "quorum-not-met", effect: "unknown", needed: 2 },
+    });
+    expect(cluster.timeline.nowMs - sinceMs).toBeLessThan(2_050);
+    cluster.timeline.run(5_000);
+    const refused = r.put(first, "k", "refused");
+    expect(refused).toMatchObject({ failure: { code: "quorum-not-met", effect: "none", needed: 2, received: 1 } });
+    expect(refused.ok || refused.failure.detail).toMatch(new RegExp(`majority.*${second} did not answer`));
+    expect(cluster.get(first, "", { id: r.id("k") })).toMatchObject({
+      failure: { code: "quorum-not-met", effect: "none" },
+    });
+    expect(codeOf(cluster.put(first, "plain", "v", { w: 1 }))).toBe("ok");
+    const version = versionOf(r.put(second, "k", "new"));
+    cluster.heal(first, second);
+    cluster.heal(first, third);
+    cluster.timeline.run(1_000);
+    expect(r.read(first, "k")).toEqual({ value: "new", version });
+  });
+
+  it("gives a partition back to its first owner, which finds what it has missed", () => {
+    const r = new RegisterCluster(3, { antiEntropy: false });
+    const [first, second] = r.owners("k");
+    r.put(first, "k", '{"n":1}');
+    r.cluster.kill(first);
+    r.put(second, "k", INCREMENT, AS_PATCH);
+    r.cluster.restart(first);
+    r.cluster.timeline.run(1_000);
+    r.put(first, "k", "{}", { ifAbsent: true });
+    r.cluster.timeline.run(6_000);
+    expect(r.cluster.text(valueOf(r.put(first, "k", INCREMENT, AS_PATCH)).value as Uint8Array)).toBe('{"n":3}');
+    expect(r.cluster.node(first).stats().consensus.terms).toBe(1);
+  });
+});
+
+describe("retries", () => {
+  it("I348: get the first attempt's answer through any node, also after later writes", () => {
+    const r = new RegisterCluster(4);
+    const created = versionOf(r.put("n1", "k", '{"n":0}', { ifAbsent: true, operation: tag(1) }));
+    const patched = valueOf(r.put("n2", "k", INCREMENT, { ...AS_PATCH, operation: tag(2) }));
+    r.put("n3", "k", undefined);
+    r.cluster.kill(r.owners("k")[0]);
+    for (const name of r.owners("k").slice(1)) {
+      expect(versionOf(r.put(name, "k", '{"n":0}', { ifAbsent: true, operation: tag(1, 50) }))).toBe(created);
+      expect(valueOf(r.put(name, "k", INCREMENT, { ...AS_PATCH, operation: tag(2, "unknown") }))).toEqual(patched);
+      expect(r.read(name, "k")).toBeUndefined();
+    }
+  });
+
+  it("I348: of 1,000 that race for a name while its proposer dies, one wins and all learn their outcome", () => {
+    const r = new RegisterCluster();
+    const { cluster } = r;
+    const [first, second, third] = r.owners("name");
+    const outcomes = new Map<number, Outcome<PutDone>>();
+    const create = (n: number, name: string, ageMs?: number): void =>
+      r.begin(name, "name", `${n}`, { ifAbsent: true, operation: tag(n, ageMs) }, (outcome) =>
+        outcomes.set(n, outcome),
+      );
+    for (let n = 0; n < 1_000; n++) create(n, r.owners("name")[n % 3] as string);
+    cluster.timeline.until(() => cluster.node(first).stats().consensus.rounds > 0, 1_000, "a proposal", 1);
+    cluster.timeline.run(1);
+    cluster.kill(first);
+    cluster.timeline.run(2_500);
+    outcomes.clear();
+    for (let n = 999; n >= 0; n--) create(n, n % 2 === 0 ? second : third, 3_000);
+    cluster.timeline.until(() => outcomes.size === 1_000, 3_000, "all answers");
+    const winners = [...outcomes].filter(([, outcome]) => codeOf(outcome) !== "exists");
+    expect(winners.map(([n, outcome]) => ({ value: `${n}`, version: versionOf(outcome) }))).toEqual([
+      r.read(second, "name"),
+    ]);
+  });
+
+  it("I353: are settled on a hot key by what the owners remember, also at a proposer that has restarted", () => {
+    const r = new RegisterCluster(3, { receiptsMax: 4 });
+    const { cluster } = r;
+    const [first] = r.owners("k");
+    const versions = Array.from({ length: 200 }, (_, n) =>
+      versionOf(r.put(first, "k", INCREMENT, { ...AS_PATCH, operation: tag(n) })),
+    );
+    cluster.kill(first);
+    cluster.restart(first);
+    cluster.timeline.run(1_000);
+    expect(versionOf(r.put(first, "k", INCREMENT, { ...AS_PATCH, operation: tag(0, "unknown") }))).toBe(versions[0]);
+    expect(codeOf(r.put(first, "k", INCREMENT, { ...AS_PATCH, operation: tag(200, "unknown") }))).toBe("ok");
+    expect(r.read(first, "k")?.value).toBe('{"n":201}');
+  });
+
+  it("I348: are told that their outcome is unknown if every owner has forgotten, and do not run again", () => {
+    const r = new RegisterCluster(3, { receiptsMax: 4, archivedReceiptBytesMax: 0 });
+    for (let n = 0; n < 10; n++) r.put("n1", "k", INCREMENT, { ...AS_PATCH, operation: tag(n) });
+    const retried = r.put("n2", "k", INCREMENT, { ...AS_PATCH, operation: tag(0, 500) });
+    expect(retried).toMatchObject({ failure: { code: "outcome-unknown", effect: "unknown" } });
+    expect(r.read("n3", "k")?.value).toBe('{"n":10}');
+  });
+});
