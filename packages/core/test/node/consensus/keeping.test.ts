@@ -1,0 +1,158 @@
+/** Registers in lists, repair, refills, removals, reaping and expiry (I358 to I365). */
+import { expect, test } from "vitest";
+import type { Outcome } from "../../../src/base/failure.js";
+import { limits } from "../../../src/base/limits.js";
+import type { ChangeView, RemovalView } from "../../../src/node/api/api.js";
+import type { NodeSettings } from "../../../src/node/api/settings.js";
+import { beginNewCluster } from "../../../src/node/start/restoring.js";
+import { testPrimitives } from "../../primitives.js";
+import { TestCluster } from "../cluster.js";
+import { codeOf, ConsistentBucket, valueOf } from "./consistent-bucket.js";
+
+const NO_REPAIR = { antiEntropy: false };
+
+function clusterOf(count: number, settings: Partial<NodeSettings> = {}) {
+  const cluster = new TestCluster(1, settings, { partitions: 8, replicas: 3 });
+  for (let at = 1; at <= count; at++) cluster.start(`n${at}`);
+  cluster.settle();
+  return { cluster, bucket: ConsistentBucket.in(cluster) };
+}
+
+function repair(cluster: TestCluster, bucket: ConsistentBucket, key: string): void {
+  cluster.wait((done) => cluster.node("n1").repair(done));
+  const isSame = (): boolean => new Set(Object.values(bucket.held(key)).map(({ digest }) => digest)).size === 1;
+  cluster.timeline.until(isSame, 30_000, "the repair", 100);
+}
+
+function without(cluster: TestCluster, name: string, act: () => void): void {
+  cluster.kill(name);
+  act();
+  cluster.restart(name);
+  cluster.settle();
+}
+
+test("repair brings a copy and no vote, and leaves the votes of the others", () => {
+  const { cluster, bucket } = clusterOf(3, NO_REPAIR);
+  valueOf(bucket.put("n1", "k", "old"));
+  let version: string | undefined;
+  without(cluster, "n3", () => ({ version } = valueOf(bucket.put("n1", "k", "new"))));
+  repair(cluster, bucket, "k");
+  expect(bucket.held("k")).toMatchObject({
+    n1: { register: { version, voted: true } },
+    n2: { register: { version, voted: true } },
+    n3: { register: { version, voted: false } },
+  });
+});
+
+test("a list has every acknowledged key and no deleted one, though an owner has missed both", () => {
+  const { cluster, bucket } = clusterOf(3, NO_REPAIR);
+  for (const key of ["kept", "deleted"]) valueOf(bucket.put("n1", key, "v"));
+  without(cluster, "n3", () => {
+    valueOf(bucket.put("n1", "deleted", undefined));
+    valueOf(bucket.put("n1", "new", "v"));
+  });
+  cluster.kill("n2");
+  expect(bucket.keys("n3")).toEqual(["kept", "new"]);
+});
+
+test("a list has a majority vote for a key of which it finds only copies, before it shows it", () => {
+  const { cluster, bucket } = clusterOf(3, NO_REPAIR);
+  without(cluster, "n3", () => valueOf(bucket.put("n1", "k", "v")));
+  repair(cluster, bucket, "k");
+  cluster.kill("n2");
+  expect(bucket.keys("n3")).toEqual(["k"]);
+  expect(bucket.held("k")["n3"]?.register?.voted).toBe(true);
+});
+
+test("registers move with their partitions, and keep their versions", () => {
+  const { cluster, bucket } = clusterOf(3);
+  const keys = Array.from({ length: 20 }, (_, at) => `k${at}`).sort();
+  const versions = keys.map((key) => valueOf(bucket.put("n1", key, key)).version as string);
+  for (const name of ["n4", "n5"]) cluster.start(name);
+  cluster.settle();
+  for (const name of ["n2", "n3"]) cluster.leave(name);
+  cluster.settle();
+  cluster.kill("n1");
+  expect(bucket.keys("n4")).toEqual(keys);
+  for (const [at, key] of keys.entries()) valueOf(bucket.put("n5", key, "next", { ifMatch: [versions[at] as string] }));
+});
+
+test.each(["record", "promise"])("an owner with a damaged %s abstains until all others have answered it", (what) => {
+  const { cluster, bucket } = clusterOf(3, NO_REPAIR);
+  without(cluster, "n3", () => valueOf(bucket.put("n1", "k", "v")));
+  cluster.kill("n2");
+  cluster.stop("n1");
+  const { storage } = cluster.member("n1");
+  expect(what === "record" ? storage.damage(bucket.place("k")) : storage.damageMeta("promise/")).toBeTruthy();
+  cluster.restart("n1");
+  cluster.timeline.run(5_000);
+  expect(codeOf(bucket.put("n3", "k", "other", { ifAbsent: true }))).toBe("quorum-not-met");
+  cluster.restart("n2");
+  cluster.settle();
+  cluster.timeline.until(() => bucket.held("k")["n1"]?.reply === "ok", 60_000, "the repair", 100);
+  cluster.kill("n2");
+  expect(bucket.get("n3", "k")).toBe("v");
+});
+
+test("a restored cluster has the registers, and matches no version of the old one", () => {
+  const { cluster, bucket } = clusterOf(3, NO_REPAIR);
+  let version = "";
+  without(cluster, "n3", () => (version = valueOf(bucket.put("n1", "k", "v")).version as string));
+  for (const name of cluster.members.keys()) cluster.kill(name);
+  for (const { storage } of cluster.members.values())
+    cluster.wait((done) => beginNewCluster(testPrimitives, storage, "restored", done));
+  for (const name of ["n1", "n2", "n3"]) cluster.restart(name);
+  cluster.settle();
+  cluster.kill("n2");
+  expect(bucket.get("n3", "k")).toBe("v");
+  expect(codeOf(bucket.put("n3", "k", "next", { ifMatch: [version] }))).toBe("condition-failed");
+});
+
+test("the removal of a majority of owners needs a flag, and afterwards the rest goes on", () => {
+  const { cluster, bucket } = clusterOf(3);
+  valueOf(bucket.put("n1", "k", "v"));
+  cluster.timeline.run(100);
+  for (const name of ["n2", "n3"]) cluster.kill(name);
+  expect(valueOf(cluster.remove("n2", "n1", true)).losesWrites).toBeUndefined();
+  const n1 = cluster.node("n1");
+  const plan = cluster.wait<Outcome<ChangeView>>((done) => n1.planChange({ change: "remove", name: "n3" }, done));
+  expect(valueOf(plan).losesWrites).toBe(true);
+  expect(codeOf(cluster.remove("n3", "n1", true))).toBe("majority-lost");
+  valueOf(cluster.wait<Outcome<RemovalView>>((done) => n1.remove("n3", { force: true, loseWrites: true }, done)));
+  cluster.members.delete("n3");
+  cluster.settle();
+  expect(bucket.get("n1", "k")).toBe("v");
+  valueOf(bucket.put("n1", "k", "next"));
+});
+
+/** Lets the receipts of all writes end. */
+function skipReceipts(cluster: TestCluster): void {
+  cluster.timeline.run(limits.receiptLifeMs + 1_000);
+}
+
+const SLOW_GOSSIP = { gossipIntervalMs: 1_000 };
+
+test("a tombstone is reaped only when every owner has it, and the next version is higher", () => {
+  const { cluster, bucket } = clusterOf(3, { ...NO_REPAIR, ...SLOW_GOSSIP });
+  let version = "";
+  without(cluster, "n3", () => {
+    version = valueOf(bucket.put("n1", "k", "v")).version as string;
+    valueOf(bucket.put("n1", "k", undefined));
+  });
+  skipReceipts(cluster);
+  cluster.timeline.run(120_000);
+  expect(["n1", "n2", "n3"].map((name) => bucket.isStored(name, "k"))).toEqual([true, true, false]);
+  repair(cluster, bucket, "k");
+  cluster.timeline.until(() => ["n1", "n2", "n3"].every((name) => !bucket.isStored(name, "k")), 200_000, "reaping", 1_000);
+  expect((valueOf(bucket.put("n3", "k", "again", { ifAbsent: true })).version as string) > version).toBe(true);
+});
+
+test("a value that nobody reads is deleted when it has expired, and then reaped", () => {
+  const { cluster, bucket } = clusterOf(3, SLOW_GOSSIP);
+  valueOf(bucket.put("n1", "short", "v", { ttlSeconds: 1 }));
+  valueOf(bucket.put("n1", "long", "v", { ttlSeconds: 100_000 }));
+  cluster.timeline.until(() => bucket.held("short")["n2"]?.siblings[0]?.deleted !== false, 60_000, "its delete", 1_000);
+  skipReceipts(cluster);
+  cluster.timeline.until(() => !bucket.isStored("n2", "short"), 200_000, "reaping", 1_000);
+  expect(bucket.keys("n2")).toEqual(["long"]);
+});
