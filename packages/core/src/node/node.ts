@@ -208,6 +208,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     antiEntropy.start();
     scrub.start();
     reaper.start();
+    this.#parts.upkeep.start();
   }
 
   /** Refuses new requests, waits for running ones, delivers hints, and records on disk whether the stop was clean. */

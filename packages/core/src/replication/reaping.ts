@@ -19,6 +19,11 @@ export interface DeadRecord {
   readonly actors: readonly number[];
   /** Whether it also deletes versions that its vector does not cover, as under last-write-wins. Any member may have one. */
   readonly needsAll: boolean;
+  /**
+   * Whether it is not enough that an owner has nothing of it. An owner that stores the tombstone of a register raises its
+   * promise, and so takes no more proposals that were made without it (I364).
+   */
+  readonly mustBeHeld?: boolean;
 }
 
 export interface AwayMember {
@@ -124,7 +129,8 @@ export class ReapBatch {
       const answer = answers.get(owner)?.[at];
       if (answer === undefined) return { reason: "owner-away", owner };
       if (step === "ask" && this.earlier.has(owner) && answer !== "gone") return { reason: "earlier-owner", owner };
-      if (passes[step].has(answer)) continue;
+      const isLacking = step === "ask" && answer === "gone" && this.#records[at]?.mustBeHeld === true;
+      if (passes[step].has(answer) && !isLacking) continue;
       return { reason: answer === "unsure" ? "owner-unsure" : "owner-differs", owner };
     }
     return undefined;

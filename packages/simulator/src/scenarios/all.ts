@@ -5,6 +5,7 @@ import { clocks } from "./clocks.js";
 import { hints } from "./hints.js";
 import { liveness } from "./liveness.js";
 import { losses } from "./losses.js";
+import { lostVotes } from "./lost-votes.js";
 import { reaping } from "./reaping.js";
 import { repair } from "./repair.js";
 import { rings } from "./rings.js";
@@ -19,6 +20,7 @@ export const scenarios: readonly Scenario[] = [
   ...hints,
   ...liveness,
   ...losses,
+  ...lostVotes,
   ...reaping,
   ...repair,
   ...rings,

@@ -16,6 +16,7 @@ import { Outbidding } from "../consensus/outbidding.js";
 import type { Promises } from "../consensus/promises.js";
 import type { Registers } from "../consensus/registers.js";
 import { OwnSuffrage } from "../consensus/suffrage.js";
+import { Upkeep } from "../consensus/upkeep.js";
 import type { Environment } from "../environment.js";
 import { Handoff } from "../handoff/handoff.js";
 import { Hints } from "../handoff/hints.js";
@@ -100,6 +101,7 @@ export class NodeParts {
   readonly suffrage: OwnSuffrage;
   readonly outbidding: Outbidding;
   readonly registers: Registers;
+  readonly upkeep: Upkeep;
   readonly buckets: Buckets;
   readonly catchUp: CatchUp;
   readonly deleted: DeletedBuckets;
@@ -262,6 +264,7 @@ export class NodeParts {
     const { hints } = this;
     this.handoff = new Handoff({ environment, peers, membership, placements, replica, budget, hints });
     const reaping = composeReaping({
+      onExpired: (id) => this.upkeep.visit(id),
       ...{ environment, storage, peers, membership, placements, replica, states, stats, budget, epochs },
       ...{ notes, boot, modeOf, hints: hints.queue, stateFormat: this.stateFormat },
       sweep: (partition) => this.rebalancing.sweep(partition),
@@ -269,6 +272,7 @@ export class NodeParts {
     this.reapService = reaping.service;
     this.reaper = reaping.reaper;
     this.registers = composeRegisters(this, reaping.time);
+    this.upkeep = new Upkeep({ environment, membership, placements, stats, registers: this.registers });
 
     const { overwritten } = this;
     this.bucketSweeper = new BucketSweeper({ environment, storage, replica, stats, tags, deleted, overwritten });
@@ -371,6 +375,7 @@ export class NodeParts {
     this.boot.stop();
     this.handoff.stop();
     this.registers.stop();
+    this.upkeep.stop();
     this.budget.stop();
     this.membership.stop();
     this.rebalancing.stop();

@@ -53,7 +53,8 @@ export class Upkeep {
   /** Reads the register soon. That deletes a value which has expired, by a round like any other delete (I365). */
   visit(id: Uint8Array): void {
     if (this.#waiting.size < WAITING_MAX) this.#waiting.set(this.#options.placements.keyOf(id).hash, id.slice());
-    this.#readOn();
+    // Later, because the caller may be in the middle of a scan.
+    if (this.#waiting.size === 1) this.#options.environment.clock.after(0, () => this.#readOn());
   }
 
   #look(): void {

@@ -2,7 +2,6 @@
 import type { ReapStep, ReapAnswer } from "../../base/reap-answers.js";
 import type { Storage } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
-import { reapableFromMs } from "../../versions/reapable.js";
 import type { Message } from "../../wire/messages.js";
 import type { Reap, ReapRequest } from "../../wire/reap-messages.js";
 import type { Environment } from "../environment.js";
@@ -90,7 +89,7 @@ export class ReapService {
     if (record.digest !== digest) return { answer: "differs" };
     if (record.reaped === true) return { answer: "marked", record };
     const { states, time } = this.#options;
-    const isDue = reapableFromMs(states.decode(record.body)) <= time.nowMs;
+    const isDue = states.reapableFromMs(record.body) <= time.nowMs;
     return isDue ? { answer: "same", record } : { answer: "unsure" };
   }
 

@@ -3,12 +3,12 @@
  * read.
  */
 import { stampMs } from "../../base/hlc.js";
+import { isRegister } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-
+import { expiryIn } from "../../consensus/register.js";
 import { HASH_MAX, MARK_MAX, type IndexEntry, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { DeadRecord } from "../../replication/reaping.js";
 import { newestStamp, type ConflictMode } from "../../versions/key-state.js";
-import { reapableFromMs } from "../../versions/reapable.js";
 import type { Environment } from "../environment.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
@@ -32,6 +32,8 @@ export interface TombstoneScanOptions {
   readonly budget: Budget;
   readonly time: ReapTime;
   readonly modeOf: (id: Uint8Array) => ConflictMode;
+  /** Gets each register whose value has expired. It must be deleted before it can be reaped. */
+  readonly onExpired: (id: Uint8Array) => void;
 }
 
 /** The records that must be read, and the result so far. */
@@ -97,13 +99,25 @@ export class TombstoneScan {
     const { environment, replica, states, time } = this.#options;
     const record = replica.decode(stored);
     if (record === undefined || record.incomplete) return;
-    const state = states.decode(record.body);
-    const dueMs = reapableFromMs(state);
+    const isOfRegister = isRegister(stored.key);
+    if (isOfRegister && (expiryIn(record.body) ?? Infinity) <= time.nowMs) return this.#options.onExpired(stored.key);
+    const dueMs = states.reapableFromMs(record.body);
     if (dueMs === Infinity) return;
+    const state = states.decode(record.body);
     const sinceMs = stampMs(newestStamp(state));
-    const actors = state.vector.lifetimes.map(({ instance }) => instance);
+    const actors = isOfRegister ? [] : state.vector.lifetimes.map(({ instance }) => instance);
     const needsAll = this.#options.modeOf(stored.key) === "lww";
-    const dead = { id: stored.key.slice(), hash: stored.hash, digest: record.digest, sinceMs, actors, needsAll };
+    // A record is marked only after all owners have held it. Since then, some may have removed theirs.
+    const mustBeHeld = isOfRegister && record.reaped !== true;
+    const dead = {
+      id: stored.key.slice(),
+      hash: stored.hash,
+      digest: record.digest,
+      sinceMs,
+      actors,
+      needsAll,
+      mustBeHeld,
+    };
     if (dueMs <= time.nowMs) search.due.push(dead);
     else if (
       states.liveCount(record.body, environment.clock.wallMs()) === 0 &&

@@ -12,7 +12,7 @@ import { codeOf, ConsistentBucket, valueOf } from "./consistent-bucket.js";
 const NO_REPAIR = { antiEntropy: false };
 
 function clusterOf(count: number, settings: Partial<NodeSettings> = {}) {
-  const cluster = new TestCluster(1, settings, { partitions: 8, replicas: 3 });
+  const cluster = new TestCluster(1, settings, { partitions: 16, replicas: 3 });
   for (let at = 1; at <= count; at++) cluster.start(`n${at}`);
   cluster.settle();
   return { cluster, bucket: ConsistentBucket.in(cluster) };
@@ -143,7 +143,12 @@ test("a tombstone is reaped only when every owner has it, and the next version i
   cluster.timeline.run(120_000);
   expect(["n1", "n2", "n3"].map((name) => bucket.isStored(name, "k"))).toEqual([true, true, false]);
   repair(cluster, bucket, "k");
-  cluster.timeline.until(() => ["n1", "n2", "n3"].every((name) => !bucket.isStored(name, "k")), 200_000, "reaping", 1_000);
+  cluster.timeline.until(
+    () => ["n1", "n2", "n3"].every((name) => !bucket.isStored(name, "k")),
+    200_000,
+    "reaping",
+    1_000,
+  );
   expect((valueOf(bucket.put("n3", "k", "again", { ifAbsent: true })).version as string) > version).toBe(true);
 });
 
