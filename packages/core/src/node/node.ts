@@ -33,6 +33,7 @@ import type { Request, RequestObserver, RequestOptions } from "./api/request.js"
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
 import { NodeParts, type NodeOptions } from "./compose/parts.js";
 import { composeRequests } from "./compose/requests.js";
+import { composeTransactions } from "./compose/transactions.js";
 import { Dispatcher } from "./dispatch.js";
 import type { CopyNotes } from "../replication/copy-notes.js";
 import type { Hints } from "./handoff/hints.js";
@@ -46,6 +47,7 @@ import type { Coordinator } from "./requests/coordinator.js";
 import { healthyFallbacks } from "./requests/fallbacks.js";
 import { bounded, type Intake } from "./requests/intake.js";
 import type { KeyLister, KeyQuery } from "./requests/key-lister.js";
+import type { Transactions } from "./transactions/transactions.js";
 
 /** How often a stop checks whether all requests have ended. */
 const STOP_LOOK_MS = 5;
@@ -60,6 +62,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly #parts: NodeParts;
   readonly #intake: Intake;
   readonly #coordinator: Coordinator;
+  readonly #transactions: Transactions;
   readonly #explainer: Explainer;
   readonly #lister: KeyLister;
   readonly #overview: Overview;
@@ -87,6 +90,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#intake = intake;
     this.#coordinator = coordinator;
     this.#lister = lister;
+    this.#transactions = composeTransactions(parts);
 
     // admin
     const { facts, bucketSweeper: sweeper } = parts;
@@ -320,8 +324,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#intake.takeWrite(request, bytes, reply, (answer) => this.#coordinator.put(request, command, answer));
   }
 
-  transact(_command: Transact, _options: RequestOptions, reply: api.Reply<Transacted>): void {
-    reply(fail("bad-parameter", "a transaction needs consistent buckets"));
+  transact(command: Transact, options: RequestOptions, reply: api.Reply<Transacted>): void {
+    this.#intake.takeTransaction(command, options, reply, (leftMs, answer) =>
+      this.#transactions.run(command, leftMs, answer),
+    );
   }
 
   putMany(batch: ClientPuts, timeoutMs: number, reply: api.Reply<ClientPutsSaid>): void {
@@ -437,7 +443,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   stats(): api.NodeStats {
     const { siblingWarnings, retiredActors } = this.#coordinator;
-    return nodeStats(this.#parts, { requestsInFlight: this.requestsInFlight, siblingWarnings, retiredActors });
+    return nodeStats(this.#parts, {
+      requestsInFlight: this.requestsInFlight,
+      siblingWarnings,
+      retiredActors,
+      transactions: { ...this.#transactions.stats },
+    });
   }
 
   // ── Connections (NetworkHandler) ──

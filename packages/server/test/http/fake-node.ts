@@ -131,6 +131,7 @@ export class FakeNode implements NodeApi {
     divergentStates: 4,
     siblingWarnings: 5,
     retiredActors: 6,
+    transactions: { committed: 0, refused: 0, waits: 0, conflicts: 0, wounds: 0, takeovers: 0 },
     conflicts: 7,
     liveKeys: 8,
     transferKeys: 10,

@@ -12,6 +12,7 @@ import { rings } from "./rings.js";
 import type { Scenario } from "./scenario.js";
 import { settings } from "./settings.js";
 import { touches } from "./touches.js";
+import { transactions } from "./transactions.js";
 
 export const scenarios: readonly Scenario[] = [
   ...acknowledgements,
@@ -26,4 +27,5 @@ export const scenarios: readonly Scenario[] = [
   ...rings,
   ...settings,
   ...touches,
+  ...transactions,
 ];

@@ -57,7 +57,8 @@ function applyClaim<Argument>(
   if (met !== undefined) {
     const before = resolved(content, met, undefined);
     if (isSameAttempt(met.attempt, attempt)) return claimed(text, run(before, met.ballot), met.ballot, undefined);
-    if (verdict !== undefined && isSameAttempt(met.attempt, verdict.attempt)) free = resolved(content, met, verdict.applies);
+    if (verdict !== undefined && isSameAttempt(met.attempt, verdict.attempt))
+      free = resolved(content, met, verdict.applies);
     else if (isEarlier(met.attempt, attempt)) free = before;
     else {
       // A condition that fails however the other transaction ends need not wait for it.
@@ -65,7 +66,8 @@ function applyClaim<Argument>(
       const failsAnyway = step.kind === "refused" && run(resolved(content, met, met.ballot)).kind === "refused";
       return failsAnyway ? step : { kind: "blocked" };
     }
-    free = unexpired(free, occasion);
+    // A value does not expire under an intent. Now the proposer may delete it, before the claim is sent again.
+    if (hasExpired(free, occasion.nowMs)) return { kind: "done", next: free };
   }
   const step = run(free);
   if (step.kind !== "done") return step;
@@ -80,11 +82,6 @@ function isEarlier(a: Attempt, b: Attempt): boolean {
   return equalBytes(a.name, b.name) && compareBallots(a.begun, b.begun) < 0;
 }
 
-/** A value does not expire under an intent, but it must be gone before the next transaction sees it. */
-function unexpired(content: Content, { ballot, nowMs }: Occasion): Content {
-  return hasExpired(content, nowMs) ? { version: ballot, value: undefined, intent: undefined } : content;
-}
-
 function claimed(text: TextCodec, step: Step, ballot: Ballot, next: Content | undefined): Step {
   if (step.kind !== "done") return step;
   const writer = new Writer(text);
@@ -93,17 +90,20 @@ function claimed(text: TextCodec, step: Step, ballot: Ballot, next: Content | un
   return { kind: "done", next, result: writer.view() };
 }
 
-export function decodeClaimed(text: TextCodec, result: Uint8Array): Claimed {
+/** Undefined if the claim has only cleared its way, and must be sent again. */
+export function decodeClaimed(text: TextCodec, result: Uint8Array): Claimed | undefined {
+  if (result.length === 0) return undefined;
   const reader = new Reader(text, result);
   return { ballot: readBallot(reader), result: reader.raw(reader.remaining) };
 }
 
 /** Applies or drops the key's intent, if it belongs to the verdict's attempt. */
-export const resolve: RegisterFunction<Verdict> = {
+export const RESOLVE: RegisterFunction<Verdict> = {
   name: "transaction-resolve",
   apply(content, { attempt, applies }, { primitives }) {
     const met = content.intent && decodeIntent(primitives.text, content.intent);
-    if (met === undefined || !(isSameAttempt(met.attempt, attempt) || isEarlier(met.attempt, attempt))) return { kind: "done" };
+    if (met === undefined || !(isSameAttempt(met.attempt, attempt) || isEarlier(met.attempt, attempt)))
+      return { kind: "done" };
     return { kind: "done", next: resolved(content, met, applies) };
   },
   write: writeVerdict,

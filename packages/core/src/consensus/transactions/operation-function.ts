@@ -1,63 +1,43 @@
 /** The operations of `POST /v1/transactions` and of the client, as a function on registers. */
 import { MalformedError, Reader, Writer, type TextCodec } from "../../base/bytes.js";
-import { fail } from "../../base/failure.js";
 import { operationKinds, type Operation } from "../../base/transaction.js";
-import { expiryAt } from "../../base/ttl.js";
-import { compareBallots, readBallot, writeBallot, type Ballot } from "../ballot.js";
-import type { RegisterFunction, Step } from "../operation.js";
+import { readBallot, writeBallot, type Ballot } from "../ballot.js";
+import { conditionFailure } from "../conditions.js";
+import { WRITE, type Write } from "../functions.js";
+import type { RegisterFunction } from "../operation.js";
 import { readValue, writeValue, type Content, type Value } from "../register.js";
 
-const conditionKinds = ["none", "absent", "present"] as const;
-/** A ballot: the key has a value of this version. */
-export type Condition = (typeof conditionKinds)[number] | Ballot;
-
-export interface KeyOperation {
+/** Only a put has a value. */
+export interface KeyOperation extends Write {
   readonly op: Operation["op"];
-  readonly condition: Condition;
-  /** For a put. Its expiry is counted from when the proposer runs it. */
-  readonly written: { readonly value: Value; readonly ttlSeconds: number } | undefined;
 }
 
 /** The version of the value that was found or written, and for a `get` the value. Undefined without a value. */
 export type Found = { readonly version: Ballot; readonly value: Value | undefined } | undefined;
 
-const FAILED: Step = { kind: "refused", failure: fail("condition-failed", "the condition has failed").failure };
-
-export function holds(condition: Condition, { version, value }: Content): boolean {
-  if (condition === "none") return true;
-  if (value === undefined) return condition === "absent";
-  return typeof condition === "string" ? condition === "present" : compareBallots(condition, version) === 0;
-}
-
-/** What a `get` or a `check` tells of a content. */
+/** What an operation tells of the content that it leaves. */
 export function foundIn({ version, value }: Content, op: Operation["op"]): Found {
   return value && { version, value: op === "get" ? value : undefined };
 }
 
-export const keyOperation: RegisterFunction<KeyOperation> = {
+export const KEY_OPERATION: RegisterFunction<KeyOperation> = {
   name: "operation",
-  apply(content, { op, condition, written }, { ballot, nowMs, primitives: { text } }) {
-    if (!holds(condition, content)) return FAILED;
-    if (op === "get" || op === "check") return { kind: "done", result: encodeFound(text, foundIn(content, op)) };
-    const expiresAtMs = expiryAt(Math.ceil(nowMs), written?.ttlSeconds, undefined);
-    const value = written && { ...written.value, expiresAtMs };
-    const result = encodeFound(text, value && { version: ballot, value: undefined });
-    return { kind: "done", next: { version: ballot, value, intent: undefined }, result };
+  apply(content, operation, occasion) {
+    const { op, condition } = operation;
+    const failure = conditionFailure(condition, content);
+    if (failure !== undefined) return { kind: "refused", failure };
+    const step = op === "get" || op === "check" ? undefined : WRITE.apply(content, operation, occasion);
+    const next = step?.kind === "done" ? step.next : undefined;
+    return { kind: "done", next, result: encodeFound(occasion.primitives.text, foundIn(next ?? content, op)) };
   },
-  write(writer, { op, condition, written }) {
-    writer.u8(operationKinds.indexOf(op));
-    writer.u8(typeof condition === "string" ? conditionKinds.indexOf(condition) : conditionKinds.length);
-    if (typeof condition !== "string") writeBallot(writer, condition);
-    if (written === undefined) return;
-    writeValue(writer, written.value);
-    writer.uvarint(written.ttlSeconds);
+  write(writer, operation) {
+    writer.u8(operationKinds.indexOf(operation.op));
+    WRITE.write(writer, operation);
   },
   read(reader) {
     const op = operationKinds[reader.u8()];
     if (op === undefined) throw new MalformedError("an unknown operation of a transaction");
-    const condition = conditionKinds[reader.u8()] ?? readBallot(reader);
-    const written = op === "put" ? { value: readValue(reader, undefined), ttlSeconds: reader.uvarint() } : undefined;
-    return { op, condition, written };
+    return { op, ...WRITE.read(reader) };
   },
 };
 

@@ -13,7 +13,7 @@ const SHOWN: Step = { kind: "shown" };
 const UNFINISHED = Uint8Array.of(0);
 
 /** Begins an attempt, unless one is pending or has given an answer. The result is the new record. */
-export const begin: RegisterFunction<Proposal> = {
+export const BEGIN: RegisterFunction<Proposal> = {
   name: "transaction-begin",
   apply(content, proposal, occasion) {
     const earlier = recordIn(occasion.primitives.text, content);
@@ -29,7 +29,7 @@ export const begin: RegisterFunction<Proposal> = {
 };
 
 /** The commit point: only the first decision on an attempt counts (I370). */
-export const decide: RegisterFunction<{ readonly attempt: Attempt; readonly decision: Decision }> = {
+export const DECIDE: RegisterFunction<{ readonly attempt: Attempt; readonly decision: Decision }> = {
   name: "transaction-decide",
   apply(content, { attempt, decision }, occasion) {
     const record = recordIn(occasion.primitives.text, content);
@@ -45,11 +45,12 @@ export const decide: RegisterFunction<{ readonly attempt: Attempt; readonly deci
 };
 
 /** Notes that all intents of a decided attempt are resolved. Then the record only serves retries, until it expires. */
-export const finish: RegisterFunction<Attempt> = {
+export const FINISH: RegisterFunction<Attempt> = {
   name: "transaction-finish",
   apply(content, attempt, occasion) {
     const record = recordIn(occasion.primitives.text, content);
-    if (!isOfAttempt(record, attempt) || record.state === "pending" || record.keys.length === 0) return { kind: "done" };
+    if (!isOfAttempt(record, attempt) || record.state === "pending" || record.keys.length === 0)
+      return { kind: "done" };
     return stored({ ...record, keys: [], intents: [] }, occasion);
   },
   write: writeAttempt,

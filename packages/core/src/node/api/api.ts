@@ -14,6 +14,7 @@ import type { ConflictOrder, GetCommand, Got, OperationTag, PutCommand, PutDone 
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { ConsensusStats } from "./consensus-stats.js";
 import type { Request, RequestOptions } from "./request.js";
+import type { TransactionStats } from "./transaction-stats.js";
 
 export type Reply<T> = (outcome: Outcome<T>) => void;
 
@@ -328,6 +329,7 @@ export interface NodeStats {
   readonly backgroundBytesPerSecond: number;
   readonly backgroundWaiting: number;
   readonly consensus: Readonly<ConsensusStats>;
+  readonly transactions: Readonly<TransactionStats>;
   readonly readRepairs: number;
   readonly antiEntropyBytesSent: number;
   readonly antiEntropyKeysRepaired: number;

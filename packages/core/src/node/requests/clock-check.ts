@@ -1,7 +1,8 @@
 /** Refuses the requests whose result would depend on a clock that may be wrong (I81; decision 29). */
 import { clockErrorText, durationText } from "../../base/duration-text.js";
-import { fail, type Outcome } from "../../base/failure.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import { expiryAt } from "../../base/ttl.js";
 import { live, type KeyState } from "../../versions/key-state.js";
 import type { ClockDoubt } from "../membership/cluster-clock.js";
 
@@ -22,6 +23,18 @@ export function timedWriteRefusal(doubt: ClockDoubt, copies: number): Outcome<ne
     return fail("quorum-not-met", detail, "none", { needed: copies, received: 0 });
   }
   return isWide(doubt) ? disagreement(doubt, "this write depends on the time") : undefined;
+}
+
+/** When a register's value with this TTL expires, in milliseconds since the epoch. Of clocks that differ a little the latest counts, so that no value ends early. */
+export function agreedExpiry(
+  nowMs: number,
+  doubt: ClockDoubt | undefined,
+  ttlSeconds: number | undefined,
+  copies: number,
+): Outcome<number | undefined> {
+  if (!ttlSeconds) return ok(undefined);
+  const refusal = doubt && timedWriteRefusal(doubt, copies);
+  return refusal ?? ok(expiryAt(Math.max(nowMs, doubt?.latestMs ?? 0), ttlSeconds, undefined));
 }
 
 /** For a read of a key with a value that has expired by one clock and not by another. */

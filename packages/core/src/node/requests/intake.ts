@@ -4,9 +4,10 @@
  */
 import { fail, type Failure, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import { isWrite, valueBytesOf } from "../../base/transaction.js";
 import type { Faults } from "../../ports/faults.js";
 import type { ClientPuts } from "../../wire/client-messages.js";
-import type { Got, PutDone } from "../../wire/messages.js";
+import type { Got, PutDone, Transact } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import { Request, type RequestObserver, type RequestOptions } from "../api/request.js";
 import type { NodeSettings } from "../api/settings.js";
@@ -103,6 +104,19 @@ export class Intake {
     const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
     const refusal = this.#writeRefusal(bytes);
     if (refusal === undefined) this.#takeTimed(timeoutMs, this.#holding(bytes, reply), begin);
+    else reply(refusal);
+  }
+
+  /** The same for a transaction. */
+  takeTransaction<T>(
+    { operations }: Transact,
+    { door, timeoutMs }: RequestOptions,
+    reply: Reply<T>,
+    begin: (leftMs: number, answer: Reply<T>) => void,
+  ): void {
+    const held = door === "client" ? valueBytesOf(operations) : 0;
+    const refusal = operations.some(isWrite) ? this.#writeRefusal(held) : undefined;
+    if (refusal === undefined) this.#takeTimed(timeoutMs, this.#holding(held, reply), begin);
     else reply(refusal);
   }
 

@@ -2,7 +2,6 @@
 import { joined, low32 } from "../../base/bytes.js";
 import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
-import { expiryAt } from "../../base/ttl.js";
 import { compareBallots } from "../../consensus/ballot.js";
 import type { Condition, Versions } from "../../consensus/conditions.js";
 import { PATCH, TOUCH, WRITE } from "../../consensus/functions.js";
@@ -14,7 +13,7 @@ import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../w
 import type { Reply } from "../api/api.js";
 import type { CallRecord, Request } from "../api/request.js";
 import type { Errand } from "../consensus/errand.js";
-import { timedWriteRefusal } from "./clock-check.js";
+import { agreedExpiry } from "./clock-check.js";
 import type { RegisterParts } from "./collaborators.js";
 import { parsedPatch } from "./patch-check.js";
 import { quorumProblem, type RegisterPlan } from "./write-plan.js";
@@ -82,13 +81,11 @@ export class RegisterRequests {
     });
   }
 
-  /** In milliseconds since the epoch. Of clocks that differ a little the latest counts, so that no value ends early. */
+  /** In milliseconds since the epoch. */
   #expiryOf(request: Request, { expiresAtMs }: PutCommand, { ttlSeconds }: RegisterPlan): Outcome<number | undefined> {
     if (!ttlSeconds) return ok(expiresAtMs);
     const { clock, membership } = this.node;
-    const doubt = membership.clockDoubt;
-    const refusal = doubt && timedWriteRefusal(doubt, majorityFor(request));
-    return refusal ?? ok(expiryAt(Math.max(clock.wallMs(), doubt?.latestMs ?? 0), ttlSeconds, undefined));
+    return agreedExpiry(clock.wallMs(), membership.clockDoubt, ttlSeconds, majorityFor(request));
   }
 
   #operationOf(command: PutCommand, expiresAtMs: number | undefined): Outcome<Operation> {

@@ -132,7 +132,7 @@ export class MetIntents implements Intents {
     return deadlineAtMs - this.environment.clock.monotonicMs() >= LEFT_MIN_MS;
   }
 
-  /** For each register with an intent that the background finds: a record that is not finished, or a key. */
+  /** For each register with an intent that the background has read: a record that is not finished, or a key. */
   tidy(id: Uint8Array, content: Content): void {
     if (this.#tidying >= TIDYING_MAX) return;
     const { clock, primitives, injectedBugs } = this.environment;
@@ -148,20 +148,13 @@ export class MetIntents implements Intents {
     });
   }
 
-  /** `content` is this replica's copy, which may never have been chosen. So it only tells whether to look. */
   #takeOver(name: Uint8Array, content: Content, done: () => void): void {
     const { clock, primitives } = this.environment;
+    const record = recordIn(primitives.text, content);
     // In both directions, so that a clock that was wrong cannot keep a record for long.
-    const isOld = (record: TransactionRecord | undefined): record is TransactionRecord =>
-      record !== undefined &&
-      record.keys.length > 0 &&
-      Math.abs(clock.wallMs() - record.begunAtMs) >= limits.transactionPatienceMaxMs;
-    if (!isOld(recordIn(primitives.text, content))) return done();
-    this.records.read(name, clock.monotonicMs() + limits.requestTimeoutMs, (read) => {
-      if (!read.ok || !isOld(read.value)) return done();
-      this.stats.takeovers++;
-      this.records.finish(name, read.value, done);
-    });
+    if (record === undefined || Math.abs(clock.wallMs() - record.begunAtMs) < limits.transactionPatienceMaxMs) return done();
+    this.stats.takeovers++;
+    this.records.finish(name, record, done);
   }
 
   #intentIn({ intent }: Content): Intent | undefined {

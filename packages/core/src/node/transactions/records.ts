@@ -6,8 +6,8 @@ import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { Answer } from "../../consensus/operation.js";
 import { TRANSACTION_NAME_BYTES, type Attempt, type Verdict } from "../../consensus/transactions/intent.js";
-import { resolve } from "../../consensus/transactions/key-functions.js";
-import { begin, decide, finish } from "../../consensus/transactions/record-functions.js";
+import { RESOLVE } from "../../consensus/transactions/key-functions.js";
+import { BEGIN, DECIDE, FINISH } from "../../consensus/transactions/record-functions.js";
 import { ABORTED, decodeRecord, isOfAttempt, recordIn } from "../../consensus/transactions/record.js";
 import type { Decision, Proposal, TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Clock } from "../../ports/clock.js";
@@ -29,10 +29,10 @@ export class Records {
     readonly primitives: Primitives,
     readonly clock: Clock,
   ) {
-    registers.define(begin);
-    registers.define(decide);
-    registers.define(finish);
-    registers.define(resolve);
+    registers.define(BEGIN);
+    registers.define(DECIDE);
+    registers.define(FINISH);
+    registers.define(RESOLVE);
   }
 
   /** The name of the transaction whose record has this id. */
@@ -48,21 +48,27 @@ export class Records {
   }
 
   begin(name: Uint8Array, proposal: Proposal, deadlineAtMs: number, done: Reply<Stepped>): void {
-    this.registers.run(this.#idOf(name), { function: begin, argument: proposal }, deadlineAtMs, (outcome) =>
+    this.registers.run(this.#idOf(name), { function: BEGIN, argument: proposal }, deadlineAtMs, (outcome) =>
       done(this.#stepped(outcome, (result) => decodeRecord(this.primitives.text, result))),
     );
   }
 
   /** `pending`: the record as the caller knows it. */
-  decide(name: Uint8Array, pending: TransactionRecord, decision: Decision, deadlineAtMs: number, done: Reply<Stepped>): void {
+  decide(
+    name: Uint8Array,
+    pending: TransactionRecord,
+    decision: Decision,
+    deadlineAtMs: number,
+    done: Reply<Stepped>,
+  ): void {
     const argument = { attempt: { name, begun: pending.begun }, decision };
-    this.registers.run(this.#idOf(name), { function: decide, argument }, deadlineAtMs, (outcome) =>
+    this.registers.run(this.#idOf(name), { function: DECIDE, argument }, deadlineAtMs, (outcome) =>
       done(this.#stepped(outcome, () => ({ ...pending, ...decision }))),
     );
   }
 
   resolve(id: Uint8Array, verdict: Verdict, deadlineAtMs: number, done: Reply<unknown>): void {
-    this.registers.run(id, { function: resolve, argument: verdict }, deadlineAtMs, done);
+    this.registers.run(id, { function: RESOLVE, argument: verdict }, deadlineAtMs, done);
   }
 
   /**
@@ -86,7 +92,7 @@ export class Records {
         ended(true);
       });
     eachOf(record.keys, resolveKey, () => {
-      if (isResolved) this.registers.run(this.#idOf(name), { function: finish, argument: attempt }, deadlineAtMs, done);
+      if (isResolved) this.registers.run(this.#idOf(name), { function: FINISH, argument: attempt }, deadlineAtMs, done);
       else done();
     });
   }

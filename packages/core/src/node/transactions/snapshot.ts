@@ -5,8 +5,9 @@
 import { ok, type Failure } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { compareBallots, type Ballot } from "../../consensus/ballot.js";
+import { conditionFailure, onlyVersion } from "../../consensus/conditions.js";
 import type { Content } from "../../consensus/register.js";
-import { foundIn, holds, type Found, type KeyOperation } from "../../consensus/transactions/operation-function.js";
+import { foundIn, type Found, type KeyOperation } from "../../consensus/transactions/operation-function.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Reply } from "../api/api.js";
 import { eachOf } from "./each-of.js";
@@ -40,7 +41,7 @@ export function readSnapshot(
     const earlier = versions.get(read);
     versions.set(read, content.version);
     if (earlier !== undefined) return void (hasChanged ||= compareBallots(earlier, content.version) !== 0);
-    const finding = holds(condition, content) ? foundIn(content, op) : "failed";
+    const finding = conditionFailure(condition, content) === undefined ? foundIn(content, op) : "failed";
     findings[reads.indexOf(read)] = finding;
     if (finding !== "failed") bytes += finding?.value?.bytes.length ?? 0;
   };
@@ -60,7 +61,9 @@ export function readSnapshot(
   };
 
   // A version that the client names was there before its request, which stands for the first read.
-  const named = reads.filter(({ argument }) => argument.op === "check" && typeof argument.condition !== "string");
+  const named = reads.filter(
+    ({ argument }) => argument.op === "check" && onlyVersion(argument.condition) !== undefined,
+  );
   const others = reads.filter((read) => !named.includes(read));
   // A key that is read alone gives the moment itself.
   collect(others, () => (goesOn() ? collect(others.length === 1 ? named : reads, end) : end()));

@@ -5,13 +5,14 @@ import { idOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET, writerProblem } from "../../base/names.js";
 import { isWrite, operationFailure, transactionRefusal, valueBytesOf } from "../../base/transaction.js";
-import type { Operation, OperationResult } from "../../base/transaction.js";
-import { STAYS } from "../../base/ttl.js";
-import { NO_BALLOT, type VersionTexts } from "../../consensus/ballot.js";
+import type { OperationResult } from "../../base/transaction.js";
+import type { VersionTexts } from "../../consensus/ballot.js";
+import type { Condition } from "../../consensus/conditions.js";
 import { TRANSACTION_NAME_BYTES } from "../../consensus/transactions/intent.js";
 import { claiming } from "../../consensus/transactions/key-functions.js";
-import { decodeFound, keyOperation } from "../../consensus/transactions/operation-function.js";
-import type { Condition, Found, KeyOperation } from "../../consensus/transactions/operation-function.js";
+import { decodeFound, KEY_OPERATION } from "../../consensus/transactions/operation-function.js";
+import type { Found, KeyOperation } from "../../consensus/transactions/operation-function.js";
+import { majority } from "../../quorum/needed.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import { decodeMessage, encodeMessage, numberOf } from "../../wire/message-codecs.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
@@ -20,6 +21,8 @@ import type { TransactionStats } from "../api/transaction-stats.js";
 import type { RegisterAccess } from "../consensus/api.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
+import type { Membership } from "../membership/membership.js";
+import { agreedExpiry } from "../requests/clock-check.js";
 import { MetIntents } from "./met-intents.js";
 import { Records } from "./records.js";
 import { readSnapshot, type Findings } from "./snapshot.js";
@@ -27,13 +30,13 @@ import { TwoPhaseCommit, type KeyStep, type Plan } from "./two-phase-commit.js";
 
 export interface TransactionsOptions {
   readonly environment: Environment;
-  readonly registers: RegisterAccess;
-  readonly versions: VersionTexts;
+  readonly registers: RegisterAccess & { readonly versions: VersionTexts };
+  readonly membership: Pick<Membership, "clockDoubt" | "memberTable">;
   readonly buckets: Pick<Buckets, "config">;
   readonly epochs: InFlightEpochs;
 }
 
-const claimOperation = claiming(keyOperation);
+const CLAIM_OPERATION = claiming(KEY_OPERATION);
 const NO_BYTES = new Uint8Array();
 /** Beside its value, the result of a step has a version, a content type and a writer. */
 const RESULT_BYTES_BESIDE_VALUE = 1024;
@@ -50,7 +53,7 @@ export class Transactions {
   constructor(options: TransactionsOptions) {
     const { environment, registers } = options;
     this.#options = options;
-    registers.define(claimOperation);
+    registers.define(CLAIM_OPERATION);
     const records = new Records(registers, environment.primitives, environment.clock);
     this.intents = new MetIntents(environment, records, this.stats);
   }
@@ -58,12 +61,13 @@ export class Transactions {
   run(command: Transact, timeoutMs: number, reply: Reply<Transacted>): void {
     const { environment, epochs } = this.#options;
     const { operations, idempotencyKey } = command;
-    const refusal = this.#refusalOf(command);
-    if (refusal !== undefined) return reply(refusal);
+    const planned = this.#refusalOf(command) ?? this.#stepsOf(command);
+    if (!planned.ok) return reply(planned);
     const deadlineAtMs = environment.clock.monotonicMs() + timeoutMs;
-    const steps = operations.map((operation) => this.#stepOf(operation, command.writer));
+    const steps = planned.value;
     // Only a record can give a retry the same answer.
-    if (idempotencyKey !== undefined || operations.some(isWrite)) return this.#commit(command, steps, deadlineAtMs, reply);
+    if (idempotencyKey !== undefined || operations.some(isWrite))
+      return this.#commit(command, steps, deadlineAtMs, reply);
     readSnapshot({ intents: this.intents, epochs }, steps, deadlineAtMs, (read) => {
       if (!read.ok) return reply({ ok: false, failure: { ...read.failure, effect: "none" } });
       // Writers could come between the reads for ever. Intents keep them out.
@@ -83,27 +87,40 @@ export class Transactions {
     const index = operations.findIndex(({ bucket }) => buckets.config(bucket).consistency !== "consistent");
     const bucket = operations[index]?.bucket;
     if (bucket === undefined) return undefined;
-    if (bucket === SYSTEM_BUCKET) return operationFailure(index, `${bucket} belongs to the cluster itself`, "forbidden");
+    if (bucket === SYSTEM_BUCKET)
+      return operationFailure(index, `${bucket} belongs to the cluster itself`, "forbidden");
     const advice = `\`kvorum bucket ${bucket} --consistent\` makes an empty one so`;
     return operationFailure(index, `the bucket ${bucket} is not consistent; ${advice}`, "kind-fixed");
   }
 
-  #stepOf(operation: Operation, writer: string | undefined): KeyStep<KeyOperation> {
-    const { environment, buckets } = this.#options;
-    const { op, bucket, key, value: bytes, contentType = "application/octet-stream" } = operation;
-    const ttlSeconds = operation.ttlSeconds ?? buckets.config(bucket).ttl ?? STAYS;
-    const written = bytes && { value: { bytes, contentType, expiresAtMs: undefined, writer }, ttlSeconds };
-    const argument = { op, condition: this.#conditionOf(operation), written };
-    return { id: idOf(environment.primitives, bucket, key, "consistent"), function: claimOperation, argument };
+  #stepsOf({ operations, writer }: Transact): Outcome<KeyStep<KeyOperation>[]> {
+    const { environment, membership, buckets, registers } = this.#options;
+    const copies = Math.min(environment.identity.replicas, membership.memberTable.members().length);
+    const steps: KeyStep<KeyOperation>[] = [];
+    for (const operation of operations) {
+      const { op, bucket, key, ifVersion, value: bytes, contentType = "application/octet-stream" } = operation;
+      const ttlSeconds = bytes && (operation.ttlSeconds ?? buckets.config(bucket).ttl);
+      const expiry = agreedExpiry(environment.clock.wallMs(), membership.clockDoubt, ttlSeconds, majority(copies));
+      if (!expiry.ok) return expiry;
+      const value = bytes && { bytes, contentType, expiresAtMs: expiry.value, writer };
+      // A text that is no version of this cluster matches nothing.
+      const versions = ifVersion === undefined ? undefined : [registers.versions.parse(ifVersion) ?? []].flat();
+      const condition: Condition = {
+        match: ifVersion === "*" ? "any" : versions,
+        noneMatch: operation.ifAbsent === true ? "any" : undefined,
+      };
+      const id = idOf(environment.primitives, bucket, key, "consistent");
+      steps.push({ id, function: CLAIM_OPERATION, argument: { op, condition, value } });
+    }
+    return ok(steps);
   }
 
-  #conditionOf({ ifVersion, ifAbsent }: Operation): Condition {
-    if (ifVersion === undefined) return ifAbsent === true ? "absent" : "none";
-    // No value has the lowest version, so a text that is no version of this cluster matches none.
-    return ifVersion === "*" ? "present" : (this.#options.versions.parse(ifVersion) ?? NO_BALLOT);
-  }
-
-  #commit(command: Transact, steps: readonly KeyStep<KeyOperation>[], deadlineAtMs: number, reply: Reply<Transacted>): void {
+  #commit(
+    command: Transact,
+    steps: readonly KeyStep<KeyOperation>[],
+    deadlineAtMs: number,
+    reply: Reply<Transacted>,
+  ): void {
     const { primitives } = this.#options.environment;
     const { idempotencyKey, operations } = command;
     const isNamed = idempotencyKey !== undefined;
@@ -114,8 +131,11 @@ export class Transactions {
       request: isNamed ? primitives.hash64(this.#encode({ kind: "transact", operations })) : 0n,
       steps,
       resultBytesMax: limits.transactionBytesMax + steps.length * RESULT_BYTES_BESIDE_VALUE,
+      isRefusal: ({ code }) => code === "condition-failed" || code === "exists",
       answerOf: (outcomes) => {
-        own = this.#answerOf(outcomes.map((each) => each && (each.ok ? decodeFound(primitives.text, each.value) : "failed")));
+        own = this.#answerOf(
+          outcomes.map((each) => each && (each.ok ? decodeFound(primitives.text, each.value) : "failed")),
+        );
         return { answer: isNamed && own.ok ? this.#encode(own.value) : NO_BYTES, commits: isCommitted(own) };
       },
     };
@@ -128,13 +148,17 @@ export class Transactions {
     const failed = findings.flatMap((finding, index) => (finding === "failed" ? [index] : []));
     if (failed.length > 0) return ok({ kind: "transacted", failed, results: [] });
     const results = (findings as readonly Found[]).map((found) => this.#resultOf(found));
-    return valueBytesOf(results) > limits.transactionBytesMax ? TOO_MUCH_READ : ok({ kind: "transacted", failed, results });
+    return valueBytesOf(results) > limits.transactionBytesMax
+      ? TOO_MUCH_READ
+      : ok({ kind: "transacted", failed, results });
   }
 
   #resultOf(found: Found): OperationResult {
     if (found === undefined) return {};
-    const version = this.#options.versions.format(found.version);
-    return found.value === undefined ? { version } : { version, value: found.value.bytes, contentType: found.value.contentType };
+    const version = this.#options.registers.versions.format(found.version);
+    return found.value === undefined
+      ? { version }
+      : { version, value: found.value.bytes, contentType: found.value.contentType };
   }
 
   /** The same idempotency key gives the same name at every node. Without one, the name is new. */

@@ -6,7 +6,7 @@ import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import type { RegisterFunction } from "../../consensus/operation.js";
 import type { Verdict } from "../../consensus/transactions/intent.js";
-import { decodeClaimed, type Claim } from "../../consensus/transactions/key-functions.js";
+import { decodeClaimed, type Claim, type Claimed } from "../../consensus/transactions/key-functions.js";
 import { isOfAttempt, type Decision, type TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Reply } from "../api/api.js";
 import { eachOf } from "./each-of.js";
@@ -30,6 +30,8 @@ export interface Plan<Argument> {
   readonly steps: readonly KeyStep<Argument>[];
   /** When the results are larger, no further step begins, and the transaction is refused. */
   readonly resultBytesMax: number;
+  /** Whether a step's function has said this. Other failures, such as `clock-skew`, decide nothing. */
+  isRefusal(failure: Failure): boolean;
   /** The answer that the record keeps for retries. It is called before each decision. */
   answerOf(outcomes: readonly StepOutcome[]): { readonly answer: Uint8Array; readonly commits: boolean };
 }
@@ -39,7 +41,10 @@ const MISMATCH = fail(
   "this idempotency key was used for another transaction in the last ten minutes; give each transaction its own",
 );
 
-const FORGOTTEN = fail("outcome-unknown", "the transaction's record has expired; read its keys to see whether it took effect").failure;
+const FORGOTTEN = fail(
+  "outcome-unknown",
+  "the transaction's record has expired; read its keys to see whether it took effect",
+).failure;
 
 export class TwoPhaseCommit<Argument> {
   /** Whether a commit may be on its way, from this node or another. Until then a failure has had no effect. */
@@ -79,7 +84,7 @@ export class TwoPhaseCommit<Argument> {
         if (!outcome.ok) failure ??= outcome.failure;
         else if (!outcome.value.ok) [isRefused, outcomes[index]] = [true, outcome.value];
         else {
-          const { ballot, result } = decodeClaimed(this.intents.environment.primitives.text, outcome.value.value);
+          const { ballot, result } = outcome.value.value;
           [ballots[index], outcomes[index]] = [ballot, ok(result)];
           resultBytes += result.length;
           isRefused ||= resultBytes > resultBytesMax;
@@ -101,7 +106,7 @@ export class TwoPhaseCommit<Argument> {
     step: KeyStep<Argument>,
     isWanted: () => boolean,
     verdict: Verdict | undefined,
-    done: Reply<Outcome<Uint8Array>>,
+    done: Reply<Outcome<Claimed>>,
   ): void {
     const { intents, deadlineAtMs } = this;
     const { name } = this.plan;
@@ -109,8 +114,14 @@ export class TwoPhaseCommit<Argument> {
     intents.records.registers.run(step.id, { function: step.function, argument }, deadlineAtMs, (outcome) => {
       if (!outcome.ok) return done(outcome);
       const answer = outcome.value;
-      if (answer.kind === "done") return done(ok(ok(answer.result)));
-      if (answer.kind === "refused") return done(ok({ ok: false, failure: answer.failure }));
+      if (answer.kind === "done") {
+        const claimed = decodeClaimed(intents.environment.primitives.text, answer.result);
+        return claimed === undefined ? this.#claim(record, step, isWanted, undefined, done) : done(ok(ok(claimed)));
+      }
+      if (answer.kind === "refused") {
+        const refused = { ok: false, failure: answer.failure } as const;
+        return done(this.plan.isRefusal(answer.failure) ? ok(refused) : refused);
+      }
       const waiter = { deadlineAtMs, isWanted, seniority: { name, firstAtMs: record.firstAtMs } };
       intents.waitFor(step.id, answer.seen.content, waiter, (decided) =>
         decided.ok ? this.#claim(record, step, isWanted, decided.value, done) : done(decided),

@@ -213,6 +213,36 @@ export class NodeMetrics {
       ["kvorum_divergent_states_total", "States with one dot and different bytes", (now) => now.divergentStates],
       ["kvorum_sibling_warnings_total", "Writes that left a key with too many siblings", (now) => now.siblingWarnings],
       ["kvorum_retired_actors_total", "Actors dropped from vectors that grew too long", (now) => now.retiredActors],
+      [
+        "kvorum_transaction_commits_total",
+        "Transactions that this node has committed, also read-only ones",
+        (now) => now.transactions.committed,
+      ],
+      [
+        "kvorum_transaction_refusals_total",
+        "Transactions in which a condition failed",
+        (now) => now.transactions.refused,
+      ],
+      [
+        "kvorum_transaction_waits_total",
+        "Times that a write or a transaction waited for another transaction",
+        (now) => now.transactions.waits,
+      ],
+      [
+        "kvorum_transaction_wounds_total",
+        "Attempts that were aborted for an older transaction",
+        (now) => now.transactions.wounds,
+      ],
+      [
+        "kvorum_transaction_conflicts_total",
+        "Writes and transactions that other transactions blocked until their timeout",
+        (now) => now.transactions.conflicts,
+      ],
+      [
+        "kvorum_transaction_takeovers_total",
+        "Attempts that this node aborted or finished for a silent coordinator",
+        (now) => now.transactions.takeovers,
+      ],
     ];
     new Counter({
       name: "kvorum_faults_total",

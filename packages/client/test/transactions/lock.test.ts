@@ -1,0 +1,84 @@
+/** Locks (I380): on the fake, and their renewal in virtual time. */
+import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import type { LockKeys } from "../../src/locks/lock-keys.js";
+import { tryLock } from "../../src/locks/take-lock.js";
+import type { Lock } from "../../src/index.js";
+import { openFake } from "../../src/testing.js";
+
+test("one holder at a time, each with a greater token", async () => {
+  const kv = await openFake({ timeout: 60_000 });
+  onTestFinished(() => kv.close());
+  const tokens: string[] = [];
+  const work = async (): Promise<void> => {
+    const lock = await kv.lock("job", { ttl: 600 });
+    const before = tokens.length;
+    expect(await kv.tryLock("job")).toBeUndefined();
+    await expect(kv.lock("job", { timeout: 0 })).rejects.toThrow(/another holder still had the lock/);
+    expect(tokens.push(lock.token)).toBe(before + 1);
+    await lock[Symbol.asyncDispose]();
+    await lock.release();
+    expect(lock.signal.aborted).toBe(false);
+  };
+  await Promise.all([work(), work(), work(), work()]);
+  expect(tokens).toEqual([...new Set(tokens)].toSorted());
+  await expect(kv.lock("job", { ttl: 0.5 })).rejects.toThrow(/whole number of seconds/);
+  const last = await kv.lock("job");
+  await kv.close();
+  expect(last.signal.reason).toMatchObject({ code: "lock-lost" });
+});
+
+describe("a lock with a TTL of ten seconds", () => {
+  afterEach(() => void vi.useRealTimers());
+
+  /** One key, whose requests can fail before or after they have taken effect. */
+  async function held() {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+    const key = { value: undefined as { holder: string; version: string } | undefined, writes: 0, trouble: "" };
+    const locks: LockKeys = {
+      closed: new AbortController().signal,
+      get: async () => key.value,
+      async put(_, holder, { ifVersion }) {
+        if (key.trouble === "no majority") throw new Error(key.trouble);
+        if (key.value?.version !== ifVersion) return undefined;
+        key.value = { holder, version: `v${++key.writes}` };
+        if (key.trouble === "lost answer") throw new Error(key.trouble);
+        return key.value.version;
+      },
+      async delete(_, ifVersion) {
+        if (key.value?.version !== ifVersion) return false;
+        key.value = undefined;
+        return true;
+      },
+    };
+    return { key, lock: (await tryLock(locks, "job", { ttl: 10 })) as Lock };
+  }
+
+  test("is renewed, also after a lost answer, keeps its token, and is not renewed after its release", async () => {
+    const { key, lock } = await held();
+    key.trouble = "lost answer";
+    await vi.advanceTimersByTimeAsync(4_000);
+    key.trouble = "";
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect([lock.signal.aborted, lock.token, key.writes > 20]).toEqual([false, "v1", true]);
+    await lock.release();
+    expect([key.value, vi.getTimerCount()]).toEqual([undefined, 0]);
+  });
+
+  test("signals its loss before the cluster can give it to another", async () => {
+    const { key, lock } = await held();
+    key.trouble = "no majority";
+    await vi.advanceTimersByTimeAsync(8_000);
+    expect(lock.signal.aborted).toBe(false);
+    await vi.advanceTimersByTimeAsync(1_500);
+    expect(String(lock.signal.reason)).toMatch(/the lock job is lost: it was not renewed in time: no majority/);
+  });
+
+  test("is lost when another holder has the key, and its release leaves that one alone", async () => {
+    const { key, lock } = await held();
+    key.value = { holder: "other", version: "v9" };
+    await vi.advanceTimersByTimeAsync(3_100);
+    expect(lock.signal.aborted).toBe(true);
+    await lock.release();
+    expect(key.value?.holder).toBe("other");
+  });
+});

@@ -1,0 +1,98 @@
+/** `kv.transaction` on the fake, which is a real node (I379). */
+import { expect, onTestFinished, test } from "vitest";
+import { json, text, type Transaction } from "../../src/index.js";
+import { openFake } from "../../src/testing.js";
+
+async function bank() {
+  const kv = await openFake({ timeout: 60_000 });
+  onTestFinished(() => kv.close());
+  const accounts = kv.consistentBucket("accounts", { codec: json<number>() });
+  await Promise.all([accounts.put("a", 100), accounts.put("b", 100)]);
+  const transfer = (from: string, to: string, amount: number): Promise<void> =>
+    kv.transaction(async (tx) => {
+      tx.put(accounts, from, ((await tx.get(accounts, from)) ?? 0) - amount);
+      tx.put(accounts, to, ((await tx.get(accounts, to)) ?? 0) + amount);
+    });
+  const amounts = async (): Promise<unknown[]> => [(await accounts.get("a"))?.value, (await accounts.get("b"))?.value];
+  return { kv, accounts, transfer, amounts };
+}
+
+test("a run sees its own writes, others see them at its end, and a new bucket is created", async () => {
+  const { kv, accounts, amounts } = await bank();
+  const notes = kv.consistentBucket("notes", { codec: text() });
+  const seen = await kv.transaction(async (tx) => {
+    tx.put(accounts, "a", 1);
+    tx.delete(accounts, "b");
+    tx.put(notes, "n", "moved", { ttl: 600 });
+    return [await tx.get(accounts, "a"), await tx.get(accounts, "b"), await tx.get(notes, "none"), await amounts()];
+  });
+  expect(seen).toEqual([1, undefined, undefined, [100, 100]]);
+  expect(await amounts()).toEqual([1, undefined]);
+  expect(await notes.get("n")).toMatchObject({ value: "moved", expires: expect.any(Number) });
+});
+
+test("an error of the function, or of a codec, writes nothing", async () => {
+  const { kv, accounts, amounts } = await bank();
+  const slow = kv.consistentBucket("slow", { codec: { ...text(), encode: () => Promise.reject(new Error("no")) } });
+  const mistake = new Error("mine");
+  const write = (more: (tx: Transaction) => void): Promise<void> =>
+    kv.transaction((tx) => {
+      tx.put(accounts, "a", 0);
+      more(tx);
+    });
+  await expect(write(() => { throw mistake; })).rejects.toBe(mistake);
+  await expect(write((tx) => tx.put(slow, "k", "v"))).rejects.toMatchObject({ code: "bad-value" });
+  await expect(write((tx) => tx.put(kv.bucket("plain", { codec: text() }) as never, "k", "v"))).rejects.toThrow(/consistentBucket/);
+  await expect(write((tx) => tx.put(accounts, "b", 0, { ifAbsent: true } as never))).rejects.toThrow(/cannot honour ifAbsent/);
+  await expect(write((tx) => { for (let at = 0; at < 100; at++) tx.delete(accounts, `k${at}`); })).rejects.toThrow(/at most 100 keys, and accounts\/k99/);
+  const ended = await kv.transaction((tx) => tx);
+  expect(() => ended.put(accounts, "a", 0)).toThrow(/has ended/);
+  expect(await amounts()).toEqual([100, 100]);
+});
+
+test("the function never gets values of two moments, even if it catches errors", async () => {
+  const { kv, accounts, transfer } = await bank();
+  const sums: number[] = [];
+  let runs = 0;
+  const result = await kv.transaction(async (tx) => {
+    const a = (await tx.get(accounts, "a")) as number;
+    runs++;
+    // In every run: only the keys that were read at one moment before the second run let it end.
+    await transfer("a", "b", 10);
+    const b = await tx.get(accounts, "b").catch(() => undefined);
+    if (b !== undefined) sums.push(a + b);
+    return b;
+  });
+  expect([sums, runs, result]).toEqual([[200], 2, 110]);
+});
+
+test("a key that was only read, also an absent one, is still unchanged at the commit", async () => {
+  const { kv, accounts, amounts } = await bank();
+  let runs = 0;
+  await kv.transaction(async (tx) => {
+    const frozen = await tx.get(accounts, "frozen");
+    if (runs++ === 0) await accounts.put("frozen", 1);
+    if (frozen === undefined) tx.put(accounts, "a", 0);
+  });
+  expect([runs, await amounts()]).toEqual([2, [100, 100]]);
+});
+
+test("a commit whose answer is lost takes effect once", async () => {
+  const { kv, transfer, amounts } = await bank();
+  kv.injectFailure({ operation: "commit", key: "b", how: "lost-answer", times: 2 });
+  await transfer("a", "b", 10);
+  expect(await amounts()).toEqual([90, 110]);
+});
+
+test("many transfers between two accounts all get through", async () => {
+  const { transfer, amounts } = await bank();
+  await Promise.all(Array.from({ length: 30 }, (_, at) => (at % 3 === 0 ? transfer("b", "a", 1) : transfer("a", "b", 1))));
+  expect(await amounts()).toEqual([90, 110]);
+});
+
+test("a function that hangs ends with the timeout or the signal", async () => {
+  const { kv } = await bank();
+  const never = (): Promise<void> => new Promise(() => {});
+  await expect(kv.transaction(never, { timeout: 5 })).rejects.toMatchObject({ code: "timeout", effect: "none" });
+  await expect(kv.transaction(never, { signal: AbortSignal.abort("stop") })).rejects.toBe("stop");
+});

@@ -1,0 +1,11 @@
+/** Creates the part of a node that runs transactions, and lets registers ask it about the intents that they meet. */
+import { Transactions } from "../transactions/transactions.js";
+import type { NodeParts } from "./parts.js";
+
+export function composeTransactions(parts: NodeParts): Transactions {
+  const { environment, registers, membership, buckets, epochs } = parts;
+  const transactions = new Transactions({ environment, registers, membership, buckets, epochs });
+  registers.intents = transactions.intents;
+  parts.upkeep.onIntent = (id, { content }) => transactions.intents.tidy(id, content);
+  return transactions;
+}

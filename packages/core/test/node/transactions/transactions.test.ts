@@ -1,0 +1,197 @@
+/** Transactions on nodes in virtual time (I370 to I378). The simulator adds faults at random. */
+import { describe, expect, test } from "vitest";
+import type { Outcome } from "../../../src/base/failure.js";
+import { limits } from "../../../src/base/limits.js";
+import { Rng } from "../../../src/base/rng.js";
+import type { Operation } from "../../../src/base/transaction.js";
+import type { KeyPage } from "../../../src/node/api/api.js";
+import type { Transacted } from "../../../src/wire/messages.js";
+import { count } from "../../counts.js";
+import { Bank, committed, get, put, valuesOf } from "./bank.js";
+
+const failureOf = (outcome: Outcome<unknown>): string => (outcome.ok ? "" : `${outcome.failure.code}: ${outcome.failure.detail}`);
+const keys = (many: number): string[] => Array.from({ length: many }, (_, at) => `k${at}`);
+
+describe("on a healthy cluster", () => {
+  test("all operations take effect, in several buckets, and a put's version is the one that readers get", () => {
+    const bank = new Bank();
+    committed(bank.run("n1", [put("old", 1)]));
+    const operations: Operation[] = [put("x", 1), put("y", 2, { bucket: "other" }), { op: "delete", bucket: "a", key: "old" }, get("none")];
+    const { results } = committed(bank.run("n2", operations));
+    expect(results.slice(2)).toEqual([{}, {}]);
+    // Once while the intents are there, and once after they are resolved.
+    for (const afterMs of [0, 1_000]) {
+      bank.cluster.timeline.run(afterMs);
+      const read = bank.run("n3", [get("x"), { ...get("y"), bucket: "other" }, get("old")]);
+      expect(valuesOf(read)).toEqual(["1", "2", undefined]);
+      expect(committed(read).results.map(({ version }) => version)).toEqual([results[0]?.version, results[1]?.version, undefined]);
+    }
+  });
+
+  test("each condition that fails is named, and nothing is written", () => {
+    const bank = new Bank();
+    const [x] = committed(bank.run("n1", keys(50).map((key) => put(key, 1)))).results;
+    const operations = keys(50).map((key, at) => put(key, 2, at === 0 ? { ifVersion: x?.version } : at % 20 === 9 ? { ifAbsent: true } : { ifVersion: "*" }));
+    const more = [put("new", 2, { ifVersion: "*" }), { op: "check", bucket: "a", key: "none", ifVersion: "junk" } as const];
+    expect(bank.run("n2", [...operations, ...more])).toMatchObject({ value: { failed: [9, 29, 49, 50, 51], results: [] } });
+    expect(valuesOf(bank.run("n3", [get("k0"), get("k1"), get("new")]))).toEqual(["1", "1", undefined]);
+  });
+
+  test("a retry through any node gets the first answer, also a refusal, and another request is a mismatch (I373)", () => {
+    const bank = new Bank();
+    committed(bank.run("n1", [put("x", "before")]));
+    const [granted, refused] = [[get("x"), put("y", 1, { ifAbsent: true })], [put("x", 2, { ifAbsent: true })]];
+    const first = [bank.run("n1", granted, "granted"), bank.run("n1", refused, "refused")];
+    committed(bank.run("n1", [{ op: "delete", bucket: "a", key: "x" }, put("y", "later")]));
+    bank.cluster.timeline.run(60_000);
+    expect([bank.run("n2", granted, "granted"), bank.run("n3", refused, "refused")]).toEqual(first);
+    expect(failureOf(bank.run("n3", [put("z", 1)], "granted"))).toMatch(/^idempotency-mismatch/);
+    expect(valuesOf(bank.run("n2", [get("x"), get("y"), get("z")]))).toEqual([undefined, "later", undefined]);
+  });
+
+  test("copies of one request at all nodes at once commit once, without aborting each other (I373)", () => {
+    const bank = new Bank();
+    const outcomes: Outcome<Transacted>[] = [];
+    for (const name of ["n1", "n2", "n3", "n1", "n2", "n3"])
+      bank.begin(name, keys(5).map((key) => put(key, 1, { ifAbsent: true })), (outcome) => outcomes.push(outcome), "once");
+    bank.cluster.timeline.until(() => outcomes.length === 6, 5_000, "all answers");
+    for (const outcome of outcomes) expect(committed(outcome)).toEqual(committed(outcomes[0] as Outcome<Transacted>));
+    expect([bank.total("committed"), bank.total("wounds")]).toEqual([1, 0]);
+  });
+
+  test("a value expires after its TTL", () => {
+    const bank = new Bank();
+    committed(bank.run("n1", [put("x", 1, { ttlSeconds: 2 }), put("y", 1)]));
+    bank.cluster.timeline.run(2_100);
+    expect(bank.run("n2", [put("x", 2, { ifAbsent: true }), put("y", 2, { ifAbsent: true })])).toMatchObject({ value: { failed: [1] } });
+  });
+
+  test("bad input names the operation and the cause (I378)", () => {
+    const bank = new Bank(1);
+    const refusal = (...operations: Operation[]): string => failureOf(bank.run("n1", operations));
+    const large = (key: string, bytes = limits.valueBytesMax): Operation => put(key, "", { value: new Uint8Array(bytes) });
+    expect(refusal()).toBe("bad-parameter: a transaction has 1-100 operations, not 0");
+    expect(refusal(...keys(101).map(get))).toBe("bad-parameter: a transaction has 1-100 operations, not 101");
+    expect(refusal(get("x"), put("x", 1))).toMatch(/^bad-parameter: operation 1: operation 0 has the same key/);
+    expect(refusal(get("x"), get(""))).toMatch(/^bad-parameter: operation 1: the key is empty/);
+    expect(refusal({ ...get("x"), op: "check" })).toMatch(/operation 0: a check needs a condition/);
+    expect(refusal({ ...get("x"), op: "put" })).toMatch(/operation 0: a put needs a value/);
+    expect(refusal(put("x", 1, { ifAbsent: true, ifVersion: "*" }))).toMatch(/operation 0: a key cannot both/);
+    expect(refusal(put("x", 1), put("x", 1, { bucket: "plain" }))).toMatch(/^kind-fixed: operation 1: the bucket plain is not consistent/);
+    expect(refusal(put("x", 1, { bucket: "_kvorum" }))).toMatch(/^forbidden: operation 0/);
+    expect(refusal(large("x", limits.valueBytesMax + 1))).toMatch(/^too-large: operation 0/);
+    expect(refusal(...keys(5).map((key) => large(key)))).toMatch(/^too-large: the values of the transaction/);
+    committed(bank.run("n1", keys(4).map((key) => large(key))));
+    committed(bank.run("n1", [put("k4", 1)]));
+    expect(refusal(...keys(5).map(get))).toMatch(/^too-large: the values that the transaction reads/);
+    expect(refusal(...keys(5).map(get), put("x", 1))).toMatch(/^too-large: the values that the transaction reads/);
+    expect(valuesOf(bank.run("n1", [get("x")]))).toEqual([undefined]);
+  });
+});
+
+describe("when the coordinator dies", () => {
+  /** Kills n1 so many milliseconds into a transaction that changes x and creates y. */
+  function killedAfter(ms: number): { bank: Bank; operations: Operation[]; isAnswered: boolean } {
+    const bank = new Bank();
+    const [x] = committed(bank.run("n2", [put("x", "old"), get("y")])).results;
+    bank.cluster.timeline.run(100);
+    const operations = [put("x", "new", { ifVersion: x?.version }), put("y", "new", { ifAbsent: true })];
+    let isAnswered = false;
+    bank.begin("n1", operations, () => (isAnswered = true), "key");
+    bank.cluster.timeline.run(ms);
+    bank.cluster.kill("n1");
+    return { bank, operations, isAnswered };
+  }
+  const moments = Array.from({ length: count(10, 40) }, (_, at) => (at * 40) / count(10, 40));
+
+  test("at any moment, readers and lists see all or nothing, and a writer gets through within two seconds (I372, I374)", () => {
+    const seen = new Set<string>();
+    for (const ms of moments) {
+      const { bank, isAnswered } = killedAfter(ms);
+      const { cluster } = bank;
+      const diedAtMs = cluster.timeline.nowMs;
+      const values = valuesOf(bank.run("n2", [get("x"), get("y")])).join();
+      expect(isAnswered ? ["new,new"] : ["old,", "new,new"]).toContain(values);
+      const page = cluster.wait<Outcome<KeyPage>>((done) => cluster.node("n3").listKeys({ bucket: "a", prefix: "", limit: 9 }, 5_000, done));
+      expect(page.ok && page.value.keys.toSorted()).toEqual(values === "old," ? ["x"] : ["x", "y"]);
+      expect(cluster.wait((done) => bank.write("n3", "x", "single", done))).toMatchObject({ ok: true });
+      expect(cluster.timeline.nowMs - diedAtMs).toBeLessThan(2_000);
+      expect(valuesOf(bank.run("n2", [get("x"), get("y")]))).toEqual(["single", values === "old," ? undefined : "new"]);
+      seen.add(`${values} ${bank.total("takeovers")}`);
+    }
+    expect([...seen]).toEqual(expect.arrayContaining(["old, 1", "new,new 0"]));
+  });
+
+  test("a retry at another node commits it, and is never refused because of the first attempt (I373)", () => {
+    for (const ms of moments) {
+      const { bank, operations } = killedAfter(ms);
+      const { results } = committed(bank.run("n2", operations, "key"));
+      expect(committed(bank.run("n3", [get("x"), get("y")])).results).toMatchObject(results);
+    }
+  });
+
+  test("the background finishes a transaction that no request meets (I374)", () => {
+    const takeovers = moments.slice(0, count(6, 40)).map((ms) => {
+      const { bank } = killedAfter(ms);
+      bank.cluster.timeline.run(20_000);
+      const before = bank.total("takeovers");
+      committed(bank.run("n2", [put("x", 1), put("y", 1)]));
+      expect([bank.total("waits"), bank.total("takeovers")]).toEqual([0, before]);
+      return before;
+    });
+    expect(Math.max(...takeovers)).toBeGreaterThan(0);
+  });
+});
+
+test("under contention every transfer, reader and single writer gets through, and each read has the whole sum (I376, I377)", () => {
+  const bank = new Bank(4);
+  const { timeline } = bank.cluster;
+  const rng = new Rng(7);
+  const accounts = keys(4);
+  committed(bank.run("n1", accounts.map((key) => put(key, 100))));
+  const endMs = timeline.nowMs + count(2_500, 30_000);
+  const done = new Map<string, number>();
+  let running = 0;
+  const repeat = (name: string, step: (node: string, next: (isDone: boolean) => void) => void): void => {
+    done.set(name, 0);
+    running++;
+    const next = (isDone: boolean): void => {
+      done.set(name, (done.get(name) ?? 0) + Number(isDone));
+      if (timeline.nowMs < endMs) timeline.after(rng.below(40), () => step(`n${1 + rng.below(4)}`, next));
+      else running--;
+    };
+    next(false);
+  };
+  for (const client of keys(6)) {
+    repeat(`transfer ${client}`, (node, next) => {
+      const pair = rng.shuffle(accounts).slice(0, 2);
+      bank.begin(node, pair.map(get), (read) => {
+        const amounts = valuesOf(read).map(Number);
+        const writes = pair.map((key, at) => put(key, (amounts[at] as number) + 2 * at - 1, { ifVersion: committed(read).results[at]?.version }));
+        bank.begin(node, writes, (outcome) => {
+          expect(failureOf(outcome)).toBe("");
+          next(outcome.ok && outcome.value.failed.length === 0);
+        });
+      });
+    });
+  }
+  for (const client of keys(2)) {
+    repeat(`audit ${client}`, (node, next) =>
+      bank.begin(node, [...accounts.map(get), get("note")], (read) => {
+        expect(valuesOf(read).slice(0, 4).reduce((sum, value) => sum + Number(value), 0)).toBe(400);
+        next(true);
+      }),
+    );
+  }
+  repeat("single", (node, next) =>
+    bank.write(node, "note", "text", (outcome) => {
+      expect(failureOf(outcome)).toBe("");
+      next(true);
+    }),
+  );
+  timeline.until(() => running === 0, 60_000, "all clients");
+  if (process.env.SHOW) console.log(done, ["committed","refused","waits","wounds","takeovers"].map((c) => bank.total(c as never)));
+  expect([...done].filter(([, times]) => times === 0)).toEqual([]);
+  expect(bank.total("wounds")).toBeGreaterThan(0);
+  expect(bank.total("conflicts")).toBe(0);
+});
