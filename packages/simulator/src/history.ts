@@ -86,8 +86,18 @@ export type Begun = Omit<
   "index" | "endMs" | "outcome" | "needed" | "fallbacks" | "version" | "returned" | "attempts" | "doneBy" | "failure"
 >;
 
+/** All pages of a list of keys. */
+export interface Listing {
+  readonly node: string;
+  readonly bucket: string;
+  readonly keys: readonly string[];
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
 export class History {
   readonly operations: Operation[] = [];
+  readonly listings: Listing[] = [];
   readonly #byKey = new Map<string, Operation[]>();
   readonly #byTag = new Map<string, Operation>();
   readonly #byDot = new Map<string, Operation>();

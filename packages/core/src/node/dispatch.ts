@@ -27,6 +27,7 @@ import type { Registers } from "./consensus/registers.js";
 import type { Environment } from "./environment.js";
 import type { AssignmentTable } from "./membership/assignment-table.js";
 import type { Buckets } from "./membership/buckets.js";
+import type { Fence } from "./membership/fence.js";
 import type { Membership } from "./membership/membership.js";
 import type { Placements } from "./membership/placements.js";
 import type { Rebalancing } from "./rebalancing/rebalancing.js";
@@ -55,6 +56,7 @@ export interface DispatcherOptions {
   readonly membership: Membership;
   readonly placements: Placements;
   readonly assignments: AssignmentTable;
+  readonly fence: Fence;
   readonly replicaService: ReplicaService;
   readonly sharedService: SharedService;
   readonly outbidding: Outbidding;
@@ -208,8 +210,8 @@ export class Dispatcher {
     return membership.memberTable.refusalOf(name, instance) !== undefined;
   }
 
-  #command(command: GetCommand | PutCommand, { hello: from, hangup }: Link, deadlineMs: number, answer: Answer): void {
-    const { environment, api } = this.#options;
+  #command(command: GetCommand | PutCommand, { hello: from, hangup, protocol }: Link, deadlineMs: number, answer: Answer): void {
+    const { environment, api, fence } = this.#options;
     const door = from.role === "member" ? "member" : "client";
     const problem = commandProblem(environment.primitives, command);
     // A member has checked the command before it forwarded it.
@@ -222,8 +224,13 @@ export class Dispatcher {
       caller: from.name,
       hangup: command.kind === "get" ? hangup : undefined,
     });
-    if (command.kind === "get") api.get(request, command, (outcome) => answer(messageOf(outcome)));
-    else api.put(request, command, (outcome) => answer(messageOf(outcome)));
+    const reply = (outcome: Outcome<Message>): void => {
+      // The member may have missed a change of the owners.
+      const isAstray = !outcome.ok && outcome.failure.code === "not-owner" && door === "member" && protocol > 1;
+      answer(isAstray ? fence.refusal(request.key.partition) : messageOf(outcome));
+    };
+    if (command.kind === "get") api.get(request, command, reply);
+    else api.put(request, command, reply);
   }
 
   #join(join: Join, link: Link, answer: Answer): void {

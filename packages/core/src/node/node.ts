@@ -164,6 +164,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       membership,
       placements,
       assignments,
+      fence: parts.fence,
       replicaService,
       sharedService,
       outbidding: parts.outbidding,
@@ -264,6 +265,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   get membership(): Membership {
     return this.#parts.membership;
+  }
+
+  get assignments(): Pick<NodeParts["assignments"], "digest" | "all"> {
+    return this.#parts.assignments;
   }
 
   get states(): States {

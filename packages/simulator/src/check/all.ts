@@ -1,6 +1,7 @@
 /** All checkers. To add one: write a file beside this one, name it here, and describe its invariant in SPEC.md and in the README's table. */
 import { acknowledgements } from "./acknowledgements.js";
 import { agreement } from "./agreement.js";
+import { assignments } from "./assignments.js";
 import { bounds } from "./bounds.js";
 import type { MakeChecker } from "./checker.js";
 import { contexts } from "./contexts.js";
@@ -10,6 +11,7 @@ import { dots } from "./dots.js";
 import { expiry } from "./expiry.js";
 import { forgetting } from "./forgetting.js";
 import { hints } from "./hints.js";
+import { lists } from "./lists.js";
 import { lostWrites } from "./lost-writes.js";
 import { members } from "./members.js";
 import { observation } from "./observation.js";
@@ -30,6 +32,7 @@ export const checkers: readonly MakeChecker[] = [
   resurrections,
   phantoms,
   staleReads,
+  lists,
   sessions,
   expiry,
   acknowledgements,
@@ -42,6 +45,7 @@ export const checkers: readonly MakeChecker[] = [
   hints,
   trees,
   rings,
+  assignments,
   members,
   quiet,
   bounds,

@@ -11,6 +11,7 @@ import { Clients } from "../workload/clients.js";
 import { Callers } from "../workload/consistent/callers.js";
 import { Contenders } from "../workload/consistent/contenders.js";
 import { Editors } from "../workload/editors.js";
+import { listThroughLatecomers } from "../workload/lister.js";
 import { SimulatedWorld } from "../world/simulated-world.js";
 import { Atlas } from "./atlas.js";
 import { ErringMember } from "./erring.js";
@@ -108,6 +109,8 @@ class Run {
     this.#administrators?.start(this.script.config.administrators ?? 0);
     const { errs, editors = 0, activeMs } = this.script.config;
     if (errs !== true) this.#editors.start(editors, activeMs);
+    const buckets = errs === true ? [] : this.script.workload.buckets.map(({ name }) => name);
+    const stopListing = listThroughLatecomers(this.world, this.clients.record, buckets);
     const isOver = (): boolean =>
       this.clients.finished &&
       this.#editors.finished &&
@@ -116,6 +119,7 @@ class Run {
     if (!this.world.until(isOver, activeMs + CLIENTS_END_MS)) {
       this.violations.report("clients-end", "a client still waits for something that must have answered or timed out");
     }
+    stopListing();
   }
 
   /** Consensus trusts every member, so there is none beside one that errs. */

@@ -6,6 +6,7 @@ import { hints } from "./hints.js";
 import { liveness } from "./liveness.js";
 import { losses } from "./losses.js";
 import { lostVotes } from "./lost-votes.js";
+import { outsiders } from "./outsiders.js";
 import { reaping } from "./reaping.js";
 import { repair } from "./repair.js";
 import { rings } from "./rings.js";
@@ -22,6 +23,7 @@ export const scenarios: readonly Scenario[] = [
   ...liveness,
   ...losses,
   ...lostVotes,
+  ...outsiders,
   ...reaping,
   ...repair,
   ...rings,

@@ -13,6 +13,7 @@ import type { Violation } from "../run/result.js";
 import { Client } from "../workload/client.js";
 import { Clients } from "../workload/clients.js";
 import { Callers } from "../workload/consistent/callers.js";
+import { listKeys } from "../workload/lister.js";
 import type { ContextSource, Step } from "../workload/workload.js";
 import type { Frames, Hold } from "../world/hold.js";
 import { calmShape, type WorldShape } from "../world/shape.js";
@@ -82,6 +83,14 @@ export class Scene {
 
   get(node: string, key: string, manner: Manner = {}): Operation {
     return this.#wait(this.begin("get", node, key, manner));
+  }
+
+  /** Lists all keys through a member. Returns false if that fails. */
+  list(node: string): boolean {
+    let isComplete: boolean | undefined;
+    listKeys({ world: this.world, history: this.clients.record }, node, BUCKET, (result) => (isComplete = result));
+    this.until("a list", () => isComplete !== undefined);
+    return isComplete === true;
   }
 
   /** Starts a request without waiting. The returned function gives the operation once it has ended. */

@@ -20,6 +20,11 @@ const common: readonly InjectedBug[] = [
 const directedOnly: readonly InjectedBug[] = [
   "one-source-is-enough",
   "stale-ring-accepted",
+  "previous-epoch-served",
+  "list-without-epoch",
+  "index-without-epoch",
+  "proposal-ignored",
+  "step-waits-for-all",
   "old-copy-believed",
   "disk-reports-out-of-order",
   "unproven-time-believed",

@@ -116,6 +116,8 @@ export interface PatchParts extends Pick<Environment, "settings" | "clock" | "pr
 
 /** Passing a request on to an owner. */
 export interface ForwardingParts extends Pick<Environment, "self" | "clock" | "rng"> {
+  readonly placements: Pick<Placements, "of">;
+  readonly fence: Pick<Fence, "reconcile">;
   readonly deadlines: Deadlines;
   readonly peers: Pick<Peers, "ask" | "abandon">;
   readonly membership: Pick<Membership, "seemsAlive">;

@@ -72,7 +72,7 @@ export class Coordinator {
     if (command.local) return this.#getLocal(request, done);
     const read = (): void => this.#get(request, command, done);
     if (this.#isOwner(request)) return read();
-    this.#forwarding.get(request, command, done, this.#mayCoordinateAsFallback(command) ? read : undefined);
+    this.#forwarding.get(request, command, done, read, this.#mayCoordinateAsFallback(command));
   }
 
   #isOwner({ placement }: Request): boolean {
@@ -129,7 +129,7 @@ export class Coordinator {
       else this.#patches.start(order, answer);
     };
     if (this.#isOwner(request)) return write(command, done);
-    this.#forwarding.put(request, command, done, this.#mayCoordinateAsFallback(command) ? write : undefined);
+    this.#forwarding.put(request, command, done, write, this.#mayCoordinateAsFallback(command));
   }
 
   putMany(batch: ClientPuts, leftMs: number, reply: Reply<ClientPutsSaid>): void {

@@ -2,7 +2,8 @@
  * Forwards a request to an owner of its key. If the owner does not answer, a read goes to the next owner. So does a
  * write with an operation id: the next owner searches for the earlier attempt, and if both create a version, these
  * merge into one. A write without an id goes to the next owner only if the first certainly did not start it. A request
- * is forwarded once: a member that receives a forwarded one and does not own the key refuses it. If no owner seems
+ * is forwarded once: a member that receives a forwarded one and does not own the key refuses it, and sends its
+ * assignment. With a newer one, this node tries the new owners. If no owner seems
  * alive, this node coordinates a sloppy request itself (Dynamo §4.6), and gives the write an operation id if the client
  * gave none.
  */
@@ -10,6 +11,7 @@ import { CLIENT_GONE, fail, ok, type Failure, type Outcome } from "../../base/fa
 import { OPERATION_ID_BYTES } from "../../versions/operation.js";
 import type { TracedAnswer } from "../../base/trace.js";
 import type { GetCommand, Got, Message, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
+import type { Fenced } from "../../wire/ring-messages.js";
 import type { Reply } from "../api/api.js";
 import type { CallRecord, Request } from "../api/request.js";
 import type { NoReply } from "../rpc/calls.js";
@@ -36,25 +38,28 @@ interface Passed<T extends Got | PutDone> {
   /** The request may go to the next owner even if an earlier one may have started it. */
   readonly isRepeatable: boolean;
   /** Coordinates the request on this node. */
-  readonly asFallback: ((again: boolean, reply: Reply<T>) => void) | undefined;
+  readonly here: (again: boolean, reply: Reply<T>) => void;
+  /** It may do so as a fallback, if no owner answers. */
+  readonly asFallback: boolean;
 }
 
 export class Forwarding {
   constructor(readonly node: ForwardingParts) {}
 
-  /** `asFallback` coordinates the request on this node if no owner answers; undefined if that is not allowed. */
-  get(request: Request, command: GetCommand, reply: Reply<Got>, asFallback?: () => void): void {
+  /** `here` coordinates the request on this node: if it turns out to be an owner, or `asFallback` if no owner answers. */
+  get(request: Request, command: GetCommand, reply: Reply<Got>, here: () => void, asFallback: boolean): void {
     if (command.hops > 0) return reply(notOwner(this.node.self));
     const message = { ...command, hops: 1 };
-    this.#tryInTurn({ request, message: () => message, reply, wanted: "got", isRepeatable: true, asFallback });
+    this.#tryInTurn({ request, message: () => message, reply, wanted: "got", isRepeatable: true, here, asFallback });
   }
 
-  /** `asFallback` gets the command with the operation id that the owners got, and the function that answers the client. */
+  /** `here` gets the command with the operation id that the owners got, and the function that answers the client. */
   put(
     request: Request,
     command: PutCommand,
     reply: Reply<PutDone>,
-    asFallback?: (command: PutCommand, reply: Reply<PutDone>) => void,
+    here: (command: PutCommand, reply: Reply<PutDone>) => void,
+    asFallback: boolean,
   ): void {
     if (command.hops > 0) return reply(notOwner(this.node.self));
     // A blind delete that found nothing leaves no version by which a retry could recognise it. If a silent owner
@@ -69,7 +74,8 @@ export class Forwarding {
       ...{ request, wanted: "put-done", isRepeatable: operation !== undefined && !isTraceless },
       message: (again) => ({ ...named(again), hops: 1 }),
       reply,
-      asFallback: asFallback && ((again, answer) => asFallback(named(again), answer)),
+      here: (again, answer) => here(named(again), answer),
+      asFallback,
     });
   }
 
@@ -80,9 +86,9 @@ export class Forwarding {
   }
 
   #tryInTurn<T extends Got | PutDone>(passed: Passed<T>): void {
-    const { request, message, wanted, isRepeatable, asFallback } = passed;
+    const { request, message, wanted, isRepeatable, here, asFallback } = passed;
     const { deadlineAtMs } = request;
-    const owners = this.#inOrder(request, asFallback !== undefined);
+    let owners = this.#inOrder(request, asFallback);
     let refusal: Outcome<never> | undefined;
     /** An owner that was asked may have started the write. A later refusal by another owner does not change that. */
     let mayHaveBegun = false;
@@ -100,10 +106,10 @@ export class Forwarding {
       const owner = owners[index];
       if (owner === undefined || leftMs <= 0) {
         // If an owner is up but refused (overloaded, clock skew), do not coordinate here: that would only move its load.
-        if (leftMs > 0 && refusal === undefined && asFallback !== undefined) return asFallback(mayHaveBegun, reply);
-        return reply(refusal ?? unreachable(owners.length, "none"));
+        if (leftMs > 0 && refusal === undefined && asFallback) return here(mayHaveBegun, reply);
+        return reply(refusal ?? unreachable(new Set(owners).size, "none"));
       }
-      const isLast = index === owners.length - 1 && asFallback === undefined;
+      const isLast = index === owners.length - 1 && !asFallback;
       const patienceMs = isRepeatable && !isLast ? leftMs * FIRST_TRY_SHARE : leftMs;
       let isPassed = false;
       this.#askOnce(
@@ -116,6 +122,7 @@ export class Forwarding {
           // This owner was given up, and its late answer is an error: the next owner has been asked already.
           if (isPassed) return;
           isPassed = true;
+          if (answer.kind === "fenced") return fenced(index, answer);
           mayHaveBegun ||= !neverBegan(answer);
           if (answer.kind === "busy") refusal = tooBusy(1, "none");
           const mayGoOn = isRepeatable || !mayHaveBegun;
@@ -124,10 +131,27 @@ export class Forwarding {
             if (!isPassing(failed.failure) || !mayGoOn) return reply(failed);
             if (isBusy(failed.failure)) refusal = failed;
           }
-          if (!mayGoOn) return reply(unreachable(owners.length, "unknown"));
+          if (!mayGoOn) return reply(unreachable(new Set(owners).size, "unknown"));
           attempt(index + 1);
         },
       );
+    };
+    const fenced = (index: number, answer: Fenced): void => {
+      const { self, fence, placements } = this.node;
+      const { partition } = request.key;
+      const owner = owners[index] as string;
+      fence.reconcile(owner, partition, answer, (isLevel) => {
+        if (answered) return;
+        if (placements.of(partition).epoch === request.placement.epoch) {
+          // The owner was behind. It gets a second turn.
+          if (isLevel && owners.indexOf(owner) === index) owners.push(owner);
+          return attempt(index + 1);
+        }
+        request.placement = placements.of(partition);
+        if (request.placement.all.includes(self)) return here(mayHaveBegun, reply);
+        owners = this.#inOrder(request, asFallback);
+        attempt(0);
+      });
     };
     attempt(0);
   }
@@ -180,6 +204,7 @@ export class Forwarding {
 }
 
 function outcomeOf(answer: Message | NoReply): TracedAnswer {
+  if (answer.kind === "fenced") return "moved";
   if (answer.kind === "failed" || answer.kind === "busy") return "refused";
   return answer.kind === "unsent" || answer.kind === "lost" ? "unreachable" : "done";
 }

@@ -1,0 +1,41 @@
+/** A list contains each key that exists the whole time exactly once, and no key that was deleted before it began (I22). */
+import type { Listing, Operation } from "../history.js";
+import { describe, endsSomething, isByMajority, mayBeTwice, wasAttempted, type Bench, type Checker } from "./checker.js";
+import { Losses } from "./losses.js";
+
+export function lists(bench: Bench): Checker {
+  const losses = new Losses();
+  return {
+    event: (event) => losses.event(event, bench.world.nowMs),
+    end: () => {
+      for (const listing of bench.history.listings)
+        for (const operations of bench.history.keys.values()) check(bench, losses, listing, operations);
+    },
+  };
+}
+
+function check(bench: Bench, losses: Losses, listing: Listing, ofKey: readonly Operation[]): void {
+  const { bucket, key } = ofKey[0] as Operation;
+  if (bucket !== listing.bucket) return;
+  const report = (what: string): void => {
+    const when = `${listing.startMs.toFixed(1)}–${listing.endMs.toFixed(1)} ms`;
+    bench.report("lists-are-exact", `the list of ${bucket} through ${listing.node}, ${when}, ${what}`);
+  };
+  const attempted = ofKey.filter((each) => wasAttempted(each) && each.startMs <= listing.endMs);
+  const binding = attempted.filter((each) => {
+    const isBefore = each.outcome === "done" && each.endMs < listing.startMs;
+    return isBefore && isByMajority(each) && each.fallbacks === 0 && !losses.mayHaveTaken(each);
+  });
+  const times = listing.keys.filter((each) => each === key).length;
+  if (times > 1) report(`has ${key} ${times} times`);
+  if (times === 0) {
+    const [put] = binding;
+    if (put !== undefined && !attempted.some(endsSomething)) report(`misses ${describe(put)}`);
+    return;
+  }
+  const puts = attempted.filter(({ kind }) => kind === "put");
+  const endsAll = (each: Operation): boolean =>
+    each.kind === "delete" && !each.lww && puts.every((put) => bench.past.has(each, put) && !mayBeTwice(bench, put));
+  const deleted = binding.find(endsAll);
+  if (deleted !== undefined) report(`has ${key} after ${describe(deleted)}`);
+}
