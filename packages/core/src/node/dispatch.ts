@@ -210,7 +210,12 @@ export class Dispatcher {
     return membership.memberTable.refusalOf(name, instance) !== undefined;
   }
 
-  #command(command: GetCommand | PutCommand, { hello: from, hangup, protocol }: Link, deadlineMs: number, answer: Answer): void {
+  #command(
+    command: GetCommand | PutCommand,
+    { hello: from, hangup, protocol }: Link,
+    deadlineMs: number,
+    answer: Answer,
+  ): void {
     const { environment, api, fence } = this.#options;
     const door = from.role === "member" ? "member" : "client";
     const problem = commandProblem(environment.primitives, command);

@@ -1,6 +1,14 @@
 /** A list contains each key that exists the whole time exactly once, and no key that was deleted before it began (I22). */
 import type { Listing, Operation } from "../history.js";
-import { describe, endsSomething, isByMajority, mayBeTwice, wasAttempted, type Bench, type Checker } from "./checker.js";
+import {
+  describe,
+  endsSomething,
+  isByMajority,
+  mayBeTwice,
+  wasAttempted,
+  type Bench,
+  type Checker,
+} from "./checker.js";
 import { Losses } from "./losses.js";
 
 export function lists(bench: Bench): Checker {

@@ -54,7 +54,7 @@ export const outsiders: readonly Scenario[] = [
   },
   {
     name: "a new instance whose seed has missed a change merges from today's owners, not from former ones",
-    finds: ["index-without-epoch"],
+    finds: ["index-without-epoch", "unheard-owner-is-removed"],
     shape: { nodes: 4, replicas: 2, healers },
     play: (scene) => {
       const { world } = scene;

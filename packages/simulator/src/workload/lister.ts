@@ -19,13 +19,17 @@ export function listKeys(
   const startMs = world.nowMs;
   const keys: string[] = [];
   const page = (cursor?: string): void =>
-    node?.listKeys({ bucket, prefix: "", limit: PAGE_KEYS, ...(cursor !== undefined && { cursor }) }, PAGE_MS, (outcome) => {
-      if (!outcome.ok) return done(false);
-      keys.push(...outcome.value.keys);
-      if (outcome.value.cursor !== null) return page(outcome.value.cursor);
-      history.listings.push({ node: by, bucket, keys, startMs, endMs: world.nowMs });
-      done(true);
-    });
+    node?.listKeys(
+      { bucket, prefix: "", limit: PAGE_KEYS, ...(cursor !== undefined && { cursor }) },
+      PAGE_MS,
+      (outcome) => {
+        if (!outcome.ok) return done(false);
+        keys.push(...outcome.value.keys);
+        if (outcome.value.cursor !== null) return page(outcome.value.cursor);
+        history.listings.push({ node: by, bucket, keys, startMs, endMs: world.nowMs });
+        done(true);
+      },
+    );
   process?.run(() => page());
 }
 

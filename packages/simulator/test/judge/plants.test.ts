@@ -23,6 +23,7 @@ const directedOnly: readonly InjectedBug[] = [
   "previous-epoch-served",
   "list-without-epoch",
   "index-without-epoch",
+  "unheard-owner-is-removed",
   "proposal-ignored",
   "step-waits-for-all",
   "old-copy-believed",

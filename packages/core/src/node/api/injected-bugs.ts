@@ -22,7 +22,8 @@ export const injectedBugs = {
   "stale-ring-accepted": "a replica serves requests with any epoch of the assignment, also a removed member's (I59)",
   "previous-epoch-served": "a replica also serves requests whose epoch differs from its own by one (I59)",
   "list-without-epoch": "a replica lists its keys for a member with any epoch of the assignment (I22, I59)",
-  "index-without-epoch": "a member gives its index and its states to one with any epoch of the assignment (I27, I59)",
+  "index-without-epoch": "a member answers one that merges a partition from it, whatever its epoch (I27, I59)",
+  "unheard-owner-is-removed": "a member takes an owner whose join it has not heard of for a removed one (I313)",
   "proposal-ignored":
     "the successor of a removed author writes its own assignment, though an outsider may bring the author's (I310)",
   "step-waits-for-all": "a partition changes owners only when all members have seen its assignment (I311)",

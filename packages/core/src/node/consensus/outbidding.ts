@@ -47,6 +47,8 @@ export class Outbidding {
     const { environment, facts, memberTable, placements, promises } = this.#options;
     // While a member runs the earlier release, there are no consistent buckets.
     if (others.some((name) => facts.isEarlier(memberTable.instanceOf(name)))) return done("needless");
+    // The question below would show the other epoch too.
+    if (environment.injectedBugs.has("index-without-epoch")) return done("needless");
     const { epoch } = placements.of(partition);
     const owners = [...others, environment.self];
     this.#askAll(owners, { kind: "outbid", partition, epoch, round: 0 }, (highest) => {

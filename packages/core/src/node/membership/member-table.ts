@@ -28,6 +28,8 @@ export class MemberTable {
   readonly boots: KnownBoots;
   #members = new Map<string, Member>();
   #names = new Map<number, string>();
+  /** The names in all removals. Some may have joined again. */
+  #removed = new Set<string>();
   readonly #addresses = new Map<number, facts.AddressFact>();
   /** The highest stamp of the events that this node has written or is writing. */
   #newestRecorded = NO_STAMP;
@@ -53,8 +55,13 @@ export class MemberTable {
     return this.#members.has(name);
   }
 
-  /** Whether an owner that an assignment names still counts as one, because it was not removed. */
-  readonly isCounted = (name: string): boolean => this.#members.has(name) || this.#lost.includes(name);
+  /**
+   * Whether an owner that an assignment names still counts as one, because it is not known to be removed. The assignment
+   * may be newer than this node's membership log: an owner whose join it has not heard of counts (I313).
+   */
+  readonly isCounted = (name: string): boolean =>
+    this.#members.has(name) ||
+    (!this.#removed.has(name) && !this.#options.environment.injectedBugs.has("unheard-owner-is-removed"));
 
   /** Whether members are missing from the ring, until gossip brings their joins again. */
   get isIncomplete(): boolean {
@@ -63,12 +70,10 @@ export class MemberTable {
 
   /**
    * Stored facts were unreadable. So those of these owners that are no members may have been lost and not removed. Without
-   * them, this node would form quorums alone and take their partitions (I200).
+   * them, this node would compute a ring that gives their partitions to others (I200).
    */
   suspectLoss(owners: readonly string[]): void {
-    const isRemoved = (name: string): boolean =>
-      this.ring.events.some((event) => event.kind === "removed" && event.name === name);
-    this.#lost = [...new Set(owners)].filter((name) => !this.isMember(name) && !isRemoved(name));
+    this.#lost = [...new Set(owners)].filter((name) => !this.isMember(name) && this.isCounted(name));
   }
 
   members(): readonly Member[] {
@@ -173,6 +178,7 @@ export class MemberTable {
     const { ring } = this;
     this.#members = new Map(ring.members.map((member) => [member.name, member]));
     this.#names = new Map(ring.members.map(({ name, instance }) => [instance, name]));
+    this.#removed = new Set(ring.events.flatMap(({ kind, name }) => (kind === "removed" ? name : [])));
     this.suspectLoss(this.#lost);
     this.#options.onRing(ring);
   }

@@ -7,7 +7,7 @@
 import { assert } from "../../base/assert.js";
 import { limits } from "../../base/limits.js";
 import { stepAfter, type Step } from "../../ring/assignment-step.js";
-import { authorOf, isOpen, type IsMember, type PartitionAssignment } from "../../ring/assignment.js";
+import { authorOf, isOpen, type PartitionAssignment } from "../../ring/assignment.js";
 import type { MessageOf } from "../../wire/messages.js";
 import type { Membership } from "../membership/membership.js";
 import { ParticipantCalls, type ParticipantCallsParts, type ToTell } from "./participant-calls.js";
@@ -131,7 +131,7 @@ export class AssignmentDriver {
     const { self, injectedBugs } = environment;
     const { ring } = memberTable;
     const members = ring.members.map(({ name }) => name);
-    const isMember: IsMember = (name) => memberTable.isMember(name);
+    const isMember = memberTable.isCounted;
     const instanceOf = (name: string): number => memberTable.instanceOf(name) ?? -1;
     const needsAll = this.#options.needsAll();
     return (partition) => {

@@ -74,9 +74,7 @@ export class Quiescence {
 
   /** Whether a note with this name means a member that was removed. Another unknown name is that of a new member. */
   isRemoved(name: string): boolean {
-    const { memberTable } = this.#options.membership;
-    if (memberTable.isCounted(name)) return false;
-    return memberTable.ring.events.some((event) => event.kind === "removed" && event.name === name);
+    return !this.#options.membership.memberTable.isCounted(name);
   }
 
   /** The members that have not confirmed and may hold a copy of the partition by the notes, or are unknown here. */
