@@ -24,7 +24,12 @@ const scratch = new Uint8Array(4096);
 
 /** The partition of a hash: its top bits. `partitions` is a power of two. */
 export function partitionOf(hash: bigint, partitions: number): number {
-  return high32(hash) >>> (1 + Math.clz32(partitions));
+  return partitionOfHigh(high32(hash), partitions);
+}
+
+/** The same from the upper 32 bits of the hash. */
+export function partitionOfHigh(high: number, partitions: number): number {
+  return high >>> (1 + Math.clz32(partitions));
 }
 
 export function keyIdOf(

@@ -173,6 +173,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** How many versions a condition may list. */
     conditionVersionsMax: 64,
     operationsRememberedMax: 512 * 1024,
+    /** How many of these, the newest, a member passes on with a partition. */
+    operationsTransferredMax: 16 * 1024,
     /** How many patches of one key share a read and a write, and after how many bytes of values no further one joins them. */
     patchesSharedMax: 128,
     patchRoundBytesMax: 1024 * 1024,

@@ -4,8 +4,9 @@
  *
  * A ring buffer in typed arrays, indexed by operation id, which keeps the newest entries. It exists in memory only.
  * That is enough, because the current version of a key names the operations that it replaced, and other replicas
- * remember them too.
+ * remember them too. A member that receives a partition also receives what its source remembers.
  */
+import { partitionOfHigh } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
 import type { KeyState } from "./key-state.js";
 import { decodePast, endOfPast, PAST_BYTES_MAX, type PastOperation } from "./past-operation.js";
@@ -71,6 +72,19 @@ export class OperationMemory {
       if (this.#isAt(at + BYTES_AT, id, 0, id.length) && this.#view.getBigUint64(at) === keyHash) return true;
     }
     return false;
+  }
+
+  /** The newest operations on keys of a partition, at most `most`, oldest first. Each is encoded for {@link remember}. */
+  ofPartition(partition: number, partitions: number, most: number): { hash: bigint; past: Uint8Array }[] {
+    const found: { hash: bigint; past: Uint8Array }[] = [];
+    for (let age = 0; age < this.#capacity && found.length < most; age++) {
+      const at = this.#slotOf(this.#last - age) * SLOT_BYTES;
+      const length = this.#slots[at + LENGTH_AT] as number;
+      if (length === 0) break;
+      if (partitionOfHigh(this.#view.getUint32(at), partitions) !== partition) continue;
+      found.push({ hash: this.#view.getBigUint64(at), past: this.#slots.slice(at + BYTES_AT, at + BYTES_AT + length) });
+    }
+    return found.toReversed();
   }
 
   #has(keyHash: bigint, bytes: Uint8Array, from: number, end: number): boolean {

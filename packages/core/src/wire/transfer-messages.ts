@@ -20,6 +20,8 @@ export interface Indexed {
   readonly more: boolean;
   /** The number of keys in the whole partition, as far as they have been counted. */
   readonly total: number;
+  /** With the last page: the replaced writes that the sender remembers, each with its key's hash (I13). */
+  readonly remembered: readonly { readonly hash: bigint; readonly past: Uint8Array }[];
 }
 
 /** Asks for the states of some keys of a partition, by their hashes. Sent by a replica that syncs the partition. */
@@ -81,12 +83,17 @@ export const transferMessages = {
         writer.u64(hash);
         writer.u64(digest);
       });
+      writeList(writer, message.remembered, ({ hash, past }) => {
+        writer.u64(hash);
+        writer.blob(past);
+      });
     },
-    read(reader) {
+    read(reader, protocol) {
       const more = readFlags(reader, 1)(0);
       const total = reader.uvarint();
       const entries = readList(reader, () => ({ hash: reader.u64(), digest: reader.u64() }));
-      return { kind: "indexed", entries, more, total };
+      const remembered = protocol > 1 ? readList(reader, () => ({ hash: reader.u64(), past: reader.blob() })) : [];
+      return { kind: "indexed", entries, more, total, remembered };
     },
   }),
   pull: request<Pull>({

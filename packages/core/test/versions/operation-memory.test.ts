@@ -93,3 +93,19 @@ describe("the operations that a replica remembers", () => {
     }
   });
 });
+
+it("passes on the newest operations of a partition, also after the memory has grown or wrapped around", () => {
+  for (const [slots, added] of [
+    [1_024, 10],
+    [2_048, 1_500],
+    [1_024, 3_000],
+  ] as const) {
+    const [memory, next] = [new OperationMemory(slots), new OperationMemory()];
+    const keyOf = (number: number): bigint => BigInt(number % 2) << 63n;
+    for (let number = 1; number <= added; number++) memory.remember(keyOf(number), encodePast([pastOf(number)]));
+    expect(memory.ofPartition(1, 2, Infinity)).toHaveLength(Math.min(slots, added) / 2);
+    for (const { hash, past } of memory.ofPartition(0, 2, 2)) next.remember(hash, past);
+    const isKnown = (age: number): boolean => found(next, keyOf(added - age), added - age).length > 0;
+    expect([0, 1, 2, 3, 4].map(isKnown)).toEqual([true, false, true, false, false]);
+  }
+});

@@ -358,6 +358,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     kind: kind("indexed"),
     entries: list(fc.record({ hash: u64, digest: u64 })),
     ...{ more: fc.boolean(), total: natural },
+    remembered: list(fc.record({ hash: u64, past: bytes() })),
   }),
   weigh: fc.record({ kind: kind("weigh") }),
   weighed: fc.record({

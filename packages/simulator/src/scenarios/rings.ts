@@ -123,6 +123,29 @@ export const rings: readonly Scenario[] = [
     },
   },
   {
+    name: "a write with two dots was replaced twice: its second dot, which reaches only a new owner, does not bring it back",
+    finds: ["operations-stay-behind"],
+    shape: { nodes: 2, replicas: 1 },
+    play: (scene) => {
+      const keys = Array.from({ length: 16 }, (_, i) => `k${i}`).filter((key) => scene.owners(key)[0] === "n2");
+      // n1 forwards each write, hears nothing, and coordinates it again as a fallback.
+      const kinds = ["fetch", "digest", "recall", "store"] as const;
+      const holds = [
+        scene.hold({ to: "n1", kind: "put-done" }),
+        ...kinds.map((kind) => scene.hold({ from: "n1", kind })),
+      ];
+      for (const key of keys) scene.put("n1", key, { sloppy: true, timeoutMs: 3_000 });
+      for (const key of [...keys, ...keys]) {
+        scene.get("n2", key, { by: "c2" });
+        scene.put("n2", key, { by: "c2", context: "last", attempts: 2 });
+      }
+      scene.world.start("n3");
+      scene.until("n3 is up", () => scene.world.isUp("n3"));
+      scene.settle();
+      for (const hold of holds) hold.drop();
+    },
+  },
+  {
     name: "two members that join at once end up in one ring and find all data",
     finds: [],
     play: (scene) => {

@@ -2,6 +2,7 @@
  * Answers a node that merges a partition from this one: with pages of the index, with states by their hashes, and with
  * the amount of data in each partition.
  */
+import { limits } from "../../base/limits.js";
 import { HASH_MAX, type IndexEntry, type Storage } from "../../ports/storage.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
@@ -52,7 +53,7 @@ export class TransferService {
   }
 
   #index({ partition, fromHash, limit }: MessageOf<"index">, answer: Answer): void {
-    const { environment, storage, stats } = this.#options;
+    const { environment, storage, stats, replica } = this.#options;
     const entries: { hash: bigint; digest: bigint }[] = [];
     let more = false;
     const take = ({ hash, digest }: IndexEntry): boolean => {
@@ -66,7 +67,12 @@ export class TransferService {
     };
     storage.scanIndex(partition, fromHash, HASH_MAX, take, () => {
       const total = Math.max(entries.length, stats.recordsIn(partition, environment.clock.wallMs()));
-      answer({ kind: "indexed", entries, more, total });
+      const { partitions } = environment.identity;
+      const isLast = !more && total > 0 && !environment.injectedBugs.has("operations-stay-behind");
+      const remembered = isLast
+        ? replica.operations.ofPartition(partition, partitions, limits.operationsTransferredMax)
+        : [];
+      answer({ kind: "indexed", entries, more, total, remembered });
     });
   }
 

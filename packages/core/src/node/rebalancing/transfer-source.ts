@@ -5,6 +5,7 @@
 import { partitionOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { HASH_MAX, type Storage } from "../../ports/storage.js";
+import { isPast } from "../../versions/past-operation.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Fence } from "../membership/fence.js";
@@ -166,6 +167,8 @@ export class TransferSource {
 
   #pageDone(page: Page, toHash: bigint): void {
     this.done += page.entries.length;
+    // Without these, a new owner would take a late retry, or the second dot of a replaced write, for a new write.
+    for (const { hash, past } of page.remembered) if (isPast(past)) this.#parts.replica.operations.remember(hash, past);
     if (!page.more) return this.#end(true);
     this.fromHash = toHash + 1n;
     this.#order.onPage(this.fromHash);

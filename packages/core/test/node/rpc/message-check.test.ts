@@ -48,7 +48,7 @@ describe("an invalid message is refused", () => {
     { kind: "recheck", hashes: many } as Message,
     { kind: "conflicts", bucket: "a/b", limit: 1 } as Message,
     { kind: "conflicts", bucket: "", limit: 2 ** 31 } as Message,
-    { kind: "indexed", total: 1, entries: [], more: true } as unknown as Message,
+    { kind: "indexed", total: 1, entries: [], more: true, remembered: [] } as unknown as Message,
     { kind: "owners-synced", records: Uint8Array.of(1) } as Message,
   ];
 
