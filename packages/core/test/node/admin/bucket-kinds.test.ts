@@ -9,7 +9,7 @@ import { TestCluster } from "../cluster.js";
 import { codeOf, ConsistentBucket, valueOf } from "../consensus/consistent-bucket.js";
 
 function clusterOf(count: number): { cluster: TestCluster; bucket: ConsistentBucket } {
-  const cluster = new TestCluster(1, {}, { partitions: 16, replicas: 3 });
+  const cluster = new TestCluster(1, {}, { partitions: 64, replicas: 3 });
   for (let at = 1; at <= count; at++) cluster.start(`n${at}`);
   cluster.settle();
   return { cluster, bucket: new ConsistentBucket(cluster) };

@@ -12,7 +12,7 @@ import { codeOf, ConsistentBucket, valueOf } from "./consistent-bucket.js";
 const NO_REPAIR = { antiEntropy: false };
 
 function clusterOf(count: number, settings: Partial<NodeSettings> = {}) {
-  const cluster = new TestCluster(1, settings, { partitions: 16, replicas: 3 });
+  const cluster = new TestCluster(1, settings, { partitions: 64, replicas: 3 });
   for (let at = 1; at <= count; at++) cluster.start(`n${at}`);
   cluster.settle();
   return { cluster, bucket: ConsistentBucket.in(cluster) };
