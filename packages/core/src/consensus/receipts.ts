@@ -2,7 +2,7 @@
  * A register's receipts: what its last operations were answered, so that a retry gets the same answer. They are chosen
  * together with the value. Every write copies them, so they stay encoded (docs/formats/register.md), the oldest first.
  */
-import { high32, low32, MalformedError, Reader, u32At, u64At, Writer } from "../base/bytes.js";
+import { CopyPool, high32, low32, MalformedError, Reader, u32At, u64At, Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";
 import { compareBallots, readBallot, writeBallot, type Ballot } from "./ballot.js";
 
@@ -34,7 +34,8 @@ const ID_AT = 1;
 const SECONDS_AT = ID_AT + 12;
 const BALLOT_AT = SECONDS_AT + 4;
 
-const writer = new Writer(noText);
+const writer = /* @__PURE__ */ new Writer(noText);
+const copies = /* @__PURE__ */ new CopyPool();
 
 export function findReceipt(receipts: Uint8Array, id: bigint): Receipt | undefined {
   const [high, low] = [high32(id), low32(id)];
@@ -95,7 +96,7 @@ export function withReceipts(
   writer.reset();
   writer.raw(from === 0 ? receipts : receipts.subarray(from));
   for (const receipt of added) writeReceipt(receipt);
-  return { receipts: writer.take(), dropped: last < 0 ? undefined : receiptAt(receipts, last) };
+  return { receipts: copies.copy(writer.view()), dropped: last < 0 ? undefined : receiptAt(receipts, last) };
 }
 
 /** When the last of the receipts was made, in seconds since the epoch; 0 if there is none. */

@@ -69,6 +69,11 @@ export class Round {
     return this.#content !== this.base.content;
   }
 
+  /** Whether there is nothing to store: no change, and no receipt. */
+  get isIdle(): boolean {
+    return !this.hasChanged && this.#receipts.length + this.#refusals.length === 0;
+  }
+
   /** Whether the attempt would be told that its outcome is unknown. A longer archive may settle it. */
   isUnsettled(attempt: Attempt): boolean {
     const { name } = attempt.operation;

@@ -11,7 +11,7 @@ export interface ConsensusStats {
   /** Operations that had to wait for an earlier round of their key. */
   contended: number;
   conditionsFailed: number;
-  /** Reads that the owners' reports did not decide, so that the proposer wrote the state again. */
+  /** Reads that the owners' reports did not decide, so that they went to the proposer. */
   writeBacks: number;
   /** Retries that were answered from a receipt, and those whose outcome nobody could tell. */
   repeats: number;

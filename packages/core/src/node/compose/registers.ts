@@ -2,11 +2,13 @@
 import { limits } from "../../base/limits.js";
 import type { TimeBounds } from "../consensus/api.js";
 import { Registers, type RegistersOptions } from "../consensus/registers.js";
+import type { ClusterClock } from "../membership/cluster-clock.js";
 import type { Membership } from "../membership/membership.js";
 import { TransferSource, type TransferSourceParts } from "../rebalancing/transfer-source.js";
 import type { ReapTime } from "../tombstones/reap-time.js";
 
-type Parts = Omit<RegistersOptions, "time" | "mergeFrom"> & TransferSourceParts & { readonly membership: Membership };
+type Parts = Omit<RegistersOptions, "time" | "mergeFrom"> &
+  TransferSourceParts & { readonly membership: Membership; readonly clock: ClusterClock };
 
 export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
   const { environment, deadlines, epochs, calls, peers, membership, placements, fence, buckets } = parts;
@@ -18,6 +20,7 @@ export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
   };
   // Deleting an expired value cannot be undone, so a leap of the clock is doubted as it is for reaping (I83).
   const time = (nowMs: number): TimeBounds => {
+    if (!parts.clock.isKnown) return { earliestMs: 0, latestMs: nowMs };
     const doubt = membership.clockDoubt;
     const isWide = doubt !== undefined && doubt.latestMs - doubt.earliestMs > limits.clockSkewMaxMs;
     const earliestMs = Math.min(isWide ? doubt.earliestMs : nowMs, reapTime.beforeLeap(nowMs));

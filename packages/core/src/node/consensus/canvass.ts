@@ -13,8 +13,8 @@ export class Canvass implements Listener {
   outrankedBy: Term | undefined;
   /** The highest state that an owner has reported. Its body is empty if the asker has it. */
   highest: { readonly ballot: Ballot; readonly body?: Uint8Array } = { ballot: NO_BALLOT };
-  /** Is told of every answer, also after the end. */
-  onHeard: ((member: string, heard: Heard) => void) | undefined;
+  /** Is told of each member that agrees, also after the end. */
+  onAgreed: ((member: string) => void) | undefined;
 
   /** `done` is called once, when the poll is decided. */
   constructor(sets: readonly (readonly string[])[], done: (canvass: Canvass) => void) {
@@ -28,11 +28,11 @@ export class Canvass implements Listener {
 
   hear(member: string, heard: Heard): void {
     const done = this.#done;
-    if (done !== undefined && this.#poll.answer(member, this.#takes(member, heard)) !== "open") {
-      this.#done = undefined;
-      done(this);
-    }
-    this.onHeard?.(member, heard);
+    const agrees = this.#takes(member, heard);
+    if (agrees) this.onAgreed?.(member);
+    if (done === undefined || this.#poll.answer(member, agrees) === "open") return;
+    this.#done = undefined;
+    done(this);
   }
 
   get setback(): Setback {

@@ -128,8 +128,7 @@ export class Errand implements Job {
 
   #take(member: string, result: Answer | Setback): void {
     if ("kind" in result) return this.#finish(ok(result));
-    // A proposer that has counted its owners explains more than a member that was silent.
-    if (result.failure.needed !== undefined || this.#failure.needed === undefined) this.#failure = result.failure;
+    if (isTelling(result.failure) || !isTelling(this.#failure)) this.#failure = result.failure;
     if (!result.isOutranked) this.#passed = [...this.#passed, member];
     this.#pause();
   }
@@ -150,7 +149,8 @@ export class Errand implements Job {
 
   #giveUp(): void {
     const needed = majorityOf(this.parts.placements.of(this.key.partition).named.reads);
-    this.#finish({ ok: false, failure: this.failed({ needed, received: 0, ...this.#failure, effect: "none" }) });
+    const count = isTelling(this.#failure) ? {} : { needed, received: 0 };
+    this.#finish({ ok: false, failure: this.failed({ ...count, ...this.#failure, effect: "none" }) });
   }
 
   #finish(outcome: Parameters<Reply<Answer>>[0]): void {
@@ -160,4 +160,9 @@ export class Errand implements Job {
     this.#deadline?.cancel();
     done?.(outcome);
   }
+}
+
+/** Whether a failure says more than that one member was of no use. */
+function isTelling({ code, needed }: Failure): boolean {
+  return code !== "quorum-not-met" || needed !== undefined;
 }

@@ -20,12 +20,16 @@ import { Errand, type ErrandParts } from "./errand.js";
 import { Forwarding } from "./forwarding.js";
 import { KnownProposers } from "./known-proposers.js";
 import { Owners, type OwnersOptions } from "./owners.js";
+import { Phases, type PhasesOptions } from "./phases.js";
 import { Proposer, type ProposerOptions } from "./proposer.js";
 import { Reader } from "./reader.js";
 import { Terms, type TermsOptions } from "./terms.js";
 
-type Own = "acceptor" | "archives" | "owners" | "proposers" | "stats" | "terms";
-export type RegistersOptions = Omit<AcceptorOptions & OwnersOptions & TermsOptions & ProposerOptions, Own> & {
+type Own = "acceptor" | "archives" | "owners" | "phases" | "proposers" | "stats" | "terms";
+export type RegistersOptions = Omit<
+  AcceptorOptions & OwnersOptions & TermsOptions & PhasesOptions & ProposerOptions,
+  Own
+> & {
   readonly placements: Placements;
 };
 
@@ -47,7 +51,7 @@ export class Registers implements RegisterAccess {
     unsettled: 0,
   };
   /** Set when the node is composed. */
-  intents: Intents | undefined;
+  intents!: Intents;
   readonly #options: RegistersOptions;
   readonly #acceptor: Acceptor;
   readonly #archives: Archives;
@@ -64,7 +68,13 @@ export class Registers implements RegisterAccess {
     const acceptor = new Acceptor({ ...options, proposers, archives });
     const owners = new Owners({ ...options, acceptor, proposers });
     const terms = new Terms({ ...options, proposers, owners, stats });
-    const proposer = new Proposer({ ...options, terms, owners, archives, stats });
+    const proposer = new Proposer({
+      ...options,
+      terms,
+      phases: new Phases({ ...options, terms, owners }),
+      archives,
+      stats,
+    });
     const forwarding = new Forwarding({
       ...options,
       proposers,

@@ -56,6 +56,10 @@ export class Tenure {
     readonly electorate: Electorate,
   ) {}
 
+  hasProposed({ ballot }: { readonly ballot: Ballot }): boolean {
+    return compareTerms(ballot, this.term) === 0;
+  }
+
   readonly nextBallot = (): Ballot => ({ epoch: this.term.epoch, round: this.term.round, n: ++this.#n });
 }
 
@@ -173,7 +177,7 @@ export class Terms {
       this.#tenures.set(partition, tenure);
       done(tenure);
     });
-    canvass.onHeard = (member, { kind }) => void (kind === "agreed" && tenure.promised.add(member));
+    canvass.onAgreed = (member) => tenure.promised.add(member);
     for (const member of electorate.readers) {
       if (member === environment.self) canvass.hear(member, { kind: "agreed" });
       else if (reads.includes(member)) owners.prepare(member, partition, term, canvass);

@@ -17,10 +17,15 @@ const ANSWERS: Record<Heard["kind"], TracedAnswer> = {
   silent: "unreachable",
 };
 
+export interface Traceable {
+  /** Receives the calls to the owners; undefined if no trace is wanted. */
+  readonly calls: CallRecord[] | undefined;
+}
+
 /** `listener` itself if no request wants a trace. */
 export function traced(
   listener: Listener,
-  requests: readonly { readonly calls: CallRecord[] | undefined }[],
+  requests: readonly Traceable[],
   asked: TracedQuestion,
   clock: Clock,
 ): Listener {

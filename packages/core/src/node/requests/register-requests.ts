@@ -21,7 +21,6 @@ import { quorumProblem, type RegisterPlan } from "./write-plan.js";
 const NOTHING = new Uint8Array();
 const EMPTY_OBJECT = Uint8Array.of(0x7b, 0x7d);
 const NO_CONDITION: Condition = { match: undefined, noneMatch: undefined };
-const CLAIMED = fail("transaction-conflict", "a transaction holds this key; try again");
 const NOT_LOCAL = fail(
   "bad-parameter",
   "one node's copy of a consistent key may be a write that never takes effect, so it cannot be read with local; explain shows what each owner has",
@@ -39,7 +38,6 @@ export class RegisterRequests {
     const answer: Reply<Seen> = (outcome) => reply(outcome.ok ? ok(this.#got(request, outcome.value)) : outcome);
     registers.readKey(key, deadlineAtMs, callsOf(request), (outcome) => {
       if (!outcome.ok || outcome.value.content.intent === undefined) return answer(outcome);
-      if (registers.intents === undefined) return reply(CLAIMED);
       registers.intents.view(key.id, outcome.value, deadlineAtMs, answer);
     });
   }
@@ -73,7 +71,6 @@ export class RegisterRequests {
         // This refusal has left no receipt, so another attempt may still run.
         return failed(code === "clock-skew" ? errand.failed(answer.failure) : answer.failure);
       }
-      if (intents === undefined) return failed(errand.failed(CLAIMED.failure));
       intents.clear(errand.key.id, answer.seen, errand.deadlineAtMs, (cleared) => {
         if (cleared.ok) this.#run(errand, reply);
         else failed(errand.failed({ ...cleared.failure, effect: "none" }));

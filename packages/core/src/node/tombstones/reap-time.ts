@@ -37,6 +37,7 @@ interface Saved {
 export class ReapTime {
   readonly #options: ReapTimeOptions;
   #saved: Saved | undefined;
+  #isLoaded = false;
   #savedAtMs = -Infinity;
   #last: { readonly wallMs: number; readonly monotonicMs: number } | undefined;
   /** By how much the cluster's time has leapt ahead, and for how long this node has run since then. */
@@ -54,6 +55,7 @@ export class ReapTime {
       const bytes = outcome.kind === "found" ? unseal(primitives, metaName, outcome.value) : undefined;
       const reader = bytes && new Reader(primitives.text, bytes);
       this.#saved = reader && { wallMs: reader.uvarint(), leaptMs: reader.uvarint(), heldMs: reader.uvarint() };
+      this.#isLoaded = true;
       done();
     });
   }
@@ -73,9 +75,11 @@ export class ReapTime {
     return this.#last.wallMs - this.#leaptMs;
   }
 
-  /** The cluster's time `wallMs` without the leaps that are in doubt. */
+  /** The cluster's time `wallMs` without the leaps that are in doubt. 0 while that cannot be told. Needs the time to be known. */
   beforeLeap(wallMs: number): number {
-    if (this.#last !== undefined) this.#follow();
+    if (!this.#isLoaded) return 0;
+    if (this.#last === undefined) this.look();
+    this.#follow();
     return wallMs - this.#leaptMs;
   }
 

@@ -108,6 +108,13 @@ describe("a register", () => {
     expect(r.count("rounds") - rounds).toBeLessThan(60);
   });
 
+  it("I343: writes nothing for a failed condition, so that readers of a busy key find their majority", () => {
+    r.put("n1", "taken", "v");
+    const rounds = r.count("rounds");
+    for (const name of names) expect(codeOf(r.put(name, "taken", "mine", { ifAbsent: true }))).toBe("exists");
+    expect(r.count("rounds")).toBe(rounds);
+  });
+
   it("I344: needs no read round for a new key once its proposer has caught up", () => {
     const keys = Array.from({ length: 1_000 }, (_, i) => `key${i}`).filter(
       (key) => cluster.node("n1").keyOf("c", key).partition === 0,
@@ -174,6 +181,25 @@ describe("when owners fail", () => {
     r.cluster.timeline.run(6_000);
     expect(r.cluster.text(valueOf(r.put(first, "k", INCREMENT, AS_PATCH)).value as Uint8Array)).toBe('{"n":3}');
     expect(r.cluster.node(first).stats().consensus.terms).toBe(1);
+  });
+});
+
+describe("when the clocks leap ahead", () => {
+  it("I347: no value is deleted, and it is there again when they are right", () => {
+    const r = new RegisterCluster();
+    const { cluster } = r;
+    const version = versionOf(r.put("n1", "k", "v", { ttlSeconds: 3_600 }));
+    const setClocks = (skewMs: number): void => {
+      for (const member of cluster.members.values()) member.skewMs = skewMs;
+      cluster.timeline.run(3_000);
+    };
+    setClocks(7 * 86_400_000);
+    expect(codeOf(cluster.get("n2", "", { id: r.id("k") }))).toBe("clock-skew");
+    expect(r.put("n3", "k", "mine", { ifAbsent: true })).toMatchObject({
+      failure: { code: "clock-skew", effect: "none" },
+    });
+    setClocks(0);
+    expect(r.read("n2", "k")).toEqual({ value: "v", version });
   });
 });
 

@@ -1,0 +1,114 @@
+/** The two things that a proposer asks of a key's owners: their states, and their votes. If one fails, its term ends. */
+import { CopyPool, Writer } from "../../base/bytes.js";
+import type { KeyId } from "../../base/key-id.js";
+import { compareBallots } from "../../consensus/ballot.js";
+import { decodeRegister, encodeRegister, type Register } from "../../consensus/register.js";
+import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
+import type { Environment } from "../environment.js";
+import type { Placements } from "../membership/placements.js";
+import type { Deadlines } from "../rpc/deadlines.js";
+import { Canvass } from "./canvass.js";
+import { PATIENCE_MS, SILENT, type Heard, type Owners } from "./owners.js";
+import { ownSetback, type Setback } from "./setback.js";
+import type { Tenure, Terms } from "./terms.js";
+import { traced, type Traceable } from "./tracing.js";
+
+export interface PhasesOptions {
+  readonly environment: Environment;
+  readonly deadlines: Deadlines;
+  readonly epochs: InFlightEpochs;
+  readonly placements: Pick<Placements, "of">;
+  readonly terms: Terms;
+  readonly owners: Owners;
+}
+
+/** Whom a phase is for. */
+export interface Subject {
+  readonly tenure: Tenure;
+  readonly key: KeyId;
+  readonly jobs: readonly Traceable[];
+}
+
+export class Phases {
+  readonly #options: PhasesOptions;
+  readonly #writer: Writer;
+  readonly #copies = new CopyPool();
+
+  constructor(options: PhasesOptions) {
+    this.#options = options;
+    this.#writer = new Writer(options.environment.primitives.text, 4096);
+  }
+
+  /** The read round: finds the highest state among a majority that has promised the term, and no higher one. */
+  survey({ tenure, key, jobs }: Subject, own: Register, done: (highest: Register | Setback) => void): void {
+    const { environment, epochs, placements, owners, terms } = this.#options;
+    const epoch = epochs.enter();
+    const canvass = new Canvass([tenure.electorate.readers], ({ isWon, highest: { ballot, body }, outrankedBy }) => {
+      if (!isWon) terms.end(tenure, outrankedBy);
+      const isOwn = body === undefined || compareBallots(ballot, own.ballot) <= 0;
+      done(isWon ? (isOwn ? own : decodeRegister(environment.primitives.text, body)) : canvass.setback);
+      epochs.leave(epoch);
+    });
+    canvass.onAgreed = (member) => tenure.promised.add(member);
+    const listener = traced(canvass, jobs, "state", environment.clock);
+    const survey = { id: key.id, term: tenure.term, known: own.ballot };
+    const { reads } = placements.of(key.partition);
+    for (const member of tenure.electorate.readers) {
+      if (member === environment.self) listener.hear(member, { kind: "agreed" });
+      else if (reads.includes(member)) owners.survey(member, key, survey, listener);
+      else listener.hear(member, SILENT);
+    }
+  }
+
+  /**
+   * Proposes a state. `decided` is called when a majority has voted for it, or cannot. `done` waits for this node's own
+   * vote too, because the next round builds on this node's record. If that vote fails, the term ends: the others may
+   * have chosen what this node lacks.
+   */
+  accept(
+    { tenure, key, jobs }: Subject,
+    register: Register,
+    decided: (setback: Setback | undefined) => void,
+    done: (setback: Setback | undefined) => void,
+  ): void {
+    const { environment, deadlines, epochs, placements, owners, terms } = this.#options;
+    const { self, clock, injectedBugs } = environment;
+    const epoch = epochs.enter();
+    let setback: Setback | undefined;
+    let open = 2;
+    const goOn = (): void => {
+      if (--open > 0) return;
+      epochs.leave(epoch);
+      done(setback);
+    };
+    const canvass = new Canvass(tenure.electorate.writers, ({ isWon, outrankedBy }) => {
+      if (!isWon) terms.end(tenure, outrankedBy);
+      const failed = isWon ? undefined : canvass.setback;
+      setback ??= failed;
+      decided(failed);
+      goOn();
+    });
+    const listener = traced(canvass, jobs, "store", clock);
+    let hasVoted = false;
+    const hear = (_: string, said: Heard): void => {
+      if (hasVoted) return;
+      hasVoted = true;
+      deadline.cancel();
+      if (said.kind !== "agreed" && !injectedBugs.has("term-kept-after-loss")) {
+        terms.end(tenure);
+        setback = ownSetback(self, said);
+      }
+      listener.hear(self, said);
+      goOn();
+    };
+    const deadline = deadlines.at(clock.monotonicMs() + PATIENCE_MS, () => hear(self, SILENT));
+    this.#writer.reset();
+    encodeRegister(this.#writer, register);
+    const accept = { id: key.id, body: this.#copies.copy(this.#writer.view()) };
+    const { all } = placements.of(key.partition);
+    for (const member of all) owners.accept(member, key, register, accept, member === self ? { hear } : listener);
+    for (const set of tenure.electorate.writers) {
+      for (const member of set) if (!all.includes(member)) listener.hear(member, SILENT);
+    }
+  }
+}

@@ -1,0 +1,200 @@
+/** A register's operations, round by round. Each test is a transcript: what was asked, and what was answered. */
+import { describe, expect, it } from "vitest";
+import { Writer } from "../../src/base/bytes.js";
+import { stampAt } from "../../src/base/hlc.js";
+import { Archive } from "../../src/consensus/archive.js";
+import type { Condition } from "../../src/consensus/conditions.js";
+import { READ, WRITE } from "../../src/consensus/functions.js";
+import type { Answer } from "../../src/consensus/operation.js";
+import { idsIn } from "../../src/consensus/receipts.js";
+import {
+  encodeRegister,
+  NO_REGISTER,
+  reapableAtMs,
+  receiveRegister,
+  type Register,
+} from "../../src/consensus/register.js";
+import type { Attempt } from "../../src/consensus/retries.js";
+import { Round } from "../../src/consensus/round.js";
+import { testPrimitives as primitives } from "../primitives.js";
+
+const MINUTE = 60_000;
+
+/** One key at its proposer. Its state has room for three receipts, and passes through its bytes after each round. */
+class Key {
+  register: Register = NO_REGISTER;
+  archive: Archive | undefined;
+  nowMs = 1_700_000_000_000;
+  #n = 0;
+
+  round(...attempts: Attempt[]): string[] {
+    const { nowMs, register: before, archive } = this;
+    const round = new Round(before, {
+      ...{ wallMs: nowMs, monotonicMs: 0, earliestMs: nowMs, latestMs: nowMs, stamp: stampAt(nowMs) },
+      ...{ archive, receiptsMax: 3, primitives, injectedBugs: new Set() },
+      nextBallot: () => ({ epoch: 1, round: 1, n: ++this.#n }),
+    });
+    const answers = attempts.map((attempt) => textOf(round.apply(attempt)));
+    const writer = new Writer(primitives.text);
+    encodeRegister(writer, round.proposal);
+    this.register = receiveRegister(primitives.text, writer.take());
+    expect(archive?.follow(before, this.register, 0)).not.toBe(false);
+    return answers;
+  }
+
+  /** Other clients write the key, each in a round of its own. */
+  busy(writes: number): void {
+    for (let i = 0; i < writes; i++) this.round(put(1_000 + this.#n));
+  }
+}
+
+function textOf(answer: Answer): string {
+  if (answer.kind === "done") return `version ${answer.ballot.n}`;
+  if (answer.kind === "refused") return answer.failure.code;
+  return answer.seen.content.value === undefined ? "absent" : `has version ${answer.seen.content.version.n}`;
+}
+
+const read: Attempt = { operation: { function: READ, argument: undefined }, isRetry: false, beganAtMs: 0 };
+const ifAbsent = { noneMatch: "any" } as const;
+const ifVersion = (n: number) => ({ match: [{ epoch: 1, round: 1, n }] });
+
+function put(client: number, condition: Partial<Condition> = {}, expiresAtMs?: number): Attempt {
+  return write(client, condition, { bytes: Uint8Array.of(client), contentType: "", expiresAtMs, writer: undefined });
+}
+
+function write(client: number, condition: Partial<Condition> = {}, value?: Register["content"]["value"]): Attempt {
+  const argument = { condition: { match: undefined, noneMatch: undefined, ...condition }, value };
+  return {
+    operation: { function: WRITE, argument, name: { id: BigInt(client), check: 7 } },
+    isRetry: false,
+    beganAtMs: 0,
+  };
+}
+
+const remove = (client: number): Attempt => write(client);
+const retry = (attempt: Attempt, ageMs = 100): Attempt => ({ ...attempt, isRetry: true, beganAtMs: -ageMs });
+
+describe("a round", () => {
+  it("I351: applies its operations in order, each with a version of its own", () => {
+    const key = new Key();
+    expect(
+      key.round(read, put(1, ifAbsent), put(2, ifAbsent), put(3, ifVersion(2)), put(4, ifVersion(2)), read),
+    ).toEqual(["absent", "version 2", "exists", "version 4", "condition-failed", "has version 4"]);
+  });
+
+  it("I346: gives the state a new ballot and keeps its version if it only reads", () => {
+    const key = new Key();
+    key.round(put(1));
+    key.round(read);
+    expect(key.register).toMatchObject({ ballot: { n: 2 }, content: { version: { n: 1 } } });
+  });
+
+  it("I347: deletes an expired value, so that a proposer with a slower clock does not show it again", () => {
+    const key = new Key();
+    key.round(put(1, {}, key.nowMs + 1_000));
+    key.nowMs += 1_000;
+    expect(key.round(read)).toEqual(["absent"]);
+    key.nowMs -= 500;
+    expect(key.round(read, put(2, ifVersion(1)))).toEqual(["absent", "condition-failed"]);
+  });
+});
+
+describe("I348: a retry", () => {
+  it("is not told that its condition has failed because of its own write", () => {
+    const key = new Key();
+    const create = put(1, ifAbsent);
+    expect(key.round(create, retry(create))).toEqual(["version 1", "version 1"]);
+    expect(key.round(remove(2), retry(create), read)).toEqual(["version 3", "version 1", "absent"]);
+  });
+
+  it("keeps its receipt however many others are refused", () => {
+    const key = new Key();
+    key.round(put(1, ifAbsent));
+    for (let client = 2; client < 50; client++) expect(key.round(retry(put(client, ifAbsent)))).toEqual(["exists"]);
+    expect(key.round(retry(put(1, ifAbsent)))).toEqual(["version 1"]);
+  });
+
+  it("is refused if its id belongs to another write", () => {
+    const key = new Key();
+    const { operation } = put(1);
+    key.round(put(1));
+    expect(key.round({ ...retry(put(1)), operation: { ...operation, name: { id: 1n, check: 8 } } })).toEqual([
+      "idempotency-mismatch",
+    ]);
+  });
+
+  it("is unknown if its receipt may have been dropped, and runs if that was long before it began", () => {
+    const key = new Key();
+    key.round(put(1, ifAbsent));
+    key.busy(3);
+    expect(key.round(retry(put(1, ifAbsent)), retry(put(2)))).toEqual(["outcome-unknown", "outcome-unknown"]);
+    key.nowMs += 2 * MINUTE;
+    expect(key.round(retry(put(2), 2 * MINUTE), retry(put(3), 5_000))).toEqual(["outcome-unknown", "version 8"]);
+  });
+
+  it("is settled without a clock if it names a version that is newer than the dropped receipts", () => {
+    const key = new Key();
+    key.busy(10);
+    expect(key.round(retry(put(1, ifVersion(6))), retry(put(2, ifVersion(7))), retry(put(3, ifVersion(10))))).toEqual([
+      "outcome-unknown",
+      "condition-failed",
+      "version 13",
+    ]);
+  });
+
+  it("is what a first attempt becomes that has waited long", () => {
+    const key = new Key();
+    key.round(retry(put(1)));
+    key.busy(3);
+    expect(key.round({ ...put(1), beganAtMs: -3_000 }, put(2))).toEqual(["outcome-unknown", "version 6"]);
+  });
+});
+
+describe("I349: a first attempt that arrives after its retry", () => {
+  it("does not create a key that the retry found taken", () => {
+    const key = new Key();
+    expect(key.round(put(1), retry(put(2, ifAbsent)), remove(3))).toEqual(["version 1", "exists", "version 3"]);
+    expect(key.round(put(2, ifAbsent), read)).toEqual(["exists", "absent"]);
+  });
+
+  it("does not delete what was written after the retry found nothing", () => {
+    const key = new Key();
+    key.round(retry(remove(1)), put(2));
+    expect(key.round(remove(1), read)).toEqual(["version 1", "has version 2"]);
+  });
+});
+
+describe("receipts", () => {
+  it("end after their time, and a tombstone stays until then", () => {
+    const key = new Key();
+    key.round(put(1), remove(2));
+    expect(reapableAtMs(key.register)).toBeGreaterThan(key.nowMs + 10 * MINUTE);
+    key.nowMs += 12 * MINUTE;
+    expect(key.round(retry(put(3), 10 * MINUTE))).toEqual(["version 3"]);
+    expect(idsIn(key.register.receipts)).toEqual([3n]);
+    expect(key.round(retry(put(4), 10 * MINUTE))).toEqual(["version 4"]);
+  });
+
+  it("I353: are found in an archive after the state has dropped them, until that forgets them too", () => {
+    const key = new Key();
+    key.archive = new Archive(undefined);
+    key.round(put(1));
+    key.busy(300);
+    expect(key.round(retry(put(1)), put(1), retry(put(2)))).toEqual(["version 1", "version 1", "version 304"]);
+    key.archive.shrink(4_000);
+    expect(key.round(retry(put(1)), retry(put(1_290)))).toEqual(["outcome-unknown", "version 291"]);
+  });
+
+  it("I353: of a proposal that was not chosen make an archive useless for the one that was", () => {
+    const key = new Key();
+    const archive = (key.archive = new Archive(undefined));
+    key.busy(3);
+    const chosen = key.register;
+    key.busy(5);
+    expect([archive.leadsTo(key.register), archive.leadsTo(chosen), archive.follow(key.register, chosen, 0)]).toEqual([
+      true,
+      false,
+      false,
+    ]);
+  });
+});
