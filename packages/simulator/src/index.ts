@@ -6,6 +6,7 @@ export * from "./faults/all.js";
 export * from "./history.js";
 export * from "./regression.js";
 export * from "./run/config.js";
+export * from "./run/large.js";
 export * from "./run/plan.js";
 export type * from "./run/result.js";
 export * from "./run/runner.js";

@@ -1,6 +1,7 @@
 /** Parses the command line of the simulator. */
 import { parseArgs } from "node:util";
 import { injectedBugs, type InjectedBug } from "@kvorum/core";
+import { LARGE_NODES_MIN, NODES_MAX } from "@kvorum/simulator";
 
 export interface Arguments {
   readonly mode: "help" | "plants" | "scenarios" | "replay" | "story" | "shrink" | "seeds";
@@ -43,7 +44,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --scenario TEXT  play the directed scenarios whose name has TEXT in it
   --plants         list the known bugs that can be planted
   --plant NAME     plant one; the seeds stop at the first that finds it, and where none does its own scenarios are played
-  --nodes N        found each cluster with this many members, 1 to 9, instead of a random number
+  --nodes N        found each cluster with this many members, 1 to ${NODES_MAX}, instead of a random number; from ${LARGE_NODES_MIN} on, some stay down
   --erring         in each run, one member sends invalid messages (otherwise in one of twelve)
   --contending     in each run, many clients use a consistent bucket, and few the available ones
   --workers N      threads (default 2)
@@ -68,7 +69,7 @@ export function readArguments(argv: readonly string[]): Arguments {
     key: values.key,
     json: values.json,
     plant: values.plant === undefined ? undefined : knownPlant(values.plant),
-    nodes: values.nodes === undefined ? undefined : nodesUpTo9(values.nodes),
+    nodes: values.nodes === undefined ? undefined : nodeCount(values.nodes),
     erring: values.erring,
     contending: values.contending,
     workers: wholeNumber("workers", values.workers),
@@ -122,9 +123,9 @@ function wholeNumber(name: string, text: string): number {
   throw new UsageError(`--${name} is a whole number from 1 to 4294967295, not ${text}`);
 }
 
-function nodesUpTo9(text: string): number {
-  if (/^[1-9]$/.test(text)) return Number(text);
-  throw new UsageError(`--nodes is a whole number from 1 to 9, not ${text}`);
+function nodeCount(text: string): number {
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= NODES_MAX) return Number(text);
+  throw new UsageError(`--nodes is a whole number from 1 to ${NODES_MAX}, not ${text}`);
 }
 
 function positive(name: string, text: string): number {

@@ -9,7 +9,7 @@ export type RingFault =
   | { readonly kind: "remove"; readonly target: Target }
   | { readonly kind: "join-and-leave"; readonly target: Target };
 
-/** At most this many members join during a run. */
+/** At most this many members join during a run, and one more for each absence. */
 const NEWCOMERS_MAX = 2;
 
 export const ring: Family<RingFault> = {
@@ -36,7 +36,7 @@ export const ring: Family<RingFault> = {
 };
 
 function join({ world }: Stage): boolean {
-  if (world.names.length >= world.shape.nodes + NEWCOMERS_MAX) return false;
+  if (world.names.length >= world.shape.nodes + NEWCOMERS_MAX + world.roster.absent.size) return false;
   world.start(`n${world.names.length + 1}`);
   world.chronicle.bit("join");
   return true;

@@ -35,13 +35,15 @@ export interface RunConfig extends WorldShape {
   readonly contention?: Contention;
   /** One member sends invalid messages to the others (run/erring.ts). */
   readonly errs?: boolean;
+  /** How many members go down and stay so until the others have made progress without them (run/large.ts). */
+  readonly absences?: number;
   /** One more member joins when the clients have finished. */
   readonly lateJoin: boolean;
 }
 
 const HOUR_MS = 3_600_000;
 const CONTENTION_SHARE = 0;
-const SIZES = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 5, 6, 7, 9];
+const SIZES = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 5, 6, 7, 7];
 
 /** For runs that are mainly about the consistent bucket. */
 export const MUCH_CONTENTION: Partial<RunConfig> = {

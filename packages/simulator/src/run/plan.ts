@@ -35,7 +35,28 @@ export function drawPlan(rng: Rng, config: RunConfig): Plan {
       faults.push({ id: faults.length + 1, family, when: drawWhen(draw, family, fault, config), fault });
     }
   }
+  for (const planned of drawChurn(rng.fork("churn"), config)) faults.push({ id: faults.length + 1, ...planned });
   return { faults };
+}
+
+/** The absences of a run, the first of them from its beginning on, and the joins and leaves meanwhile. */
+function drawChurn(rng: Rng, config: RunConfig): Omit<PlannedFault, "id">[] {
+  const { nodes, absences = 0, activeMs, families } = config;
+  const names = rng.shuffle(Array.from({ length: nodes }, (_, i) => `n${i + 1}`));
+  const anyTime = (): When => ({ at: "time", ms: Math.round(rng.float() * activeMs) });
+  return names.slice(0, absences).flatMap((target, at): Omit<PlannedFault, "id">[] => [
+    {
+      family: "crash",
+      when: at === 0 ? { at: "time", ms: 0 } : anyTime(),
+      fault: { kind: "absence", target, power: rng.chance(0.5) },
+    },
+    {
+      family: "ring",
+      when: anyTime(),
+      // Only the workload of a run with ring faults is fit for leaves (script.ts).
+      fault: families.includes("ring") ? { kind: "join-and-leave", target: names.at(-1 - at) ?? "" } : { kind: "join" },
+    },
+  ]);
 }
 
 function drawCommon(rng: Rng, { nodes }: FaultShape): Draw {

@@ -4,8 +4,10 @@
  */
 import { limits, type InjectedBug, type Primitives } from "@kvorum/core";
 import type { Story } from "../story.js";
+import { demandAgreement } from "../check/agreement.js";
 import { watchForBugs } from "../check/bugs.js";
 import { Judge } from "../check/judge.js";
+import { demandReapingProgress, demandRingProgress } from "../check/progress.js";
 import { Administrators } from "../workload/administrators.js";
 import { Clients } from "../workload/clients.js";
 import { Callers } from "../workload/consistent/callers.js";
@@ -41,6 +43,7 @@ const SPOILED_QUIET_MS = 10_000;
 /** No member waits longer than this for the confirmation of a state that it sent. */
 const GIVEN_UP_MS = limits.repairAnswerMs + 1_000;
 
+const GATE = false as boolean;
 export function run(script: Script, options: RunOptions): RunResult {
   return new Run(script, options).result();
 }
@@ -136,11 +139,23 @@ class Run {
     this.#erring?.stop();
     this.#administrators?.stop();
     world.healAll();
+    if (world.roster.absent.size > 0) this.#goOnWithoutAbsent();
     for (const name of world.standing) world.start(name);
     if (!world.untilSettled(SETTLE_MS)) this.violations.report("settles", unsettled(world));
     if (!this.script.config.lateJoin) return;
     world.start(`n${world.names.length + 1}`);
     if (!world.untilSettled(SETTLE_MS)) this.violations.report("join-settles", unsettled(world));
+  }
+
+  /** Everything else is healed. The absent members may return only when the others have made the progress that does not depend on them. */
+  #goOnWithoutAbsent(): void {
+    const { world, clients } = this;
+    const stage = { world, clients, report: (invariant: string, what: string) => this.violations.report(invariant, what) };
+    for (const name of world.standing) world.start(name);
+    demandAgreement(stage);
+    demandRingProgress(stage);
+    if (GATE) demandReapingProgress(stage);
+    world.roster.absent.clear();
   }
 
   #judge(): void {

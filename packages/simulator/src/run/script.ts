@@ -5,6 +5,7 @@ import { REMOVALS_REPLICAS } from "../faults/removals.js";
 import { withErringMember } from "./erring.js";
 import { drawWorkload, type Workload } from "../workload/workload.js";
 import { drawConfig, type RunConfig } from "./config.js";
+import { withLargeWorld } from "./large.js";
 import { drawPlan, type Plan } from "./plan.js";
 
 export interface Script {
@@ -17,7 +18,10 @@ export interface Script {
 /** Draws the script of a seed. `given` overrides parts of the configuration. */
 export function drawScript(seed: number, given: Partial<RunConfig> = {}): Script {
   const rng = new Rng(seed).fork("script");
-  const config = withErringMember(rng.fork("erring"), { ...drawConfig(rng.fork("config")), ...given });
+  const usual = { ...drawConfig(rng.fork("config")), ...given };
+  const erring = withErringMember(rng.fork("erring"), usual);
+  // What an erring member may spoil is defined for a ring that does not change.
+  const config = erring.errs === true ? erring : { ...withLargeWorld(rng.fork("large"), usual, given.nodes), ...given };
   const drawn = drawWorkload(rng.fork("workload"), config);
   const losing: readonly FaultFamily[] = ["loss", "copy", "ring"];
   const losesTwo = config.families.includes("removals") && config.replicas >= REMOVALS_REPLICAS;

@@ -67,8 +67,9 @@ export class Clients implements parts.Clients, Company {
 
   /** Configures the buckets on every member before the first write. Changing them under load is not tested here. */
   #configure(done: () => void): void {
+    const expected = this.world.standing.filter((name) => !this.world.isAbsent(name));
     const waiting = this.workload.buckets.filter(({ name, conflicts }) =>
-      this.world.standing.some((node) => this.world.node(node)?.bucketConfig(name).conflicts !== conflicts),
+      expected.some((node) => this.world.node(node)?.bucketConfig(name).conflicts !== conflicts),
     );
     if (waiting.length === 0) return done();
     const node = this.world.standing.map((name) => this.world.node(name)).find((each) => each !== undefined);

@@ -6,6 +6,8 @@ export class Roster {
   readonly #members = new Map<string, Member>();
   readonly #departed = new Set<string>();
   readonly #leaving = new Set<string>();
+  /** Members that are not started while they are listed here. */
+  readonly absent = new Set<string>();
 
   constructor(
     readonly world: Surroundings,
@@ -64,7 +66,7 @@ export class Roster {
   }
 
   start(name: string): void {
-    if (this.#departed.has(name)) return;
+    if (this.#departed.has(name) || this.absent.has(name)) return;
     const member = this.#members.get(name) ?? this.#add(name);
     member.start();
   }

@@ -165,6 +165,10 @@ export class SimulatedWorld implements World {
     return this.roster.isUp(name);
   }
 
+  isAbsent(name: string): boolean {
+    return this.roster.absent.has(name);
+  }
+
   node(name: string): Node | undefined {
     return this.member(name).node;
   }

@@ -99,6 +99,8 @@ export interface World {
   readonly standing: readonly string[];
   /** Whether its process runs (perhaps paused) and its node has completed its start. */
   isUp(name: string): boolean;
+  /** Whether it is kept down until the others have made progress without it. */
+  isAbsent(name: string): boolean;
   /** The running node; undefined while it is dead or starting. For reading only. */
   node(name: string): Node | undefined;
   keyOf(bucket: string, key: string): KeyId;
