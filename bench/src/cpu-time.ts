@@ -1,5 +1,5 @@
 /** CPU time and memory of processes, read from Linux' /proc (proc(5)). Other systems give none. */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 
 /** The unit of /proc: 100 ticks a second on every Linux on which Node.js runs. */
 const MICROS_PER_TICK = 10_000;
@@ -16,6 +16,12 @@ export function cpuMicros(pids: readonly (number | string)[]): number | undefine
     ticks += Number(fields[USER_TICKS]) + Number(fields[SYSTEM_TICKS]);
   }
   return ticks * MICROS_PER_TICK;
+}
+
+/** The same from the scheduler, which counts nanoseconds: an idle process uses only a few ticks a minute. Threads that have ended are missing. */
+export function exactCpuMicros(pids: readonly number[]): number {
+  const threads = pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`));
+  return threads.reduce((sum, thread) => sum + parseInt(readFileSync(`${thread}/schedstat`, "utf8"), 10) / 1_000, 0);
 }
 
 /** Resident memory in bytes: now (`VmRSS`), or its peak (`VmHWM`). */

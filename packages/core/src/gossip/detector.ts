@@ -29,6 +29,11 @@ const PRIOR_SAMPLES = 5;
 const PRIOR_DEVIATION_INTERVALS = 0.5;
 const DEVIATION_INTERVALS_MIN = 0.25;
 
+interface Rhythm {
+  readonly meanMs: number;
+  readonly deviationMs: number;
+}
+
 interface Watch {
   /** When the last heartbeat arrived, on a clock that excludes this node's own stalls. */
   heardAtMs: number;
@@ -37,8 +42,8 @@ interface Watch {
   readonly intervalsMs: number[];
   /** Where in `intervalsMs`, a ring buffer, the next interval is written. */
   next: number;
-  meanMs: number;
-  deviationMs: number;
+  /** Undefined until it is needed: most members are never silent for long enough. */
+  rhythm: Rhythm | undefined;
 }
 
 /**
@@ -106,29 +111,33 @@ export class FailureDetector {
     const watch = this.#watches.get(instance);
     const silenceMs = this.silenceMs(instance, nowMs);
     if (watch === undefined || silenceMs === undefined) return Number.POSITIVE_INFINITY;
-    return phiOf((silenceMs - watch.meanMs) / watch.deviationMs);
+    const { meanMs, deviationMs } = this.#rhythmOf(watch);
+    return phiOf((silenceMs - meanMs) / deviationMs);
   }
 
   status(instance: number, nowMs: number): Liveness {
     const silenceMs = this.silenceMs(instance, nowMs);
     if (silenceMs === undefined) return "down";
     const missed = silenceMs / this.#intervalMs;
+    if (missed < SUSPECT_INTERVALS_MIN) return "up";
     const phi = this.phi(instance, nowMs);
     if (missed >= DOWN_INTERVALS_MIN && phi >= PHI_DOWN) return "down";
-    if (missed >= SUSPECT_INTERVALS_MIN && phi >= PHI_SUSPECT) return "suspect";
-    return "up";
+    return phi >= PHI_SUSPECT ? "suspect" : "up";
   }
 
   #newWatch(awakeMs: number, lastHeardMs: number | undefined): Watch {
-    const meanMs = this.#intervalMs;
-    const deviationMs = PRIOR_DEVIATION_INTERVALS * meanMs;
-    return { heardAtMs: awakeMs, lastHeardMs, intervalsMs: [], next: 0, meanMs, deviationMs };
+    return { heardAtMs: awakeMs, lastHeardMs, intervalsMs: [], next: 0, rhythm: undefined };
   }
 
-  /** Computes mean and deviation from the whole window: running sums would accumulate rounding errors over months. */
   #learn(watch: Watch, intervalMs: number): void {
     watch.intervalsMs[watch.next] = intervalMs;
     watch.next = (watch.next + 1) % this.#samplesMax;
+    watch.rhythm = undefined;
+  }
+
+  /** Computes mean and deviation from the whole window: running sums would accumulate rounding errors over months. */
+  #rhythmOf(watch: Watch): Rhythm {
+    if (watch.rhythm !== undefined) return watch.rhythm;
     const prior = this.#intervalMs;
     const weight = PRIOR_SAMPLES + watch.intervalsMs.length;
     let sum = PRIOR_SAMPLES * prior;
@@ -136,8 +145,8 @@ export class FailureDetector {
     const meanMs = sum / weight;
     let squares = PRIOR_SAMPLES * ((PRIOR_DEVIATION_INTERVALS * prior) ** 2 + (prior - meanMs) ** 2);
     for (const each of watch.intervalsMs) squares += (each - meanMs) ** 2;
-    watch.meanMs = meanMs;
-    watch.deviationMs = Math.max(Math.sqrt(squares / weight), DEVIATION_INTERVALS_MIN * prior);
+    watch.rhythm = { meanMs, deviationMs: Math.max(Math.sqrt(squares / weight), DEVIATION_INTERVALS_MIN * prior) };
+    return watch.rhythm;
   }
 }
 

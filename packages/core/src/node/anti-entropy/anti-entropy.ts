@@ -217,13 +217,8 @@ export class AntiEntropy {
   /** The members that own one of this node's partitions and seem alive. */
   #others(): string[] {
     const { environment, membership, placements } = this.#options;
-    const { identity, self } = environment;
-    const others = new Set<string>();
-    for (let partition = 0; partition < identity.partitions; partition++) {
-      const { all } = placements.of(partition);
-      if (all.includes(self)) for (const name of all) others.add(name);
-    }
-    others.delete(self);
+    const others = new Set(placements.owned.flatMap((partition) => placements.of(partition).all));
+    others.delete(environment.self);
     return [...others].filter((name) => membership.seemsAlive(name)).sort();
   }
 

@@ -12,10 +12,9 @@ export interface SharedPartitionsOptions {
 }
 
 export function sharedWith({ placements, trees }: SharedPartitionsOptions, peer: string): PartitionSet {
-  const { partitions } = placements.ring;
-  const shared = new PartitionSet(partitions);
-  for (let partition = 0; partition < partitions; partition++) {
-    if (!placements.of(partition).all.includes(peer) || !placements.isOwner(partition)) continue;
+  const shared = new PartitionSet(placements.ring.partitions);
+  for (const partition of placements.owned) {
+    if (!placements.of(partition).all.includes(peer)) continue;
     // While this node still receives the partition, the transfer brings what it lacks. Anti-entropy would only repeat
     // this key by key.
     if (placements.isSyncing(partition)) continue;

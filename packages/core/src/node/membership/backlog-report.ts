@@ -1,6 +1,6 @@
 /**
- * Decides when a member reports its backlog to the others: in the next gossip round after a change, and otherwise every
- * ten rounds.
+ * Decides when a member reports its backlog to the others: in the next gossip round after a change. It repeats nothing, so that the gossip of an idle
+ * cluster carries only heartbeats.
  */
 import type { Clock } from "../../ports/clock.js";
 import type { BacklogFact } from "./facts.js";
@@ -10,22 +10,15 @@ export type Backlog = Omit<BacklogFact, "reportedAtMs">;
 
 export const NO_BACKLOG: Backlog = { hints: 0, hintBytes: 0, oldestHintMs: 0, oldestTransferMs: 0 };
 
-/** Not in every round, because each report costs a few bytes on every member. */
-const ROUNDS_BETWEEN = 10;
-
 export class BacklogReport {
   #reported: Backlog | undefined;
-  #roundsAgo = 0;
 
   constructor(readonly clock: Clock) {}
 
   /** Call this once in each round. Returns the report to send, or undefined if none is due. */
   due(backlog: Backlog): BacklogFact | undefined {
-    const isKnown =
-      this.#reported !== undefined && ++this.#roundsAgo < ROUNDS_BETWEEN && isSame(backlog, this.#reported);
-    if (isKnown) return undefined;
+    if (this.#reported !== undefined && isSame(backlog, this.#reported)) return undefined;
     this.#reported = backlog;
-    this.#roundsAgo = 0;
     return { ...backlog, reportedAtMs: Math.max(0, Math.floor(this.clock.wallMs())) };
   }
 }

@@ -167,7 +167,9 @@ export class ClusterClock implements Clock {
     const lateMs = known !== undefined && heardAtMs - known.heardAtMs < LATE_MAX_MS ? known.offsetMs - offsetMs : 0;
     if (lateMs <= 0 || lateMs > LATE_MAX_MS) this.#readings.set(instance, { offsetMs, heardAtMs });
     if (clusterMs > 0) this.#toldMs ??= clusterMs - heardAtMs;
-    this.#judge();
+    // A reading that confirms the cluster's time can wait for the next round, which compares all clocks anyway.
+    const confirms = this.#isProven && Math.abs(offsetMs - (this.#offsetMs as number)) <= limits.clocksApartMs;
+    if (!confirms) this.#judge();
   }
 
   /**

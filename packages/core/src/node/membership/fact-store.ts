@@ -189,7 +189,8 @@ export class FactStore {
 
   /** All published facts whose key begins with `prefix`. Durable facts that are not on disk yet are left out. */
   entries(prefix: string): PublishedEntry[] {
-    return this.gossip.entriesWithPrefix(prefix).filter((entry) => !this.#unkept.has(nameOf(entry)));
+    const entries = this.gossip.entriesWithPrefix(prefix);
+    return this.#unkept.size === 0 ? entries : entries.filter((entry) => !this.#unkept.has(nameOf(entry)));
   }
 
   #assertValid(key: string, value: Uint8Array): void {

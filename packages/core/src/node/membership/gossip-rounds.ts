@@ -11,7 +11,7 @@ import type { GossipMessage } from "../../gossip/messages.js";
 import { choosePeers } from "../../gossip/peers.js";
 import { START_KEY, type Received } from "../../gossip/state.js";
 import type { Address, Link } from "../../ports/network.js";
-import type { Message } from "../../wire/messages.js";
+import type { Gossip } from "../../wire/messages.js";
 import type { Calls } from "../rpc/calls.js";
 import type { ClusterClock } from "./cluster-clock.js";
 import type { FactStore } from "./fact-store.js";
@@ -55,8 +55,7 @@ export class GossipRounds {
    */
   begin(): void {
     if (this.#stopped || this.#cancel !== undefined) return;
-    const { calls, facts, peers } = this.#options;
-    for (const seed of peers().seeds) calls.tell(seed, this.#encode(facts.gossip.syn()));
+    this.#open(this.#options.peers().seeds);
     this.#round();
   }
 
@@ -69,10 +68,8 @@ export class GossipRounds {
     this.#spreading ??= this.#options.clock.after(SPREAD_DELAY_MS, () => {
       this.#spreading = undefined;
       if (this.#stopped) return;
-      const { calls, facts, rng, peers } = this.#options;
-      for (const peer of choosePeers(rng, peers(), SPREAD_FANOUT)) {
-        calls.tell(peer, this.#encode(facts.gossip.syn()));
-      }
+      const { rng, peers } = this.#options;
+      this.#open(choosePeers(rng, peers(), SPREAD_FANOUT));
     });
   }
 
@@ -112,18 +109,25 @@ export class GossipRounds {
   }
 
   #round(): void {
-    const { clock, facts, rng, calls, intervalMs, peers, onRound } = this.#options;
+    const { clock, facts, rng, intervalMs, peers, onRound } = this.#options;
     const now = clock.monotonicMs();
     onRound(this.#lastMs === undefined ? 0 : now - this.#lastMs - intervalMs);
     this.#lastMs = now;
     facts.gossip.beat();
-    for (const peer of choosePeers(rng, peers(), limits.gossipFanout)) {
-      calls.tell(peer, this.#encode(facts.gossip.syn()));
-    }
+    this.#open(choosePeers(rng, peers(), limits.gossipFanout));
     this.#cancel = clock.after(intervalMs, () => this.#round());
   }
 
-  #encode(message: GossipMessage): Message {
+  /** All get the same message, because making it takes time for each member of the cluster. */
+  #open(peers: readonly Address[]): void {
+    if (peers.length === 0) return;
+    const { calls, facts } = this.#options;
+    const syn = this.#encode(facts.gossip.syn());
+    this.bytesSent += (peers.length - 1) * syn.payload.length;
+    for (const peer of peers) calls.tell(peer, syn);
+  }
+
+  #encode(message: GossipMessage): Gossip {
     this.#writer.reset();
     encodeGossip(this.#writer, message);
     const payload = this.#writer.take();

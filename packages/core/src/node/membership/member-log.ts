@@ -13,6 +13,8 @@ import { refusals } from "./refusals.js";
 export class MemberLog {
   readonly #events = new Map<string, MembershipEvent>();
   readonly #revived = new Set<number>();
+  /** The facts that were decoded already. Gossip keeps the same bytes until a fact changes. */
+  #read = new WeakSet<Uint8Array>();
   #ring: Ring;
 
   constructor(
@@ -28,15 +30,20 @@ export class MemberLog {
 
   /** An injected bug: a heartbeat counts more than the removal. */
   forgetRemoval(instance: number): void {
+    if (!this.#revived.has(instance)) this.#read = new WeakSet();
     this.#revived.add(instance);
   }
 
   /**
-   * Adds events that arrived by gossip, and calls `stamped` with the stamp of each. Returns true if the ring has
+   * Adds events that arrived by gossip, and calls `stamped` with the stamp of each new one. Returns true if the ring has
    * changed.
    */
   learn(facts: Iterable<{ readonly value: Uint8Array }>, stamped: (stamp: Stamp) => void): boolean {
+    let hasNews = false;
     for (const { value } of facts) {
+      if (this.#read.has(value)) continue;
+      this.#read.add(value);
+      hasNews = true;
       const event = decodeMemberFact(this.primitives, value);
       if (event === undefined) continue;
       stamped(event.stamp);
@@ -46,6 +53,7 @@ export class MemberLog {
       }
       this.#events.set(membershipEventId(event), event);
     }
+    if (!hasNews) return false;
     const ring = foldRing(this.#events.values(), this.config, this.#ring);
     if (ring.version === this.#ring.version) return false;
     this.#ring = ring;
@@ -59,7 +67,7 @@ export class MemberLog {
   unpublished(facts: Iterable<{ readonly key: string }>): MembershipEvent[] {
     const published = new Set<string>();
     for (const { key } of facts) published.add(key);
-    return [...this.#events.values()].filter((event) => !published.has(memberPrefix + membershipEventId(event)));
+    return [...this.#events].filter(([id]) => !published.has(memberPrefix + id)).map(([, event]) => event);
   }
 
   /** Why this instance is not a member any more. Undefined for a member, and for an unknown instance. */

@@ -4,7 +4,7 @@ import type { Member } from "../../ring/members.js";
 import { membershipEventId, type MembershipEvent } from "../../ring/membership-log.js";
 import type { Ring } from "../../ring/ring.js";
 import type { AskStart, StartAnswer } from "../../wire/start-messages.js";
-import { START_KEY } from "../../gossip/state.js";
+import { START_KEY, type PublishedEntry } from "../../gossip/state.js";
 import type { Environment } from "../environment.js";
 import type { Callee } from "../rpc/calls.js";
 import type { FactStore } from "./fact-store.js";
@@ -31,6 +31,8 @@ export class MemberTable {
   /** The names in all removals. Some may have joined again. */
   #removed = new Set<string>();
   readonly #addresses = new Map<number, facts.AddressFact>();
+  /** The marks and addresses that were read already. Gossip keeps the same bytes until a fact changes. */
+  readonly #read = new WeakSet<Uint8Array>();
   /** The highest stamp of the events that this node has written or is writing. */
   #newestRecorded = NO_STAMP;
   /** Events that this node is publishing instead of their author. */
@@ -155,16 +157,13 @@ export class MemberTable {
     });
   }
 
-  /**
-   * Reads all facts about members again. This is cheap: they are few and change rarely, and only the ring is computed
-   * step by step.
-   */
+  /** Reads the facts about members that are new. */
   understand(): void {
     const { environment, facts: store, hlc } = this.#options;
     const { primitives, clock } = environment;
     // First the marks: the start that a new address comes from has published its mark before.
-    for (const { instance, value } of store.entries(START_KEY)) this.boots.heardMark(instance, value);
-    for (const { instance, value } of store.entries(facts.addressKey)) {
+    for (const { instance, value } of this.#unread(START_KEY)) this.boots.heardMark(instance, value);
+    for (const { instance, value } of this.#unread(facts.addressKey)) {
       const address = facts.decodeAddressFact(primitives, value);
       if (address === undefined) continue;
       this.#addresses.set(instance, address);
@@ -187,6 +186,12 @@ export class MemberTable {
   resurrect(instances: readonly number[]): void {
     for (const instance of instances) this.#log.forgetRemoval(instance);
     this.understand();
+  }
+
+  #unread(key: string): PublishedEntry[] {
+    const unread = this.#options.facts.entries(key).filter(({ value }) => !this.#read.has(value));
+    for (const { value } of unread) this.#read.add(value);
+    return unread;
   }
 
   /**

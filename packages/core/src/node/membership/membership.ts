@@ -333,15 +333,11 @@ export class Membership {
     if (this.#started) this.#options.onRing(ring);
   }
 
-  *#liveOthers(): Iterable<number> {
-    const { self } = this.#options.environment;
-    for (const { name, instance } of this.memberTable.members()) {
-      if (name !== self && this.status(name) === "up") yield instance;
-    }
-  }
-
   #countClocks(): void {
-    this.#options.clock.count([...this.#liveOthers()], this.memberTable.members().length);
+    const { environment, clock } = this.#options;
+    const members = this.memberTable.members();
+    const live = members.filter((member) => member.name !== environment.self && this.#liveness.status(member) === "up");
+    clock.count(live.map(({ instance }) => instance), members.length);
   }
 
   #atRound(lateMs: number): void {
@@ -365,7 +361,7 @@ export class Membership {
     for (const member of this.memberTable.members()) {
       const address = this.memberTable.addressOfInstance(member.instance)?.address;
       if (member.name === self || address === undefined) continue;
-      (this.status(member.name) === "down" ? down : live).push(address);
+      (this.#liveness.seems(member) === "down" ? down : live).push(address);
     }
     const seeds = [...settings.seeds, ...this.#contact.placesToTry];
     return { live, down, seeds: seeds.filter((seed) => seed !== this.#addresses.address) };

@@ -32,6 +32,8 @@ export class Placements {
   #known: (KnownPlacement | undefined)[];
   /** Equal placements are one object. There are few of them, so they stay in the processor's cache. */
   readonly #shared = new Map<string, Placement>();
+  /** The partitions that this node owned when its assignments had this digest. */
+  #owned: { readonly digest: bigint; readonly partitions: readonly number[] } | undefined;
   /** Whether the data folder may still be an old copy (boot/clone-check.ts). Until then no partition counts as merged. */
   isFolderInQuestion = false;
 
@@ -58,6 +60,15 @@ export class Placements {
   /** Whether this node is an owner of the partition. */
   isOwner(partition: number): boolean {
     return this.#knownOf(partition).isOwn;
+  }
+
+  /** The partitions of which this node is an owner, in ascending order. Among many members they are few. */
+  get owned(): readonly number[] {
+    const { digest, partitions: count } = this.#options.table;
+    if (this.#owned?.digest === digest) return this.#owned.partitions;
+    const partitions = Array.from({ length: count }, (_, partition) => partition).filter((each) => this.isOwner(each));
+    this.#owned = { digest, partitions };
+    return partitions;
   }
 
   /**
@@ -116,6 +127,7 @@ export class Placements {
 
   /** Must be called when a member was added or removed. */
   membersChanged(): void {
+    this.#owned = undefined;
     this.#known = nothingKnown(this.#options.table.partitions);
   }
 }

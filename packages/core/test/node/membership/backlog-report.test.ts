@@ -4,7 +4,7 @@ import { BacklogReport, NO_BACKLOG } from "../../../src/node/membership/backlog-
 import { TestCluster } from "../cluster.js";
 
 describe("a member's backlog", () => {
-  it("is reported at once when it changes, and otherwise every ten rounds", () => {
+  it("is reported at once when it changes, and only then", () => {
     let wallMs = 5_000;
     const report = new BacklogReport({ monotonicMs: () => 0, wallMs: () => wallMs, after: () => () => {} });
     expect(report.due(NO_BACKLOG)).toEqual({ ...NO_BACKLOG, reportedAtMs: 5_000 });
@@ -13,17 +13,13 @@ describe("a member's backlog", () => {
     const owed = { ...NO_BACKLOG, hints: 1, oldestHintMs: 5_900 };
     expect(report.due(owed)).toEqual({ ...owed, reportedAtMs: 6_000 });
     wallMs = 7_000;
-    const again = Array.from({ length: 30 }, () => report.due(owed)).filter((said) => said !== undefined);
-    expect(again.length).toBe(3);
-    expect(again[0]).toEqual({ ...owed, reportedAtMs: 7_000 });
+    expect(Array.from({ length: 30 }, () => report.due(owed)).filter((said) => said !== undefined)).toEqual([]);
   });
 
-  it("reaches every member, and is reported again while it stays the same", () => {
+  it("reaches every member", () => {
     const cluster = TestCluster.of(3);
     const reportedAtMs = (): number => cluster.node("n1").membership.backlogOf("n3")?.reportedAtMs ?? 0;
     cluster.timeline.until(() => reportedAtMs() > 0, 5_000, "n1 knows what n3 owes");
-    const first = reportedAtMs();
-    cluster.timeline.until(() => reportedAtMs() > first, 5_000, "n3 has said it anew");
     expect(cluster.node("n1").membership.backlogOf("n3")).toMatchObject({ hints: 0, oldestTransferMs: 0 });
     expect(cluster.node("n1").membership.backlogOf("n9")).toBe(undefined);
   });
