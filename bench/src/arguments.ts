@@ -4,7 +4,9 @@ import { workloadNames } from "../../packages/server/dist/bench/workloads.js";
 import { rowNames, rows, type RowName } from "./rows.js";
 
 export const subcommands =
-  "store client repair migration import growth size console overload secure consistent history merge profile".split(" ");
+  "store client repair migration import growth size console overload secure consistent history merge profile".split(
+    " ",
+  );
 
 const ownSystems = ["null", "null-memory", "kvorum", "kvorum-http", "bare-http"] as const;
 export type OwnSystem = (typeof ownSystems)[number];

@@ -40,8 +40,8 @@ export function digestBytes(digest: Digest): number {
 }
 
 /** The size of a delta without its entries. */
-export function deltaHeadBytes(delta: Omit<Delta, "entries">): number {
-  return digestBytes({ ...delta, version: delta.base }) + uvarintBytes(delta.after) + COUNT_BYTES_MAX;
+export function deltaHeadBytes({ instance, boot, heartbeat, base, after }: Omit<Delta, "entries">): number {
+  return digestBytes({ instance, boot, heartbeat, version: base }) + uvarintBytes(after) + COUNT_BYTES_MAX;
 }
 
 /** `previous`: the version of the entry before it in the delta. Versions are encoded as differences. */
@@ -152,10 +152,10 @@ function readDigest(reader: Reader): Digest {
   return { instance, boot, heartbeat, version: reader.uvarint() };
 }
 
-function writeDelta(writer: Writer, delta: Delta): void {
-  writeDigest(writer, { ...delta, version: delta.base });
-  writer.uvarint(delta.after);
-  writeEntries(writer, delta.entries, delta.after);
+function writeDelta(writer: Writer, { instance, boot, heartbeat, base, after, entries }: Delta): void {
+  writeDigest(writer, { instance, boot, heartbeat, version: base });
+  writer.uvarint(after);
+  writeEntries(writer, entries, after);
 }
 
 function readDelta(reader: Reader): Delta {

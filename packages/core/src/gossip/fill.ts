@@ -64,7 +64,9 @@ export function fillDeltas(missing: readonly Missing[], budgetBytes: number, rng
       return true;
     });
   }
-  const items = deltas.map(({ head, pending, taken }) => ({ ...head, entries: pending.slice(0, taken) }));
+  const items = deltas.map(({ head: { instance, boot, heartbeat, base, after }, pending, taken }) => {
+    return { instance, boot, heartbeat, base, after, entries: pending.slice(0, taken) };
+  });
   return { items, bytes: budgetBytes - left };
 }
 

@@ -230,7 +230,8 @@ export class GossipState {
       problem: undefined,
     };
     const reply = this.#answer(message, news, from);
-    return { ...news, reply, heard: [...news.heard] };
+    const { changes, heard, rival, claimedBoot, problem } = news;
+    return { changes, heard: [...heard], rival, claimedBoot, problem, reply };
   }
 
   #answer(message: GossipMessage, news: CollectedNews, from: number | undefined): Ack | Ack2 | undefined {

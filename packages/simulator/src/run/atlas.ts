@@ -3,7 +3,7 @@
  * not of two. So at most one copy of anything may be lost or damaged at a time, and the next only after it is repaired. Then every lost write is a
  * bug.
  */
-import { decodeRecord, type KeyId } from "@kvorum/core";
+import { decodeRecord, type KeyId, type Node } from "@kvorum/core";
 import type { SimulatedWorld } from "../world/simulated-world.js";
 
 export class Atlas {
@@ -65,8 +65,9 @@ export class Atlas {
   #isOnlyOwner(name: string): boolean {
     const nodes = this.world.standing.flatMap((member) => this.world.node(member) ?? []);
     for (let partition = 0; partition < this.world.shape.partitions; partition++) {
-      const owners = nodes.flatMap((node) => node.placement(partition).all);
-      if (owners.length > 0 && owners.every((owner) => owner === name)) return true;
+      const ownersAt = (node: Node): readonly string[] => node.placement(partition).all;
+      const hasOther = nodes.some((node) => ownersAt(node).some((owner) => owner !== name));
+      if (!hasOther && nodes.some((node) => ownersAt(node).length > 0)) return true;
     }
     return false;
   }

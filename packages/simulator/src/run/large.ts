@@ -3,6 +3,7 @@
  * without them, while further members join and leave (check/progress.ts).
  */
 import type { Rng } from "@kvorum/core";
+import { SEEDS_MAX } from "../world/roster.js";
 import type { RunConfig } from "./config.js";
 
 export const LARGE_NODES_MIN = 8;
@@ -22,5 +23,6 @@ export function withLargeWorld(rng: Rng, drawn: RunConfig, nodes: number | undef
   let partitions = 64;
   while (partitions < size) partitions *= 2;
   const absences = 1 + rng.below(Math.ceil(size / 12));
-  return { ...drawn, nodes: size, partitions, gossipIntervalMs: GOSSIP_INTERVAL_MS, absences };
+  const sameSeeds = drawn.sameSeeds === true && size <= SEEDS_MAX;
+  return { ...drawn, nodes: size, sameSeeds, partitions, gossipIntervalMs: GOSSIP_INTERVAL_MS, absences };
 }

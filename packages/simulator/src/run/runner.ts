@@ -150,7 +150,11 @@ class Run {
   /** Everything else is healed. The absent members may return only when the others have made the progress that does not depend on them. */
   #goOnWithoutAbsent(): void {
     const { world, clients } = this;
-    const stage = { world, clients, report: (invariant: string, what: string) => this.violations.report(invariant, what) };
+    const stage = {
+      world,
+      clients,
+      report: (invariant: string, what: string) => this.violations.report(invariant, what),
+    };
     for (const name of world.standing) world.start(name);
     demandAgreement(stage);
     demandRingProgress(stage);

@@ -54,6 +54,10 @@ export class Endpoint extends PipedEndpoint<SimPipe> {
     this.sessions.clear();
   }
 
+  probeConnections(): void {
+    for (const session of this.sessions) session.pipe.probe();
+  }
+
   /** Accepts a connection that `from` has opened. */
   accept(from: Host, opener: SimPipe): SimPipe {
     const session = this.#open("acceptor", from.options.address, from.name);

@@ -126,6 +126,14 @@ export class Member {
     );
   }
 
+  /** Sets its clock right, mends its disk and ends a pause. Connections that died unnoticed are closed, as keep-alive does it with time. */
+  heal(): void {
+    this.wall.heal();
+    this.disk.heal();
+    this.#process?.resume();
+    this.#endpoint?.probeConnections();
+  }
+
   /** Do not start the member again when its process has ended. */
   rest(): void {
     this.#wanted = false;

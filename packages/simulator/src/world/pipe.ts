@@ -132,6 +132,12 @@ export class SimPipe implements Pipe {
     if (!isSilent) this.#tellOther();
   }
 
+  /** TCP's keep-alive: finds out whether the other side still knows this connection. */
+  probe(): void {
+    const { other } = this;
+    if (other !== undefined && other.#state === "closed") this.#unheard(other.from);
+  }
+
   #shut(): void {
     this.#state = "closed";
     this.#waiting = [];

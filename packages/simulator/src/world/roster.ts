@@ -2,6 +2,9 @@
 import type { Rng } from "@kvorum/core";
 import { addressOf, Member, type Surroundings } from "./member.js";
 
+/** Operators name only some members of a large cluster as seeds. */
+export const SEEDS_MAX = 12;
+
 export class Roster {
   readonly #members = new Map<string, Member>();
   readonly #departed = new Set<string>();
@@ -80,7 +83,7 @@ export class Roster {
     const member = new Member(name, `z${(place % zones) + 1}`, this.world, rng, (isFirstStart, isEmpty) => {
       if (sameSeeds === true && nodes > 1 && isFirstStart && place < nodes) return founders;
       if (place === 0 && isFirstStart) return [];
-      const others = this.names.filter((other) => other !== name);
+      const others = this.names.filter((other) => other !== name).slice(0, SEEDS_MAX);
       // An empty disk knows no member: its operator looks up where they are now. Other lists stay as they were, however members moved.
       return others.map((other) => (isEmpty ? this.member(other).address : addressOf(other)));
     });

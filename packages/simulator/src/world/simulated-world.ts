@@ -320,11 +320,7 @@ export class SimulatedWorld implements World {
   healAll(): void {
     this.chronicle.fault("heal", "all");
     this.network.heal();
-    for (const member of this.roster.all) {
-      member.wall.heal();
-      member.disk.heal();
-      member.process?.resume();
-    }
+    for (const member of this.roster.all) member.heal();
   }
 
   /**

@@ -337,7 +337,10 @@ export class Membership {
     const { environment, clock } = this.#options;
     const members = this.memberTable.members();
     const live = members.filter((member) => member.name !== environment.self && this.#liveness.status(member) === "up");
-    clock.count(live.map(({ instance }) => instance), members.length);
+    clock.count(
+      live.map(({ instance }) => instance),
+      members.length,
+    );
   }
 
   #atRound(lateMs: number): void {
