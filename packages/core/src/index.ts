@@ -56,6 +56,7 @@ export { Starter } from "./node/start/starter.js";
 export type { AccessOptions, StartOptions } from "./node/start/start-options.js";
 export { majority } from "./quorum/needed.js";
 export { decodeRecord, type LocalRecord } from "./replication/record.js";
+export { EVERYONE } from "./replication/copy-notes.js";
 export { formatDot, parseDot, type Dot } from "./versions/actor.js";
 export {
   conflictReasons,

@@ -1,5 +1,6 @@
 /** Runs the checkers: passes them the events of the run, lets the healers work at its end, and collects the violations. */
 import { heal, makeEqual } from "../heal/all.js";
+import { recordsToMend } from "../heal/records.js";
 import type * as parts from "../run/parts.js";
 import type { Violation } from "../run/result.js";
 import { Violations } from "../run/violations.js";
@@ -17,6 +18,8 @@ import { Past } from "./past.js";
 
 /** Twice the delay after which a node builds a dropped hash tree again. */
 const REBUILD_MS = 200;
+/** Enough for one attempt to repair a record, on the slowest network. */
+const MEND_MS = 2_000;
 
 /** The facts about the world that are known before the run begins. */
 export interface Expectations {
@@ -87,7 +90,8 @@ export class Judge implements parts.Judge {
   verdict(): readonly Violation[] {
     const trees = countTrees(this.world);
     const finals = readFinals(this.world, this.#bench.lens, this.#bench.history.keys);
-    // These reads may be the first to find a damaged record. Its node then drops a tree and builds it again.
+    // These reads may be the first to find a damaged record. Its node then repairs it, drops a tree and builds it again.
+    this.world.until(() => this.world.standing.every((name) => recordsToMend(this.#bench, name) === 0), MEND_MS);
     this.world.until(() => countTrees(this.world) >= trees, REBUILD_MS);
     for (const checker of this.#checkers) checker.end?.(finals);
     return this.#violations.list;

@@ -2,7 +2,7 @@
  * Members that are down hold up only the partitions in which they play a part. All others reach their new owners, and their tombstones are reaped,
  * within a bound. Each demand lets time pass; network and disks must work, and no member may start or die meanwhile.
  */
-import type { Node } from "@kvorum/core";
+import { EVERYONE, type Node } from "@kvorum/core";
 import type { Operation } from "../history.js";
 import { Client } from "../workload/client.js";
 import type { Clients } from "../workload/clients.js";
@@ -21,28 +21,30 @@ const LOOK_MS = 100;
 const PROBES_MAX = 12;
 /** Without retries, so that the tombstone is due at once. */
 const PROBE = { quorum: "all", timeoutMs: 5_000, thinkMs: 0, filler: 0, attempts: 1, again: false } as const;
-/** After these, members may have forgotten where copies went. Then all must answer once, before any is skipped. */
-const FORGETTING = ["wipe", "remove", "leave", "damage-fact", "damage"];
+/** These end an instance, with its notes on where copies went. Then all members must answer once, before any is skipped. */
+const DEPARTURES = ["wipe", "remove", "leave"];
 
 /** Every partition whose old and new owners are all up is at rest on its new ones, and all running members know it. */
 export function demandRingProgress({ world, report }: ProgressStage): void {
   if (!world.until(() => firstUnmoved(world) === undefined, MOVED_MS, LOOK_MS))
-    report("ring-changes-go-on", `${firstUnmoved(world)}, while ${absent(world).join(", ")} stay down`);
+    report("ring-changes-go-on", `${firstUnmoved(world)}, while ${absent(world).join(", ")} are down`);
 }
 
 /** Deletes a key in each of some partitions of which no absent member can hold a copy. Their tombstones must go. */
 export function demandReapingProgress(stage: ProgressStage): void {
   const { world, clients, report } = stage;
   const { lens } = clients;
-  if (FORGETTING.some((fault) => world.chronicle.hasBegun(fault))) return;
+  if (DEPARTURES.some((fault) => world.chronicle.hasBegun(fault))) return;
   const deleted = probe(stage, unconcerned(stage));
   const isKept = ({ bucket, key }: Operation): boolean =>
     lens.owners(bucket, key).some((owner) => world.stored(owner, bucket, key) !== undefined);
   world.until(() => !deleted.some(isKept), REAPED_MS, LOOK_MS);
   for (const operation of deleted) {
     const { bucket, key } = operation;
-    const where = `${bucket}/${key} stays on ${lens.owners(bucket, key).join(", ")}`;
-    if (isKept(operation)) report("reaping-goes-on", `${where}, while ${absent(world).join(", ")} stay down`);
+    const [first = ""] = lens.owners(bucket, key);
+    const why = `${first} says of its oldest tombstone: ${world.node(first)?.cluster().tombstones.oldest?.why}`;
+    if (isKept(operation))
+      report("reaping-goes-on", `${bucket}/${key} stays while ${absent(world).join(", ")} are down; ${why}`);
     else clients.taken.mark("a tombstone was reaped while a member was down");
   }
 }
@@ -77,14 +79,25 @@ function firstUnmoved(world: SimulatedWorld): string | undefined {
   return undefined;
 }
 
-/** Partitions that no absent member has ever owned, and that no client has used, so that no copy went to a fallback. */
+/**
+ * The partitions at rest of which no absent member can hold a copy. That is certain if none of them ever owned it, no client has used it, and no
+ * member has lost track of copies in a restart. For the others, the members' own notes tell.
+ */
 function unconcerned({ world, clients }: ProgressStage): Set<number> {
   const down = absent(world);
-  const all = Array.from({ length: world.shape.partitions }, (_, partition) => partition);
-  const partitions = new Set(all.filter((partition) => !down.some((name) => world.ownersSoFar.has(name, partition))));
-  for (const { bucket, key } of clients.history) partitions.delete(world.keyOf(bucket, key).partition);
-  for (const partition of world.askedPartitions) partitions.delete(partition);
-  return partitions;
+  const nodes = running(world).map(([, node]) => node);
+  const used = new Set(world.askedPartitions);
+  for (const { bucket, key } of clients.history) used.add(world.keyOf(bucket, key).partition);
+  const mayHaveForgotten = world.roster.all.some(({ boots }) => boots > 1);
+  const isUnconcerned = (partition: number): boolean => {
+    if (nodes.some((node) => node.placement(partition).phase !== 3)) return false;
+    if (clients.lens.ownersOf(partition).some((owner) => down.includes(owner))) return false;
+    if (!mayHaveForgotten && !used.has(partition) && !down.some((name) => world.ownersSoFar.has(name, partition)))
+      return true;
+    const noted = nodes.flatMap((node) => [...node.notes.of(partition)]);
+    return !noted.some((name) => name === EVERYONE || down.includes(name));
+  };
+  return new Set(Array.from({ length: world.shape.partitions }, (_, partition) => partition).filter(isUnconcerned));
 }
 
 /** Writes and deletes new keys, each through an owner. Returns the deletes that all owners have confirmed. */

@@ -43,7 +43,6 @@ const SPOILED_QUIET_MS = 10_000;
 /** No member waits longer than this for the confirmation of a state that it sent. */
 const GIVEN_UP_MS = limits.repairAnswerMs + 1_000;
 
-const GATE = false as boolean;
 export function run(script: Script, options: RunOptions): RunResult {
   return new Run(script, options).result();
 }
@@ -158,7 +157,7 @@ class Run {
     for (const name of world.standing) world.start(name);
     demandAgreement(stage);
     demandRingProgress(stage);
-    if (GATE) demandReapingProgress(stage);
+    demandReapingProgress(stage);
     world.roster.absent.clear();
   }
 

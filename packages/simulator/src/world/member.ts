@@ -91,6 +91,11 @@ export class Member {
     return this.#node;
   }
 
+  /** How many processes it has had. */
+  get boots(): number {
+    return this.#boots;
+  }
+
   get isRunning(): boolean {
     return this.#process !== undefined;
   }

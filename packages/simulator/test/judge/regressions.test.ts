@@ -4,6 +4,8 @@ import { describe, expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { decodeRegression, replay } from "../../src/regression.js";
 
+/** The seed draws the delays, which shift with every message that the node gains or loses. So a race may need another one. */
+const SEEDS_TRIED = 30;
 const folder = new URL("../../regressions/", import.meta.url);
 const regressions = readdirSync(folder)
   .filter((name) => name.endsWith(".json"))
@@ -16,7 +18,13 @@ describe.each(regressions)("$file: $regression.name", { timeout: 60_000 }, ({ re
 
   if (regression.plant === undefined) return;
   it("happens with its injected bug", () => {
-    const { violations } = replay(regression, { primitives }, true);
-    expect(violations.map(({ invariant }) => invariant)).toContain(regression.invariant);
+    const { script } = regression;
+    const happens = (more: number): boolean => {
+      const delayed = { ...regression, script: { ...script, seed: script.seed + more } };
+      return replay(delayed, { primitives }, true).violations.some(
+        ({ invariant }) => invariant === regression.invariant,
+      );
+    };
+    expect(Array.from({ length: SEEDS_TRIED }, (_, more) => more).some(happens)).toBe(true);
   });
 });
