@@ -25,7 +25,6 @@ export interface ClusterView {
     readonly hints: number;
   }[];
   readonly transfers: readonly unknown[];
-  readonly waitingFor: readonly { readonly name: string; readonly partitions: number }[];
 }
 
 export interface ClusterOptions {
