@@ -109,6 +109,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     });
     this.#explainer = new Explainer({
       environment,
+      fence: parts.fence,
       peers,
       membership,
       placements,

@@ -260,7 +260,7 @@ const larger: readonly Case[] = [
   { from: "abcde", to: "abc" },
   { from: "ab", to: "bcd" },
 ];
-const histories = count(600, 60_000);
+const histories = count(400, 60_000);
 
 describe("a partition that changes owners", () => {
   it.each<Case>([

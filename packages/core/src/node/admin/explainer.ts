@@ -13,6 +13,7 @@ import { versionsOf } from "../../versions/key-state.js";
 import type { Message } from "../../wire/messages.js";
 import type { Explanation, RegisterView, ReplicaView, Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
+import type { Fence } from "../membership/fence.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { States } from "../replica/states.js";
@@ -25,6 +26,7 @@ export interface ExplainerOptions {
   readonly peers: Peers;
   readonly membership: Membership;
   readonly placements: Placements;
+  readonly fence: Fence;
   readonly states: States;
   readonly replicaService: ReplicaService;
   /** The members that serve as fallbacks for the partition, in their order, without this node. */
@@ -38,8 +40,9 @@ export class Explainer {
     this.#options = options;
   }
 
-  explain(id: Uint8Array, timeoutMs: number, reply: Reply<Explanation>): void {
-    const { environment, peers, membership, placements, replicaService, fallbacksOf } = this.#options;
+  /** `refusals`: how often an owner has had another epoch. */
+  explain(id: Uint8Array, timeoutMs: number, reply: Reply<Explanation>, refusals = 0): void {
+    const { environment, peers, membership, placements, fence, replicaService, fallbacksOf } = this.#options;
     const { self, clock } = environment;
     const { partition, hash } = placements.keyOf(id);
     const preferenceList = placements.of(partition).all;
@@ -62,13 +65,23 @@ export class Explainer {
       peers.gather(names, message, deadlineAtMs, answerSelf, (replies) => {
         // In the order of `names`, not of the replies.
         take(new Map(names.map((name) => [name, replies.get(name) ?? { kind: "lost" }])));
-        done();
       });
     };
     const { epoch, phase } = placements.epochOf(partition);
-    ask(preferenceList, { kind: "fetch", id, epoch, phase }, (replies) => (owners = replies));
+    ask(preferenceList, { kind: "fetch", id, epoch, phase }, (replies) =>
+      fence.reconcileFirst(partition, replies, (isLevel) => {
+        const leftMs = deadlineAtMs - clock.monotonicMs();
+        if (isLevel && leftMs > 0 && refusals < preferenceList.length)
+          return this.explain(id, leftMs, reply, refusals + 1);
+        owners = replies;
+        done();
+      }),
+    );
     // Registers have no fallbacks.
-    ask(isRegister(id) ? [] : fallbacks, { kind: "peek", id }, (replies) => (others = replies));
+    ask(isRegister(id) ? [] : fallbacks, { kind: "peek", id }, (replies) => {
+      others = replies;
+      done();
+    });
   }
 
   #viewsOf(keyHash: bigint, role: ReplicaView["role"], replies: Gathered): ReplicaView[] {

@@ -7,7 +7,7 @@ import { decodeAssignments, encodeAssignments } from "../../ring/assignment-code
 import { compareAssignments, type AssignmentEpoch } from "../../ring/assignment.js";
 import type { Fenced } from "../../wire/ring-messages.js";
 import type { Environment } from "../environment.js";
-import type { Peers } from "../rpc/peers.js";
+import type { Gathered, Peers } from "../rpc/peers.js";
 import type { AssignmentTable } from "./assignment-table.js";
 import type { Placements } from "./placements.js";
 
@@ -48,7 +48,8 @@ export class Fence {
   /** Whether this node may store a state that `member` has sent as to an owner, and acknowledge it. */
   admits(partition: number, by: Pick<AssignmentEpoch, "epoch">, member: string): boolean {
     if (!this.#options.placements.isOwner(partition) || !this.serves(partition, by)) return false;
-    if (!this.isVouchedFor(partition)) this.vouch(partition, member);
+    if (this.isVouchedFor(partition)) return true;
+    this.vouch(partition, member);
     return this.isVouchedFor(partition);
   }
 
@@ -68,6 +69,13 @@ export class Fence {
     if (compareAssignments(theirs.assignment, table.record(partition)) >= 0) return table.take([theirs], done);
     const lesson = { kind: "owners", ring: placements.ring.version, records: this.#own(partition), begin: [] } as const;
     peers.askWithin(member, lesson, LESSON_TIMEOUT_MS, ({ kind }) => done(kind === "owners-seen"));
+  }
+
+  /** The same with the first of several members that has refused. `done` also receives false if none has. */
+  reconcileFirst(partition: number, replies: Gathered, done: (isLevel: boolean) => void): void {
+    for (const [member, reply] of replies)
+      if (reply.kind === "fenced") return this.reconcile(member, partition, reply, done);
+    done(false);
   }
 
   /**

@@ -51,7 +51,7 @@ export class Placements {
     return this.#knownOf(partition).placement;
   }
 
-  /** Sent with each request to a replica, which refuses it if it knows a newer assignment (I59). */
+  /** Sent with each request to a replica, which refuses it if it has another assignment (I59). */
   epochOf(partition: number): AssignmentEpoch {
     const { epoch, phase } = this.of(partition);
     return { epoch, phase };

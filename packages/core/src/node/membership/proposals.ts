@@ -34,8 +34,7 @@ export class Proposals {
   keep(proposed: readonly PartitionAssignment[], done: (kept: boolean) => void): void {
     const { primitives, storage } = this.#options;
     if (proposed.length === 0) return done(true);
-    for (const { partition, assignment } of proposed)
-      if (assignment.epoch >= (this.#last[partition] as Assignment).epoch) this.#last[partition] = assignment;
+    for (const { partition, assignment } of proposed) this.#last[partition] = assignment;
     const blocks = new Set(proposed.map(({ partition }) => blockOf(partition)));
     const meta = [...blocks].map((block) => encodeBlock(primitives, "proposed/", block, knownIn(this.#last, block)));
     storage.apply({ meta }, (error) => done(error === undefined));

@@ -52,9 +52,12 @@ export class AssignmentSync {
     const { membership, table, transfers } = this.#options;
     const told = this.#decode(message.records);
     // The sender of another log may not be the author any more, and its successor may have asked for proposals already.
-    const proposed = message.ring === membership.memberTable.ring.version ? message.proposed : undefined;
+    const isHeeded = message.proposed !== undefined && message.ring === membership.memberTable.ring.version;
+    const proposed = (isHeeded ? this.#decode(message.proposed) : []).filter(
+      ({ partition, assignment }) => assignment.epoch === table.record(partition).epoch + 1,
+    );
     // Without an answer the author asks again: what is not on this disk must not count.
-    table.proposals.keep(proposed === undefined ? [] : this.#decode(proposed), (isProposed) =>
+    table.proposals.keep(proposed, (isProposed) =>
       table.take(told, (kept) => {
         if (!isProposed || !kept) return;
         const epochs = new Map(told.map(({ partition, assignment }) => [partition, assignment.epoch]));

@@ -162,7 +162,7 @@ export interface ListParts extends Pick<Environment, "self" | "identity" | "cloc
   readonly peers: Pick<Peers, "gather">;
   readonly membership: Pick<Membership, "seemsAlive">;
   readonly placements: Pick<Placements, "of" | "keyOf">;
-  readonly fence: Pick<Fence, "reconcile">;
+  readonly fence: Pick<Fence, "reconcileFirst">;
 }
 
 /** The answers to other coordinators. */

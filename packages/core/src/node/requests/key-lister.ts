@@ -6,7 +6,6 @@ import { compareBytes, MalformedError, Reader, Writer } from "../../base/bytes.j
 import { decodeBase64url, encodeBase64url } from "../../base/base64url.js";
 import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import { idOf, namesOf, type KeyKind } from "../../base/key-id.js";
-import { limits } from "../../base/limits.js";
 import { readMajority } from "../../quorum/needed.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import type { Listed, ListedKey, ListKeys, Message } from "../../wire/messages.js";
@@ -47,8 +46,6 @@ const AHEAD_SHORT = { keysMax: 256, partitionsMax: 64 };
 const READS_AT_ONCE = 32;
 /** The remaining owners are asked when the first ones have not answered within this share of the remaining time. */
 const FIRST_TRY_SHARE = 1 / 3;
-/** Each owner may be behind once. */
-const REFUSALS_MAX = limits.ownersMax;
 
 /** A key with a value. `body`: its state, if the page shall contain it. */
 type Found = Pick<ListedKey, "id" | "body">;
@@ -211,9 +208,9 @@ class Listing {
       node.peers.gather(names, message, untilMs, self, (replies) => {
         pages.push(...goodPages(node, place, replies));
         if (pages.length >= needed) return done(ok(pages));
-        this.#reconcile(partition, replies, (isLevel) => {
+        node.fence.reconcileFirst(partition, replies, (isLevel) => {
           const hasMoved = node.placements.of(partition).reads !== owners;
-          const isWorthIt = hasMoved || (isLevel && refusals < REFUSALS_MAX);
+          const isWorthIt = hasMoved || (isLevel && refusals < owners.length);
           if (!isWorthIt || node.clock.monotonicMs() >= this.deadlineAtMs) return tooFew();
           this.#ask(place, done, hasMoved ? 0 : refusals + 1);
         });
@@ -227,13 +224,6 @@ class Listing {
     gather(ranked.slice(0, needed), now + (this.deadlineAtMs - now) * FIRST_TRY_SHARE, () =>
       gather(ranked.slice(needed), this.deadlineAtMs, giveUp),
     );
-  }
-
-  /** Settles the epoch with one owner that has refused it. `done` receives whether there was one, and they agree now. */
-  #reconcile(partition: number, replies: Gathered, done: (isLevel: boolean) => void): void {
-    for (const [name, reply] of replies)
-      if (reply.kind === "fenced") return this.lister.node.fence.reconcile(name, partition, reply, done);
-    done(false);
   }
 
   readonly #bodyOf = (body: Uint8Array): Uint8Array | undefined => {

@@ -83,6 +83,8 @@ export class PutDriver<T> implements StoreListener {
   #owed: readonly string[] = NONE;
   /** The result of storing the state on this node; undefined until then. */
   #own: StoredStatus | undefined;
+  /** This node has stored the state, but no other owner had accepted its epoch then. */
+  #isOwnInDoubt = false;
   /** So few members can still confirm the write that W is out of reach. */
   #isLost = false;
   #answered = false;
@@ -315,9 +317,12 @@ export class PutDriver<T> implements StoreListener {
   #count(from: string, reply: PutReply): void {
     const { fence, self } = this.node;
     const { partition } = this.order.request.key;
-    if (from !== self && reply === "durable" && !fence.isVouchedFor(partition)) fence.vouch(partition, from);
-    if (from !== self || reply !== "durable") this.#accumulator.reply(from, reply);
-    if (this.#own === "durable" && fence.isVouchedFor(partition)) this.#accumulator.reply(self, "durable");
+    const isInDoubt = reply === "durable" && (this.#isOwnInDoubt || !fence.isVouchedFor(partition));
+    if (isInDoubt && from === self) this.#isOwnInDoubt = true;
+    else this.#accumulator.reply(from, reply);
+    if (!isInDoubt || from === self) return;
+    fence.vouch(partition, from);
+    if (this.#isOwnInDoubt && fence.isVouchedFor(partition)) this.#accumulator.reply(self, "durable");
   }
 
   /** The member will not store the state, so a fallback is asked to keep it. */
