@@ -7,8 +7,8 @@ import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import { count } from "../packages/core/test/counts.js";
 import { Cluster } from "./support/cluster.js";
 import { jsonOf, kv } from "./support/http.js";
-import { inTurns } from "./support/in-turns.js";
 import { Net } from "./support/netns.js";
+import { splitAndKills, underFaults } from "./support/under-faults.js";
 import { until } from "./support/until.js";
 
 const INCREMENTS = count(600, 10_000);
@@ -43,28 +43,14 @@ it.each(["quorum", "one"].slice(count(1, 0)))(
   `${INCREMENTS} increments with r = w = %s`,
   async (quorum) => {
     const target = `${kv("counts", quorum)}?r=${quorum}&w=${quorum}&timeout=1000`;
-    const [n1, n2, n3] = [cluster.node(0), cluster.node(1), cluster.node(2)];
-    const faults = [
-      () => net.cut(["n1"], ["n2", "n3"], "both"),
-      () => n1.kill().then(() => n1.start()),
-      () => n2.kill().then(() => n2.start()),
-      () => net.heal(),
-      () => n3.kill().then(() => n3.start()),
-    ];
-    const every = Math.floor(INCREMENTS / (faults.length + 1));
-    let fault: Promise<unknown> = Promise.resolve();
-    await inTurns([...Array(INCREMENTS).keys()], CLIENTS, async (at) => {
-      const next = at > 0 && at % every === 0 ? faults.shift() : undefined;
-      // Half a stretch later the clients wait for the fault, so that a slow start of a node cannot skip the next one.
-      if (next !== undefined) fault = fault.then(next);
-      if (at % every >= every / 2) await fault;
+    await underFaults(splitAndKills(net, cluster), { total: INCREMENTS, clients: CLIENTS }, async (at) => {
       const name = randomUUID();
       await increment(target, name);
       // As if the answer was lost.
       if (at % 3 === 0) await increment(target, name);
     });
     await cluster.settled();
-    const all = await n1.http.get(`${kv("counts", quorum)}?siblings=merge&r=all`);
+    const all = await cluster.node(0).http.get(`${kv("counts", quorum)}?siblings=merge&r=all`);
     expect(jsonOf(all)).toEqual({ n: INCREMENTS });
   },
   600_000,
