@@ -8,6 +8,7 @@ import { losses } from "./losses.js";
 import { lostVotes } from "./lost-votes.js";
 import { outsiders } from "./outsiders.js";
 import { reaping } from "./reaping.js";
+import { registers } from "./registers.js";
 import { repair } from "./repair.js";
 import { rings } from "./rings.js";
 import type { Scenario } from "./scenario.js";
@@ -25,6 +26,7 @@ export const scenarios: readonly Scenario[] = [
   ...lostVotes,
   ...outsiders,
   ...reaping,
+  ...registers,
   ...repair,
   ...rings,
   ...settings,

@@ -32,6 +32,8 @@ const STEADY: ReadonlySet<MessageKind> = new Set([
   "put-done",
   "client-puts",
   "client-puts-said",
+  "propose",
+  "proposed",
   "transact",
   "transacted",
   "join",
