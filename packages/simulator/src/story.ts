@@ -1,6 +1,7 @@
 /** Prints the events of a run as lines of text, in the order of virtual time. */
-import type { GetCommand, PutCommand } from "@kvorum/core";
-import type { World, WorldEvent } from "./world/world.js";
+import { isRegister, type GetCommand, type PutCommand } from "@kvorum/core";
+import { described, type Call } from "./check/consistent/calls.js";
+import { REGISTERS, type World, type WorldEvent } from "./world/world.js";
 
 export interface StoryOptions {
   /** Also print every merge, and what the nodes log. */
@@ -25,10 +26,18 @@ export class Story {
     });
   }
 
+  /** A call of the consistent bucket is told when it has ended, with all its attempts. */
+  tellCall(call: Call): void {
+    const { key } = this.options;
+    const isFollowed = key === undefined || call.accesses.some((access) => `${REGISTERS}/${access.key}` === key);
+    if (isFollowed) this.line(`${clock(call.endMs)} ${described(call)}`);
+  }
+
   #tell(world: World, event: WorldEvent): string | undefined {
     const nameOf = (id: Uint8Array): string => world.primitives.text.decode(id, 0, id.length);
     const { isDetailed = false, hasFlushes = false, key } = this.options;
     const id = "message" in event ? event.message.id : "id" in event ? event.id : undefined;
+    if (id !== undefined && isRegister(id) && event.kind !== "merging") return undefined;
     if (key !== undefined && id !== undefined && nameOf(id) !== key) return undefined;
     switch (event.kind) {
       case "asked":

@@ -75,7 +75,7 @@ class Run {
     if (this.#isFounded && config.errs !== true && (config.administrators ?? 0) > 0)
       this.#administrators = new Administrators(this.world, (...violation) => this.violations.report(...violation));
     this.#editors = new Editors(this.clients, (...violation) => this.violations.report(...violation));
-    this.#contenders = new Contenders(new Callers(this.clients));
+    this.#contenders = new Contenders(new Callers(this.clients, (call) => options.story?.tellCall(call)));
     this.judge = new Judge(this.world, config, this.clients, this.#erring?.holds);
     this.injector = new Injector(this.world, plan, new Atlas(this.world, leastCopies(script), isSloppy(script)));
   }

@@ -27,6 +27,9 @@ export function judgeRegisters(bench: Bench, callers: Callers): void {
       demand(bench, callers, asked);
     }
   }
+  // A round is answered by a majority, and ends with the last vote.
+  const { world } = bench;
+  world.until(() => world.standing.every((name) => world.node(name)?.statesInFlight === 0), MANNER.timeoutMs);
   for (const found of contradictions(callers.calls, { expiry: bench.ends, bank: BANK })) {
     bench.report(found.invariant, explained(found));
   }

@@ -34,7 +34,10 @@ export class Callers {
   readonly #identities = new Map<string, Identity>();
   #begun = 0;
 
-  constructor(readonly all: Company) {}
+  constructor(
+    readonly all: Company,
+    readonly onEnd: (call: Call) => void = () => {},
+  ) {}
 
   get isIdle(): boolean {
     return this.#begun === this.calls.length;
@@ -89,6 +92,7 @@ export class Callers {
       if (call.outcome === "refused") taken.mark("a condition failed");
       if (call.outcome === "done" && accesses.length > 1) taken.mark("a transaction was done");
       this.calls.push(call);
+      this.onEnd(call);
       done(call);
     };
     const failed = (failure: string, tried: number): void => {
