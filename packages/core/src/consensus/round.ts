@@ -153,12 +153,13 @@ export class Round {
   }
 
   /**
-   * A first attempt that changes nothing needs no receipt: if its answer is lost, it has not happened. A retry needs one
-   * in any case, because the first attempt may still arrive, and must not run then.
+   * Also a delete that finds nothing needs a receipt: repeated, it would delete a later value. A refused first attempt
+   * needs none: if its answer is lost, it has not happened. A refused retry does, because the first attempt may still
+   * arrive, and must not run then.
    */
   #note({ id, check }: OperationName, isRetry: boolean, ballot: Ballot, step: Step): void {
     const atSeconds = Math.min(Math.floor(this.setting.wallMs / 1000), 2 ** 32 - 1);
-    if (step.kind === "done" && (isRetry || step.next !== undefined)) {
+    if (step.kind === "done") {
       const result = step.result !== undefined && step.result.length <= RESULT_BYTES_MAX ? step.result : NO_RESULT;
       this.#receipts.push({ id, check, ballot, atSeconds, result });
     } else if (step.kind === "refused" && isRetry) {

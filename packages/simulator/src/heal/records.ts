@@ -1,4 +1,5 @@
 /** Members repair their damaged records from the other owners by themselves. This waits until they have. */
+import { decodeRecord } from "@kvorum/core";
 import type { History } from "../history.js";
 import type { Lens } from "../lens.js";
 import type { World } from "../world/world.js";
@@ -31,7 +32,13 @@ export function recordsToMend(
     const isMine = lens.owners(bucket, key).includes(name);
     return isMine && isHurt(lens, name, bucket, key) && lens.hasOneOwner(bucket, key);
   });
-  return healing - beyondHelp.length;
+  return healing - beyondHelp.length - lostRegisters({ world, lens }, name);
+}
+
+/** How many damaged registers a member has that have no other owner. */
+export function lostRegisters({ world, lens }: { readonly world: World; readonly lens: Lens }, name: string): number {
+  const alone = world.registers(name).filter(({ key }) => lens.ownersOf(key.partition).join() === name);
+  return alone.filter(({ key, bytes }) => decodeRecord(world.primitives, key.hash, bytes) === undefined).length;
 }
 
 function isHurt(lens: Lens, name: string, bucket: string, key: string): boolean {
