@@ -121,17 +121,17 @@ const voting: readonly Scenario[] = [
   {
     name: "a read does not count votes that a power cut can still take",
     finds: ["unflushed-vote-is-read"],
-    shape: unrepaired,
+    shape: { flushMs: 120, ...unrepaired },
     play: (scene) => {
       const { world, registers } = scene;
-      const owners = ownersOf(scene);
-      const [a, b] = owners;
-      registers.put(a, "k");
-      stop(scene, owners[2]);
-      for (const name of owners) world.slowDisk(name, 500);
+      const [a, b, c] = ownersOf(scene);
+      registers.put(a, "k", PATIENTLY);
+      stop(scene, c);
       registers.put(a, "k", { timeoutMs: 20 });
       registers.get(a, "k", { timeoutMs: 20 });
       for (const name of [a, b]) world.crash(name, "power");
+      for (const name of [b, c]) start(scene, name);
+      registers.get(b, "k", PATIENTLY);
     },
   },
   {
