@@ -45,7 +45,12 @@ export class HttpCallers {
     return call;
   }
 
-  #send({ http }: KvorumNode, { key, action, amount, ifVersion, ifAbsent }: Access, by: string, attempt: number): Promise<Reply> {
+  #send(
+    { http }: KvorumNode,
+    { key, action, amount, ifVersion, ifAbsent }: Access,
+    by: string,
+    attempt: number,
+  ): Promise<Reply> {
     const target = kv(this.bucket, key) + TIMEOUT;
     if (action === "get") return http.get(target);
     const headers: Headers = {

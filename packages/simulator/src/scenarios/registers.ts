@@ -249,10 +249,13 @@ const ending: readonly Scenario[] = [
     play: (scene) => {
       const { world, registers } = scene;
       const [a, b, c] = ownersOf(scene);
-      world.skew(c, 800);
       registers.put(a, "k", { ttlSeconds: 1 });
-      world.run(400);
-      for (const name of [c, b]) registers.get(name, "k");
+      // Too little for members to notice.
+      world.skew(c, 300);
+      for (let reads = 0; reads < 12; reads++) {
+        world.run(100);
+        for (const name of [c, b]) registers.get(name, "k");
+      }
     },
   },
 ];

@@ -6,6 +6,7 @@ import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { drawScript } from "../../src/run/script.js";
 import { run } from "../../src/run/runner.js";
 import { scenarios } from "../../src/scenarios/all.js";
+import { registers } from "../../src/scenarios/registers.js";
 
 /** Bugs that nearly every run detects. The others need more seeds (see decision 10) and have scenarios of their own (scenarios.test.ts). */
 const common: readonly InjectedBug[] = [
@@ -16,7 +17,7 @@ const common: readonly InjectedBug[] = [
   "retry-mints-second-dot",
 ];
 
-/** Too rare for random runs. Only scenarios find them. */
+/** Too rare for random runs. Only scenarios find them, as they do the mistakes of registers. */
 const directedOnly: readonly InjectedBug[] = [
   "one-source-is-enough",
   "stale-ring-accepted",
@@ -34,7 +35,7 @@ const directedOnly: readonly InjectedBug[] = [
   "expired-winner-forgotten",
 ];
 const others = (Object.keys(injectedBugs) as InjectedBug[]).filter(
-  (plant) => ![...common, ...directedOnly].includes(plant),
+  (plant) => ![...common, ...directedOnly, ...registers.flatMap(({ finds }) => finds)].includes(plant),
 );
 
 function firstSeedThatFinds(plant: InjectedBug, seedsMax: number): number | undefined {
