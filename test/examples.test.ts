@@ -46,7 +46,7 @@ function programOf(page: string): { readonly program: string; readonly printed: 
 
 const migrations = ["from-redis.md", "from-dynamodb.md"];
 
-it.each(["conflicts.md", "sessions.md", "transactions.md", "observability.md", ...migrations])("docs/guide/%s", async (name) => {
+it.each(["conflicts.md", "consistency.md", "sessions.md", "transactions.md", "observability.md", ...migrations])("docs/guide/%s", async (name) => {
   const { program, printed } = programOf(await readFile(join(root, "docs/guide", name), "utf8"));
   expect(printed.length).toBeGreaterThan(0);
   // The folder is inside the repository so that imports find the packages, as they do in a user's project.
@@ -64,7 +64,7 @@ function addressOf(port: string): string {
   return String(port.endsWith("0") ? node?.http : node?.address);
 }
 
-it.each(["conflicts.md", "http.md", "inbox.md", "transactions.md", "import-export.md", "from-riak.md", ...migrations])(
+it.each(["conflicts.md", "consistency.md", "http.md", "inbox.md", "transactions.md", "import-export.md", "from-riak.md", ...migrations])(
   "docs/guide/%s, at the command line",
   async (name) => {
     const told = await follow(await readFile(join(root, "docs/guide", name), "utf8"), addressOf);

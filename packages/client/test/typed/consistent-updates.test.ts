@@ -1,0 +1,84 @@
+/** Updates of one register: those of a client share their rounds, and those of several clients all get through (I384, I385). */
+import { expect, onTestFinished, test } from "vitest";
+import { ConditionFailedError, json, type ConsistentBucket } from "@kvorum/client";
+import { Kvorum } from "@kvorum/client/internal";
+import { contentionPauseMs } from "../../src/consistent/contention.js";
+import { startMemoryNode } from "../../dist/testing/memory-node.js";
+import { fake, rejection } from "./support.js";
+
+const codec = json<number>();
+const add = (count = 0): number => count + 1;
+const PATIENT = { timeout: 60_000 };
+
+async function clients(count: number): Promise<ConsistentBucket<number>[]> {
+  const node = await startMemoryNode();
+  onTestFinished(() => node.close());
+  return Array.from({ length: count }, () => Kvorum.over(node, PATIENT).consistentBucket("counts", { codec }));
+}
+
+test.each([1, 8, 64])("64 writers through %i clients each get a number of their own", async (count) => {
+  const all = await clients(count);
+  const results = await Promise.all(Array.from({ length: 64 }, (_, at) => all[at % count]!.update("k", add)));
+  expect(results.map(({ value }) => value).sort((a, b) => a - b)).toEqual(results.map((_, at) => at + 1));
+  expect(new Set(results.map(({ version }) => version)).size).toBe(64);
+  expect(await all[0]!.get("k")).toEqual(results.find(({ value }) => value === 64));
+});
+
+test("the version of an update that a later one has replaced allows no write", async () => {
+  const [counts] = (await clients(1)) as [ConsistentBucket<number>];
+  const results = await Promise.all([1, 2, 3, 4].map(() => counts.update("k", add)));
+  for (const { version } of results.slice(0, -1))
+    expect(await rejection(counts.put("k", 0, { ifVersion: version }))).toBeInstanceOf(ConditionFailedError);
+});
+
+test("a change that throws because of a value which was never written runs again", async () => {
+  const [stock, other] = (await clients(2)) as [ConsistentBucket<number>, ConsistentBucket<number>];
+  const take = (left = 0): number => {
+    if (left === 0) throw new Error("sold out");
+    return left - 1;
+  };
+  const blocker = stock.update("k", () => 1);
+  // These three share a round. The first waits in it until another client has added two.
+  let delivery: Promise<unknown> | undefined;
+  const calls = [
+    stock.update("k", async (left) => (await (delivery ??= other.put("k", 2)), take(left))),
+    stock.update("k", take),
+    stock.update("k", take),
+  ];
+  await blocker;
+  expect(await Promise.allSettled(calls)).toMatchObject([
+    { value: { value: 1 } },
+    { value: { value: 0 } },
+    { reason: { message: "sold out" } },
+  ]);
+});
+
+test("a change may wait for an earlier update, and one that never ends fails alone", async () => {
+  const [counts] = (await clients(1)) as [ConsistentBucket<number>];
+  const stop = new AbortController();
+  void counts.update("k", add);
+  const earlier = counts.update("k", add);
+  const waiting = counts.update("k", async (count) => (await earlier).value + (count ?? 0));
+  const endless = counts.update("k", () => new Promise<number>(() => stop.abort("enough")), { signal: stop.signal });
+  const last = counts.update("k", add);
+  expect(await rejection(endless)).toBe("enough");
+  expect([(await waiting).value, (await last).value]).toEqual([4, 5]);
+});
+
+test("an update whose answer is lost is not run again", async () => {
+  const kv = await fake();
+  const counts = kv.consistentBucket("counts", { codec });
+  await counts.put("k", 0);
+  kv.injectFailure({ operation: "put", how: "lost-answer", times: 3 });
+  let runs = 0;
+  await counts.update("k", (count) => (runs++, add(count)), PATIENT);
+  expect([runs, (await counts.get("k"))?.value]).toEqual([1, 1]);
+});
+
+test("a writer that has waited long pauses less than a young one", () => {
+  const longest = (losses: number, ageMs: number): number =>
+    Math.max(...Array.from({ length: 200 }, () => contentionPauseMs(losses, ageMs)));
+  expect(longest(1, 0)).toBeLessThan(5);
+  expect(longest(5, 100)).toBeGreaterThan(50);
+  expect(longest(50, 1_500)).toBeLessThan(5);
+});

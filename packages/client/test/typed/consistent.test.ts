@@ -1,0 +1,96 @@
+/** `consistentBucket` on a real node in memory: conditions, the kind of the bucket, and expiry. */
+import { describe, expect, expectTypeOf, test } from "vitest";
+import { ConditionFailedError, json, resolvers, text, type Versioned } from "@kvorum/client";
+import { collect, fake, rejection } from "./support.js";
+
+const codec = text();
+
+test("of many creators one wins, and a version holds for one write", async () => {
+  const names = (await fake()).consistentBucket("names", { codec });
+  const outcomes = await names.putMany(["a", "b", "c"].map((value) => ({ key: "ada", value, ifAbsent: true })));
+  expect(outcomes).toMatchObject([{ ok: true }, { error: expect.any(ConditionFailedError) }, { ok: false }]);
+  const first = await names.get("ada");
+  expectTypeOf(first).toEqualTypeOf<Versioned<string> | undefined>();
+  expect(outcomes[0]).toEqual({ key: "ada", ok: true, version: first?.version });
+
+  const ifVersion = first?.version;
+  const { version } = await names.put("ada", "d", { ifVersion });
+  const refusal = { name: "ConditionFailedError", code: "condition-failed", effect: "none" };
+  expect(await rejection(names.put("ada", "e", { ifVersion }))).toMatchObject(refusal);
+  expect(await rejection(names.put("ada", "e", { ifVersion: "" }))).toMatchObject(refusal);
+  expect(await rejection(names.delete("ada", { ifVersion }))).toMatchObject(refusal);
+  expect(await names.getMany(["ada", "bob"])).toEqual([
+    { key: "ada", ok: true, found: { value: "d", version } },
+    { key: "bob", ok: true, found: undefined },
+  ]);
+  expect(await collect(names.keys())).toEqual(["ada"]);
+  await names.delete("ada", { ifVersion: version });
+  expect(await rejection(names.delete("ada", { ifVersion: version }))).toMatchObject(refusal);
+  await names.put("ada", "f", { ifAbsent: true });
+});
+
+test("a write whose answer was lost does not fail for itself, and a patch counts once", async () => {
+  const kv = await fake();
+  const seats = kv.session().consistentBucket("seats", { codec: json<{ taken: number }>() });
+  kv.injectFailure({ operation: "put", how: "lost-answer" });
+  const { version } = await seats.put("k", { taken: 1 }, { ifAbsent: true });
+  kv.injectFailure({ operation: "put", how: "lost-answer" });
+  const patched = await seats.patch("k", { increment: { "/taken": 2 } }, { ifVersion: version });
+  expect(patched.value).toEqual({ taken: 3 });
+  expect(await seats.get("k")).toEqual(patched);
+});
+
+test("update and patch keep an expiry, touch changes it, and only a new value gets the bucket's", async () => {
+  const kv = await fake();
+  const sessions = kv.consistentBucket("sessions", { codec: json<{ n: number }>(), ttl: 3_600 });
+  const { expires } = await sessions.update("k", () => ({ n: 1 }));
+  expect(expires).toBeGreaterThan(Date.now());
+  expect(await sessions.update("k", () => ({ n: 2 }))).toMatchObject({ expires });
+  expect(await kv.consistentBucket("sessions", { codec: json() }).patch("k", { n: 3 })).toMatchObject({ expires });
+  const touched = await sessions.touch("k", 0);
+  expect(await sessions.get("k")).toEqual({ value: { n: 3 }, version: touched?.version });
+  expect(await sessions.update("k", () => ({ n: 4 }))).not.toHaveProperty("expires");
+  expect(await sessions.touch("none", 60)).toBeUndefined();
+});
+
+describe("the kind of a bucket (I383)", () => {
+  test("is set by the first call, and again after the bucket was deleted", async () => {
+    const kv = await fake();
+    const names = kv.consistentBucket("names", { codec });
+    expect(await names.get("ada")).toBeUndefined();
+    expect(await kv.configuration("names")).toMatchObject({ consistency: "consistent" });
+    await kv.deleteBucket("names");
+    await names.put("ada", "1");
+    expect(await kv.configuration("names")).toMatchObject({ consistency: "consistent" });
+  });
+
+  test("keeps `bucket` away from registers, and `consistentBucket` from other keys", async () => {
+    const kv = await fake();
+    await kv.configure("names", { consistency: "consistent" });
+    const plain = kv.bucket("names", { codec, resolve: resolvers.lww() });
+    for (const call of [() => plain.get("k"), () => plain.put("k", "v"), () => plain.update("k", () => "v")])
+      expect(await rejection(call())).toMatchObject({ message: expect.stringContaining("consistentBucket") });
+
+    await kv.bucket("carts", { codec }).put("k", "v");
+    const carts = kv.consistentBucket("carts", { codec });
+    for (const call of [() => carts.get("k"), () => carts.update("k", () => "w"), () => collect(carts.keys())])
+      expect(await rejection(call())).toMatchObject({ code: "kind-fixed", effect: "none" });
+  });
+});
+
+test("a condition that a call cannot honour is refused (I382)", async () => {
+  const kv = await fake();
+  const [plain, names] = [kv.bucket("carts", { codec }), kv.consistentBucket("names", { codec })];
+  const calls = [
+    () => plain.put("k", "v", { ifVersion: "1" } as object),
+    () => plain.delete("k", { ifVersion: "1" } as object),
+    () => names.put("k", "v", { context: "AA" } as object),
+    () => names.put("k", "v", { ifMatch: "1" } as object),
+    () => names.put("k", "v", { ifVersion: null } as object),
+    () => names.put("k", "v", { ifVersion: "1", ifAbsent: true }),
+    () => names.update("k", () => "v", { ifVersion: "1" } as object),
+  ];
+  for (const call of calls) expect(await rejection(call())).toMatchObject({ code: "bad-parameter", effect: "none" });
+  expect(await plain.putMany([{ key: "k", value: "v", ifVersion: "1" } as never])).toMatchObject([{ ok: false }]);
+  expect([await plain.get("k"), await names.get("k")]).toEqual([undefined, undefined]);
+});

@@ -1,0 +1,141 @@
+/** Entity tags and conditions over HTTP and at the command line, on a real node in memory (RFC 9110 §13). */
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { memoryNode } from "../../../client/src/testing/memory-node.js";
+import { runCli, type CliRun } from "../cli/run-cli.js";
+import { openDoor, type Answer, type Harness } from "./harness.js";
+
+let door: Harness;
+let close: () => Promise<void>;
+beforeAll(async () => {
+  const { node, primitives, close: stop } = await memoryNode();
+  door = await openDoor({}, 0, { node, primitives });
+  close = stop;
+  await configure("seats", { consistency: "consistent" });
+});
+afterAll(async () => {
+  await door.door.close();
+  await close();
+});
+
+const configure = (bucket: string, change: object): Promise<Answer> =>
+  door.ask("PUT", `/v1/buckets/${bucket}`, { body: JSON.stringify(change) });
+
+function ask(method: string, key: string, headers: Record<string, string> = {}): Promise<Answer> {
+  const type = { "content-type": method === "PATCH" ? "application/merge-patch+json" : "application/json" };
+  const body = method === "PUT" || method === "PATCH" ? { body: '{"a":1}' } : {};
+  return door.ask(method, `/v1/kv/${key}`, { ...body, headers: { ...type, ...headers } });
+}
+
+let keys = 0;
+const methods = ["GET", "HEAD", "PUT", "PATCH", "DELETE"];
+const HOLDS = [200, 200, 204, 200, 204];
+const FAILS = [412, 412, 412, 412, 412];
+const UNMODIFIED = [304, 304, 412, 412, 412];
+
+test.each([
+  ["if-match", '"TAG"', HOLDS],
+  ["if-match", "TAG", HOLDS],
+  ["if-match", ', "a,b" ,W/"c", "TAG",', HOLDS],
+  ["if-match", "*", HOLDS],
+  ["if-match", '"other"', FAILS],
+  ["if-match", '""', FAILS],
+  ["if-match", 'W/"TAG"', FAILS],
+  ["if-none-match", '"other"', HOLDS],
+  ["if-none-match", '"other", W/"TAG"', UNMODIFIED],
+  ["if-none-match", "*", UNMODIFIED],
+])("%s: %s, for a key with a value", async (name, condition, statuses) => {
+  for (const [at, method] of methods.entries()) {
+    const key = `seats/${++keys}`;
+    const { etag = "" } = (await ask("PUT", key)).headers;
+    const answer = await ask(method, key, { [name]: condition.replace("TAG", JSON.parse(etag) as string) });
+    expect([method, answer.status]).toEqual([method, statuses[at]]);
+    const now = (await ask("GET", key)).headers.etag;
+    expect(now === etag).toBe(at < 2 || answer.status === 412);
+    if (answer.status !== 412) expect(answer.headers.etag).toBe(now);
+  }
+});
+
+test.each([
+  ["if-match", "*", [404, 404, 412, 412, 412]],
+  ["if-match", '"other"', [404, 404, 412, 412, 412]],
+  ["if-none-match", "*", [404, 404, 204, 200, 204]],
+])("%s: %s, for a key without a value", async (name, condition, statuses) => {
+  const answers = await Promise.all(methods.map((method) => ask(method, `seats/${++keys}`, { [name]: condition })));
+  expect(answers.map(({ status }) => status)).toEqual(statuses);
+});
+
+test("an available bucket refuses what it cannot honour, and changes nothing (I382)", async () => {
+  const asked = [
+    ...methods.flatMap((method) => ['"tag"', "*"].map((tag) => ask(method, "carts/k", { "if-match": tag }))),
+    ask("PUT", "carts/k", { "if-none-match": '"tag"' }),
+    ask("PATCH", "carts/k", { "if-none-match": "*" }),
+    ask("DELETE", "carts/k", { "if-none-match": "*" }),
+  ];
+  for (const { status } of await Promise.all(asked)) expect(status).toBe(400);
+  expect((await ask("GET", "carts/k")).headers).not.toHaveProperty("kvorum-context");
+});
+
+test("a consistent bucket refuses contexts, decisions, and quorums of its own", async () => {
+  const context = String((await ask("PUT", "carts/other")).headers["kvorum-context"]);
+  const asked = [
+    ask("PUT", "seats/k", { "kvorum-context": context }),
+    ask("PUT", "seats/k?w=one"),
+    ask("PUT", "seats/k?sloppy=true"),
+    ask("GET", "seats/k?local=true"),
+    door.ask("POST", "/v1/conflicts/seats/k/resolve", { body: '{"context":null,"result":{"value":"x"}}' }),
+  ];
+  for (const { status } of await Promise.all(asked)) expect(status).toBe(400);
+  expect((await configure("seats", { consistency: "available" })).json()["type"]).toBe("urn:kvorum:kind-fixed");
+});
+
+test("a retry with the same Idempotency-Key gets the first answer, also after later writes", async () => {
+  const headers = { "if-none-match": "*", "idempotency-key": "once" };
+  const first = await ask("PUT", "seats/retried", headers);
+  const { etag } = (await ask("PUT", "seats/retried", { "kvorum-context": "current" })).headers;
+  const again = await ask("PUT", "seats/retried", headers);
+  expect([again.status, again.headers.etag]).toEqual([204, first.headers.etag]);
+  const envelope = (await ask("GET", "seats/retried", { accept: "application/vnd.kvorum+json" })).json();
+  expect(envelope).toMatchObject({ context: null, version: JSON.parse(etag ?? ""), siblings: [{ value: '{"a":1}' }] });
+});
+
+describe("the command line", () => {
+  const kvorum = (line: string, stdin = ""): Promise<CliRun> =>
+    runCli([...line.split(" "), "--url", `http://127.0.0.1:${door.port}`], { stdin });
+  const versionIn = ({ err }: CliRun): string | undefined => /^version (.*)$/m.exec(err)?.[1];
+
+  test("writes, patches and deletes by version", async () => {
+    expect((await kvorum("bucket names --consistent")).out).toMatch(/consistency +consistent/);
+    const first = versionIn(await kvorum('put names ada {"n":1} --if-absent'));
+    expect((await kvorum("put names ada 2 --if-absent")).exit).toBe(1);
+    const read = await kvorum("get names ada");
+    expect([read.out, versionIn(read)]).toEqual(['{"n":1}', first]);
+    const second = versionIn(await kvorum(`patch names ada {"increment":{"/n":1}} --if-version ${first}`));
+    expect((await kvorum("get names ada --only-version")).out).toBe(`${second}\n`);
+    for (const line of ["put names ada 3", "patch names ada {}", "delete names ada"]) {
+      const { exit, json } = await kvorum(`${line} --if-version ${first} --json`);
+      expect([exit, json]).toMatchObject([1, { type: "urn:kvorum:condition-failed" }]);
+    }
+    expect((await kvorum(`delete names ada --if-version "${second}"`)).exit).toBe(0);
+    expect((await kvorum("put names ada 4 --json")).json).toMatchObject({ version: expect.any(String) });
+  });
+
+  test.each([
+    "put carts k v --if-version 1",
+    "put seats k v --blind",
+    "put seats k v --if-version=",
+    "put seats k v --if-version 1 --if-absent",
+    "import seats - --blind",
+  ])("refuses %s", async (line) => {
+    expect((await kvorum(line, '{"key":"k","value":"v"}\n')).exit).toBe(2);
+  });
+
+  test("exports a consistent bucket, which an import creates again", async () => {
+    await kvorum("bucket source --consistent");
+    await kvorum("put source a 1");
+    const { out } = await kvorum("export source --settings");
+    const imported = await kvorum("import copy -", `${out}{"key":"b","siblings":[{"value":"1"},{"value":"2"}]}\n`);
+    expect(imported.err).toContain("failed: b: has siblings");
+    expect((await kvorum("export copy --settings")).out).toBe(out);
+    expect((await kvorum("buckets")).out).toMatch(/copy +1 +consistent/);
+  });
+});
