@@ -264,6 +264,17 @@ describe("on the peer port", () => {
 });
 
 describe("with TLS", () => {
+  it("lets a program use a consistent bucket that its token may not create", async () => {
+    const seatsOf = async (name: string, rights: readonly string[]) =>
+      (await connectWith({ token: await create(name, rights, "seats") })).consistentBucket("seats", { codec: text() });
+    const [booking, feed] = [await seatsOf("booking", ["read", "write"]), await seatsOf("feed", ["write"])];
+    await expect(booking.put("1", "ada")).rejects.toThrow("kvorum bucket seats --consistent");
+    await expect(feed.put("1", "ada")).rejects.toMatchObject({ code: "kind-fixed", effect: "none" });
+    await (await seatsOf("planning", ["read", "configure"])).get("1");
+    await feed.put("1", "ada", { ifAbsent: true });
+    expect(await booking.get("1")).toMatchObject({ value: "ada" });
+  });
+
   it("a client certificate has the rights of the token with its name, until that is revoked", async () => {
     await cluster().certify("client", "till");
     const tls = await tlsOf("till");

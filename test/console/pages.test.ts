@@ -6,6 +6,7 @@ import { beforeAll, expect, test } from "vitest";
 import { looks, openConsole, useBrowser, type ConsolePage, type Look } from "../support/browser.js";
 import { useCluster } from "../support/cluster.js";
 import { kvorum } from "../support/program.js";
+import { until } from "../support/until.js";
 import { race } from "./race.js";
 import { fillShop } from "./shop.js";
 
@@ -55,6 +56,15 @@ const scenes: readonly Scene[] = [
       await page.getByRole("button", { name: "Read it with a trace" }).click();
     },
   },
+  { name: "data-consistent", at: "/data/seats", shows: "only one wins", isExtra: true },
+  {
+    ...{ name: "data-new-consistent", at: "/data", shows: "12 keys", isExtra: true },
+    async first(page) {
+      await page.getByRole("button", { name: "New bucket…" }).click();
+      await page.getByRole("radio", { name: /only one win/ }).check();
+    },
+  },
+  { name: "data-overtaken", at: "/data/seats/12a", shows: "all hold the same", first: overtake, isExtra: true },
   { name: "traffic", at: "/traffic", shows: "prices/2026-winter" },
   {
     name: "slow-request",
@@ -85,6 +95,8 @@ beforeAll(async () => {
   await put("prices/2026-winter", '{\n  "bulb-e27": 4.5,\n  "lamp-brass": 119\n}\n', "application/json", "Mara Huber");
   await put("prices/2026-winter", '{\n  "bulb-e27": 0,\n  "lamp-brass": 0\n}\n', "application/json", "price-import");
   await put("prices/2026-winter", '{\n  "bulb-e27": 4.9,\n  "lamp-brass": 129\n}\n', "application/json", "Mara Huber");
+  expect((await http.put("/v1/buckets/seats", '{"consistency":"consistent"}')).status).toBe(200);
+  await put("seats/12a", '{"passenger":null}', "application/json", "timetable");
   for (const colour of ["#0a6871", "#c18a12"])
     await put("media/logo.svg", drawing(colour), "image/svg+xml", "designer");
 });
@@ -121,6 +133,15 @@ async function browse(): Promise<void> {
     await cluster()
       .node(index % 4)
       .http.get(index % 3 === 0 ? "/v1/kv/carts/alice" : "/v1/kv/prices/2026-winter");
+}
+
+/** Saves an edit of the seat after a program has taken it. */
+async function overtake(page: ConsolePage["page"]): Promise<void> {
+  await page.getByRole("textbox", { name: "Value" }).fill('{ "passenger": "Ada" }');
+  const headers = { "content-type": "application/json", "kvorum-writer": "check-in" };
+  await cluster().node(1).http.put("/v1/kv/seats/12a", '{"passenger":"Bruno"}', headers);
+  await page.keyboard.press("Control+Enter");
+  await page.getByText("Your change is not saved.").waitFor();
 }
 
 /** Waits until the carts have their previews. */
@@ -207,6 +228,37 @@ test("merge rules are edited in the settings, and bad ones are refused by name",
   await page.getByText("Merges /addresses by kind.").waitFor();
   const settings = await cluster().node(0).http.json("/v1/buckets/profiles");
   expect(settings).toMatchObject({ merge: { "/addresses": { by: "kind" } }, changes: "paths" });
+  await page.context().close();
+});
+
+test("a consistent bucket is made, and an edit there replaces only a version that was shown", async () => {
+  const { http } = cluster().node(2);
+  const valueOf = async (key: string): Promise<string> => (await http.get(`/v1/kv/${key}`)).body.toString();
+  const opened = await openConsole(cluster().node(0), "/data/seats/12a");
+  const { page } = opened;
+  await overtake(page);
+  await page.getByRole("alert").getByText('"passenger": "Bruno"').waitFor();
+  await opened.check();
+  await page.getByRole("button", { name: "Replace it with mine" }).click();
+  await page.getByText("Saved seats/12a.").waitFor();
+  expect(await valueOf("seats/12a")).toContain("Ada");
+  await page.getByRole("button", { name: /^Undo/ }).click();
+  await until("the undo has written", async () => (await valueOf("seats/12a")) === '{"passenger":"Bruno"}');
+
+  await page.getByRole("button", { name: "New bucket…" }).click();
+  await page.getByRole("textbox", { name: "Name", exact: true }).fill("tickets");
+  await page.getByRole("radio", { name: /only one win/ }).check();
+  await page.getByRole("button", { name: "Make it" }).click();
+  await page.getByText("Consistent: a key has one value").waitFor();
+  await page.getByRole("button", { name: "New key…" }).click();
+  await page.getByRole("textbox", { name: "Key", exact: true }).fill("1");
+  await page.keyboard.press("Enter");
+  await page.getByRole("textbox", { name: "Value" }).fill("sold");
+  await page.getByRole("button", { name: /^Save/ }).click();
+  await page.getByText("Saved tickets/1.").waitFor();
+  await page.getByText(JSON.parse(String((await http.get("/v1/kv/tickets/1")).headers["etag"]))).waitFor();
+  await page.getByRole("button", { name: "Delete", exact: true }).click();
+  await page.getByText("This key has no value.").waitFor();
   await page.context().close();
 });
 

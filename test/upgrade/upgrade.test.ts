@@ -100,6 +100,9 @@ describe("a cluster of the last release", () => {
         return { name, client, kvorum, check: keepWriting(client, kvorum, name) };
       }),
     );
+    const [old, current] = programs as [(typeof programs)[number], (typeof programs)[number]];
+    const names = current.kvorum.consistentBucket("names", { codec: today.text() });
+    await expect(names.put("ada", "1")).rejects.toThrow(/consistentBucket.*upgrade all members/);
     const settings = {};
     await changeSettings(nodes, settings);
     const ready = new Set(nodes);
@@ -124,6 +127,11 @@ describe("a cluster of the last release", () => {
     }
     const { members } = await cluster().node(0).http.json<{ members: readonly { version: string }[] }>("/v1/cluster");
     expect(members.map((member) => member.version)).toEqual([RELEASE, RELEASE, RELEASE]);
+    await names.put("ada", "1", { ifAbsent: true });
+    const plain = old.kvorum.bucket("names", { codec: old.client.text() });
+    await expect(plain.update("ada", () => "2")).rejects.toThrow("consistentBucket");
+    const many = await plain.putMany(Array.from({ length: 20 }, (_, at) => ({ key: `k${at}`, value: "2" })));
+    expect(many.filter(({ ok }) => ok)).toEqual([]);
     expect(nodes.flatMap(({ log }) => log).filter((line) => /invalid message|met a release/.test(line))).toEqual([]);
   });
 });

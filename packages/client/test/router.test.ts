@@ -96,3 +96,11 @@ test("writes of one key that overlap go to one owner, however many they are", as
   await Promise.all(Array.from({ length: 100 }, () => client.put("b", "k", nothing)));
   expect(asked.size).toBe(1);
 });
+
+test("all writes of a register go to its first owner, however many they are", async () => {
+  const { client, nodes } = await connectedToThree();
+  const asked = new Set<FakeNode>();
+  for (const node of nodes) node.behaviour = ({ reply }) => (asked.add(node), reply(putDone()));
+  await Promise.all(Array.from({ length: 200 }, () => client.put("b", "k", nothing, { consistent: true })));
+  expect(asked.size).toBe(1);
+});

@@ -1,7 +1,6 @@
 /** Updates of one register: those of a client share their rounds, and those of several clients all get through (I384, I385). */
 import { expect, onTestFinished, test } from "vitest";
-import { ConditionFailedError, json, type ConsistentBucket } from "@kvorum/client";
-import { Kvorum } from "@kvorum/client/internal";
+import { ConditionFailedError, json, Kvorum, type ConsistentBucket } from "../../src/index.js";
 import { contentionPauseMs } from "../../src/consistent/contention.js";
 import { startMemoryNode } from "../../dist/testing/memory-node.js";
 import { fake, rejection } from "./support.js";

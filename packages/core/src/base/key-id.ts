@@ -68,7 +68,7 @@ export function keyIdOfBytes(primitives: Primitives, partitions: number, id: Uin
   return { id, hash, partition: partitionOf(hash, partitions) };
 }
 
-export function namesOf(primitives: Primitives, id: Uint8Array): { bucket: string; key: string } {
+export function namesOf(primitives: Pick<Primitives, "text">, id: Uint8Array): { bucket: string; key: string } {
   const slash = id.indexOf(SLASH);
   return {
     bucket: primitives.text.decode(id, 0, slash),

@@ -10,14 +10,14 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "kvorum put carts alice '{\"book\":1}'",
     "kvorum put sessions s17 token --ttl 30m",
     "kvorum put names ada u17 --if-absent",
-    'kvorum put seats 12a ada --if-version "$(kvorum get seats 12a --only-version)"',
+    'kvorum put names ada u18 --if-version "$version"',
     "kvorum put images logo --content-type image/png < logo.png",
   ],
   patch: [
     'kvorum patch orders 17 \'{"status":"paid","coupon":null}\'',
     'kvorum patch shop pen \'{"increment":{"/stock":-3},"add":{"/tags":["sale"]}}\'',
   ],
-  get: ["kvorum get carts alice", "kvorum get carts alice --merge", "kvorum get carts alice --json --r all"],
+  get: ["kvorum get carts alice", "kvorum get carts alice --merge", "kvorum get names ada --only-version", "kvorum get carts alice --json --r all"],
   delete: ["kvorum delete carts alice"],
   transaction: [
     `kvorum transaction '[{"op":"put","bucket":"names","key":"ada","value":"7","ifAbsent":true}]'`,

@@ -117,6 +117,7 @@ describe("the command line", () => {
     }
     expect((await kvorum(`delete names ada --if-version "${second}"`)).exit).toBe(0);
     expect((await kvorum("put names ada 4 --json")).json).toMatchObject({ version: expect.any(String) });
+    expect((await kvorum("hot --limit 50")).out).toContain("names/ada");
   });
 
   test.each([
@@ -135,6 +136,7 @@ describe("the command line", () => {
     const { out } = await kvorum("export source --settings");
     const imported = await kvorum("import copy -", `${out}{"key":"b","siblings":[{"value":"1"},{"value":"2"}]}\n`);
     expect(imported.err).toContain("failed: b: has siblings");
+    expect(out).toContain('"key":"a"');
     expect((await kvorum("export copy --settings")).out).toBe(out);
     expect((await kvorum("buckets")).out).toMatch(/copy +1 +consistent/);
   });

@@ -83,7 +83,7 @@ test("a bucket cannot change n, which belongs to the cluster: 409", async () => 
   const answer = await putBucket({ n: 5, w: 1 });
   expect(answer.status).toBe(409);
   expect(answer.json()).toMatchObject({ type: "urn:kvorum:n-fixed", effect: "none" });
-  expect(door.node.config).toEqual(DEFAULT);
+  expect((await door.ask("GET", "/v1/buckets/carts")).json()).toEqual(DEFAULT);
 });
 
 test.each([
@@ -112,7 +112,7 @@ test.each([
   expect(answer.status).toBe(400);
   expect(answer.json()).toMatchObject({ type: "urn:kvorum:bad-parameter", effect: "none" });
   expect(answer.json()["detail"]).toContain(says);
-  expect(door.node.config).toEqual(DEFAULT);
+  expect((await door.ask("GET", "/v1/buckets/carts")).json()).toEqual(DEFAULT);
 });
 
 test("bucket settings above 64 KiB are refused", async () => {

@@ -131,6 +131,10 @@ export class FakeNode implements NodeApi {
     divergentStates: 4,
     siblingWarnings: 5,
     retiredActors: 6,
+    consensus: {
+      ...{ terms: 3, takeovers: 2, outranked: 1, rounds: 9, readRounds: 1 },
+      ...{ contended: 4, conditionsFailed: 5, writeBacks: 0, repeats: 0, unsettled: 0 },
+    },
     transactions: { committed: 0, refused: 0, waits: 0, conflicts: 0, wounds: 0, takeovers: 0 },
     conflicts: 7,
     liveKeys: 8,
@@ -239,7 +243,7 @@ export class FakeNode implements NodeApi {
     reply(this.#changed("leave", name));
   }
 
-  remove(name: string, force: boolean, reply: Reply<RemovalView>): void {
+  remove(name: string, { force }: { readonly force: boolean }, reply: Reply<RemovalView>): void {
     if (!force) return reply(fail("member-alive", `${name} is up`));
     const moved = this.#changed("remove", name);
     reply(moved.ok ? ok({ ...moved.value, keysBelowN: 7, partitionsAtRisk: 0 }) : moved);

@@ -1,5 +1,6 @@
 /** The metrics of one node for Prometheus. Each node has a registry of its own, because a process may run several. */
 import { Counter, Gauge, Registry, collectDefaultMetrics, type Metric } from "prom-client";
+import { consensusTotals, type Total } from "./consensus-metrics.js";
 import { Distribution } from "./distribution.js";
 import { addStoreMetrics } from "./store-metrics.js";
 import { systemClock } from "@kvorum/client/internal";
@@ -187,7 +188,7 @@ export class NodeMetrics {
   }
 
   #addTotals(stats: () => NodeStats): void {
-    const totals: readonly [string, string, (now: NodeStats) => number][] = [
+    const totals: readonly Total[] = [
       ["kvorum_read_repairs_total", "Replicas brought up to date after a read", (now) => now.readRepairs],
       ["kvorum_antientropy_bytes_sent_total", "Bytes that anti-entropy sent", (now) => now.antiEntropyBytesSent],
       [
@@ -213,36 +214,7 @@ export class NodeMetrics {
       ["kvorum_divergent_states_total", "States with one dot and different bytes", (now) => now.divergentStates],
       ["kvorum_sibling_warnings_total", "Writes that left a key with too many siblings", (now) => now.siblingWarnings],
       ["kvorum_retired_actors_total", "Actors dropped from vectors that grew too long", (now) => now.retiredActors],
-      [
-        "kvorum_transaction_commits_total",
-        "Transactions that this node has committed, also read-only ones",
-        (now) => now.transactions.committed,
-      ],
-      [
-        "kvorum_transaction_refusals_total",
-        "Transactions in which a condition failed",
-        (now) => now.transactions.refused,
-      ],
-      [
-        "kvorum_transaction_waits_total",
-        "Times that a write or a transaction waited for another transaction",
-        (now) => now.transactions.waits,
-      ],
-      [
-        "kvorum_transaction_wounds_total",
-        "Attempts that were aborted for an older transaction",
-        (now) => now.transactions.wounds,
-      ],
-      [
-        "kvorum_transaction_conflicts_total",
-        "Writes and transactions that other transactions blocked until their timeout",
-        (now) => now.transactions.conflicts,
-      ],
-      [
-        "kvorum_transaction_takeovers_total",
-        "Attempts that this node aborted or finished for a silent coordinator",
-        (now) => now.transactions.takeovers,
-      ],
+      ...consensusTotals,
     ];
     new Counter({
       name: "kvorum_faults_total",

@@ -1,5 +1,6 @@
 /** What this node knows about its clients' requests of the last hour. Other members ask for it, so that each console shows the whole cluster. */
-import type { Clock } from "@kvorum/core";
+import { nodeText } from "@kvorum/client/internal";
+import { namesOf, type Clock } from "@kvorum/core";
 import type { NodeMetrics } from "../metrics/node-metrics.js";
 import { TrafficSamples } from "./samples.js";
 import type { SlowRequests } from "./slow-requests.js";
@@ -55,10 +56,8 @@ export class Traffic {
     return {
       requests: rounded(requests),
       keys: keys.map(({ id, reads, writes, share }) => {
-        const name = id.toString("utf8");
-        const slash = name.indexOf("/");
         const rates = { reads: rounded(reads), writes: rounded(writes), share: rounded(share) };
-        return { bucket: name.slice(0, slash), key: name.slice(slash + 1), ...rates };
+        return { ...namesOf({ text: nodeText }, id), ...rates };
       }),
     };
   }
