@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { ConditionFailedError, json, Kvorum, type ConsistentBucket } from "../../src/index.js";
 import { contentionPauseMs } from "../../src/consistent/contention.js";
-import { startMemoryNode } from "../../dist/testing/memory-node.js";
+import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { fake, rejection } from "./support.js";
 
 const codec = json<number>();
