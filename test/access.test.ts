@@ -245,16 +245,30 @@ describe("on the peer port", () => {
   it("runs a transaction only with the right for each operation, as HTTP does, and keeps idempotency keys apart", async () => {
     const { http } = cluster().node(0);
     for (const bucket of ["own", "foreign"]) await http.put(`/v1/buckets/${bucket}`, '{"consistency":"consistent"}');
-    const [writer, reader] = [await create("teller", ["read", "write"], "own"), await create("auditor", ["read"], "own")];
+    const [writer, reader] = [
+      await create("teller", ["read", "write"], "own"),
+      await create("auditor", ["read"], "own"),
+    ];
     const post = async (token: string, ...operations: object[]): Promise<number> => {
       const headers = { authorization: `Bearer ${token}`, "idempotency-key": "same" };
       return (await http.send("POST", "/v1/transactions", headers, JSON.stringify({ operations }))).status;
     };
-    const [get, put] = [{ op: "get", bucket: "own", key: "k" }, { op: "put", bucket: "own", key: "k", value: "v" }];
-    const statuses = [post(writer, put, { ...get, bucket: "foreign" }), post(reader, put), post(writer, put), post(reader, get)];
+    const [get, put] = [
+      { op: "get", bucket: "own", key: "k" },
+      { op: "put", bucket: "own", key: "k", value: "v" },
+    ];
+    const statuses = [
+      post(writer, put, { ...get, bucket: "foreign" }),
+      post(reader, put),
+      post(writer, put),
+      post(reader, get),
+    ];
     expect(await Promise.all(statuses)).toEqual([403, 403, 200, 200]);
     const program = await connectWith({ token: reader });
-    const [own, foreign] = [program.consistentBucket("own", { codec: text() }), program.consistentBucket("foreign", { codec: text() })];
+    const [own, foreign] = [
+      program.consistentBucket("own", { codec: text() }),
+      program.consistentBucket("foreign", { codec: text() }),
+    ];
     expect(await program.transaction((tx) => tx.get(own, "k"))).toBe("v");
     await expect(program.transaction((tx) => tx.delete(own, "k"))).rejects.toMatchObject({ code: "forbidden" });
     const both = program.transaction((tx) => Promise.all([tx.get(own, "k"), tx.get(foreign, "k")]));

@@ -46,17 +46,20 @@ function programOf(page: string): { readonly program: string; readonly printed: 
 
 const migrations = ["from-redis.md", "from-dynamodb.md"];
 
-it.each(["conflicts.md", "consistency.md", "sessions.md", "transactions.md", "observability.md", ...migrations])("docs/guide/%s", async (name) => {
-  const { program, printed } = programOf(await readFile(join(root, "docs/guide", name), "utf8"));
-  expect(printed.length).toBeGreaterThan(0);
-  // The folder is inside the repository so that imports find the packages, as they do in a user's project.
-  const folder = await mkdtemp(join(root, "node_modules/.kvorum-guide-"));
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
-  const withSeeds = program.replaceAll(/\["127\.0\.0\.1:74[^\]]*\]/g, JSON.stringify(cluster.seeds));
-  await writeFile(join(folder, "guide.mjs"), withSeeds);
-  const { stdout } = await run(process.execPath, [join(folder, "guide.mjs")]);
-  expect(stdout.trimEnd().split("\n")).toEqual(printed);
-});
+it.each(["conflicts.md", "consistency.md", "sessions.md", "transactions.md", "observability.md", ...migrations])(
+  "docs/guide/%s",
+  async (name) => {
+    const { program, printed } = programOf(await readFile(join(root, "docs/guide", name), "utf8"));
+    expect(printed.length).toBeGreaterThan(0);
+    // The folder is inside the repository so that imports find the packages, as they do in a user's project.
+    const folder = await mkdtemp(join(root, "node_modules/.kvorum-guide-"));
+    onTestFinished(() => rm(folder, { recursive: true, force: true }));
+    const withSeeds = program.replaceAll(/\["127\.0\.0\.1:74[^\]]*\]/g, JSON.stringify(cluster.seeds));
+    await writeFile(join(folder, "guide.mjs"), withSeeds);
+    const { stdout } = await run(process.execPath, [join(folder, "guide.mjs")]);
+    expect(stdout.trimEnd().split("\n")).toEqual(printed);
+  },
+);
 
 /** The first node of the cluster has port 7400 in the pages, its peer port is 7401, and the other nodes follow by tens. */
 function addressOf(port: string): string {
@@ -64,13 +67,19 @@ function addressOf(port: string): string {
   return String(port.endsWith("0") ? node?.http : node?.address);
 }
 
-it.each(["conflicts.md", "consistency.md", "http.md", "inbox.md", "transactions.md", "import-export.md", "from-riak.md", ...migrations])(
-  "docs/guide/%s, at the command line",
-  async (name) => {
-    const told = await follow(await readFile(join(root, "docs/guide", name), "utf8"), addressOf);
-    expectAsPromised(told);
-  },
-);
+it.each([
+  "conflicts.md",
+  "consistency.md",
+  "http.md",
+  "inbox.md",
+  "transactions.md",
+  "import-export.md",
+  "from-riak.md",
+  ...migrations,
+])("docs/guide/%s, at the command line", async (name) => {
+  const told = await follow(await readFile(join(root, "docs/guide", name), "utf8"), addressOf);
+  expectAsPromised(told);
+});
 
 it("docs/guide/backups.md, without S3 and intervals, which test/cluster-backup.test.ts tries", async () => {
   const page = await readFile(join(root, "docs/guide/backups.md"), "utf8");

@@ -40,7 +40,7 @@ const scenes: readonly Scene[] = [
   },
   { name: "conflict-text", at: "/conflicts/pages/returns-policy", shows: "1 question for you" },
   { name: "data-bucket", at: "/data/carts", shows: "customer-8812", first: previewed },
-  { name: "data-start", at: "/data", shows: "12 keys", isExtra: true },
+  { name: "data-start", at: "/data", shows: "13 keys", isExtra: true },
   { name: "data-json", at: "/data/carts/alice", shows: "all hold the same", isExtra: true },
   { name: "data-find", at: "/data?find=ali", shows: "image/svg+xml", isExtra: true },
   {
@@ -58,7 +58,7 @@ const scenes: readonly Scene[] = [
   },
   { name: "data-consistent", at: "/data/seats", shows: "only one wins", isExtra: true },
   {
-    ...{ name: "data-new-consistent", at: "/data", shows: "12 keys", isExtra: true },
+    ...{ name: "data-new-consistent", at: "/data", shows: "13 keys", isExtra: true },
     async first(page) {
       await page.getByRole("button", { name: "New bucket…" }).click();
       await page.getByRole("radio", { name: /only one win/ }).check();

@@ -24,7 +24,7 @@ export interface Question<T> {
   readonly partition: number;
   /** For a write, a hash of its key. */
   readonly writtenKey?: number | undefined;
-  /** Whether the partition's proposer must carry it out. */
+  /** Whether it should go to the partition's proposer: a write of a register, or the read before one. */
   readonly isForProposer?: boolean;
   /**
    * Whether the request may be sent again although an earlier attempt may have arrived: true for reads, and for writes with an
@@ -188,7 +188,9 @@ export class Call<T> implements Waiter {
 
   get #isWrite(): boolean {
     const message = this.#message;
-    return message.kind === "transact" ? message.operations.some(isWrite) : message.kind === "put" || message.kind === "client-puts";
+    return message.kind === "transact"
+      ? message.operations.some(isWrite)
+      : message.kind === "put" || message.kind === "client-puts";
   }
 
   #effect(): "none" | "unknown" {

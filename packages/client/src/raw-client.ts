@@ -89,9 +89,10 @@ export class RawClient implements Transport {
   get(bucket: string, key: string, options: GetOptions = {}): Promise<ReadResult> {
     return promising(() => {
       const { id, partition } = this.keyOf(bucket, key, options);
-      const { r, sloppy = true, explain } = options;
-      const message = { kind: "get", id, r, sloppy, local: false, hops: 0, explain } as const;
-      return this.session.ask({ message, partition, isRepeatable: true, accept: readResultOf }, options);
+      const { r, sloppy = true, explain, lostForMs } = options;
+      const message = { kind: "get", id, r, sloppy, local: false, lostForMs, hops: 0, explain } as const;
+      const isForProposer = lostForMs !== undefined;
+      return this.session.ask({ message, partition, isForProposer, isRepeatable: true, accept: readResultOf }, options);
     });
   }
 

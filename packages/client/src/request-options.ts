@@ -2,7 +2,7 @@
  * The options of a request in bytes: those of a bucket's calls, but with milliseconds in their names and contexts as bytes. Only types,
  * in a separate file, so that a program that imports them compiles without Node's types.
  */
-import type { Trace } from "@kvorum/core";
+import type { GetCommand, Trace } from "@kvorum/core";
 import type * as buckets from "./buckets/options.js";
 import type { QuorumReport } from "./read-result.js";
 
@@ -31,7 +31,8 @@ export interface TransactOptions extends CallOptions {
   readonly idempotencyKey?: string | undefined;
 }
 
-export interface GetOptions extends HedgeOptions, KindOptions, Pick<buckets.ReadOptions, "r" | "sloppy"> {}
+export interface GetOptions
+  extends HedgeOptions, KindOptions, Pick<buckets.ReadOptions, "r" | "sloppy">, Pick<GetCommand, "lostForMs"> {}
 
 /** Without an idempotency key or an operation id, the client never repeats a write that may have arrived. */
 export interface DeleteOptions

@@ -44,10 +44,20 @@ export class Registers<T> {
     return new Deadline(timeoutMs, { signal, closed: this.transport.closed });
   }
 
-  read(key: string, { signal, hedge, explain }: ConsistentReadOptions, deadline: Deadline): Promise<ReadResult> {
+  /** `lostForMs`: only for the read of an update. That waits for its turn at one member, so it is not hedged. */
+  read(
+    key: string,
+    { signal, hedge, explain }: ConsistentReadOptions,
+    deadline: Deadline,
+    lostForMs?: number,
+  ): Promise<ReadResult> {
     return this.kinds.using(this.name, deadline, () => {
       const reading = readingOf({ signal, hedge, explain, timeout: deadline.left("read") }, this.options, true);
-      return this.transport.get(this.name, key, reading);
+      return this.transport.get(
+        this.name,
+        key,
+        lostForMs === undefined ? reading : { ...reading, hedgeMs: undefined, lostForMs },
+      );
     });
   }
 

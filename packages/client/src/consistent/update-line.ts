@@ -1,11 +1,10 @@
 /**
  * The updates of one key by one client. If each ran on its own, all but one would lose every round. So those that wait share a round: one read,
- * their changes one after the other, and one write on the condition that the key still has the version of the read.
+ * their changes one after the other, and one write on the condition that the key still has the version of the read. Between clients,
+ * the member that answers the reads keeps the order (core's update-turns.ts).
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ConditionFailedError } from "../errors.js";
-import { pause } from "../waits/aborts.js";
-import { contentionPauseMs } from "./contention.js";
 import type { Versioned } from "./options.js";
 import { heldIn } from "./registers.js";
 import { UpdateBatch } from "./update-batch.js";
@@ -35,7 +34,7 @@ export class UpdateLines {
         // Updates that come during the round must see what was written before their call, so they wait for the next read.
         await round(key, first, [...line]);
       } catch (error) {
-        await recover(line, error);
+        recover(line, error);
       }
       line = line.filter(({ isOver }) => !isOver);
     }
@@ -43,9 +42,10 @@ export class UpdateLines {
   }
 }
 
-async function round(key: string, { registers }: Update<unknown>, updates: Line): Promise<void> {
+async function round(key: string, { registers, losses, begunMs }: Update<unknown>, updates: Line): Promise<void> {
   for (const update of updates) update.waitsFor = "read";
-  let batch = new UpdateBatch(key, heldIn(await registers.read(key, {}, sharedBy(updates))));
+  const lostForMs = losses === 0 ? 0 : Math.ceil(performance.now() - begunMs);
+  let batch = new UpdateBatch(key, heldIn(await registers.read(key, {}, sharedBy(updates), lostForMs)));
   for (const update of updates) update.waitsFor = "turn";
   for (const update of updates) {
     if (update.isOver) continue;
@@ -61,16 +61,12 @@ async function round(key: string, { registers }: Update<unknown>, updates: Line)
 }
 
 /** Only a failed condition proves that a write took no effect. After any other error, the updates that waited for the request end with it. */
-async function recover(line: Line, error: unknown): Promise<void> {
-  const open = line.filter(({ isOver }) => !isOver);
-  const asking = open.filter(({ waitsFor }) => waitsFor === "read" || waitsFor === "write");
-  const [oldest] = asking;
-  for (const update of open) update.waitsFor = "turn";
-  if (!(error instanceof ConditionFailedError)) return asking.forEach((update) => update.fail(error));
-  if (oldest === undefined) return;
-  for (const update of asking) update.losses++;
-  oldest.waitsFor = "read";
-  const pauseMs = contentionPauseMs(oldest.losses, performance.now() - oldest.begunMs);
-  // If the client is closed, the deadline of each update ends it.
-  if (pauseMs >= 1) await pause(pauseMs, { closed: oldest.deadline.ends.closed }).catch(() => {});
+function recover(line: Line, error: unknown): void {
+  for (const update of line) {
+    if (update.isOver) continue;
+    const hasAsked = update.waitsFor === "read" || update.waitsFor === "write";
+    update.waitsFor = "turn";
+    if (hasAsked && error instanceof ConditionFailedError) update.losses++;
+    else if (hasAsked) update.fail(error);
+  }
 }

@@ -1,7 +1,7 @@
 /** Runs a transaction's function and commits its writes, again and again until no other client has come between (decision 70). */
 import { randomUUID } from "node:crypto";
 import { isWrite, sharedLimits, type Operation, type Transacted } from "@kvorum/core";
-import { contentionPauseMs } from "../consistent/contention.js";
+import { contentionPauseMs } from "./contention.js";
 import type { ConsistentKinds } from "../consistent/kinds.js";
 import { ValidationError } from "../errors.js";
 import type { Transport } from "../transports/transport.js";

@@ -78,8 +78,8 @@ export class NodeTransport implements Transport {
   async get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
     const { api, primitives } = this.#options;
     const id = this.#idOf(bucket, key, options);
-    const { r, sloppy = true, explain = false } = options;
-    const command = { kind: "get", id, r, sloppy, local: false, hops: 0, explain } as const;
+    const { r, sloppy = true, explain = false, lostForMs } = options;
+    const command = { kind: "get", id, r, sloppy, local: false, lostForMs, hops: 0, explain } as const;
     const got = await this.#ask<Got>(options, (timeoutMs, reply) =>
       api.get(api.request(id, { door: "embedded", timeoutMs, explain }), command, reply),
     );

@@ -7,7 +7,14 @@ import { isWrite, type Operation, type Transacted } from "@kvorum/core";
 import { checkTimeout } from "../client-session.js";
 import { KvorumError, OverloadedError, TimeoutError, type Wait } from "../errors.js";
 import { isPassing } from "../passing.js";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, TransactOptions, WriteResult } from "../request-options.js";
+import type {
+  CallOptions,
+  DeleteOptions,
+  GetOptions,
+  PutOptions,
+  TransactOptions,
+  WriteResult,
+} from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 import { pause } from "../waits/aborts.js";
 import { CallWindow } from "../waits/call-window.js";
@@ -26,7 +33,7 @@ const LEFT_MIN_MS = 5;
 const ATTEMPT_MIN_MS = 1_000;
 
 /** `attempt` and `ageMs` are only used by writes. */
-type Asked = CallOptions & Pick<DeleteOptions, "attempt" | "ageMs" | "consistent">;
+type Asked = CallOptions & Pick<DeleteOptions, "attempt" | "ageMs" | "consistent"> & Pick<GetOptions, "lostForMs">;
 type Attempt<T, O> = (options: O) => Promise<T>;
 
 /** The timeout of a whole call, and what it waits for. */
@@ -66,7 +73,9 @@ export class RetryingTransport extends TransportAround {
 
   /** The caller gives a transaction that writes its idempotency key. */
   override transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
-    return this.#run(operations.some(isWrite) ? "write" : "read", options, (each) => this.inner.transact(operations, each));
+    return this.#run(operations.some(isWrite) ? "write" : "read", options, (each) =>
+      this.inner.transact(operations, each),
+    );
   }
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {
@@ -112,8 +121,9 @@ export class RetryingTransport extends TransportAround {
   }
 
   #runNow<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, leftMs: number): Promise<T> {
-    // All writes of a register go to one owner. If that is silent, the next one must take over soon.
-    const firstMs = options.consistent === true ? Math.min(leftMs, ATTEMPT_MIN_MS) : leftMs;
+    // All writes of a register go to one owner. If that is silent, the next one must take over soon. But a read may wait for its turn.
+    const isUrgent = options.consistent === true && options.lostForMs === undefined;
+    const firstMs = isUrgent ? Math.min(leftMs, ATTEMPT_MIN_MS) : leftMs;
     const first = run({ ...options, timeoutMs: attemptMs(Math.max(LEFT_MIN_MS, firstMs)) });
     return first.then(
       (value) => {

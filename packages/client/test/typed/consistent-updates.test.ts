@@ -1,7 +1,7 @@
 /** Updates of one register: those of a client share their rounds, and those of several clients all get through (I384, I385). */
 import { expect, onTestFinished, test } from "vitest";
 import { ConditionFailedError, json, Kvorum, type ConsistentBucket } from "../../src/index.js";
-import { contentionPauseMs } from "../../src/consistent/contention.js";
+import { contentionPauseMs } from "../../src/transactions/contention.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { fake, rejection } from "./support.js";
 
@@ -74,7 +74,7 @@ test("an update whose answer is lost is not run again", async () => {
   expect([runs, (await counts.get("k"))?.value]).toEqual([1, 1]);
 });
 
-test("a writer that has waited long pauses less than a young one", () => {
+test("a transaction that has waited long pauses less than a young one", () => {
   const longest = (losses: number, ageMs: number): number =>
     Math.max(...Array.from({ length: 200 }, () => contentionPauseMs(losses, ageMs)));
   expect(longest(1, 0)).toBeLessThan(5);

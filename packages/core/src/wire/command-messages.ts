@@ -26,6 +26,11 @@ export interface GetCommand {
   readonly r: QuorumArg | undefined;
   readonly sloppy: boolean;
   readonly local: boolean;
+  /**
+   * Set if an update of a register will write after this read, so that the read waits for its turn. 0 for the update's first attempt; if it has lost
+   * against another one, how many milliseconds ago it began.
+   */
+  readonly lostForMs?: number | undefined;
   readonly hops: number;
   /** Whether the answer must include the request's trace. */
   readonly explain?: boolean | undefined;
@@ -172,16 +177,18 @@ export const commandMessages = {
     write(writer, message) {
       writer.blob(message.id);
       writeQuorum(writer, message.r);
-      writeFlags(writer, message.sloppy, message.local);
+      writeFlags(writer, message.sloppy, message.local, message.lostForMs !== undefined);
       writeCount(writer, message.hops, message.explain === true);
+      if (message.lostForMs !== undefined) writer.uvarint(message.lostForMs);
     },
     read(reader) {
       const id = reader.blob();
       const r = readQuorum(reader);
-      const bits = readBits(reader, 2);
+      const bits = readBits(reader, 3);
       const passing = reader.u8();
       const [sloppy, local] = [hasFlag(bits, 0), hasFlag(bits, 1)];
-      const get = { kind: "get", id, r, sloppy, local, hops: countOf(passing) } as const;
+      const lostForMs = hasFlag(bits, 2) ? reader.uvarint() : undefined;
+      const get = { kind: "get", id, r, sloppy, local, lostForMs, hops: countOf(passing) } as const;
       return isTraced(passing) ? { ...get, explain: true } : get;
     },
   }),

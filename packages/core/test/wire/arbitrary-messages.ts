@@ -164,6 +164,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
       r: quorum,
       sloppy: fc.boolean(),
       local: fc.boolean(),
+      lostForMs: optional(u32),
       hops: byte7,
     }),
   ),

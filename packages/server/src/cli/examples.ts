@@ -17,10 +17,15 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'kvorum patch orders 17 \'{"status":"paid","coupon":null}\'',
     'kvorum patch shop pen \'{"increment":{"/stock":-3},"add":{"/tags":["sale"]}}\'',
   ],
-  get: ["kvorum get carts alice", "kvorum get carts alice --merge", "kvorum get names ada --only-version", "kvorum get carts alice --json --r all"],
+  get: [
+    "kvorum get carts alice",
+    "kvorum get carts alice --merge",
+    "kvorum get names ada --only-version",
+    "kvorum get carts alice --json --r all",
+  ],
   delete: ["kvorum delete carts alice"],
   transaction: [
-    `kvorum transaction '[{"op":"put","bucket":"names","key":"ada","value":"7","ifAbsent":true}]'`,
+    `kvorum transaction '[{"op":"get","bucket":"names","key":"ada"}]'`,
     "kvorum transaction --json < transfer.json",
   ],
   lock: ["kvorum lock nightly -- ./report.sh", "kvorum lock deploy --try --ttl 10s -- make deploy"],

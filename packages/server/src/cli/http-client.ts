@@ -270,7 +270,8 @@ const KEY_PATH = /^\/v1\/kv\/[^/?]+\/[^/?]+(\?|$)/;
 
 /** Whether an answer would pass for a key's value, or for its absence, although no node has said so. */
 function isForeign({ method, path }: HttpRequest, { status, headers, body }: HttpReply): boolean {
-  if (status === 200) return KEY_PATH.test(path) && (headers["kvorum-context"] ?? headers["kvorum-siblings"]) === undefined;
+  if (status === 200)
+    return KEY_PATH.test(path) && (headers["kvorum-context"] ?? headers["kvorum-siblings"]) === undefined;
   if (status !== 404) return false;
   const type = headers["content-type"] ?? "";
   if (type.startsWith("application/vnd.kvorum+json")) return false;

@@ -122,7 +122,8 @@ test("described parameters are accepted, and others are refused", async () => {
     const at = path.replace("{bucket}", "b").replace("{key}", "k").replace("{name}", "n1");
     // Some documents cannot be empty: resolving a conflict needs a context, restoring a value its dot, previews their keys, and a transaction its operations.
     const isBare =
-      it.requestBody === undefined || !(it.tags.includes("conflicts") || /\/(restore|previews|transactions)$/.test(path));
+      it.requestBody === undefined ||
+      !(it.tags.includes("conflicts") || /\/(restore|previews|transactions)$/.test(path));
     for (const { name, schema } of (it.parameters ?? []).filter((one) => one.in === "query" && isBare)) {
       const { type, enum: words } = schema as { readonly type?: string; readonly enum?: readonly string[] };
       const value = type === "boolean" ? "true" : (words?.at(-1) ?? "1");

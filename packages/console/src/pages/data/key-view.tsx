@@ -66,7 +66,7 @@ export function KeyView({ bucket, name }: { readonly bucket: string; readonly na
         )}
       </Loaded>
       {shown !== undefined && <Overwritten shown={shown} changed={changed} />}
-      <Replicas bucket={bucket} name={name} versions={shown?.siblings.map(({ dot }) => dot).join() ?? ""} />
+      <Replicas bucket={bucket} name={name} versions={stored.value?.siblings.map(({ dot }) => dot).join() ?? ""} />
       <TracedRead bucket={bucket} name={name} />
     </article>
   );
@@ -91,12 +91,11 @@ function Value(props: EditorProps) {
       <p class="about dim">
         {only === undefined
           ? "This key has no value."
-          : `Saved by ${only.origin.writer ?? "a program without a name"} on ${only.origin.node}, ${clockTime(only.timestamp)}.`}
+          : `Saved by ${only.origin.writer ?? "a program without a name"}${version === undefined ? ` on ${only.origin.node}` : ""}, ${clockTime(only.timestamp)}.`}
         {version !== undefined && (
-          <>
-            {" "}
-            Version <code class="version">{version}</code>
-          </>
+          <span class="version">
+            Version <code>{version}</code>
+          </span>
         )}
       </p>
       <ValueEditor {...props} key={`${bucket}/${key} ${version ?? only?.dot ?? ""}`} />

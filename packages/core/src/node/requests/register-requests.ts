@@ -16,6 +16,7 @@ import type { Errand } from "../consensus/errand.js";
 import { agreedExpiry } from "./clock-check.js";
 import type { RegisterParts } from "./collaborators.js";
 import { parsedPatch } from "./patch-check.js";
+import { UpdateTurns } from "./update-turns.js";
 import { quorumProblem, type RegisterPlan } from "./write-plan.js";
 
 const NOTHING = new Uint8Array();
@@ -27,14 +28,23 @@ const NOT_LOCAL = fail(
 );
 
 export class RegisterRequests {
-  constructor(readonly node: RegisterParts) {}
+  readonly #turns: UpdateTurns;
+
+  constructor(readonly node: RegisterParts) {
+    this.#turns = new UpdateTurns(node.clock);
+  }
 
   get(request: Request, command: GetCommand, reply: Reply<Got>): void {
-    const { registers } = this.node;
-    const { key, deadlineAtMs } = request;
     const problem = quorumProblem("r", command.r);
     if (problem !== undefined) return reply(fail("bad-parameter", problem));
     if (command.local) return reply(NOT_LOCAL);
+    if (command.lostForMs === undefined) this.#read(request, reply);
+    else this.#turns.read(request.key.hash, command.lostForMs, (answer) => this.#read(request, answer), reply);
+  }
+
+  #read(request: Request, reply: Reply<Got>): void {
+    const { registers } = this.node;
+    const { key, deadlineAtMs } = request;
     const answer: Reply<Seen> = (outcome) => reply(outcome.ok ? ok(this.#got(request, outcome.value)) : outcome);
     registers.readKey(key, deadlineAtMs, callsOf(request), (outcome) => {
       if (!outcome.ok || outcome.value.content.intent === undefined) return answer(outcome);
@@ -51,9 +61,10 @@ export class RegisterRequests {
     const ageMs = tag?.maybeRetry === true ? Math.min(tag.ageMs ?? Infinity, limits.operationMemoryMs) : undefined;
     const errand = this.node.registers.errand(request.key, operation.value, ageMs, request.deadlineAtMs);
     errand.calls = callsOf(request);
-    this.#run(errand, (outcome) =>
-      reply(outcome.ok ? ok(this.#done(request, command, expiry.value, outcome.value)) : outcome),
-    );
+    this.#run(errand, (outcome) => {
+      reply(outcome.ok ? ok(this.#done(request, command, expiry.value, outcome.value)) : outcome);
+      this.#turns.written(request.key.hash, command);
+    });
   }
 
   /** A write that meets an intent has it resolved, and runs again. */

@@ -29,7 +29,11 @@ const ofTransactions: Counted<NodeStats["transactions"]> = {
   takeovers: ["takeovers", "Attempts that this node aborted or finished for a silent coordinator"],
 };
 
-function totalsOf<Stats extends Record<keyof Stats, number>>(topic: string, counted: Counted<Stats>, statsIn: (now: NodeStats) => Stats): Total[] {
+function totalsOf<Stats extends Record<keyof Stats, number>>(
+  topic: string,
+  counted: Counted<Stats>,
+  statsIn: (now: NodeStats) => Stats,
+): Total[] {
   return (Object.keys(counted) as (keyof Stats)[]).map((field) => {
     const [name, help] = counted[field];
     return [`kvorum_${topic}_${name}_total`, help, (now) => statsIn(now)[field]];

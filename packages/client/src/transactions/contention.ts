@@ -1,6 +1,6 @@
 /**
- * How long a writer pauses after another one has changed the key first. With the usual growing pauses, the writers that have lost most often
- * would try least often, and starve. So pauses grow only at first, and then shrink with the writer's age: the oldest writers soon have the key
+ * How long a transaction pauses after another writer has changed its keys first. With the usual growing pauses, the writers that have lost most often
+ * would try least often, and starve. So pauses grow only at first, and then shrink with the writer's age: the oldest writers soon have the keys
  * nearly to themselves.
  */
 
