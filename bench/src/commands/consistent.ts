@@ -49,7 +49,7 @@ const contenders = [consistent, available, lww, ...(peer ? [peer] : [])];
 
 const lines = [];
 for (const op of ["update", "read"] as const) {
-  for (const contender of contenders) await run(contender, op, 2 * roundMs);
+  for (const contender of contenders) await run(contender, op, 3 * roundMs);
   for (let round = 0; round < rounds; round++) {
     for (const each of round % 2 === 0 ? contenders : contenders.toReversed())
       each.done[op].push(await run(each, op, roundMs));

@@ -243,8 +243,8 @@ export class FakeNode implements NodeApi {
     reply(this.#changed("leave", name));
   }
 
-  remove(name: string, { force }: { readonly force: boolean }, reply: Reply<RemovalView>): void {
-    if (!force) return reply(fail("member-alive", `${name} is up`));
+  remove(name: string, { force, loseWrites }: Record<string, boolean>, reply: Reply<RemovalView>): void {
+    if (!force && !loseWrites) return reply(fail("member-alive", `${name} is up`));
     const moved = this.#changed("remove", name);
     reply(moved.ok ? ok({ ...moved.value, keysBelowN: 7, partitionsAtRisk: 0 }) : moved);
   }
