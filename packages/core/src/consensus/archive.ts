@@ -76,6 +76,15 @@ export class Archive {
     }
   }
 
+  /** Takes over the receipts of another archive, if that ends at this one's horizon. */
+  prepend(earlier: Archive): void {
+    if (this.#horizon === undefined || !earlier.leadsTo({ dropped: this.#horizon })) return;
+    this.#pages.unshift(...earlier.#pages);
+    this.#horizon = earlier.#horizon;
+    this.#index = undefined;
+    this.bytes += earlier.bytes;
+  }
+
   /** Forgets the oldest receipts, until at most `bytesMax` are left. */
   shrink(bytesMax: number): void {
     while (this.bytes > bytesMax) {

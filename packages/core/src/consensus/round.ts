@@ -35,7 +35,7 @@ const MISMATCH = refused(
 const UNSETTLED = refused(
   fail(
     "outcome-unknown",
-    "the key was written so often since this write's first attempt that its receipt may be gone, so it is not run again; read the key to see what has happened. If this was a first attempt, send its number with its idempotency key",
+    "the key was written so often since this write's first attempt that its receipt may be gone, so it is not run again; read the key to see what has happened. Over HTTP, mark a first attempt with Kvorum-Attempt: 1",
     "unknown",
   ),
 );

@@ -1,16 +1,15 @@
 /** This node's archives of dropped receipts, for all busy registers (consensus/archive.ts). Owners lend them to each other. */
+import { MalformedError } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { Archive } from "../../consensus/archive.js";
-import { compareBallots } from "../../consensus/ballot.js";
-import { checkReceipts, NO_RECEIPTS } from "../../consensus/receipts.js";
+import { checkReceipts, NO_RECEIPTS, receiptsUpTo, type Place } from "../../consensus/receipts.js";
 import type { Register } from "../../consensus/register.js";
-import { MalformedError } from "../../base/bytes.js";
 import type { ArchiveSaid, AskArchive } from "../../wire/register-messages.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
-import type { Peers } from "../rpc/peers.js";
+import type { Gathered, Peers } from "../rpc/peers.js";
 
 export interface ArchivesOptions {
   readonly environment: Environment;
@@ -21,16 +20,26 @@ export interface ArchivesOptions {
 
 /** What an archive takes in memory beside its receipts. */
 const ARCHIVE_BYTES = 512;
-/** The key's operations wait for the answers, so it is not asked for long, nor often. */
-const BORROW_TIMEOUT_MS = 500;
-const BORROW_INTERVAL_MS = 2_000;
+/** The key's operations may wait for a loan, so it is not waited for long, nor asked for often. */
+const LOAN_TIMEOUT_MS = 500;
+const LOAN_INTERVAL_MS = 2_000;
+/** Loans that no retry waits for. The first one is delayed, so that an owner which misses many rounds does not ask after each. */
+const UNASKED_LOANS_MAX = 3;
+const FIRST_LOAN_AFTER_MS = 200;
 const NOTHING: ArchiveSaid = { kind: "archive-said", receipts: NO_RECEIPTS, horizon: undefined };
+
+/** How often an archive was to be extended, when that was last tried, and when it is next tried unasked. */
+interface Loans {
+  count: number;
+  askedAtMs: number;
+  nextAtMs: number;
+}
 
 export class Archives {
   readonly #options: ArchivesOptions;
   /** By the key's hash, the least recently written first. */
   readonly #archives = new Map<bigint, Archive>();
-  readonly #borrowedAtMs = new WeakMap<Archive, number>();
+  readonly #loans = new WeakMap<Archive, Loans>();
   #bytes = 0;
 
   constructor(options: ArchivesOptions) {
@@ -46,54 +55,74 @@ export class Archives {
 
   /** This node replaces the key's state `before` by `after`. */
   follow(key: KeyId, before: Register, after: Register): void {
-    const { clock } = this.#options.environment;
-    const { dropped } = after;
-    if (dropped === undefined) return;
+    if (after.dropped === undefined) return;
     const known = this.#take(key);
-    // Receipts that were dropped for their age are of no use any more.
-    if ((dropped.atSeconds + 1) * 1000 <= clock.wallMs() - limits.receiptLifeMs) return;
-    const nowMs = clock.monotonicMs();
-    if (known?.follow(before, after, nowMs) === true) return this.#keep(key, known);
-    const begun = beginningAt(before, nowMs);
-    this.#keep(key, begun.follow(before, after, nowMs) ? begun : beginningAt(after, nowMs));
+    if (this.#hasEnded(after.dropped)) return;
+    const nowMs = this.#options.environment.clock.monotonicMs();
+    const archive = known?.follow(before, after, nowMs) === true ? known : begun(before, after, nowMs);
+    this.#keep(key, archive);
+    // An owner that has restarted or missed rounds fills its gap. Else all would be lost when the others restart in turn.
+    const loans = this.#loansOf(archive);
+    if (archive !== known) loans.nextAtMs = nowMs + FIRST_LOAN_AFTER_MS;
+    else if (loans.count < UNASKED_LOANS_MAX && nowMs >= loans.nextAtMs) this.#extend(key, archive, () => {});
   }
 
-  /** Asks the other owners for their archives, and keeps the longest. False, without calling `done`, if that was just done. */
+  /** Extends the archive of this state for a retry that it cannot settle. False, without calling `done`, if that was just tried. */
   borrow(key: KeyId, register: Register, done: () => void): boolean {
-    const { environment, peers, membership, placements } = this.#options;
-    const { self, clock } = environment;
-    const nowMs = clock.monotonicMs();
-    let best = this.of(key, register) ?? beginningAt(register, nowMs);
-    if (register.dropped === undefined || nowMs - (this.#borrowedAtMs.get(best) ?? -Infinity) < BORROW_INTERVAL_MS)
-      return false;
-    const others = placements.of(key.partition).all.filter((name) => name !== self && membership.seemsAlive(name));
-    const question: AskArchive = { kind: "archive", id: key.id, upTo: register.dropped.ballot };
-    peers.gather(
-      others,
-      question,
-      nowMs + BORROW_TIMEOUT_MS,
-      () => {},
-      (replies) => {
-        for (const reply of replies.values()) {
-          const lent = reply.kind === "archive-said" ? archiveOf(reply, clock.monotonicMs()) : undefined;
-          if (lent?.leadsTo(register) === true && reachesFurther(lent, best)) best = lent;
-        }
-        this.#borrowedAtMs.set(best, clock.monotonicMs());
-        this.#take(key);
-        this.#keep(key, best);
-        done();
-      },
-    );
+    const nowMs = this.#options.environment.clock.monotonicMs();
+    const archive = this.of(key, register) ?? beginningAt(register, nowMs);
+    if (nowMs < this.#loansOf(archive).askedAtMs + LOAN_INTERVAL_MS) return false;
+    this.#take(key);
+    this.#keep(key, archive);
+    this.#extend(key, archive, done);
     return true;
   }
 
   lend({ id, upTo }: AskArchive): ArchiveSaid {
     const { environment, placements } = this.#options;
     const archive = this.#archives.get(placements.keyOf(id).hash);
-    if (archive?.leadsTo({ dropped: { ballot: upTo, atSeconds: 0 } }) !== true) return NOTHING;
-    const { receipts, horizon } = archive;
+    const receipts = archive && receiptsUpTo(archive.receipts, upTo);
+    if (archive === undefined || receipts === undefined) return NOTHING;
+    const { horizon } = archive;
     const agoMs = Math.floor(environment.clock.monotonicMs() - (horizon?.madeByMs ?? 0));
     return { kind: "archive-said", receipts, horizon: horizon && { ...horizon, agoMs } };
+  }
+
+  /** Asks the other owners for the receipts up to the archive's horizon, and takes the most. */
+  #extend(key: KeyId, archive: Archive, done: () => void): void {
+    const { environment, peers, membership, placements } = this.#options;
+    const { self, clock } = environment;
+    const { horizon } = archive;
+    const loans = this.#loansOf(archive);
+    loans.count++;
+    loans.askedAtMs = clock.monotonicMs();
+    loans.nextAtMs = loans.askedAtMs + LOAN_INTERVAL_MS;
+    if (horizon === undefined || this.#hasEnded(horizon)) return done();
+    const take = (replies: Gathered): void => {
+      const offers = [...replies.values()].filter((reply) => reply.kind === "archive-said");
+      const most = offers.reduce((a, b) => (b.receipts.length > a.receipts.length ? b : a), NOTHING);
+      const earlier = archiveOf(most, clock.monotonicMs());
+      if (earlier !== undefined && this.#archives.get(key.hash) === archive) {
+        this.#take(key);
+        archive.prepend(earlier);
+        this.#keep(key, archive);
+      }
+      done();
+    };
+    const others = placements.of(key.partition).all.filter((name) => name !== self && membership.seemsAlive(name));
+    const question: AskArchive = { kind: "archive", id: key.id, upTo: horizon.ballot };
+    peers.gather(others, question, loans.askedAtMs + LOAN_TIMEOUT_MS, () => {}, take);
+  }
+
+  /** Whether the receipt is so old that no retry needs it. */
+  #hasEnded({ atSeconds }: Place): boolean {
+    return (atSeconds + 1) * 1000 <= this.#options.environment.clock.wallMs() - limits.receiptLifeMs;
+  }
+
+  #loansOf(archive: Archive): Loans {
+    let loans = this.#loans.get(archive);
+    if (loans === undefined) this.#loans.set(archive, (loans = { count: 0, askedAtMs: -Infinity, nextAtMs: 0 }));
+    return loans;
   }
 
   #take({ hash }: KeyId): Archive | undefined {
@@ -119,6 +148,12 @@ export class Archives {
   }
 }
 
+/** An archive that leads to `after`, with what that has dropped of `before` if the two are close enough. */
+function begun(before: Register, after: Register, nowMs: number): Archive {
+  const archive = beginningAt(before, nowMs);
+  return archive.follow(before, after, nowMs) ? archive : beginningAt(after, nowMs);
+}
+
 /** An empty archive that leads to this state. */
 function beginningAt({ dropped }: Register, nowMs: number): Archive {
   return new Archive(dropped && { ballot: dropped.ballot, atSeconds: dropped.atSeconds, madeByMs: nowMs });
@@ -134,8 +169,4 @@ function archiveOf({ receipts, horizon }: ArchiveSaid, nowMs: number): Archive |
   const archive = new Archive(horizon && { ...horizon, madeByMs: nowMs - horizon.agoMs });
   archive.add(receipts, nowMs);
   return archive;
-}
-
-function reachesFurther({ horizon: a }: Archive, { horizon: b }: Archive): boolean {
-  return b !== undefined && (a === undefined || (compareBallots(a.ballot, b.ballot) || a.madeByMs - b.madeByMs) < 0);
 }

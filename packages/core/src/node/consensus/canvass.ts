@@ -13,6 +13,8 @@ export class Canvass implements Listener {
   outrankedBy: Term | undefined;
   /** The highest state that an owner has reported. Its body is empty if the asker has it. */
   highest: { readonly ballot: Ballot; readonly body?: Uint8Array } = { ballot: NO_BALLOT };
+  /** Whether an owner has reported anything but a vote for the state that the asker has. */
+  hasLaggard = false;
   /** Is told of each member that agrees, also after the end. */
   onAgreed: ((member: string) => void) | undefined;
 
@@ -40,9 +42,10 @@ export class Canvass implements Listener {
   }
 
   #takes(member: string, heard: Heard): boolean {
-    if (heard.kind === "agreed" || heard.kind === "nothing") return true;
-    if (heard.kind === "vote" || heard.kind === "copy") {
-      if (compareBallots(heard.ballot, this.highest.ballot) > 0) this.highest = heard;
+    if (heard.kind === "agreed") return true;
+    if (heard.kind === "vote" || heard.kind === "copy" || heard.kind === "nothing") {
+      this.hasLaggard ||= heard.kind !== "vote" || heard.body.length > 0;
+      if ("ballot" in heard && compareBallots(heard.ballot, this.highest.ballot) > 0) this.highest = heard;
       return true;
     }
     if (heard.kind === "outranked" && compareTerms(heard.promise, this.outrankedBy ?? NO_BALLOT) >= 0)

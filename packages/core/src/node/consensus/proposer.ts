@@ -127,13 +127,20 @@ export class Proposer {
     };
     const isRefusedEarly = environment.injectedBugs.has("retry-refused-without-accept") && !round.hasChanged;
     if (isRefusedEarly && jobs.every(({ isRetry }) => isRetry)) return end();
+    const subject = { tenure, key, jobs };
+    const accept = (): void => {
+      stats.rounds++;
+      phases.accept(subject, round.proposal, decided, goOn);
+    };
+    if (!round.isIdle || !tenure.hasProposed(round.base)) return accept();
     // This term's last proposal for the key is chosen, or the term would have ended. So a round that has nothing to store
-    // only needs to know that no higher term has begun. Writing again would make other readers miss their majority.
-    if (round.isIdle && tenure.hasProposed(round.base)) {
-      return phases.survey({ tenure, key, jobs }, found, (highest) => end("failure" in highest ? highest : undefined));
-    }
-    stats.rounds++;
-    phases.accept({ tenure, key, jobs }, round.proposal, decided, goOn);
+    // only needs to know that no higher term has begun. Writing again would make other readers miss their majority, and
+    // is only worth it if an owner lacks its vote.
+    phases.survey(subject, found, (highest, hasLaggard) => {
+      if ("failure" in highest) end(highest);
+      else if (hasLaggard && terms.of(key.partition) === tenure) accept();
+      else end();
+    });
   }
 
   #roundOn(key: KeyId, tenure: Tenure, found: Register): Round {

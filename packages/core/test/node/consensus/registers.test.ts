@@ -255,6 +255,26 @@ describe("retries", () => {
     expect(r.read(first, "k")?.value).toBe('{"n":201}');
   });
 
+  it("I353: are still settled after all owners have restarted, one after the other", () => {
+    const r = new RegisterCluster(3, { receiptsMax: 4 });
+    const { cluster } = r;
+    const [first, second, third] = r.owners("k");
+    let n = 0;
+    const write = (): Outcome<PutDone> => r.put(first, "k", INCREMENT, { ...AS_PATCH, operation: tag(n++, "unknown") });
+    const version = versionOf(write());
+    for (const name of [second, third, first]) {
+      for (let i = 0; i < 10; i++) {
+        valueOf(write());
+        cluster.timeline.run(100);
+      }
+      cluster.kill(name);
+      cluster.restart(name);
+      cluster.timeline.run(1_000);
+    }
+    n = 0;
+    expect(versionOf(write())).toBe(version);
+  });
+
   it("I348: are told that their outcome is unknown if every owner has forgotten, and do not run again", () => {
     const r = new RegisterCluster(3, { receiptsMax: 4, archivedReceiptBytesMax: 0 });
     for (let n = 0; n < 10; n++) r.put("n1", "k", INCREMENT, { ...AS_PATCH, operation: tag(n) });
