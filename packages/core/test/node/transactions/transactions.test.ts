@@ -190,7 +190,6 @@ test("under contention every transfer, reader and single writer gets through, an
     }),
   );
   timeline.until(() => running === 0, 60_000, "all clients");
-  if (process.env.SHOW) console.log(done, ["committed","refused","waits","wounds","takeovers"].map((c) => bank.total(c as never)));
   expect([...done].filter(([, times]) => times === 0)).toEqual([]);
   expect(bank.total("wounds")).toBeGreaterThan(0);
   expect(bank.total("conflicts")).toBe(0);
