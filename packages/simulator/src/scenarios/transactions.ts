@@ -1,37 +1,57 @@
-/** Transactions that collide, and messages of one that arrive after its end. */
+/** Transactions whose steps meet in an unlucky order. Some play several rounds, because a record's proposer follows from a hash. */
 import type { Access } from "../check/consistent/calls.js";
-import { ACCOUNTS } from "../workload/consistent/programs.js";
+import { REGISTERS } from "../world/world.js";
 import type { Scenario } from "./scenario.js";
+import type { Scene } from "./scene.js";
 
-const NODES = ["n1", "n2", "n3"];
+const ROUNDS = [1, 2, 3, 4, 5, 6];
+/** Long enough for a few rounds of consensus, and too short for a proposer to be replaced. */
+const WHILE_MS = 80;
+
+/** A new key whose proposer is this member. */
+function keyAt({ registers }: Scene, member: string, prefix: string): string {
+  for (let at = 0; ; at++) if (registers.owners(`${prefix}-${at}`)[0] === member) return `${prefix}-${at}`;
+}
 
 export const transactions: readonly Scenario[] = [
   {
-    name: "a transaction that an older one aborts at the moment of its commit takes effect wholly or not at all",
+    name: "a writer whose clock is ahead takes a transaction for abandoned, and its abort arrives after the commit",
     finds: ["abort-without-compare-and-set"],
-    play: ({ registers }) => {
-      registers.openBank("n1");
-      const even = ACCOUNTS.map((key): Access => ({ key, action: "put", amount: 100 }));
-      for (let round = 0; round < 6; round++) {
-        const calls = [...NODES, ...NODES].map((node, at) =>
-          registers.begin(node, at % 2 === 0 ? even : even.toReversed(), { by: `r${at}`, timeoutMs: 5_000 }),
-        );
-        for (const call of calls) registers.wait(call);
-        registers.audit("n2");
+    play: (scene) => {
+      const { registers, world } = scene;
+      world.skew("n2", 1_500);
+      for (const round of ROUNDS) {
+        const key = keyAt(scene, "n2", `seat-${round}`);
+        const transaction = registers.begin("n1", [{ key, action: "put", ifAbsent: true }]);
+        world.until(() => world.stored("n2", REGISTERS, key) !== undefined, 1_000, 0.1);
+        const commit = scene.hold({ from: "n1", to: "n3", kind: "propose" });
+        const abort = scene.hold({ from: "n2", to: "n3", kind: "propose" });
+        const resolve = scene.hold({ from: "n1", to: "n2", kind: "propose" });
+        const writer = registers.begin("n2", { key, action: "put", ifAbsent: true }, { by: "r2" });
+        for (const held of [commit, abort, resolve]) {
+          world.run(WHILE_MS);
+          held.release();
+        }
+        for (const call of [transaction, writer]) registers.wait(call);
       }
     },
   },
   {
-    name: "of two transactions that each change the key which the other checks, one is refused",
+    name: "of two transactions that each create the key which the other checks, one is refused",
     finds: ["checked-key-without-intent"],
-    play: ({ registers }) => {
-      for (const round of [1, 2, 3]) {
-        const [x, y] = [`x${round}`, `y${round}`];
-        const create = (key: string, other: string): Access[] => [
-          { key, action: "put", ifAbsent: true },
-          { key: other, action: "check", ifAbsent: true },
-        ];
-        const calls = [registers.begin("n1", create(x, y)), registers.begin("n2", create(y, x), { by: "r2" })];
+    play: (scene) => {
+      const { registers, world } = scene;
+      const create = (key: string, other: string): Access[] => [
+        { key, action: "put", ifAbsent: true },
+        { key: other, action: "check", ifAbsent: true },
+      ];
+      for (const round of ROUNDS) {
+        const [x, y] = [keyAt(scene, "n1", `x-${round}`), keyAt(scene, "n2", `y-${round}`)];
+        // Both check at their own member, before the other's put arrives there.
+        const puts = [scene.hold({ from: "n1", to: "n2", kind: "propose" }), scene.hold({ from: "n2", to: "n1", kind: "propose" })];
+        const calls = [registers.begin("n1", create(y, x)), registers.begin("n2", create(x, y), { by: "r2" })];
+        world.run(WHILE_MS);
+        for (const held of puts) held.release();
         for (const call of calls) registers.wait(call);
       }
     },
@@ -41,21 +61,20 @@ export const transactions: readonly Scenario[] = [
     finds: ["unlisted-intent-applied"],
     play: (scene) => {
       const { registers, world } = scene;
-      const keys = ["a", "b", "c", "d"];
-      for (const key of keys) registers.put("n2", key);
-      const stored = (): number => world.registers("n1").length;
-      scene.settle();
-      const before = stored();
-      const call = registers.begin("n1", keys.map((key): Access => ({ key, action: "put" })), { attempts: 3 });
-      world.until(() => stored() > before, 1_000, 0.05);
-      const late = scene.hold({ from: "n1", kind: "propose" });
-      world.until(() => late.count > 0, 1_000, 0.05);
-      world.crash("n1", "kill");
-      registers.wait(call);
-      for (const key of keys) registers.put("n2", key);
-      late.release();
-      world.run(200);
-      for (const key of keys) registers.get("n3", key);
+      for (const round of ROUNDS) {
+        const key = keyAt(scene, "n2", `late-${round}`);
+        const claim = scene.hold({ from: "n1", to: "n2", kind: "propose" });
+        const transaction = registers.begin("n1", [{ key, action: "put" }], { attempts: 2 });
+        world.run(WHILE_MS);
+        world.pause("n1", 2_000);
+        registers.wait(transaction);
+        registers.put("n2", key);
+        world.run(WHILE_MS);
+        claim.release();
+        world.run(WHILE_MS);
+        registers.get("n3", key);
+        world.run(2_000);
+      }
     },
   },
 ];
