@@ -54,6 +54,8 @@ export class Lock implements AsyncDisposable {
 
   /** Aborted when the lock is lost, with a KvorumError `lock-lost`: it could not be renewed in time, or its key was changed. A release does not abort it. */
   get signal(): AbortSignal {
+    // After a pause of the process, the program may come here before the timer fires.
+    if (this.#releasing === undefined && leftOf(this.#lease) <= 0) this.#lose();
     return this.#lost.signal;
   }
 
@@ -77,8 +79,7 @@ export class Lock implements AsyncDisposable {
 
   #hold(lease: Lease): void {
     clearTimeout(this.#lapse);
-    const lapse = (): void => this.#lose(`it was not renewed in time${this.#trouble}`);
-    this.#lapse = setTimeout(lapse, leftOf(lease)).unref();
+    this.#lapse = setTimeout(() => this.#lose(), leftOf(lease)).unref();
     this.#renewAfter(lease.sinceMs + lease.ttl * 1000 * RENEW - performance.now());
   }
 
@@ -118,7 +119,7 @@ export class Lock implements AsyncDisposable {
     return true;
   }
 
-  #lose(why: string): void {
+  #lose(why = `it was not renewed in time${this.#trouble}`): void {
     this.#stop();
     this.#lost.abort(new KvorumError("lock-lost", `the lock ${this.name} is lost: ${why}`));
   }

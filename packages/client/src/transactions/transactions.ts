@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { isWrite, sharedLimits, type Operation, type Transacted } from "@kvorum/core";
 import { contentionPauseMs } from "./contention.js";
 import type { ConsistentKinds } from "../consistent/kinds.js";
-import { ValidationError } from "../errors.js";
+import { TimeoutError, ValidationError } from "../errors.js";
 import type { Transport } from "../transports/transport.js";
 import { pause } from "../waits/aborts.js";
 import { Deadline } from "../waits/deadline.js";
@@ -44,6 +44,11 @@ export class Transactions {
         if (losses === 0) await deadline.within("turn", turn.begun);
         else await pause(contentionPauseMs(losses, performance.now() - begunMs), deadline.ends);
       }
+    } catch (error) {
+      if (!(error instanceof TimeoutError) || earlier === undefined || performance.now() < deadline.endMs - 1)
+        throw error;
+      const message = `its time of ${timeoutMs} ms is over; other transactions or writes changed its keys first again and again`;
+      throw new TimeoutError(message, timeoutMs, { effect: error.effect });
     } finally {
       turn?.end();
     }

@@ -40,11 +40,23 @@ test("an error of the function, or of a codec, writes nothing", async () => {
       tx.put(accounts, "a", 0);
       more(tx);
     });
-  await expect(write(() => { throw mistake; })).rejects.toBe(mistake);
+  await expect(
+    write(() => {
+      throw mistake;
+    }),
+  ).rejects.toBe(mistake);
   await expect(write((tx) => tx.put(slow, "k", "v"))).rejects.toMatchObject({ code: "bad-value" });
-  await expect(write((tx) => tx.put(kv.bucket("plain", { codec: text() }) as never, "k", "v"))).rejects.toThrow(/consistentBucket/);
-  await expect(write((tx) => tx.put(accounts, "b", 0, { ifAbsent: true } as never))).rejects.toThrow(/cannot honour ifAbsent/);
-  await expect(write((tx) => { for (let at = 0; at < 100; at++) tx.delete(accounts, `k${at}`); })).rejects.toThrow(/at most 100 keys, and accounts\/k99/);
+  await expect(write((tx) => tx.put(kv.bucket("plain", { codec: text() }) as never, "k", "v"))).rejects.toThrow(
+    /consistentBucket/,
+  );
+  await expect(write((tx) => tx.put(accounts, "b", 0, { ifAbsent: true } as never))).rejects.toThrow(
+    /cannot honour ifAbsent/,
+  );
+  await expect(
+    write((tx) => {
+      for (let at = 0; at < 100; at++) tx.delete(accounts, `k${at}`);
+    }),
+  ).rejects.toThrow(/at most 100 keys, and accounts\/k99/);
   const ended = await kv.transaction((tx) => tx);
   expect(() => ended.put(accounts, "a", 0)).toThrow(/has ended/);
   expect(await amounts()).toEqual([100, 100]);
@@ -57,7 +69,7 @@ test("the function never gets values of two moments, even if it catches errors",
   const result = await kv.transaction(async (tx) => {
     const a = (await tx.get(accounts, "a")) as number;
     runs++;
-    // In every run: only the keys that were read at one moment before the second run let it end.
+    // In every run. The second one ends all the same, because its keys were read at one moment before it began.
     await transfer("a", "b", 10);
     const b = await tx.get(accounts, "b").catch(() => undefined);
     if (b !== undefined) sums.push(a + b);
@@ -86,7 +98,9 @@ test("a commit whose answer is lost takes effect once", async () => {
 
 test("many transfers between two accounts all get through", async () => {
   const { transfer, amounts } = await bank();
-  await Promise.all(Array.from({ length: 30 }, (_, at) => (at % 3 === 0 ? transfer("b", "a", 1) : transfer("a", "b", 1))));
+  await Promise.all(
+    Array.from({ length: 30 }, (_, at) => (at % 3 === 0 ? transfer("b", "a", 1) : transfer("a", "b", 1))),
+  );
   expect(await amounts()).toEqual([90, 110]);
 });
 

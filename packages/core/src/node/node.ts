@@ -221,7 +221,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   stop(done: () => void): void {
     const { clock } = this.#parts.environment;
     this.#stopping = true;
-    if (this.#intake.count > 0 && !this.#parts.failed) {
+    if ((this.#intake.count > 0 || this.#transactions.isFinishing) && !this.#parts.failed) {
       clock.after(STOP_LOOK_MS, () => this.stop(done));
       return;
     }

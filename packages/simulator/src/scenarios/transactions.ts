@@ -1,5 +1,6 @@
 /** Transactions whose steps meet in an unlucky order. Some play several rounds, because a record's proposer follows from a hash. */
 import type { Access } from "../check/consistent/calls.js";
+import { versionOf } from "../workload/consistent/programs.js";
 import { REGISTERS } from "../world/world.js";
 import type { Scenario } from "./scenario.js";
 import type { Scene } from "./scene.js";
@@ -37,19 +38,23 @@ export const transactions: readonly Scenario[] = [
     },
   },
   {
-    name: "of two transactions that each create the key which the other checks, one is refused",
+    name: "of two transactions that each change the key which the other checks, one is refused",
     finds: ["checked-key-without-intent"],
     play: (scene) => {
       const { registers, world } = scene;
-      const create = (key: string, other: string): Access[] => [
-        { key, action: "put", ifAbsent: true },
-        { key: other, action: "check", ifAbsent: true },
-      ];
       for (const round of ROUNDS) {
         const [x, y] = [keyAt(scene, "n1", `x-${round}`), keyAt(scene, "n2", `y-${round}`)];
+        const versions = new Map([x, y].map((key) => [key, versionOf(registers.put("n3", key))]));
+        const change = (key: string, other: string): Access[] => [
+          { key, action: "put" },
+          { key: other, action: "check", ifVersion: versions.get(other) ?? "" },
+        ];
         // Both check at their own member, before the other's put arrives there.
-        const puts = [scene.hold({ from: "n1", to: "n2", kind: "propose" }), scene.hold({ from: "n2", to: "n1", kind: "propose" })];
-        const calls = [registers.begin("n1", create(y, x)), registers.begin("n2", create(x, y), { by: "r2" })];
+        const puts = [
+          scene.hold({ from: "n1", to: "n2", kind: "propose" }),
+          scene.hold({ from: "n2", to: "n1", kind: "propose" }),
+        ];
+        const calls = [registers.begin("n1", change(y, x)), registers.begin("n2", change(x, y), { by: "r2" })];
         world.run(WHILE_MS);
         for (const held of puts) held.release();
         for (const call of calls) registers.wait(call);

@@ -33,6 +33,9 @@ const directedOnly: readonly InjectedBug[] = [
   "removed-owners-forgotten",
   "touch-is-a-write",
   "expired-winner-forgotten",
+  "abort-without-compare-and-set",
+  "checked-key-without-intent",
+  "unlisted-intent-applied",
 ];
 const others = (Object.keys(injectedBugs) as InjectedBug[]).filter(
   (plant) => ![...common, ...directedOnly, ...registers.flatMap(({ finds }) => finds)].includes(plant),

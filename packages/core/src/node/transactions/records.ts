@@ -21,9 +21,10 @@ export interface Stepped {
   readonly isChanged: boolean;
 }
 
-const ignore = (): void => {};
-
 export class Records {
+  /** How many attempts of this node's own clients are being finished. An orderly stop waits for them. */
+  finishing = 0;
+
   constructor(
     readonly registers: RegisterAccess,
     readonly primitives: Primitives,
@@ -75,7 +76,7 @@ export class Records {
    * Ends an attempt in the background: aborts it if it is pending, resolves its intents, and notes that in the record. If
    * any of this fails, the search for intents comes back to it (I374).
    */
-  finish(name: Uint8Array, record: TransactionRecord, done: () => void = ignore): void {
+  finish(name: Uint8Array, record: TransactionRecord, done: () => void): void {
     const deadlineAtMs = this.clock.monotonicMs() + limits.requestTimeoutMs;
     const attempt: Attempt = { name, begun: record.begun };
     if (record.state === "pending") {
@@ -95,6 +96,11 @@ export class Records {
       if (isResolved) this.registers.run(this.#idOf(name), { function: FINISH, argument: attempt }, deadlineAtMs, done);
       else done();
     });
+  }
+
+  finishOwn(name: Uint8Array, record: TransactionRecord): void {
+    this.finishing++;
+    this.finish(name, record, () => this.finishing--);
   }
 
   #stepped(outcome: Outcome<Answer>, changed: (result: Uint8Array) => TransactionRecord): Outcome<Stepped> {

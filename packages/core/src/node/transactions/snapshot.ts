@@ -21,7 +21,7 @@ export interface KeyRead {
 /** What each operation has found. It lacks some if their values are too large together. */
 export type Findings = readonly (Found | "failed")[];
 
-/** `done` gets undefined if a key has changed in between. */
+/** `done` gets undefined if a key has changed in between, unless a condition has failed anyway. */
 export function readSnapshot(
   { intents, epochs }: { readonly intents: MetIntents; readonly epochs: Pick<InFlightEpochs, "enter" | "leave"> },
   reads: readonly KeyRead[],
@@ -57,7 +57,11 @@ export function readSnapshot(
   };
   const end = (): void => {
     epochs.leave(epoch);
-    done(failure === undefined ? ok(hasChanged ? undefined : findings) : { ok: false, failure });
+    done(
+      failure === undefined
+        ? ok(hasChanged && !findings.includes("failed") ? undefined : findings)
+        : { ok: false, failure },
+    );
   };
 
   // A version that the client names was there before its request, which stands for the first read.

@@ -58,6 +58,10 @@ export class Transactions {
     this.intents = new MetIntents(environment, records, this.stats);
   }
 
+  get isFinishing(): boolean {
+    return this.intents.records.finishing > 0;
+  }
+
   run(command: Transact, timeoutMs: number, reply: Reply<Transacted>): void {
     const { environment, epochs } = this.#options;
     const { operations, idempotencyKey } = command;

@@ -157,12 +157,12 @@ export class TwoPhaseCommit<Argument> {
 
   /** The client need not wait for the intents to be resolved: a request that meets one asks the record. */
   #answer(record: TransactionRecord): void {
-    this.intents.records.finish(this.plan.name, record);
+    this.intents.records.finishOwn(this.plan.name, record);
     this.done(ok(record.answer));
   }
 
   #giveUp(record: TransactionRecord, failure: Failure): void {
-    this.intents.records.finish(this.plan.name, record);
+    this.intents.records.finishOwn(this.plan.name, record);
     this.#fail(failure);
   }
 
