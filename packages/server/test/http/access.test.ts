@@ -78,7 +78,10 @@ test("a token for one bucket opens no other one, and nothing of the cluster", as
   for (const { method, path, needs } of guarded) {
     if (path.includes(":bucket"))
       expect([path, (await ask(method, pathOf(path), "other")).status]).toEqual([path, 403]);
-    if (!rightsIn(needs).every(isOfBuckets))
+    // A transaction names its buckets in its body.
+    const foreign = '{"operations":[{"op":"get","bucket":"mine","key":"k"},{"op":"get","bucket":"other","key":"k"}]}';
+    if (path === "/v1/transactions") expect((await ask(method, path, "mine", foreign)).status).toBe(403);
+    else if (!rightsIn(needs).every(isOfBuckets))
       expect([path, (await ask(method, pathOf(path), "mine")).status]).toEqual([path, 403]);
   }
   expect(asked()).toBe(0);
