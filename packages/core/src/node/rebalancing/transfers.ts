@@ -272,8 +272,10 @@ export class Transfers {
       merge.missing.delete(source.from);
       const { partition, epoch } = merge;
       if (merge.missing.size > 0) checkpoints.keep({ partition, epoch, from: source.from, fromHash: ENDED });
-      if (environment.injectedBugs.has("one-source-is-enough")) this.#narrow(partition, () => false);
-      else if (merge.missing.size === 0) this.#merged(merge);
+      if (environment.injectedBugs.has("one-source-is-enough")) {
+        merge.lostVotes = "void";
+        this.#narrow(partition, () => false);
+      } else if (merge.missing.size === 0) this.#merged(merge);
     } else if (isNeeded) {
       this.#askLater(merge, source);
     }

@@ -250,24 +250,28 @@ describe("a hint", () => {
     for (const other of others) expect(local(cluster, other, key)).toEqual([]);
   });
 
-  it("goes to the new instance if its target was replaced", () => {
+  it("goes to the new instance if its target was replaced, once that has reached another owner", () => {
     const { cluster, key, owners } = five();
     const [target = ""] = owners.filter((name) => name !== "n1");
     const [coordinator = ""] = owners.filter((name) => name !== target);
     kill(cluster, target);
     cluster.put(coordinator, key, "v");
+    cluster.timeline.until(() => hints(cluster) > 0, 5_000, "a hint");
     const holder = ["n1", "n2", "n3", "n4", "n5"].find(
       (name) => name !== target && hintsAt(cluster, name) > 0,
     ) as string;
-    // The new instance can reach only the holder of the hint, so that it cannot get the key in another way.
+    // The new instance reaches only the holder of the hint.
     for (const name of cluster.members.keys()) if (name !== target && name !== holder) cluster.cut(name, target);
     cluster.start(target, cluster.emptyStorage());
     cluster.heal("n1", target);
     cluster.timeline.until(() => cluster.member(target).node !== undefined, 5_000, "started", 1);
     if (holder !== "n1") cluster.cut("n1", target);
+    cluster.timeline.run(2_000);
+    // Neither of the two can tell whether their assignment is the present one (I312).
+    expect(hintsAt(cluster, holder)).toBe(1);
+    cluster.heal(coordinator, target);
     drained(cluster);
-    const body = cluster.get(target, key, { local: true });
-    expect(body).toMatchObject({ ok: true, value: { body: { length: expect.any(Number) as number } } });
+    expect(cluster.node(holder).stats().hintsReplayed).toBe(1);
     expect(local(cluster, target, key)).toEqual(["v"]);
   });
 
@@ -323,6 +327,7 @@ describe("a hint", () => {
     const { cluster, key, owners } = five({ handoffIntervalMs: 3_600_000 });
     kill(cluster, owners[0]);
     cluster.put(owners[1], key, "v");
+    cluster.timeline.until(() => hints(cluster) > 0, 5_000, "a hint");
     const [holder] = [...cluster.members.keys()].filter(
       (name) => cluster.member(name).alive && hintsAt(cluster, name) > 0,
     );
