@@ -19,6 +19,8 @@ export interface DeadRecord {
   readonly actors: readonly number[];
   /** Whether it also deletes versions that its vector does not cover, as under last-write-wins. Any member may have one. */
   readonly needsAll: boolean;
+  /** For each named write that it has replaced: until when a fallback may have given it a second dot, and which, if that is known. */
+  readonly retries: readonly { readonly untilMs: number; readonly by: number | undefined }[];
   /**
    * Whether it is not enough that an owner has nothing of it. An owner that stores the tombstone of a register raises its
    * promise, and so takes no more proposals that were made without it (I364).
@@ -29,30 +31,34 @@ export interface DeadRecord {
 export interface AwayMember {
   readonly name: string;
   readonly instance: number;
+  /** By its last report, owners have everything that it coordinated as a fallback before this time; 0 without a report. */
+  readonly handedOverUntilMs: number;
 }
 
 /** Members that are away and may hold an older state of a key, and why they may. */
 export interface AwayHolders {
-  readonly reason: "owner" | "actor" | "noted" | "notes-lost" | "needs-all";
+  readonly reason: "owner" | "actor" | "noted" | "notes-lost" | "needs-all" | "retried";
   readonly names: readonly string[];
 }
 
 /**
  * Those of the members `away` that the removal of a record must wait for; undefined if none (I50). `noted`: the
  * partition's notes on all other members. The first absent member that got a covered version has created it, or has
- * received it from a member that is present, which has noted that or counts it as an owner.
+ * received it from a member that is present, which has noted that or counts it as an owner. But a member that is cut off can
+ * coordinate writes of which no other knows, and the record may delete some of these without covering them.
  */
 export function awayHolders(
-  { actors, needsAll }: Pick<DeadRecord, "actors" | "needsAll">,
+  { actors, needsAll, retries }: Pick<DeadRecord, "actors" | "needsAll" | "retries">,
   away: readonly AwayMember[],
   owners: readonly string[],
   noted: ReadonlySet<string>,
 ): AwayHolders | undefined {
-  const reasonOf = ({ name, instance }: AwayMember): AwayHolders["reason"] | undefined => {
+  const reasonOf = ({ name, instance, handedOverUntilMs }: AwayMember): AwayHolders["reason"] | undefined => {
     if (owners.includes(name)) return "owner";
     if (actors.includes(instance)) return "actor";
     if (noted.has(name)) return "noted";
     if (needsAll) return "needs-all";
+    if (retries.some(({ untilMs, by = instance }) => by === instance && untilMs >= handedOverUntilMs)) return "retried";
     return noted.has(EVERYONE) ? "notes-lost" : undefined;
   };
   const reason = away.map(reasonOf).find((each) => each !== undefined);

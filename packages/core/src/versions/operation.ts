@@ -26,6 +26,23 @@ export const OPERATION_ID_BYTES = 16;
 /** A client that names its writes itself draws the first bytes of their ids once, and counts in the others (big-endian). */
 export const OPERATION_CLIENT_BYTES = 9;
 
+const INSTANCE_BYTES = 6;
+
+/**
+ * The operation that a member gives to a write which it forwards, and which only that member may repeat. Its instance is
+ * the check, and the first bytes of the id. `random`: as many bytes as an id has.
+ */
+export function forwardedOperation(instance: number, random: Uint8Array): Operation {
+  const id = random.map((byte, at) => (at < INSTANCE_BYTES ? Math.floor(instance / 256 ** at) % 256 : byte));
+  return { id, check: BigInt(instance) };
+}
+
+/** The instance that has named the write; undefined if a client has, which may repeat it through any member. */
+export function forwarderOf({ id, check }: Operation): number | undefined {
+  const instance = id.subarray(0, INSTANCE_BYTES).reduceRight((sum, byte) => sum * 256 + byte, 0);
+  return check === BigInt(instance) ? instance : undefined;
+}
+
 /** Whether the same client made `earlier` before `later`. An id that is the hash of an idempotency key belongs to no client. */
 export function isEarlierOfClient(earlier: Operation, later: Operation): boolean {
   for (let at = 0; at < OPERATION_CLIENT_BYTES; at++) if (earlier.id[at] !== later.id[at]) return false;

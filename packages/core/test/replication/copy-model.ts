@@ -24,6 +24,7 @@ class Member {
   notes: CopyNotes;
   epoch = 0;
   isAway = false;
+  readonly handedOverUntilMs = 0;
   /** How many members have had its copy before it, since the last owner; undefined without a copy. */
   hops: number | undefined;
 
@@ -197,7 +198,7 @@ export class CopyModel {
       return by.notes.end(P, since, left, this.#departures);
     }
     const actors = this.mistake === "actors are not asked" ? [] : [this.#actor];
-    if (awayHolders({ actors, needsAll: false }, away, by.view.all, noted) !== undefined) return;
+    if (awayHolders({ actors, needsAll: false, retries: [] }, away, by.view.all, noted) !== undefined) return;
     const isZombie = this.#members.some(({ hops }) => hops !== undefined);
     this.#end = isZombie ? "zombie" : away.length > 0 ? "reaped without some" : "reaped";
   }

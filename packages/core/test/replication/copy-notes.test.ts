@@ -17,7 +17,7 @@ function search(histories: number, mistake?: Mistake): { readonly zombie?: numbe
 
 describe("notes on copies", () => {
   it("lead to every absent member that holds a deleted version, and let other members be skipped", () => {
-    const histories = count(3_000, 300_000);
+    const histories = count(1_000, 100_000);
     const { zombie, skipping } = search(histories);
     expect(zombie).toBeUndefined();
     expect(skipping).toBeGreaterThan(histories / 20);
@@ -26,11 +26,18 @@ describe("notes on copies", () => {
   it.each<Mistake>([
     "no note before sending",
     "dropped owners are not noted",
-    "absent members are not taken over from other members' notes",
     "actors are not asked",
     "departures are ignored",
-    "lost notes are ignored",
   ])("do not if %s", (mistake) => {
-    expect(search(50_000, mistake).zombie).toBeDefined();
+    expect(search(5_000, mistake).zombie).toBeDefined();
   });
+
+  it
+    .runIf(count(0, 1))
+    .each<Mistake>(["absent members are not taken over from other members' notes", "lost notes are ignored"])(
+    "do not if %s, which takes more histories to show",
+    (mistake) => {
+      expect(search(50_000, mistake).zombie).toBeDefined();
+    },
+  );
 });

@@ -80,7 +80,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
   const fastPath = { self, clock, calls: parts.calls, deadlines, replica, ownersAtRest, sharedService };
   const isFast = hasFastPath(environment);
   const fastWrites = isFast ? new FastWrites({ self, actors, membership, buckets, replica, states }) : undefined;
-  const forwarding = { self, clock, rng, deadlines, peers, membership, placements, fence: parts.fence };
+  const forwarding = { self, identity, clock, rng, deadlines, peers, membership, placements, fence: parts.fence };
   const writing = {
     self,
     identity,

@@ -115,7 +115,7 @@ export interface PatchParts extends Pick<Environment, "settings" | "clock" | "pr
 }
 
 /** Passing a request on to an owner. */
-export interface ForwardingParts extends Pick<Environment, "self" | "clock" | "rng"> {
+export interface ForwardingParts extends Pick<Environment, "self" | "identity" | "clock" | "rng"> {
   readonly placements: Pick<Placements, "of">;
   readonly fence: Pick<Fence, "reconcile">;
   readonly deadlines: Deadlines;

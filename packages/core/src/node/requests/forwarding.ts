@@ -8,7 +8,7 @@
  * gave none.
  */
 import { CLIENT_GONE, fail, ok, type Failure, type Outcome } from "../../base/failure.js";
-import { OPERATION_ID_BYTES } from "../../versions/operation.js";
+import { forwardedOperation, OPERATION_ID_BYTES } from "../../versions/operation.js";
 import type { TracedAnswer } from "../../base/trace.js";
 import type { GetCommand, Got, Message, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Fenced } from "../../wire/ring-messages.js";
@@ -81,8 +81,9 @@ export class Forwarding {
 
   /** Creates an operation id for a write whose client gave none. Only this node will repeat that write. */
   #name(): OperationTag {
-    const id = Uint8Array.from({ length: OPERATION_ID_BYTES }, () => Math.floor(this.node.rng.float() * 256));
-    return { id, check: 0n, maybeRetry: false };
+    const random = Uint8Array.from({ length: OPERATION_ID_BYTES }, () => Math.floor(this.node.rng.float() * 256));
+    const { id, check } = forwardedOperation(this.node.identity.instance, random);
+    return { id, check, maybeRetry: false };
   }
 
   #tryInTurn<T extends Got | PutDone>(passed: Passed<T>): void {

@@ -2,6 +2,7 @@
 import { limits } from "../../base/limits.js";
 import { EVERYONE } from "../../replication/copy-notes.js";
 import { QuiescenceCheck } from "../../replication/quiescence-check.js";
+import type { AwayMember } from "../../replication/reaping.js";
 import type { Member } from "../../ring/members.js";
 import type { Message } from "../../wire/messages.js";
 import type { QuiescenceScope } from "../../wire/reap-messages.js";
@@ -62,9 +63,10 @@ export class Quiescence {
   }
 
   /** The members that have not confirmed in this check. Without a check, those that seem down. */
-  away(check?: QuiescenceCheck): Member[] {
+  away(check?: QuiescenceCheck): AwayMember[] {
     const members = this.#options.membership.memberTable.members();
-    return members.filter(({ name }) => !(check?.members.has(name) ?? this.isUp(name)));
+    const away = members.filter(({ name }) => !(check?.members.has(name) ?? this.isUp(name)));
+    return away.map(({ name, instance }) => ({ name, instance, handedOverUntilMs: this.#handedOverUntilMs(name) }));
   }
 
   isUp(name: string): boolean {
@@ -91,6 +93,14 @@ export class Quiescence {
     const members = this.#reachable([environment.self, ...order.members]);
     const check = new QuiescenceCheck(members, partitions, departures !== 0);
     this.#next({ order, check, departures, silences: new Map() }, environment.clock.monotonicMs());
+  }
+
+  /** A fallback keeps a hint for each write that it coordinates, and members gossip the age of their oldest hint. */
+  #handedOverUntilMs(name: string): number {
+    const { environment, membership } = this.#options;
+    const report = membership.backlogOf(name);
+    if (report === undefined || report.reportedAtMs > environment.clock.wallMs() + limits.clockSkewMaxMs) return 0;
+    return Math.min(report.reportedAtMs, report.hints > 0 ? report.oldestHintMs : Infinity);
   }
 
   #reachable(names: readonly string[]): string[] {

@@ -20,6 +20,7 @@ const ofHolders: Readonly<Record<AwayHolders["reason"], string>> = {
   noted:
     "it may hold an older version as a fallback or former owner, or has not answered since a removal or an upgrade",
   "notes-lost": "it may hold an older version, because a removal, an upgrade or damage has left open where copies went",
+  retried: "if it is running but cut off, it may have taken another attempt of the write that was deleted",
   "needs-all": "under last-write-wins, any member may hold a write that the delete has won over",
 };
 

@@ -9,6 +9,7 @@ import { expiryIn } from "../../consensus/register.js";
 import { HASH_MAX, MARK_MAX, type IndexEntry, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { DeadRecord } from "../../replication/reaping.js";
 import { newestStamp, type ConflictMode } from "../../versions/key-state.js";
+import { possibleRetries } from "../../versions/reapable.js";
 import type { Environment } from "../environment.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
@@ -116,6 +117,7 @@ export class TombstoneScan {
       sinceMs,
       actors,
       needsAll,
+      retries: possibleRetries(state),
       mustBeHeld,
     };
     if (dueMs <= time.nowMs) search.due.push(dead);

@@ -1,5 +1,6 @@
 /** Reaping waits for absent members only if they may hold a copy (I50, I320 to I322). */
 import { describe, expect, it } from "vitest";
+import { limits } from "../../../src/base/limits.js";
 import type { NodeSettings } from "../../../src/node/api/settings.js";
 import { EVERYONE } from "../../../src/replication/copy-notes.js";
 import { TestCluster } from "../cluster.js";
@@ -208,6 +209,31 @@ describe("a tombstone waits for an absent member that is no owner", () => {
     expect(stage.noted(key)).toEqual([EVERYONE]);
     stage.writeAndDelete(key);
     stage.expectWaitFor("n5", key, NOTED);
+  });
+
+  it("if it may have taken another attempt of a named write, but not of one from long before, or one that another member has named", () => {
+    const stage = new Stage(
+      TestCluster.of(5, 1, { ...quick, reapIntervalMs: 5_000, gossipIntervalMs: 5_000, antiEntropy: false }),
+    );
+    const { cluster } = stage;
+    const owners = ["n1", "n2", "n3"];
+    const [early, late, forwarded] = keys.filter((key) => cluster.owners(key).every((name) => owners.includes(name)));
+    const attempt = (name: string, key: string): boolean => {
+      const operation = cluster.node("n1").operationOf(key, cluster.putCommand(key, "v"), 1);
+      return cluster.put(name, key, "v", { sloppy: true, operation }).ok;
+    };
+    expect(attempt("n1", early)).toBe(true);
+    cluster.timeline.run(limits.operationMemoryMs + 3 * limits.clockSkewMaxMs);
+    for (const name of [...owners, "n5"]) cluster.cut("n4", name);
+    expect(cluster.put("n5", forwarded, "v", { sloppy: true }).ok).toBe(true);
+    expect([attempt("n4", late), attempt("n1", late)]).toEqual([false, true]);
+    for (const key of [early, late, forwarded]) stage.write(key, undefined);
+    cluster.timeline.run(limits.operationMemoryMs + limits.clockSkewMaxMs);
+    expect([early, late, forwarded].map((key) => stage.isGone(key))).toEqual([true, false, true]);
+    expect(stage.why).toContain("n4 is away: if it is running");
+    for (const name of [...owners, "n5"]) cluster.heal("n4", name);
+    stage.until(() => stage.isGone(late), "it is reaped");
+    expect(cluster.values("n1", late)).toEqual([]);
   });
 
   it("under last-write-wins, because it may have taken an earlier write that no other member has seen", () => {
