@@ -324,9 +324,9 @@ export class NodeParts {
       checkpoints: options.checkpoints,
       outbidding: this.outbidding,
       isKept: (key) => hints.queue.hasHintFor(key),
-      onPlacements: () => {
+      onPlacements: (partitions) => {
         trees.placementsChanged(identity.partitions);
-        notes.placementsChanged();
+        notes.placementsChanged(partitions);
       },
       onProgress: () => this.#reportProgress(),
     });

@@ -1,6 +1,6 @@
 /**
- * Decides when a member reports its backlog to the others: in the next gossip round after a change. It repeats nothing, so that the gossip of an idle
- * cluster carries only heartbeats.
+ * Decides when a member reports its backlog to the others: in the next gossip round after a change, and otherwise once a
+ * minute. So the gossip of an idle cluster carries little but heartbeats.
  */
 import type { Clock } from "../../ports/clock.js";
 import type { BacklogFact } from "./facts.js";
@@ -10,14 +10,21 @@ export type Backlog = Omit<BacklogFact, "reportedAtMs">;
 
 export const NO_BACKLOG: Backlog = { hints: 0, hintBytes: 0, oldestHintMs: 0, oldestTransferMs: 0 };
 
+/** When the member is away, its last report tells until when it had handed over all that it coordinated (decision 66). */
+const REPEATED_AFTER_MS = 60_000;
+
 export class BacklogReport {
+  #reportedAtMs = 0;
   #reported: Backlog | undefined;
 
   constructor(readonly clock: Clock) {}
 
   /** Call this once in each round. Returns the report to send, or undefined if none is due. */
   due(backlog: Backlog): BacklogFact | undefined {
-    if (this.#reported !== undefined && isSame(backlog, this.#reported)) return undefined;
+    const nowMs = this.clock.monotonicMs();
+    const isKnown = this.#reported !== undefined && isSame(backlog, this.#reported);
+    if (isKnown && nowMs - this.#reportedAtMs < REPEATED_AFTER_MS) return undefined;
+    this.#reportedAtMs = nowMs;
     this.#reported = backlog;
     return { ...backlog, reportedAtMs: Math.max(0, Math.floor(this.clock.wallMs())) };
   }

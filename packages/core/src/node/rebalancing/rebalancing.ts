@@ -30,7 +30,7 @@ export interface RebalancingOptions extends TransferSourceParts {
   /** Whether a hint needs this node's copy of a key. The copy must then remain until an owner has it. */
   readonly isKept: (key: KeyId) => boolean;
   /** Called when partitions have new owners. */
-  readonly onPlacements: () => void;
+  readonly onPlacements: (partitions: readonly number[]) => void;
   /**
    * Called when the other members should learn of this node's progress: its assignments, or the number of partitions
    * that it still has to move or receive.
@@ -158,7 +158,7 @@ export class Rebalancing {
   #apply(partitions: readonly number[]): void {
     this.transfers.placementsChanged(partitions);
     this.#sweeper.placementsChanged(partitions);
-    this.#options.onPlacements();
+    this.#options.onPlacements(partitions);
   }
 
   #confirmed(partition: number): void {

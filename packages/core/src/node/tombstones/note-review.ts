@@ -62,12 +62,12 @@ export class NoteReview {
 
   /** The partitions in which a check can end a note, or make up for the notes of members that have left. */
   #due(): number[] {
-    const { environment, placements, notes, quiescence } = this.#options;
+    const { placements, notes, quiescence } = this.#options;
     const { copies, departures } = notes;
     const mayEnd = (name: string): boolean => name === EVERYONE || quiescence.isUp(name) || quiescence.isRemoved(name);
     const due = new Set([...copies.partitions].filter((partition) => copies.of(partition).some(mayEnd)));
-    for (let partition = 0; departures !== 0 && partition < environment.identity.partitions; partition++) {
-      if (copies.provenFor(partition) !== departures && placements.isOwner(partition)) due.add(partition);
+    for (const partition of departures === 0 ? [] : placements.owned) {
+      if (copies.provenFor(partition) !== departures) due.add(partition);
     }
     // Hints for an owner that is away, and for a partition that is changing owners, would let no check pass.
     return [...due].filter((partition) => {

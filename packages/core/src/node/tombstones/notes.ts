@@ -68,9 +68,9 @@ export class Notes {
   }
 
   /** Must be called when partitions have new owners. */
-  placementsChanged(): void {
-    const { environment, placements } = this.#options;
-    for (let partition = 0; partition < environment.identity.partitions; partition++) {
+  placementsChanged(partitions: readonly number[]): void {
+    const { placements } = this.#options;
+    for (const partition of partitions) {
       if (this.copies.follow(partition, placements.of(partition))) this.#changed(partition);
     }
   }

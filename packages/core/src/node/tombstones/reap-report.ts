@@ -50,6 +50,13 @@ export class ReapReport {
     this.#oldest.delete(partition);
   }
 
+  /** Forgets the partitions that this node owns no more. */
+  keepOnly(owned: readonly number[]): void {
+    if (this.#oldest.size === 0) return;
+    const kept = new Set(owned);
+    for (const partition of this.#oldest.keys()) if (!kept.has(partition)) this.#oldest.delete(partition);
+  }
+
   waits(partition: number, record: DeadRecord, why: string): void {
     const known = this.#oldest.get(partition);
     const isSame = known !== undefined && known.record.hash === record.hash && known.record.digest === record.digest;

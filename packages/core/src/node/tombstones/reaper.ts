@@ -77,12 +77,9 @@ export class Reaper {
 
   view(): TombstonesView {
     const { environment, placements, stats, service } = this.#options;
-    const { primitives, identity, clock } = environment;
+    const { primitives, clock } = environment;
     const nowMs = clock.wallMs();
-    let count = 0;
-    for (let partition = 0; partition < identity.partitions; partition++) {
-      if (placements.isOwner(partition)) count += stats.deadIn(partition, nowMs);
-    }
+    const count = placements.owned.reduce((sum, partition) => sum + stats.deadIn(partition, nowMs), 0);
     return { count, reaped: service.removed, oldest: count === 0 ? null : this.#report.oldest(primitives) };
   }
 
@@ -93,23 +90,21 @@ export class Reaper {
     this.#hasMore = false;
     this.#options.time.look();
     const batches: ReapBatch[] = [];
-    this.#collect(0, batches, () => this.#step("ask", batches, () => this.#prove(batches)));
+    const { owned } = this.#options.placements;
+    this.#report.keepOnly(owned);
+    this.#collect(owned, 0, batches, () => this.#step("ask", batches, () => this.#prove(batches)));
   }
 
-  /** Checks the partitions from this one on. In most of them this node has nothing to remove, so a loop skips them. */
-  #collect(from: number, batches: ReapBatch[], done: () => void): void {
-    const { partitions } = this.#options.environment.identity;
-    for (let partition = from; partition < partitions; partition++) {
-      if (this.#hasWork(partition)) return this.#lookAt(partition, batches, () => this.#goOn(partition, batches, done));
-      if (isPause(partition)) return this.#goOn(partition, batches, done);
+  /** Checks the partitions from this place on. In most of them this node has nothing to remove, so a loop skips them. */
+  #collect(owned: readonly number[], from: number, batches: ReapBatch[], done: () => void): void {
+    for (let at = from; at < owned.length; at++) {
+      const partition = owned[at] as number;
+      const next = (): void => this.#collect(owned, at + 1, batches, done);
+      const goOn = isPause(at) ? (): void => this.#later(0, next) : next;
+      if (this.#hasWork(partition)) return this.#lookAt(partition, batches, goOn);
+      if (isPause(at)) return goOn();
     }
     done();
-  }
-
-  #goOn(after: number, batches: ReapBatch[], done: () => void): void {
-    const next = (): void => this.#collect(after + 1, batches, done);
-    if (isPause(after)) this.#later(0, next);
-    else next();
   }
 
   #hasWork(partition: number): boolean {
@@ -138,8 +133,8 @@ export class Reaper {
     this.#scan.find(partition, ({ due, notYet, more }) => {
       if (notYet !== undefined) this.#report.waits(partition, notYet.record, this.#whyNotYet(notYet.dueMs));
       const batch = new ReapBatch(partition, epoch, all, new Set(all.slice(0, place)), due);
-      if (phase === 3) this.#withoutAwaited(batch, notes.copies.of(partition));
-      else this.#stop(batch, reasons.changing);
+      this.#withoutAwaited(batch, notes.copies.of(partition));
+      if (phase !== 3) this.#stop(batch, reasons.changing);
       // Continue soon only if some of the records can be removed now. Otherwise the next round continues after them at
       // its usual time.
       this.#hasMore ||= more && batch.records.length > 0;
@@ -263,9 +258,9 @@ export class Reaper {
   }
 }
 
-/** Whether other work gets its turn after this partition. */
-function isPause(partition: number): boolean {
-  return partition % LOOKS_AT_ONCE === LOOKS_AT_ONCE - 1;
+/** Whether other work gets its turn after the partition at this place. */
+function isPause(at: number): boolean {
+  return at % LOOKS_AT_ONCE === LOOKS_AT_ONCE - 1;
 }
 
 function allGone(records: readonly DeadRecord[]): readonly ReapAnswer[] {

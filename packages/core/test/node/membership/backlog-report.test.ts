@@ -4,9 +4,9 @@ import { BacklogReport, NO_BACKLOG } from "../../../src/node/membership/backlog-
 import { TestCluster } from "../cluster.js";
 
 describe("a member's backlog", () => {
-  it("is reported at once when it changes, and only then", () => {
+  it("is reported at once when it changes, and otherwise once a minute", () => {
     let wallMs = 5_000;
-    const report = new BacklogReport({ monotonicMs: () => 0, wallMs: () => wallMs, after: () => () => {} });
+    const report = new BacklogReport({ monotonicMs: () => wallMs, wallMs: () => wallMs, after: () => () => {} });
     expect(report.due(NO_BACKLOG)).toEqual({ ...NO_BACKLOG, reportedAtMs: 5_000 });
     expect(report.due(NO_BACKLOG)).toBe(undefined);
     wallMs = 6_000;
@@ -14,6 +14,8 @@ describe("a member's backlog", () => {
     expect(report.due(owed)).toEqual({ ...owed, reportedAtMs: 6_000 });
     wallMs = 7_000;
     expect(Array.from({ length: 30 }, () => report.due(owed)).filter((said) => said !== undefined)).toEqual([]);
+    wallMs = 66_000;
+    expect(report.due(owed)).toEqual({ ...owed, reportedAtMs: 66_000 });
   });
 
   it("reaches every member", () => {
