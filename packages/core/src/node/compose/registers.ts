@@ -12,7 +12,7 @@ type Parts = Omit<RegistersOptions, "time" | "mergeFrom"> &
 
 export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
   const { environment, deadlines, epochs, calls, peers, membership, placements, fence, buckets } = parts;
-  const { replica, promises, suffrage } = parts;
+  const { replica, deleted, promises, suffrage } = parts;
   const mergeFrom: RegistersOptions["mergeFrom"] = (partition, from, onEnd) => {
     const source = new TransferSource(parts, { partition, from, fromHash: 0n, onPage: () => {}, onEnd });
     source.run();
@@ -37,6 +37,7 @@ export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
     fence,
     buckets,
     replica,
+    deleted,
     promises,
     suffrage,
     mergeFrom,

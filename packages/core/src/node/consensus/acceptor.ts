@@ -7,9 +7,11 @@ import { judgeAccept, judgePrepare, judgeReadRound, type Standing, type Verdict 
 import type { StorageError } from "../../ports/storage.js";
 import { bodyIn, votedIn } from "../../replication/record.js";
 import type { Accepts, OwnerSaid, Prepare, Survey, Surveys } from "../../wire/register-messages.js";
+import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { Environment } from "../environment.js";
 import type { Fence } from "../membership/fence.js";
 import type { Placements } from "../membership/placements.js";
+import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf, type Decided, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { Suffrage } from "./api.js";
@@ -21,7 +23,8 @@ export interface AcceptorOptions {
   readonly environment: Environment;
   readonly placements: Pick<Placements, "of" | "keyOf" | "isOwner">;
   readonly fence: Pick<Fence, "refusal">;
-  readonly replica: Pick<Replica, "glance" | "readRaw" | "modify">;
+  readonly replica: Pick<Replica, "glance" | "readRaw" | "modify" | "replaceByVote">;
+  readonly deleted: Pick<DeletedBuckets, "covers">;
   readonly promises: Promises;
   readonly suffrage: Suffrage;
   readonly proposers: KnownProposers;
@@ -93,35 +96,52 @@ export class Acceptor {
 
   /** `body` is `register`, encoded. */
   accept(key: KeyId, register: Register, body: Uint8Array, proposer: string, say: Say): void {
-    const { environment, replica, promises, proposers, archives } = this.#options;
+    const { replica, deleted, promises } = this.#options;
     const { partition, hash } = key;
-    const { ballot } = register;
-    const decide = (held: Held): Decided => {
-      const before = recordOf(held)?.body;
-      const verdict = judgeAccept(
-        this.#standing(partition),
-        before === undefined ? NO_BALLOT : ballotIn(before),
-        ballot,
-      );
-      const refusal = this.#refusal(partition, verdict, "mayVote") ?? (isDamaged(held) ? ABSTAINS : undefined);
-      if (refusal !== undefined) return void say(refusal);
-      proposers.saw(partition, proposer, ballot);
-      if (register.dropped !== undefined) {
-        archives.follow(
-          key,
-          before === undefined ? NO_REGISTER : decodeRegister(environment.primitives.text, before),
-          register,
-        );
-      }
-      this.#unflushed.set(hash, (this.#unflushed.get(hash) ?? 0) + 1);
-      return { body, incomplete: false, lifetime: undefined, voted: true, meta: promises.raiseWith(partition, ballot) };
-    };
-    replica.modify(key, decide, (status) => {
+    const stored = (status: StoredStatus): void => {
       const left = (this.#unflushed.get(hash) as number) - 1;
       if (left === 0) this.#unflushed.delete(hash);
       else this.#unflushed.set(hash, left);
       say(status === "durable" ? AGREED : status === "full" ? saidOf(status) : ABSTAINS);
-    });
+    };
+    // Most votes need no new promise, and replace a record that lies in memory.
+    const isPlain = promises.isOnDisk(partition, register.ballot) && !deleted.covers(key.id, register.stamp);
+    const record = isPlain ? replica.glance(key) : undefined;
+    if (record !== undefined) {
+      const refusal = this.#vote(key, record === "absent" ? undefined : bodyIn(record), register, proposer);
+      return refusal === undefined ? replica.replaceByVote(key, record, body, stored) : say(refusal);
+    }
+    const decide = (held: Held): Decided => {
+      const refusal = isDamaged(held) ? ABSTAINS : this.#vote(key, recordOf(held)?.body, register, proposer);
+      if (refusal !== undefined) return void say(refusal);
+      return {
+        body,
+        incomplete: false,
+        lifetime: undefined,
+        voted: true,
+        meta: promises.raiseWith(partition, register.ballot),
+      };
+    };
+    replica.modify(key, decide, stored);
+  }
+
+  /** Undefined if this node votes for the state, which must then be stored in place of `before`. */
+  #vote(key: KeyId, before: Uint8Array | undefined, register: Register, proposer: string): OwnerSaid | undefined {
+    const { environment, proposers, archives } = this.#options;
+    const { partition, hash } = key;
+    const held = before === undefined ? NO_BALLOT : ballotIn(before);
+    const refusal = this.#refusal(partition, judgeAccept(this.#standing(partition), held, register.ballot), "mayVote");
+    if (refusal !== undefined) return refusal;
+    proposers.saw(partition, proposer, register.ballot);
+    if (register.dropped !== undefined) {
+      archives.follow(
+        key,
+        before === undefined ? NO_REGISTER : decodeRegister(environment.primitives.text, before),
+        register,
+      );
+    }
+    this.#unflushed.set(hash, (this.#unflushed.get(hash) ?? 0) + 1);
+    return undefined;
   }
 
   #report(key: KeyId, survey: Survey, say: Say): void {

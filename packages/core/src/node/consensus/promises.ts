@@ -36,6 +36,11 @@ export class Promises {
     return this.#terms.get(partition) ?? NO_BALLOT;
   }
 
+  /** Whether the promise is `term` or higher, and flushed. */
+  isOnDisk(partition: number, term: Term): boolean {
+    return compareTerms(term, this.of(partition)) <= 0 && !this.#unflushed.has(partition);
+  }
+
   /** Raises the promise to `term` if it is lower. Calls `done` when the promise is on disk, or with the reason why it is not. */
   raise(partition: number, term: Term, done: (error: StorageError | undefined) => void): void {
     if (compareTerms(term, this.of(partition)) > 0) {
@@ -52,7 +57,7 @@ export class Promises {
 
   /** Raises the promise for a state of `term` that is about to be stored. The result belongs in the state's batch. */
   raiseWith(partition: number, term: Term): readonly MetaWrite[] {
-    if (compareTerms(term, this.of(partition)) <= 0 && !this.#unflushed.has(partition)) return NO_META;
+    if (this.isOnDisk(partition, term)) return NO_META;
     this.raise(partition, term, () => {});
     return this.#factsOf(partition);
   }

@@ -2,7 +2,7 @@
  * Runs operations on registers as their proposer. One round runs for each key, and the operations that arrive meanwhile
  * share the next one. A round that fails is not repeated here: its operations go back to the nodes that took them in.
  */
-import { equalBytes } from "../../base/bytes.js";
+import { CopyPool, equalBytes } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { compareTerms, type Ballot } from "../../consensus/ballot.js";
@@ -10,11 +10,13 @@ import type { Answer } from "../../consensus/operation.js";
 import { decodeRegister, NO_REGISTER, type Register } from "../../consensus/register.js";
 import type { Attempt } from "../../consensus/retries.js";
 import { Round } from "../../consensus/round.js";
+import { bodyIn } from "../../replication/record.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
-import type { Held } from "../replica/held.js";
+import type { DeletedBuckets } from "../replica/deleted-buckets.js";
+import { recordOf } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { TimeBounds } from "./api.js";
 import type { Archives } from "./archives.js";
@@ -27,7 +29,8 @@ export interface ProposerOptions {
   readonly environment: Environment;
   readonly membership: Pick<Membership, "stamp">;
   readonly buckets: Pick<Buckets, "floorOf">;
-  readonly replica: Pick<Replica, "modify">;
+  readonly deleted: Pick<DeletedBuckets, "covers">;
+  readonly replica: Pick<Replica, "glance" | "modify">;
   readonly terms: Terms;
   readonly phases: Phases;
   readonly archives: Archives;
@@ -53,6 +56,7 @@ interface Line {
 export class Proposer {
   readonly #options: ProposerOptions;
   readonly #lines = new Map<bigint, Line>();
+  readonly #copies = new CopyPool();
 
   constructor(options: ProposerOptions) {
     this.#options = options;
@@ -78,7 +82,7 @@ export class Proposer {
   #begin(line: Line): void {
     if (line.waiting.every(({ isGivenUp }) => isGivenUp)) return void this.#lines.delete(line.key.hash);
     this.#options.terms.hold(line.key.partition, (tenure) => {
-      if (tenure instanceof Tenure) this.#findBase(line, tenure);
+      if (tenure instanceof Tenure) this.#readOwn(line, tenure);
       else this.#fail(line, tenure);
     });
   }
@@ -89,23 +93,33 @@ export class Proposer {
     for (const job of line.waiting) job.end(setback);
   }
 
-  /** Finds the state to build on. This node's own is read in the key's turn at the replica, and so after its last vote. */
-  #findBase(line: Line, tenure: Tenure): void {
-    const { environment, replica, terms, phases } = this.#options;
-    const { self, primitives, injectedBugs } = environment;
-    const { key } = line;
-    const take = (held: Held): undefined => {
-      if (held.kind === "unknown") return void this.#fail(line, ownSetback(self, { kind: "abstains" }));
-      const own = held.kind === "absent" ? NO_REGISTER : decodeRegister(primitives.text, held.record.body);
-      const isHighest = tenure.isCaughtUp || tenure.hasProposed(own) || injectedBugs.has("no-read-round");
-      if (isHighest) return void this.#propose(line, tenure, own);
-      // A proposal on an older state would outrank a chosen value.
-      terms.neededReadRound(tenure);
-      return void phases.survey({ tenure, key, jobs: line.waiting }, own, (found) =>
-        "failure" in found ? this.#fail(line, found) : this.#propose(line, tenure, found),
-      );
-    };
-    replica.modify(key, take, ignore);
+  /** Reads this node's record in the key's turn at the replica, and so after its last vote. */
+  #readOwn(line: Line, tenure: Tenure): void {
+    const { environment, replica } = this.#options;
+    const record = replica.glance(line.key);
+    if (record !== undefined)
+      return this.#findBase(line, tenure, record === "absent" ? undefined : this.#copies.copy(bodyIn(record)));
+    replica.modify(
+      line.key,
+      (held) => {
+        if (held.kind === "unknown") this.#fail(line, ownSetback(environment.self, { kind: "abstains" }));
+        else this.#findBase(line, tenure, recordOf(held)?.body);
+        return undefined;
+      },
+      ignore,
+    );
+  }
+
+  /** Finds the highest state. A proposal on an older one would outrank a chosen value. */
+  #findBase(line: Line, tenure: Tenure, body: Uint8Array | undefined): void {
+    const { environment, terms, phases } = this.#options;
+    const own = body === undefined ? NO_REGISTER : decodeRegister(environment.primitives.text, body);
+    const isHighest = tenure.isCaughtUp || tenure.hasProposed(own) || environment.injectedBugs.has("no-read-round");
+    if (isHighest) return this.#propose(line, tenure, own);
+    terms.neededReadRound(tenure);
+    phases.survey({ tenure, key: line.key, jobs: line.waiting }, own, (found) =>
+      "failure" in found ? this.#fail(line, found) : this.#propose(line, tenure, found),
+    );
   }
 
   #propose(line: Line, tenure: Tenure, found: Register, mayBorrow = true): void {
@@ -144,11 +158,11 @@ export class Proposer {
   }
 
   #roundOn(key: KeyId, tenure: Tenure, found: Register): Round {
-    const { environment, membership, buckets, archives, time } = this.#options;
+    const { environment, membership, buckets, deleted, archives, time } = this.#options;
     const { clock, settings, primitives, injectedBugs } = environment;
     const floor = buckets.floorOf(key.id);
     // An owner that has not heard of the deletion of the bucket may still have the key.
-    const base = found.stamp > floor ? found : NO_REGISTER;
+    const base = deleted.covers(key.id, found.stamp) ? NO_REGISTER : found;
     const wallMs = clock.wallMs();
     const { earliestMs, latestMs } = time(wallMs);
     return new Round(base, {

@@ -185,8 +185,8 @@ export class Registers implements RegisterAccess {
 
   /** Undefined if the value may have expired. No reader is told that before a round has deleted it: clocks differ. */
   #shown(key: KeyId, register: Register): Seen | undefined {
-    const { environment, buckets, time } = this.#options;
-    if (register.stamp <= buckets.floorOf(key.id)) return NO_REGISTER;
+    const { environment, deleted, time } = this.#options;
+    if (deleted.covers(key.id, register.stamp)) return NO_REGISTER;
     if (register.content.value?.expiresAtMs === undefined) return register;
     if (!hasExpired(register.content, time(environment.clock.wallMs()).latestMs)) return register;
     return environment.injectedBugs.has("expiry-only-hides") ? NO_REGISTER : undefined;

@@ -38,6 +38,11 @@ export class DeletedBuckets {
     return bucket === SYSTEM_BUCKET || this.unswept.has(bucket);
   }
 
+  /** Whether a register with this stamp went with its bucket. A transaction's record never does: it may also decide about keys of other buckets. */
+  covers(id: Uint8Array, stamp: Stamp): boolean {
+    return stamp <= this.deletions.floorOf(id) && this.#names.of(id) !== SYSTEM_BUCKET;
+  }
+
   /** The state without deleted versions: the same bytes if it has none, and undefined if it has no others. */
   remainsOf(id: Uint8Array, body: Uint8Array): Uint8Array | undefined {
     const floor = this.deletions.floorOf(id);

@@ -136,6 +136,28 @@ export class Replica {
     if (summary !== summaryBefore) stats.changed(key, summaryBefore, summary);
   }
 
+  /** Writes a register's state as this node's vote, in place of what {@link glance} has just shown. */
+  replaceByVote(
+    key: KeyId,
+    before: Uint8Array | "absent",
+    body: Uint8Array,
+    done: (status: StoredStatus) => void,
+  ): void {
+    const { primitives, trees, states, stats } = this.#options;
+    const digest = digestOf(primitives, key.hash, body);
+    const summary = states.summary(body);
+    stats.changed(key, before === "absent" ? undefined : states.outline(bodyIn(before)), summary);
+    trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
+    this.#apply(
+      key,
+      { body, digest, incomplete: false, lifetime: undefined, voted: true },
+      markOf(summary),
+      NO_RECORDS,
+      NO_META,
+      done,
+    );
+  }
+
   /** Reads what this node has of a key. A tombstone that is about to be removed counts as absent. */
   read(key: KeyId, done: (held: Held) => void): void {
     this.readRaw(key, (held) => done(held.kind === "state" && held.record.reaped === true ? ABSENT : held));

@@ -1,6 +1,7 @@
 /** Reads and writes in a consistent bucket, on whole nodes in virtual time. */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
+import { SYSTEM_BUCKET } from "../../../src/base/names.js";
 import { CURRENT_CONTEXT } from "../../../src/versions/context-token.js";
 import type { PutCommand, PutDone } from "../../../src/wire/messages.js";
 import { AS_PATCH, codeOf, INCREMENT, RegisterCluster, tag, valueOf, versionOf } from "./register-cluster.js";
@@ -125,6 +126,27 @@ describe("a register", () => {
     expect(keys.map((key) => codeOf(r.put("n1", key, "v")))).toContain("ok");
     expect(r.count("readRounds")).toBe(readRounds);
   });
+});
+
+it("the deletion of a bucket ends its registers, and none of the cluster's own", () => {
+  const r = new RegisterCluster();
+  const node = r.cluster.node("n1");
+  const { id } = node.keyOf(SYSTEM_BUCKET, "record", "consistent");
+  const write = (): Outcome<PutDone> =>
+    r.cluster.wait((done) =>
+      node.put(
+        node.request(id, { door: "node", timeoutMs: 2_000 }),
+        r.cluster.putCommand("", "v", { id, ifAbsent: true }),
+        done,
+      ),
+    );
+  valueOf(write());
+  r.put("n1", "k", "v");
+  valueOf(r.cluster.wait<Outcome<unknown>>((done) => node.deleteBucket("c", done)));
+  r.cluster.timeline.run(2_000);
+  valueOf(r.cluster.wait<Outcome<unknown>>((done) => node.setBucketConfig("c", { consistency: "consistent" }, done)));
+  expect(codeOf(r.put("n2", "k", "again", { ifAbsent: true }))).toBe("ok");
+  expect(codeOf(write())).toBe("exists");
 });
 
 describe("when owners fail", () => {
