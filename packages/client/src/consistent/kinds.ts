@@ -30,20 +30,20 @@ export class ConsistentKinds {
     if (this.#known.has(bucket)) return;
     let asking = this.#asking.get(bucket);
     if (asking === undefined) {
-      asking = this.#create(bucket, deadline.shared().left("read")).finally(() => this.#asking.delete(bucket));
+      asking = this.#create(bucket, deadline.shared()).finally(() => this.#asking.delete(bucket));
       this.#asking.set(bucket, asking);
     }
     await deadline.within("read", asking);
   }
 
-  async #create(bucket: string, timeoutMs: number): Promise<void> {
+  async #create(bucket: string, deadline: Deadline): Promise<void> {
     // A token that may only write cannot read settings. It tries to create the bucket, and else leaves the check to the members.
-    const config = await this.#transport.bucketConfig(bucket, { timeoutMs }).catch((error: unknown) => {
+    const config = await this.#transport.bucketConfig(bucket, { timeoutMs: deadline.left("read") }).catch((error: unknown) => {
       if (!isForbidden(error)) throw error;
     });
     try {
       if (config?.consistency !== "consistent")
-        await this.#transport.setBucketConfig(bucket, { consistency: "consistent" }, { timeoutMs });
+        await this.#transport.setBucketConfig(bucket, { consistency: "consistent" }, { timeoutMs: deadline.left("read") });
     } catch (error) {
       if (!isForbidden(error) || config !== undefined) throw notCreated(bucket, error);
     }

@@ -31,6 +31,8 @@ const LEFT_MIN_MS = 5;
  * gets at least this much.
  */
 const ATTEMPT_MIN_MS = 1_000;
+/** The read of an update may have to wait for its turn. */
+const TURN_WAIT_MS = 1_500;
 
 /** `attempt` and `ageMs` are only used by writes. */
 type Asked = CallOptions & Pick<DeleteOptions, "attempt" | "ageMs" | "consistent"> & Pick<GetOptions, "lostForMs">;
@@ -121,10 +123,7 @@ export class RetryingTransport extends TransportAround {
   }
 
   #runNow<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, leftMs: number): Promise<T> {
-    // All writes of a register go to one owner. If that is silent, the next one must take over soon. But a read may wait for its turn.
-    const isUrgent = options.consistent === true && options.lostForMs === undefined;
-    const firstMs = isUrgent ? Math.min(leftMs, ATTEMPT_MIN_MS) : leftMs;
-    const first = run({ ...options, timeoutMs: attemptMs(Math.max(LEFT_MIN_MS, firstMs)) });
+    const first = run({ ...options, timeoutMs: firstAttemptMs(options, Math.max(LEFT_MIN_MS, leftMs)) });
     return first.then(
       (value) => {
         this.#window.leave();
@@ -149,10 +148,11 @@ export class RetryingTransport extends TransportAround {
         await pause(pauseMs, { signal: options.signal, closed: this.closed });
         // If no attempt can have arrived, this one counts as the first: coordinators need not look for an earlier one.
         const counted = mayHaveArrived ? attempt : options.attempt;
+        const spentMs = Math.ceil(performance.now() - (call.endMs - call.timeoutMs));
         // The age of an idempotency key of the caller is not known.
-        const isOwnRetry = mayHaveArrived && options.attempt === 1;
-        const ageMs = isOwnRetry ? performance.now() - (call.endMs - call.timeoutMs) : undefined;
-        return await run({ ...options, timeoutMs: attemptMs(leftMs), attempt: counted, ageMs });
+        const ageMs = mayHaveArrived && options.attempt === 1 ? spentMs : undefined;
+        const lostForMs = options.lostForMs === undefined ? undefined : options.lostForMs + spentMs;
+        return await run({ ...options, timeoutMs: attemptMs(leftMs), attempt: counted, ageMs, lostForMs });
       } catch (again) {
         error = again;
       }
@@ -162,6 +162,12 @@ export class RetryingTransport extends TransportAround {
 
 function attemptMs(leftMs: number): number {
   return Math.min(leftMs, Math.max(ATTEMPT_MIN_MS, leftMs / 2));
+}
+
+/** All writes of a register go to one owner. If that is silent, the next one must take over within two seconds. */
+function firstAttemptMs({ consistent, lostForMs }: Asked, leftMs: number): number {
+  if (consistent !== true) return attemptMs(leftMs);
+  return Math.min(attemptMs(leftMs), lostForMs === undefined ? ATTEMPT_MIN_MS : TURN_WAIT_MS);
 }
 
 /** A random pause, so that clients that failed at the same time do not retry at the same time. */

@@ -63,7 +63,7 @@ test('a client can list keys and conflicts, and an empty cursor or bucket means 
 test("a client reads and changes a bucket's configuration, and fields that it leaves out stay as they are", () => {
   const { api, asked } = fakeNode();
   expect(ask(api, { kind: "client-bucket", bucket: "b" })).toEqual(
-    ok({ kind: "client-bucket-said", ...config, ttl: undefined, merging: "{}" }),
+    ok({ kind: "client-bucket-said", ...config, ttl: undefined, more: "{}" }),
   );
   const keep = { kind: "client-set-bucket", bucket: "b", r: undefined, w: undefined, conflicts: undefined } as const;
   expect(ask(api, { ...keep, ttl: 60 })).toMatchObject({ value: { ttl: 60 } });

@@ -39,7 +39,7 @@ export class RegisterRequests {
     if (problem !== undefined) return reply(fail("bad-parameter", problem));
     if (command.local) return reply(NOT_LOCAL);
     if (command.lostForMs === undefined) this.#read(request, reply);
-    else this.#turns.read(request.key.hash, command.lostForMs, (answer) => this.#read(request, answer), reply);
+    else this.#turns.read(request, command.lostForMs, (answer) => this.#read(request, answer), reply);
   }
 
   #read(request: Request, reply: Reply<Got>): void {

@@ -1,6 +1,7 @@
 /** The order in which contending updates may read a register (I385). */
 import { expect, test } from "vitest";
 import { fail, ok, type Outcome } from "../../../src/base/failure.js";
+import type { KeyId } from "../../../src/base/key-id.js";
 import { UpdateTurns } from "../../../src/node/requests/update-turns.js";
 import type { Clock } from "../../../src/ports/clock.js";
 import type { Got, PutCommand } from "../../../src/wire/messages.js";
@@ -15,9 +16,8 @@ function line() {
     answered,
     key,
     timers,
-    ask: (name: string, lostForMs: number) =>
-      turns.read(
-        7n,
+    ask: (name: string, lostForMs: number, deadlineAtMs = 2_000) =>
+      turns.read({ key: { hash: 7n } as KeyId, deadlineAtMs },
         lostForMs,
         (reply) => reply(key.found),
         () => answered.push(name),
@@ -38,14 +38,15 @@ test("nothing waits until an update has lost; then each write lets the oldest re
   ask("new", 0);
   ask("young", 10);
   ask("old", 500);
+  ask("too late", 900, 1_000);
   expect(answered.splice(0)).toEqual(["a", "b", "loser"]);
   write("1", "2");
   // A second writer with the same version has lost, and ends no further turn.
   write("1", "2");
-  expect(answered).toEqual(["old"]);
+  expect(answered).toEqual(["too late", "old"]);
   for (const version of [2, 3, 4]) write(String(version), String(version + 1));
   ask("later", 0);
-  expect([answered, timers.size]).toEqual([["old", "young", "new", "later"], 0]);
+  expect([answered, timers.size]).toEqual([["too late", "old", "young", "new", "later"], 0]);
 });
 
 test("updates that do not write hold the others up only briefly, and a failed read not at all", () => {
