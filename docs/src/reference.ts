@@ -281,6 +281,10 @@ const clientErrors: Readonly<Record<Exclude<KvorumErrorCode, FailureCode>, reado
   unresolved: ["KvorumError", "The program read `value` of a bucket without a resolver"],
   "bad-value": ["ValidationError", "The codec or its schema rejected the value"],
   "session-not-met": ["KvorumError", "No reachable replica has everything that the session has seen"],
+  "lock-lost": [
+    "KvorumError",
+    "The reason of a lock's `signal`: the lock could not be renewed in time, or its key was changed",
+  ],
   "cluster-changed": ["KvorumError", "Only members of another cluster answer, as after a restore: connect again"],
   protocol: ["KvorumError", "The client does not understand the answer"],
 };

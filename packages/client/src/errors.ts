@@ -256,6 +256,8 @@ export function errorOf(failure: Failure): KvorumError {
         { effect, trace },
         failure.members,
       );
+    case "condition-failed":
+      return new ConditionFailedError(detail, { trace });
     case "overloaded":
       return new OverloadedError(detail, failure.retryAfterMs, { effect, trace });
     case "bad-parameter":

@@ -1,5 +1,5 @@
 /** Makes a bucket consistent when a client first uses it as such, and says why if it cannot be. */
-import { KvorumError } from "../errors.js";
+import { KvorumError, TimeoutError } from "../errors.js";
 import type { Transport } from "../transports/transport.js";
 import type { Deadline } from "../waits/deadline.js";
 
@@ -33,17 +33,27 @@ export class ConsistentKinds {
       asking = this.#create(bucket, deadline.shared()).finally(() => this.#asking.delete(bucket));
       this.#asking.set(bucket, asking);
     }
-    await deadline.within("read", asking);
+    await deadline.within("read", asking).catch((error: unknown) => {
+      if (!(error instanceof TimeoutError)) throw error;
+      const message = `no member said within ${deadline.timeoutMs} ms that the bucket is consistent; creating it needs a majority of the members`;
+      throw new TimeoutError(message, deadline.timeoutMs);
+    });
   }
 
   async #create(bucket: string, deadline: Deadline): Promise<void> {
     // A token that may only write cannot read settings. It tries to create the bucket, and else leaves the check to the members.
-    const config = await this.#transport.bucketConfig(bucket, { timeoutMs: deadline.left("read") }).catch((error: unknown) => {
-      if (!isForbidden(error)) throw error;
-    });
+    const config = await this.#transport
+      .bucketConfig(bucket, { timeoutMs: deadline.left("read") })
+      .catch((error: unknown) => {
+        if (!isForbidden(error)) throw error;
+      });
     try {
       if (config?.consistency !== "consistent")
-        await this.#transport.setBucketConfig(bucket, { consistency: "consistent" }, { timeoutMs: deadline.left("read") });
+        await this.#transport.setBucketConfig(
+          bucket,
+          { consistency: "consistent" },
+          { timeoutMs: deadline.left("read") },
+        );
     } catch (error) {
       if (!isForbidden(error) || config !== undefined) throw notCreated(bucket, error);
     }

@@ -1,6 +1,13 @@
 /** Updates of one register: those of a client share their rounds, and those of several clients all get through (I384, I385). */
-import { expect, onTestFinished, test } from "vitest";
-import { ConditionFailedError, json, Kvorum, type ConsistentBucket } from "../../src/index.js";
+import { expect, onTestFinished, test, vi } from "vitest";
+import {
+  ConditionFailedError,
+  json,
+  Kvorum,
+  KvorumError,
+  UnreachableError,
+  type ConsistentBucket,
+} from "../../src/index.js";
 import { contentionPauseMs } from "../../src/transactions/contention.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { fake, rejection } from "./support.js";
@@ -72,6 +79,29 @@ test("an update whose answer is lost is not run again", async () => {
   let runs = 0;
   await counts.update("k", (count) => (runs++, add(count)), PATIENT);
   expect([runs, (await counts.get("k"))?.value]).toEqual([1, 1]);
+});
+
+test("a retry tells its age, unless the caller's own key may be older, and an unknown outcome ends an update", async () => {
+  const node = await startMemoryNode();
+  onTestFinished(() => node.close());
+  const counts = Kvorum.over(node, PATIENT).consistentBucket("counts", { codec });
+  const put = vi.spyOn(node, "put");
+  const lost = new UnreachableError("lost", { effect: "unknown" });
+  for (const idempotencyKey of [undefined, "own"]) {
+    put.mockRejectedValueOnce(lost);
+    await counts.put("k", 1, { idempotencyKey });
+  }
+  expect(put.mock.calls.map(([, , , { ageMs }]) => ageMs)).toEqual([
+    undefined,
+    expect.any(Number),
+    undefined,
+    undefined,
+  ]);
+
+  put.mockRejectedValueOnce(new KvorumError("outcome-unknown", "", { effect: "unknown" }));
+  const change = vi.fn(add);
+  expect(await rejection(counts.update("k", change))).toMatchObject({ effect: "unknown" });
+  expect(change).toHaveBeenCalledOnce();
 });
 
 test("a transaction that has waited long pauses less than a young one", () => {

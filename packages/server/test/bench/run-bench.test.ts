@@ -72,7 +72,7 @@ describe("prepareBucket", () => {
     const first = await door(() => [200, { conflicts: "lww" }]);
     const second = await door(() => [200, { conflicts: ++looks < 3 ? "siblings" : "lww" }]);
     expect(await prepareBucket("bench", [first.url, second.url])).toBe("lww");
-    expect(first.asked[0]).toEqual({ method: "PUT", path: "/v1/buckets/bench", body: '{"conflicts":"lww"}' });
+    expect(first.asked[1]).toEqual({ method: "PUT", path: "/v1/buckets/bench", body: '{"conflicts":"lww"}' });
     expect(looks).toBe(3);
   });
 

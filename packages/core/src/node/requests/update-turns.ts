@@ -42,7 +42,12 @@ export class UpdateTurns {
   constructor(readonly clock: Clock) {}
 
   /** Calls `read` when it is the update's turn. `lostForMs`: as in the command. */
-  read({ key: { hash }, deadlineAtMs }: Pick<Request, "key" | "deadlineAtMs">, lostForMs: number, read: Waiter["read"], reply: Reply<Got>): void {
+  read(
+    { key: { hash }, deadlineAtMs }: Pick<Request, "key" | "deadlineAtMs">,
+    lostForMs: number,
+    read: Waiter["read"],
+    reply: Reply<Got>,
+  ): void {
     const waiter = { sinceMs: this.clock.monotonicMs() - lostForMs, deadlineAtMs, read, reply };
     const waiting = this.#lines.get(hash)?.waiting;
     if (waiting !== undefined) {

@@ -17,12 +17,13 @@ function line() {
     key,
     timers,
     ask: (name: string, lostForMs: number, deadlineAtMs = 2_000) =>
-      turns.read({ key: { hash: 7n } as KeyId, deadlineAtMs },
+      turns.read(
+        { key: { hash: 7n } as KeyId, deadlineAtMs },
         lostForMs,
         (reply) => reply(key.found),
         () => answered.push(name),
       ),
-    write(from: string, to: string) {
+    write: (from: string, to: string) => {
       key.found = ok({ version: to } as Got);
       turns.written(7n, { ifMatch: [from] } as unknown as PutCommand);
     },
