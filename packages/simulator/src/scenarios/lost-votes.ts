@@ -71,7 +71,7 @@ export const lostVotes: readonly Scenario[] = [
       world.run(5_000);
       registers.put(writer, "k", { attempts: 3 });
       world.crash(copied, "power");
-      world.putBack(copied);
+      world.putBack(copied, { mayGoOn: true });
       // Only a member that has heard neither of the write nor of the later start can be reached.
       const cutOff = [copied, absent];
       const others = world.names.filter((name) => !cutOff.includes(name));
@@ -79,6 +79,9 @@ export const lostVotes: readonly Scenario[] = [
       for (const name of cutOff) world.start(name);
       world.run(10_000);
       registers.get(absent, "k", { by: "r2" });
+      const copy = world.node(copied);
+      world.healAll();
+      scene.until("the copy is refused and replaced", () => world.isUp(copied) && world.node(copied) !== copy);
     },
   },
 ];

@@ -55,6 +55,7 @@ export class Member {
   #copy: { readonly of: DiskCopy; readonly isDamaged: boolean } | undefined;
   /** The disk holds an old copy that was put back. */
   #isOldCopy = false;
+  #mayGoOn = false;
   /** An earlier folder may have joined under this name, through a member that the next one does not reach. */
   #wasWiped = false;
 
@@ -218,8 +219,8 @@ export class Member {
     this.#copy = { of: this.disk.copy(), isDamaged: this.#isFolderDamaged };
   }
 
-  /** Replaces the disk's content with the copy. Returns false if there is no copy. */
-  putBack(): boolean {
+  /** Replaces the disk's content with the copy; false if there is none. `mayGoOn`: it is not ended when it goes on unconfirmed. */
+  putBack(mayGoOn = false): boolean {
     if (this.#copy === undefined) return false;
     const { of, isDamaged } = this.#copy;
     this.wipe();
@@ -227,6 +228,7 @@ export class Member {
     this.#isFolderDamaged = isDamaged;
     this.#copy = undefined;
     this.#isOldCopy = true;
+    this.#mayGoOn = mayGoOn;
     this.world.chronicle.fault("old-copy", this.name);
     this.world.chronicle.bit("old-copy");
     return true;
@@ -262,7 +264,7 @@ export class Member {
       log: (level, text, about) => {
         world.chronicle.tell({ kind: "log", node: name, level, text, about: about ?? {} });
         // After this warning an operator ends an old copy, because other members have newer data (decision 25).
-        if (this.#isOldCopy && text.startsWith(BELIEVED)) this.#fatal(process, "copy", text);
+        if (this.#isOldCopy && !this.#mayGoOn && text.startsWith(BELIEVED)) this.#fatal(process, "copy", text);
         if (text === "ring") world.chronicle.tell({ kind: "ring", node: name, version: String(about?.["version"]) });
       },
       settings: settingsOf(shape, zone, this.seeds(boot === 1, this.disk.proven.metaNames("identity").length === 0)),

@@ -277,8 +277,8 @@ export class SimulatedWorld implements World {
     this.member(name).takeCopy();
   }
 
-  putBack(name: string): boolean {
-    return this.member(name).putBack();
+  putBack(name: string, { mayGoOn = false } = {}): boolean {
+    return this.member(name).putBack(mayGoOn);
   }
 
   /** Whether all other members are up and know of this member's current start. */
