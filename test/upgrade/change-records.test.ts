@@ -1,4 +1,4 @@
-/** Release e6a9945 never meets a state with a change record, and its clients go on working beside such states (I278, I279). */
+/** Release e6a9945 never meets a state with a change record, and its clients go on working beside such states. The same holds for registers (I278, I279, I355). */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import * as today from "@kvorum/client";
@@ -43,6 +43,10 @@ async function change({ http }: KvorumNode, key: string, value: object): Promise
   expect((await http.put(`${path}?w=1`, JSON.stringify(value), headers)).status).toBe(204);
 }
 
+function makeConsistent({ http }: KvorumNode) {
+  return http.put("/v1/buckets/locks", '{"consistency":"consistent"}', { "content-type": "application/json" });
+}
+
 it("today's command line merges the siblings of a node that cannot merge", async () => {
   const { http } = cluster().node(0);
   for (const value of ['{"a":1}', '{"b":2}'])
@@ -66,6 +70,7 @@ it("versions get records only once no member runs it, and then it stays outside"
   await first.start({ program: undefined });
   await cluster().settled();
   for (const n of [1, 2]) await change(first, "early", { n });
+  expect((await makeConsistent(first)).body.toString()).toContain(`on every member: upgrade ${second.name}`);
   // A member that is down still counts.
   await second.stop();
   await until("the second member is down", async () =>
@@ -76,6 +81,7 @@ it("versions get records only once no member runs it, and then it stays outside"
 
   await second.start({ program: undefined });
   await cluster().settled();
+  await until("a bucket can be consistent", async () => (await makeConsistent(first)).status === 200);
   for (const node of [first, second]) {
     let n = 0;
     await until(`${node.name} makes records`, async () => {
@@ -98,6 +104,10 @@ it("versions get records only once no member runs it, and then it stays outside"
   };
   expect(await exported(release.program)).toEqual([expect.stringContaining('{"n":3,"by":"older"}')]);
   expect(await exported(undefined)).toEqual(await exported(release.program));
+
+  const locks = (await connected(old, first)).bucket("locks", { codec: old.json() });
+  await expect(locks.put("k", 1)).rejects.toThrow("the bucket locks is consistent");
+  expect((await first.http.put("/v1/kv/locks/k", "held")).status).toBe(204);
 
   const joining = await cluster().plan("late");
   expect((await run(release.program, ...joining.args)).stderr).toMatch(/0\.1\.0 cannot read; upgrade this node/);
@@ -124,6 +134,7 @@ it("versions get records only once no member runs it, and then it stays outside"
   await Promise.all(restored.map((node) => node.start()));
   await until("the restored cluster has the record", async () => {
     expect(await stateAt(restored[0] as KvorumNode, "cart")).toEqual(stored);
+    expect((await (restored[0] as KvorumNode).http.get("/v1/kv/locks/k")).body.toString()).toBe("held");
     return true;
   });
 });

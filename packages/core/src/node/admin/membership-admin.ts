@@ -137,7 +137,10 @@ export class MembershipAdmin {
     }
     this.#weigh(change, (weights, unknown) => {
       const view = this.#removal(name, weights, unknown);
-      if (view.losesWrites === true && !loseWrites) return reply(fail("majority-lost", lossText(name)));
+      if (view.losesWrites === true && !loseWrites) {
+        const advice = `Start ${name} again, or accept that with --lose-writes (loseWrites=true).`;
+        return reply(fail("majority-lost", `${lossText(name)} ${advice}`));
+      }
       const instance = membership.memberTable.instanceOf(name) ?? 0;
       this.#record({ kind: "removed", name, instance }, (kept) => reply(kept.ok ? ok(view) : kept));
     });
@@ -279,7 +282,7 @@ export class MembershipAdmin {
 }
 
 function lossText(name: string): string {
-  return `Without ${name}, most owners of some partitions are gone, and consistent buckets may lose acknowledged writes. Start ${name} again, or accept that with --lose-writes (loseWrites=true).`;
+  return `Without ${name}, most owners of some partitions are gone, and consistent buckets may lose acknowledged writes.`;
 }
 
 function hasLeft(name: string): Outcome<never> {
