@@ -68,8 +68,8 @@ export class Coordinator {
     if (request.isCancelled) return done(CLIENT_GONE);
     const refusal = kindRefusal(this.node.buckets, request);
     if (refusal !== undefined) return done(refusal);
-    if (isRegister(command.id)) return this.#registers.get(request, command, done);
     if (command.local) return this.#getLocal(request, done);
+    if (isRegister(command.id)) return this.#registers.get(request, command, done);
     const read = (): void => this.#get(request, command, done);
     if (this.#isOwner(request)) return read();
     this.#forwarding.get(request, command, done, read, this.#mayCoordinateAsFallback(command));
@@ -146,7 +146,8 @@ export class Coordinator {
     });
   }
 
-  #getLocal({ key, deadlineAtMs }: Request, reply: Reply<Got>): void {
+  #getLocal(request: Request, reply: Reply<Got>): void {
+    const { key, deadlineAtMs } = request;
     let answered = false;
     const done: Reply<Got> = (outcome) => {
       deadline.cancel();
@@ -163,6 +164,7 @@ export class Coordinator {
           "this node can't tell: the key's record here is damaged or its partition is still being filled; ask without local";
         return done(fail("quorum-not-met", detail, "none", { needed: 1, received: 0 }));
       }
+      if (isRegister(key.id)) return done(ok(this.#registers.local(request, record?.body)));
       done(ok(this.#got(key, record, { needed: 1, received: 1, fallbacks: 0 })));
     });
   }

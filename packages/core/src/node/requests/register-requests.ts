@@ -8,6 +8,7 @@ import { PATCH, TOUCH, WRITE } from "../../consensus/functions.js";
 import { majorityOf } from "../../consensus/majorities.js";
 import type { Answer, Operation, Seen } from "../../consensus/operation.js";
 import type { OperationName } from "../../consensus/receipts.js";
+import { decodeRegister, hasExpired, NO_REGISTER } from "../../consensus/register.js";
 import { asKeyState } from "../../consensus/shown.js";
 import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
@@ -22,10 +23,6 @@ import { quorumProblem, type RegisterPlan } from "./write-plan.js";
 const NOTHING = new Uint8Array();
 const EMPTY_OBJECT = Uint8Array.of(0x7b, 0x7d);
 const NO_CONDITION: Condition = { match: undefined, noneMatch: undefined };
-const NOT_LOCAL = fail(
-  "bad-parameter",
-  "one node's copy of a consistent key may be a write that never takes effect, so it cannot be read with local; explain shows what each owner has",
-);
 
 export class RegisterRequests {
   readonly #turns: UpdateTurns;
@@ -37,9 +34,16 @@ export class RegisterRequests {
   get(request: Request, command: GetCommand, reply: Reply<Got>): void {
     const problem = quorumProblem("r", command.r);
     if (problem !== undefined) return reply(fail("bad-parameter", problem));
-    if (command.local) return reply(NOT_LOCAL);
     if (command.lostForMs === undefined) this.#read(request, reply);
     else this.#turns.read(request, command.lostForMs, (answer) => this.#read(request, answer), reply);
+  }
+
+  /** What this node's own record says, for operators. It may be out of date, or a write that never takes effect. */
+  local(request: Request, body: Uint8Array | undefined): Got {
+    const { primitives, clock } = this.node;
+    const held = body === undefined ? NO_REGISTER : decodeRegister(primitives.text, body);
+    const shown = hasExpired(held.content, clock.wallMs()) ? NO_REGISTER : held;
+    return { ...this.#got(request, shown), needed: 1, received: 1 };
   }
 
   #read(request: Request, reply: Reply<Got>): void {

@@ -6,12 +6,11 @@ import type { BucketChange, BucketCount, RiskView } from "../../../src/node/api/
 import { idProblem } from "../../../src/node/rpc/message-check.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
-import { codeOf, ConsistentBucket, valueOf } from "../consensus/consistent-bucket.js";
+import { ConsistentBucket } from "../consensus/consistent-bucket.js";
+import { codeOf, valueOf } from "../consensus/register-cluster.js";
 
 function clusterOf(count: number): { cluster: TestCluster; bucket: ConsistentBucket } {
-  const cluster = new TestCluster(1, {}, { partitions: 64, replicas: 3 });
-  for (let at = 1; at <= count; at++) cluster.start(`n${at}`);
-  cluster.settle();
+  const cluster = TestCluster.of(count);
   return { cluster, bucket: new ConsistentBucket(cluster) };
 }
 

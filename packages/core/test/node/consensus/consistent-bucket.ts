@@ -6,15 +6,7 @@ import type { RecordKey } from "../../../src/ports/storage.js";
 import type { PutCommand, PutDone } from "../../../src/wire/messages.js";
 import { testPrimitives } from "../../primitives.js";
 import type { TestCluster } from "../cluster.js";
-
-export function valueOf<T>(outcome: Outcome<T>): T {
-  if (!outcome.ok) throw new Error(`${outcome.failure.code}: ${outcome.failure.detail}`);
-  return outcome.value;
-}
-
-export function codeOf(outcome: Outcome<unknown>): string {
-  return outcome.ok ? "ok" : outcome.failure.code;
-}
+import { valueOf } from "./register-cluster.js";
 
 export class ConsistentBucket {
   constructor(readonly cluster: TestCluster) {}

@@ -7,14 +7,13 @@ import type { NodeSettings } from "../../../src/node/api/settings.js";
 import { beginNewCluster } from "../../../src/node/start/restoring.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
-import { codeOf, ConsistentBucket, valueOf } from "./consistent-bucket.js";
+import { ConsistentBucket } from "./consistent-bucket.js";
+import { codeOf, valueOf } from "./register-cluster.js";
 
 const NO_REPAIR = { antiEntropy: false };
 
 function clusterOf(count: number, settings: Partial<NodeSettings> = {}) {
-  const cluster = new TestCluster(1, settings, { partitions: 64, replicas: 3 });
-  for (let at = 1; at <= count; at++) cluster.start(`n${at}`);
-  cluster.settle();
+  const cluster = TestCluster.of(count, 1, settings);
   return { cluster, bucket: ConsistentBucket.in(cluster) };
 }
 
@@ -34,9 +33,13 @@ function without(cluster: TestCluster, name: string, act: () => void): void {
 test("repair brings a copy and no vote, and leaves the votes of the others", () => {
   const { cluster, bucket } = clusterOf(3, NO_REPAIR);
   valueOf(bucket.put("n1", "k", "old"));
+  cluster.timeline.run(100);
   let version: string | undefined;
   without(cluster, "n3", () => ({ version } = valueOf(bucket.put("n1", "k", "new"))));
+  const local = (): string[] => cluster.values("n3", "k", { id: bucket.id("k"), local: true });
+  expect(local()).toEqual(["old"]);
   repair(cluster, bucket, "k");
+  expect(local()).toEqual(["new"]);
   expect(bucket.held("k")).toMatchObject({
     n1: { register: { version, voted: true } },
     n2: { register: { version, voted: true } },
