@@ -14,7 +14,7 @@ export interface UpkeepOptions {
   readonly environment: Environment;
   readonly membership: Pick<Membership, "seemsAlive">;
   readonly placements: Pick<Placements, "of" | "keyOf">;
-  readonly stats: Pick<PartitionStats, "claimedIn">;
+  readonly stats: Pick<PartitionStats, "claimed">;
   readonly registers: Pick<RegisterAccess, "read">;
 }
 
@@ -61,14 +61,12 @@ export class Upkeep {
     const { environment, membership, placements, stats } = this.#options;
     const before = this.#looks;
     this.#looks = new Map();
-    for (let partition = 0; partition < environment.identity.partitions; partition++) {
-      const claimed = stats.claimedIn(partition);
-      if (claimed.size === 0) continue;
+    for (const [partition, ids] of stats.claimed()) {
       const { all } = placements.of(partition);
       const place = all
         .filter((name) => name === environment.self || membership.seemsAlive(name))
         .indexOf(environment.self);
-      for (const id of place < 0 ? [] : claimed.values()) {
+      for (const id of place < 0 ? [] : ids) {
         const looks = before.get(id) ?? 0;
         this.#looks.set(id, looks + 1);
         if (looks > place * LOOKS_FOR_EACH_OWNER) this.visit(id);

@@ -114,6 +114,8 @@ export class PartitionStats {
    */
   readonly #counting = new Map<number, Map<bigint, CountedKey>>();
 
+  /** The partitions that have had a register with an intent since {@link claimed} was last called. */
+  readonly #claiming = new Set<number>();
   readonly #buckets: BucketNames;
 
   /** `hidden`: deleted buckets whose records are still being removed. Lists leave them out. */
@@ -157,6 +159,7 @@ export class PartitionStats {
     for (const counted of found) if (!changedMeanwhile.has(counted.hash)) add(counted);
     for (const counted of changedMeanwhile.values()) add(counted);
     this.#tallies.set(partition, tally);
+    if (tally.claimed.size > 0) this.#claiming.add(partition);
   }
 
   /**
@@ -175,8 +178,12 @@ export class PartitionStats {
     counting?.set(hash, counted);
     if (tally === undefined) return;
     tally.changed(bucket, endIn(before), counted.end);
-    if (counted.claimed !== undefined) tally.claimed.set(hash, counted.claimed);
-    else if (!isSameClaim) tally.claimed.delete(hash);
+    if (counted.claimed !== undefined) {
+      tally.claimed.set(hash, counted.claimed);
+      this.#claiming.add(partition);
+    } else if (!isSameClaim) {
+      tally.claimed.delete(hash);
+    }
     if (counted.several !== undefined) tally.conflicts.set(this.#nameOf(id), counted.several);
     else if (before?.mayConflict === true) tally.conflicts.delete(this.#nameOf(id));
   }
@@ -217,9 +224,13 @@ export class PartitionStats {
     return total;
   }
 
-  /** The ids of the partition's registers that have an intent, by hash. */
-  claimedIn(partition: number): ReadonlyMap<bigint, Uint8Array> {
-    return this.#tallies.get(partition)?.claimed ?? new Map();
+  /** The ids of the registers that have an intent, by partition. An id is the same object until its record changes. */
+  *claimed(): Iterable<readonly [number, readonly Uint8Array[]]> {
+    for (const partition of this.#claiming) {
+      const ids = [...(this.#tallies.get(partition)?.claimed.values() ?? [])];
+      if (ids.length > 0) yield [partition, ids];
+      else this.#claiming.delete(partition);
+    }
   }
 
   /** Keys with several values, and with `deletes` also those with one value that raced a delete. */

@@ -13,6 +13,9 @@ export function kindRefusal(
   const isConsistent = buckets.configOf(id).consistency === "consistent";
   if (isRegister(id) === isConsistent || door === "node" || (door === "member" && !isConsistent)) return undefined;
   const bucket = buckets.nameOf(id);
+  // No program has chosen this id, but a member that had not heard of the bucket's creation or deletion yet.
+  if (door === "http" || door === "member")
+    return fail("overloaded", `the bucket ${bucket} has just been created or deleted; send the request again`);
   // Not `kind-fixed`: clients of release 0.1 come here, and do not know that code.
   if (isConsistent)
     return fail("bad-parameter", `the bucket ${bucket} is consistent: open it with consistentBucket, not with bucket`);
