@@ -36,8 +36,8 @@ export class HttpCallers {
     const startMs = performance.now();
     const answer = await until(`${name} is answered`, async () => {
       const node = this.nodes[randomInt(this.nodes.length)] as KvorumNode;
-      const attempt = nodes.push(node.name) + (first?.nodes.length ?? 0);
-      const reply = await ("key" in asked ? this.#send(node, asked, name, attempt) : this.#transact(node, asked, name));
+      nodes.push(node.name);
+      const reply = await ("key" in asked ? this.#send(node, asked, name) : this.#transact(node, asked, name));
       return answerIn(reply, asked);
     });
     const call = { name, nodes, accesses, startMs, endMs: performance.now(), isRepeat: first !== undefined, ...answer };
@@ -45,17 +45,11 @@ export class HttpCallers {
     return call;
   }
 
-  #send(
-    { http }: KvorumNode,
-    { key, action, amount, ifVersion, ifAbsent }: Access,
-    by: string,
-    attempt: number,
-  ): Promise<Reply> {
+  #send({ http }: KvorumNode, { key, action, amount, ifVersion, ifAbsent }: Access, by: string): Promise<Reply> {
     const target = kv(this.bucket, key) + TIMEOUT;
     if (action === "get") return http.get(target);
     const headers: Headers = {
       "idempotency-key": by,
-      "kvorum-attempt": String(attempt),
       "content-type": action === "increment" ? "application/vnd.kvorum.patch+json" : "application/json",
       ...(ifVersion !== undefined && { "if-match": `"${ifVersion}"` }),
       ...(ifAbsent === true && { "if-none-match": "*" }),

@@ -100,4 +100,4 @@ export { inSameOrder, partsOf } from "./merging/shapes.js";
 export type * from "./merging/types.js";
 export { isJsonOrText } from "./versions/reading/conflict.js";
 export * from "./consensus/ballot.js";
-export { decodeRegister, isRegisterBody } from "./consensus/register.js";
+export { decodeRegister, isRegisterBody, laterOf } from "./consensus/register.js";

@@ -38,6 +38,10 @@ export class Ends {
     return isCalm && !this.world.standing.some((name) => this.#isWrong(name));
   }
 
+  get wasAClockWrong(): boolean {
+    return this.#isSet;
+  }
+
   /** Whether some member may consider the value expired at this time. */
   mayBeOver({ ttlSeconds, startMs }: Lifetime, atMs: number): boolean {
     if (ttlSeconds === undefined) return false;

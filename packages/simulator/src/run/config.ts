@@ -42,7 +42,8 @@ export interface RunConfig extends WorldShape {
 }
 
 const HOUR_MS = 3_600_000;
-const CONTENTION_SHARE = 0;
+/** Such a run takes about a third longer. */
+const CONTENTION_SHARE = 1 / 3;
 const SIZES = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 5, 6, 7, 7];
 
 /** For runs that are mainly about the consistent bucket. */

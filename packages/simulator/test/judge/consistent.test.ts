@@ -186,4 +186,10 @@ describe("transactions (I394)", () => {
     expect(linearizable([opening, ...skew])).toEqual([]);
     expect(named(serializable([opening, ...skew]))).toEqual(["t u"]);
   });
+
+  it("finds write skew on keys that were absent", () => {
+    const absent = (key: string): Part => [{ key, action: "check", ifAbsent: true }, {}];
+    const t = call("t", [0, 5], absent("y"), put("1", { key: "x" }));
+    expect(named(serializable([t, call("u", [0, 5], absent("x"), put("1", { key: "y" }))]))).toEqual(["t u"]);
+  });
 });

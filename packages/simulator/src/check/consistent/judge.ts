@@ -1,6 +1,7 @@
 /** Judges the consistent bucket of a simulated run: after the faults it must recover, and then its whole history must be free of contradictions. */
-import { decodeRecord, decodeRegister, isRegisterBody } from "@kvorum/core";
+import { decodeRecord, decodeRegister, isRegisterBody, laterOf, namesOf } from "@kvorum/core";
 import { lostRegisters } from "../../heal/records.js";
+import { nameOf } from "../../history.js";
 import type { Callers } from "../../workload/consistent/callers.js";
 import { AUDIT, BANK, type Asked } from "../../workload/consistent/programs.js";
 import type { Bench } from "../checker.js";
@@ -49,22 +50,26 @@ function awaitNoIntents(bench: Bench): void {
   bench.report("no-intent-remains", `after healing, these hold an intent: ${intentsOf(bench).join(", ")}`);
 }
 
-/** The record of an unfinished transaction has an intent too. */
+/** The record of an unfinished transaction has an intent too. Only each key's latest state counts, because repair may be switched off. */
 function intentsOf({ world }: Bench): string[] {
   const { primitives } = world;
-  return world.standing.flatMap((name) =>
-    world.registers(name).flatMap(({ key, bytes }) => {
-      const record = decodeRecord(primitives, key.hash, bytes);
-      if (record === undefined || !isRegisterBody(record.body)) return [];
-      const { content } = decodeRegister(primitives.text, record.body);
-      return content.intent === undefined ? [] : `${primitives.text.decode(key.id, 0, key.id.length)} on ${name}`;
-    }),
-  );
+  const latest = new Map<string, Uint8Array>();
+  for (const { key, bytes } of world.standing.flatMap((name) => world.registers(name))) {
+    const body = decodeRecord(primitives, key.hash, bytes)?.body;
+    if (body === undefined || !isRegisterBody(body)) continue;
+    const name = nameOf(namesOf(primitives, key.id));
+    latest.set(name, laterOf(body, latest.get(name) ?? body));
+  }
+  return [...latest].flatMap(([name, body]) => (decodeRegister(primitives.text, body).content.intent ? name : []));
 }
 
-function demand({ world, report }: Bench, callers: Callers, asked: readonly Asked[]): void {
+function demand({ world, ends, report }: Bench, callers: Callers, asked: readonly Asked[]): void {
   const ended: Call[] = [];
   for (const each of asked) callers.call(each, { ...MANNER, place: callers.calls.length }, (call) => ended.push(call));
   world.until(() => ended.length === asked.length, Infinity);
-  for (const call of ended.filter(({ outcome }) => outcome !== "done")) report("registers-recover", described(call));
+  for (const call of ended.filter(({ outcome }) => outcome !== "done")) {
+    // For a day after the time has leapt, members refuse keys that have expired only by the leap (I83).
+    const isInDoubt = ends.wasAClockWrong && call.failure?.startsWith("clock-skew") === true;
+    if (!isInDoubt) report("registers-recover", described(call));
+  }
 }

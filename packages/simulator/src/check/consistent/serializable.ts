@@ -8,13 +8,16 @@ import { addTo, proofOf, sightingsOf, type Call, type Contradiction, type Sighti
 type Vertex = Call | number;
 type Edges = Map<Vertex, Vertex[]>;
 
+/** The version of a key before its first write. It sorts before all others. */
+const UNWRITTEN = "";
+
 export function serializable(all: readonly Call[]): Contradiction[] {
   const sightings = sightingsOf(all);
   const calls = all.filter(
     (call) => call.isRepeat !== true && call.outcome !== "refused" && proofOf(call, sightings) !== undefined,
   );
   const edges: Edges = new Map();
-  addDependencies(edges, calls, sightings);
+  addDependencies(edges, calls, sightings, keysThatEnd(all));
   addRealTime(edges, calls);
   const start = vertexOnCycle(edges);
   if (start === undefined) return [];
@@ -23,13 +26,28 @@ export function serializable(all: readonly Call[]): Contradiction[] {
   return [{ invariant: "strictly-serializable", why, calls: cycle }];
 }
 
+/** These keys may be absent several times, so their absence does not tell when a call took effect. */
+function keysThatEnd(calls: readonly Call[]): ReadonlySet<string> {
+  const ending = calls
+    .flatMap(({ accesses }) => accesses)
+    .filter((each) => each.action === "delete" || each.ttlSeconds);
+  return new Set(ending.map(({ key }) => key));
+}
+
 /** A version's writer precedes its readers, and both precede the writer of the next version. */
-function addDependencies(edges: Edges, calls: readonly Call[], sightings: Sightings): void {
+function addDependencies(
+  edges: Edges,
+  calls: readonly Call[],
+  sightings: Sightings,
+  ending: ReadonlySet<string>,
+): void {
   const byName = new Map(calls.map((call) => [call.name, call]));
   const readers = new Map<string, Call[]>();
   for (const call of calls) {
-    for (const [at, { key, action, ifVersion }] of call.accesses.entries()) {
-      const version = action === "get" ? call.told[at]?.version : ifVersion;
+    for (const [at, { key, action, ifVersion, ifAbsent }] of call.accesses.entries()) {
+      const told = action === "get" ? call.told[at] : undefined;
+      const isAbsent = told === undefined ? ifAbsent === true : told.version === undefined;
+      const version = isAbsent && !ending.has(key) ? UNWRITTEN : (told?.version ?? ifVersion);
       if (version !== undefined) addTo(readers, `${version} ${key}`, call);
     }
   }
@@ -38,6 +56,7 @@ function addDependencies(edges: Edges, calls: readonly Call[], sightings: Sighti
   };
   for (const [key, writes] of sightings) {
     const chain = [...writes].map(([name, [seen]]) => ({ writer: byName.get(name), version: seen?.version ?? "" }));
+    chain.push({ writer: undefined, version: UNWRITTEN });
     chain.sort((a, b) => (a.version < b.version ? -1 : 1));
     for (const [at, { writer, version }] of chain.entries()) {
       const next = chain[at + 1]?.writer;
