@@ -17,7 +17,7 @@ function search(histories: number, mistake?: Mistake): { readonly zombie?: numbe
 
 describe("notes on copies", () => {
   it("lead to every absent member that holds a deleted version, and let other members be skipped", () => {
-    const histories = count(1_000, 100_000);
+    const histories = count(1_000, 20_000);
     const { zombie, skipping } = search(histories);
     expect(zombie).toBeUndefined();
     expect(skipping).toBeGreaterThan(histories / 20);

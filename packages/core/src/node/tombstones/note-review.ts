@@ -53,7 +53,8 @@ export class NoteReview {
       done: (check) => {
         for (const { partition, epoch } of partitions) {
           if (check?.partitions.has(partition) !== true || placements.of(partition).epoch !== epoch) continue;
-          notes.end(partition, since, isEarly ? [] : quiescence.left(check, partition));
+          const left = isEarly ? [] : quiescence.left(check, partition);
+          if (left !== undefined) notes.end(partition, since, left);
         }
         this.start();
       },

@@ -79,11 +79,15 @@ export class Quiescence {
     return !this.#options.membership.memberTable.isCounted(name);
   }
 
-  /** The members that have not confirmed and may hold a copy of the partition by the notes, or are unknown here. */
-  left(check: QuiescenceCheck, partition: number): string[] {
+  /**
+   * The members that have not confirmed and may hold a copy of the partition, by the notes. Undefined if the notes name a
+   * member that this node has not heard of yet.
+   */
+  left(check: QuiescenceCheck, partition: number): string[] | undefined {
     const noted = check.noted(partition);
     if (noted.delete(EVERYONE)) for (const { name } of this.away(check)) noted.add(name);
-    return [...noted].filter((name) => !check.members.has(name) && !this.isRemoved(name));
+    const left = [...noted].filter((name) => !check.members.has(name) && !this.isRemoved(name));
+    return left.every((name) => this.#options.membership.memberTable.isMember(name)) ? left : undefined;
   }
 
   prove(order: QuiescenceOrder): void {

@@ -204,13 +204,11 @@ export class Reaper {
   }
 
   #afterCheck(batch: ReapBatch, check: QuiescenceCheck | undefined): void {
-    const { membership, quiescence } = this.#options;
     const { partition } = batch;
     if (check === undefined) return this.#stop(batch, reasons.again);
     const holder = check.leftOut.get(partition);
     if (holder !== undefined) return this.#stop(batch, reasons.held(holder));
-    const isUnknown = (name: string): boolean => !membership.memberTable.isMember(name);
-    if (quiescence.left(check, partition).some(isUnknown)) return this.#stop(batch, reasons.again);
+    if (this.#options.quiescence.left(check, partition) === undefined) return this.#stop(batch, reasons.again);
     this.#withoutAwaited(batch, check.noted(partition), check);
   }
 
