@@ -113,7 +113,10 @@ export class Acceptor {
     }
     const decide = (held: Held): Decided => {
       const refusal = isDamaged(held) ? ABSTAINS : this.#vote(key, recordOf(held)?.body, register, proposer);
-      if (refusal !== undefined) return void say(refusal);
+      if (refusal !== undefined) {
+        say(refusal);
+        return undefined;
+      }
       return {
         body,
         incomplete: false,

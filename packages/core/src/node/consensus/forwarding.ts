@@ -8,6 +8,7 @@ import type { Attempt } from "../../consensus/retries.js";
 import type { Message } from "../../wire/messages.js";
 import type { Ending, Propose } from "../../wire/register-messages.js";
 import type { Environment } from "../environment.js";
+import type { Fence } from "../membership/fence.js";
 import type { Placements } from "../membership/placements.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Deadlines } from "../rpc/deadlines.js";
@@ -20,7 +21,8 @@ export interface ForwardingOptions {
   readonly environment: Environment;
   readonly deadlines: Deadlines;
   readonly peers: Peers;
-  readonly placements: Pick<Placements, "keyOf">;
+  readonly placements: Pick<Placements, "keyOf" | "of">;
+  readonly fence: Pick<Fence, "refusal" | "reconcile">;
   readonly proposers: KnownProposers;
   readonly proposer: Proposer;
   /** For how long this process may just have been stalled, in milliseconds. */
@@ -50,17 +52,17 @@ export class Forwarding {
   }
 
   /**
-   * Calls `done` once, by `deadlineAtMs`. A setback's effect tells whether the member may have proposed the operation.
+   * Calls `done` once. A setback's effect tells whether the member may have proposed the operation.
    * `patience` stretches the time for which it may be silent.
    */
   send(
     member: string,
-    { id }: KeyId,
+    { id, partition }: KeyId,
     attempt: Attempt,
     how: { readonly insists: boolean; readonly patience: number; readonly deadlineAtMs: number },
     done: (result: Forwarded) => void,
   ): void {
-    const { environment, deadlines, peers, proposers } = this.#options;
+    const { environment, deadlines, peers, fence, proposers } = this.#options;
     const { clock, primitives } = environment;
     const { operation, isRetry } = attempt;
     const { insists, deadlineAtMs } = how;
@@ -82,6 +84,9 @@ export class Forwarding {
       Math.min(deadlineAtMs, Math.max(sentAtMs, this.#heardAtMs.get(member) ?? 0) + SILENCE_MS * how.patience);
     const take = (reply: Message | NoReply): void => {
       timer.cancel();
+      if (reply.kind === "fenced") {
+        return fence.reconcile(member, partition, reply, () => done(ownSetback(member, reply)));
+      }
       if (reply.kind === "proposed") this.#heardAtMs.set(member, clock.monotonicMs());
       else proposers.shun(member);
       done(this.#resultOf(member, reply));
@@ -98,8 +103,9 @@ export class Forwarding {
   }
 
   /** @throws MalformedError */
-  serve(message: Propose, from: string, leftMs: number, answer: (ending: Ending) => void): void {
-    const { environment, deadlines, placements, proposers, proposer, stalledMs } = this.#options;
+  serve(message: Propose, from: string, leftMs: number, reply: (message: Message) => void): void {
+    const answer = (ending: Ending): void => reply({ kind: "proposed", ending });
+    const { environment, deadlines, placements, fence, proposers, proposer, stalledMs } = this.#options;
     const { self, clock, primitives } = environment;
     if (!isRegister(message.id)) throw new MalformedError("invalid propose: not the id of a register");
     const known = this.#functions.get(message.function);
@@ -113,6 +119,8 @@ export class Forwarding {
     const operation = { function: known, argument: known.read(reader), name: message.name };
     reader.finish();
     const key = placements.keyOf(message.id);
+    // A member that owns nothing of the partition may have missed any number of its changes.
+    if (!placements.of(key.partition).reads.includes(self)) return reply(fence.refusal(key.partition));
     const other = message.insists ? undefined : proposers.nameOf(key.partition);
     if (other !== undefined && other !== self && proposers.isFit(key.partition, other, [from]))
       return answer({ kind: "elsewhere", proposer: other });

@@ -154,9 +154,7 @@ export class Registers implements RegisterAccess {
       case "accepts":
         return this.#acceptor.handle(message, from, (answers) => answer({ kind: "owner-said", answers }));
       case "propose":
-        return this.#parts.forwarding.serve(message, from, Math.min(leftMs, limits.requestTimeoutMaxMs), (ending) =>
-          answer({ kind: "proposed", ending }),
-        );
+        return this.#parts.forwarding.serve(message, from, Math.min(leftMs, limits.requestTimeoutMaxMs), answer);
       case "archive":
         return answer(this.#archives.lend(message));
       default:

@@ -3,7 +3,6 @@
  * not own the key, it forwards the request once, to an owner. If no owner answers, it coordinates a sloppy request
  * itself, as a fallback (§4.6).
  */
-import { assert } from "../../base/assert.js";
 import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -120,7 +119,7 @@ export class Coordinator {
       // A write that was forwarded in vain has got an operation id meanwhile, and may be a retry now.
       const now = named === command ? plan : this.#plan(named);
       if (now.path === "refuse") return answer({ ok: false, failure: now.failure });
-      assert(now.path !== "register", "a key keeps its kind");
+      if (now.path === "register") return this.#registers.put(request, named, now, answer);
       const quorum = writeQuorum(request.placement, now.w, this.node.identity.replicas);
       if (!quorum.ok) return answer(quorum);
       const copies = quorum.value.sets[0]?.needed ?? 1;
