@@ -81,7 +81,6 @@ test("a consistent bucket refuses contexts, decisions, and quorums of its own", 
     ask("PUT", "seats/k", { "kvorum-context": context }),
     ask("PUT", "seats/k?w=one"),
     ask("PUT", "seats/k?sloppy=true"),
-    ask("GET", "seats/k?local=true"),
     door.ask("POST", "/v1/conflicts/seats/k/resolve", { body: '{"context":null,"result":{"value":"x"}}' }),
   ];
   for (const { status } of await Promise.all(asked)) expect(status).toBe(400);

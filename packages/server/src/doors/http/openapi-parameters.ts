@@ -251,7 +251,7 @@ export const conditions: readonly Parameter[] = [
     in: "header",
     description:
       "Only if the value has none of these ETags, or with * if there is no value; otherwise 412, or for a read 304. Of the writes to an available bucket only PUT takes it, and only *: two concurrent creators may both succeed there, and become siblings",
-    schema: text,
+    schema: { anyOf: [{ const: "*" }, text] },
   },
 ];
 
