@@ -36,6 +36,9 @@ const directedOnly: readonly InjectedBug[] = [
   "abort-without-compare-and-set",
   "checked-key-without-intent",
   "unlisted-intent-applied",
+  "votes-before-refill",
+  "refill-copies-promise",
+  "unconfirmed-folder-votes",
 ];
 const others = (Object.keys(injectedBugs) as InjectedBug[]).filter(
   (plant) => ![...common, ...directedOnly, ...registers.flatMap(({ finds }) => finds)].includes(plant),

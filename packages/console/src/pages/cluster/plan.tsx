@@ -106,7 +106,7 @@ export function PlanChange({ cluster, close }: { readonly cluster: LiveCluster; 
                     checked={isLossAccepted}
                     onChange={() => setLossOf(isLossAccepted ? undefined : member)}
                   />
-                  Consistent buckets may lose acknowledged writes
+                  Remove it even if writes are lost
                 </label>
               )}
               <Command text={commandOf(would, cluster)} />

@@ -3,6 +3,7 @@
  * intents that stay, so that their transactions are finished.
  */
 import { limits } from "../../base/limits.js";
+import { READ } from "../../consensus/functions.js";
 import type { Seen } from "../../consensus/operation.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
@@ -15,7 +16,7 @@ export interface UpkeepOptions {
   readonly membership: Pick<Membership, "seemsAlive">;
   readonly placements: Pick<Placements, "of" | "keyOf">;
   readonly stats: Pick<PartitionStats, "claimed">;
-  readonly registers: Pick<RegisterAccess, "read">;
+  readonly registers: Pick<RegisterAccess, "run">;
 }
 
 const LOOK_MS = 2_000;
@@ -82,14 +83,21 @@ export class Upkeep {
       if (this.#reading >= READS_AT_ONCE || this.#isStopped) return;
       this.#waiting.delete(hash);
       this.#reading++;
-      registers.read(id, clock.monotonicMs() + limits.requestTimeoutMs, (outcome) => {
-        if (outcome.ok && outcome.value.content.intent !== undefined) this.onIntent(id, outcome.value);
-        // Later, because a read may end at once, and the stack would grow with each.
-        clock.after(0, () => {
-          this.#reading--;
-          this.#readOn();
-        });
-      });
+      // By a round: what this node has may never have been chosen, and a plain read would leave it here.
+      registers.run(
+        id,
+        { function: READ, argument: undefined },
+        clock.monotonicMs() + limits.requestTimeoutMs,
+        (outcome) => {
+          const seen = outcome.ok && outcome.value.kind === "shown" ? outcome.value.seen : undefined;
+          if (seen?.content.intent !== undefined) this.onIntent(id, seen);
+          // Later, because a read may end at once, and the stack would grow with each.
+          clock.after(0, () => {
+            this.#reading--;
+            this.#readOn();
+          });
+        },
+      );
     }
   }
 }
