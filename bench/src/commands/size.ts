@@ -21,7 +21,7 @@ async function form(cluster: Cluster): Promise<number> {
   const [first = "", ...others] = cluster.names;
   const last = others.pop() ?? "";
   await cluster.startNode(first);
-  while (others.length > 0) await Promise.all(others.splice(0, 4).map((name) => cluster.startNode(name)));
+  await Promise.all(others.map((name) => cluster.startNode(name)));
   await cluster.settled();
   await cluster.startNode(last);
   const [joinSeconds] = await timed(() => cluster.settled());
