@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { text } from "@kvorum/client";
-import { limits, Reader, Rng, Writer } from "@kvorum/core";
+import { Reader, Rng, Writer } from "@kvorum/core";
 import { nodeText } from "../../../packages/client/dist/primitives.js";
 import { decodeGossip, encodeGossip } from "../../../packages/core/dist/gossip/codec.js";
 import { choosePeers } from "../../../packages/core/dist/gossip/peers.js";
@@ -104,7 +104,7 @@ class GossipWorld {
     for (const [self, state] of this.states) {
       state.beat();
       const live = [...this.states.keys()].filter((instance) => instance !== self);
-      const peers = choosePeers(this.rng, { live, down: [], seeds: [] }, limits.gossipFanout);
+      const peers = choosePeers(this.rng, { live, down: [], seeds: [] });
       for (const peer of peers)
         parcels.push({ from: state, to: this.states.get(peer as number) as GossipState, message: state.syn() });
     }

@@ -370,6 +370,8 @@ export const limits = /* @__PURE__ */ (() =>
     gossipIntervalMs: 1_000,
     gossipMessageBytesMax: 16 * 1024,
     gossipFanout: 3,
+    /** From this many live members on, a round reaches one fewer: its messages are longer, and an idle member shall not cost much more. */
+    gossipManyMembers: 16,
     /** In one of so many rounds, a member gets all that the other one publishes, and not only what is new. */
     gossipCheckRounds: 8,
     /** Keys of gossiped entries are printable ASCII. Key and value together must fit in half a message. */

@@ -2,6 +2,7 @@
  * Chooses the peers of a gossip round: random ones, so that news spreads in O(log n) rounds, and sometimes one that
  * seems down (Dynamo §4.8.1, and §4.8.2 on seeds).
  */
+import { limits } from "../base/limits.js";
 import type { Rng } from "../base/rng.js";
 
 export interface PeerView<Peer> {
@@ -13,6 +14,11 @@ export interface PeerView<Peer> {
   readonly seeds: readonly Peer[];
 }
 
+/** How many of so many live peers an ordinary round reaches. */
+function fanoutAmong(live: number): number {
+  return live < limits.gossipManyMembers ? limits.gossipFanout : limits.gossipFanout - 1;
+}
+
 /**
  * Chooses up to `fanout` live peers, and sometimes two more:
  * - A member that seems down, with a probability that grows with their share. This is how its return is noticed, and
@@ -20,7 +26,7 @@ export interface PeerView<Peer> {
  * - A seed, always while fewer live members than seeds are known. Clusters that formed apart meet there ("to prevent
  *   logical partitions, some nodes play the role of seeds").
  */
-export function choosePeers<Peer>(rng: Rng, view: PeerView<Peer>, fanout: number): Peer[] {
+export function choosePeers<Peer>(rng: Rng, view: PeerView<Peer>, fanout = fanoutAmong(view.live.length)): Peer[] {
   const { live, down, seeds } = view;
   const chosen = new Set(sample(rng, live, fanout));
   if (down.length > 0 && rng.chance(down.length / (live.length + 1))) chosen.add(rng.pick(down));

@@ -3,7 +3,6 @@
  * §4.8.1).
  */
 import { MalformedError, Reader, Writer } from "../../base/bytes.js";
-import { limits } from "../../base/limits.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { Rng } from "../../base/rng.js";
 import { decodeGossip, encodeGossip } from "../../gossip/codec.js";
@@ -114,7 +113,7 @@ export class GossipRounds {
     onRound(this.#lastMs === undefined ? 0 : now - this.#lastMs - intervalMs);
     this.#lastMs = now;
     facts.gossip.beat();
-    this.#open(choosePeers(rng, peers(), limits.gossipFanout));
+    this.#open(choosePeers(rng, peers()));
     this.#cancel = clock.after(intervalMs, () => this.#round());
   }
 
