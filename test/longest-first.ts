@@ -13,6 +13,7 @@ const long = [
   "/test/upgrade/",
   "/test/kill.",
   "/test/growing.",
+  "/test/member-down.",
   "/test/repair.",
   "/test/cli.",
   "/test/network.",

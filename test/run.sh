@@ -5,7 +5,7 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH="$PWD/node_modules/.bin:$PATH"
 
-more=(access addresses alerts backup backup-choice bench certificates chart buckets clocks cluster-backup consistent-faults console/conflicts console/pages counting damage data-folder examples expiry faults flush founding growing import import-export kill kubernetes manifests memory network one-writer packages/one-file packages/packages packages/release proxy repair rollout simulation sloppy
+more=(access addresses alerts backup backup-choice bench certificates chart buckets clocks cluster-backup consistent-faults console/conflicts console/pages counting damage data-folder examples expiry faults flush founding growing import import-export kill kubernetes manifests member-down memory network one-writer packages/one-file packages/packages packages/release proxy repair rollout simulation sloppy
   storage/faults storage/power rolling telemetry upgrade/change-records upgrade/migration upgrade/promises upgrade/ring-change upgrade/stored-data upgrade/upgrade)
 mode=${1:-}
 case "$mode" in
@@ -106,11 +106,13 @@ else
   programs_are_there
   without=()
   [[ $mode == long ]] || for file in "${more[@]}"; do without+=("--exclude=test/$file.test.ts"); done
+  [[ $mode == long ]] || without+=("--exclude=test/long/**")
   # It installs Kubernetes.
   [[ $mode == long ]] || without+=("--exclude=test/guide-kubernetes.test.ts")
   step outside vitest run --project outside "${without[@]}"
 fi
 
+[[ $mode != long ]] || step large npm run --silent sim -- --seeds 4 --nodes 200
 [[ $mode == short ]] || step secure env KVORUM_TEST_SECURE=1 vitest run --project outside test/contract-
 
 printf '%s\n' "${times[@]}"

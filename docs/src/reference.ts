@@ -230,7 +230,7 @@ function limitsPage(): string[] {
   return [
     "# Limits",
     "These are the defaults; [settings](configuration.md) change some. A limit refuses requests of clients only: repair and transfers never drop data because of one.\n" +
-      "[Sizing](../guide/operating.md#sizing) says how much memory and disk a node needs.",
+      "[Sizing](../guide/sizing.md) says how much memory and disk a node needs.",
     "## What programs meet",
     tableOf(true),
     "## Inside nodes and clients",

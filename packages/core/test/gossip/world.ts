@@ -119,7 +119,7 @@ export class World {
     const self = state.self.instance;
     const live = state.origins().flatMap(({ instance }) => (instance === self ? [] : [instance]));
     const seeds = self === instanceOf(0) ? [] : [instanceOf(0)];
-    const peers = choosePeers(this.#rng, { live, down: [], seeds }, this.#options.fanout ?? 3);
+    const peers = choosePeers(this.#rng, { live, down: [], seeds }, this.#options.fanout);
     return peers.map((peer) => ({ from: state, to: this.#stateOf(peer), message: state.syn() }));
   }
 
