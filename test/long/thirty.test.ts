@@ -1,13 +1,14 @@
 /** A cluster of real processes grows from 3 to 30 members under load, while one of the first three is dead throughout (I330). */
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, text } from "@kvorum/client";
+import { connect, resolvers, text } from "@kvorum/client";
 import { expect, onTestFinished, test } from "vitest";
+import { count } from "../../packages/core/test/counts.js";
 import { useCluster, type ClusterView } from "../support/cluster.js";
 import { inTurns } from "../support/in-turns.js";
 import { until } from "../support/until.js";
 
-const MEMBERS = 30;
-const JOINING_AT_ONCE = 9;
+const MEMBERS = count(6, 30);
+const JOINING_AT_ONCE = count(3, 9);
 const LANES = 4;
 /** Without a pause, the load would take the processor from the members that are starting. */
 const THINK_MS = 20;
@@ -22,7 +23,7 @@ test("no request fails, and nothing is lost or comes back when the dead member r
   const [first, second, dead] = [all.node(0), all.node(1), all.node(2)];
   const client = await connect([first.peer, second.peer], { timeout: TIMEOUT_MS });
   onTestFinished(() => client.close());
-  const bucket = client.bucket("growth", { codec: text() });
+  const bucket = client.bucket("growth", { codec: text(), resolve: resolvers.lww() });
   /** What each key must show; undefined after its delete. */
   const expected = new Map<string, string | undefined>();
   const put = async (key: string, value: string): Promise<void> => {
@@ -74,6 +75,6 @@ test("no request fails, and nothing is lost or comes back when the dead member r
   const { members } = await dead.http.json<ClusterView>("/v1/cluster");
   expect(members.filter(({ status, ownership }) => status === "up" && ownership > 0)).toHaveLength(MEMBERS);
   await inTurns([...expected], 4 * LANES, async ([key, value]) => {
-    expect(await bucket.get(key, { r: "all" }), key).toBe(value);
+    expect((await bucket.get(key, { r: "all" }))?.value, key).toBe(value);
   });
 });
