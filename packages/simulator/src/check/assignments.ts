@@ -24,7 +24,8 @@ export function assignments(bench: Bench): Checker {
       const held = known.get(place);
       // What only removed members have had is gone with them.
       const other = held?.text === text ? undefined : world.standing.find((each) => held?.by.has(each));
-      if (other !== undefined)
+      // A member that errs can forge one.
+      if (other !== undefined && !world.faults.has("lie"))
         bench.report("one-assignment-per-epoch", `${place} is ${held?.text} on ${other}, and ${text} on ${name}`);
       if (held?.text === text) held.by.add(name);
       else known.set(place, { text, by: new Set([name]) });

@@ -131,7 +131,9 @@ export class AssignmentDriver {
     const { self, injectedBugs } = environment;
     const { ring } = memberTable;
     const members = ring.members.map(({ name }) => name);
-    const isMember = memberTable.isCounted;
+    const isMember = (name: string): boolean => memberTable.isMember(name);
+    // This node may have missed the join of such an owner. Only if all members have the same log is there no such join.
+    const isUnheardOf = (name: string): boolean => !isMember(name) && memberTable.isCounted(name);
     const instanceOf = (name: string): number => memberTable.instanceOf(name) ?? -1;
     const needsAll = this.#options.needsAll();
     return (partition) => {
@@ -145,7 +147,7 @@ export class AssignmentDriver {
       return stepAfter(record, {
         members,
         isMember,
-        needsAll,
+        needsAll: needsAll || record.from.some(isUnheardOf) || record.to.some(isUnheardOf),
         target,
         proposal: isIgnored ? undefined : (table.proposals.after(partition, record.epoch) ?? reported),
         hasSeen: (name) => name === self || (seen.has(instanceOf(name)) && !down.has(name)),

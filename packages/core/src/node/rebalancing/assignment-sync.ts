@@ -61,7 +61,8 @@ export class AssignmentSync {
       table.take(told, (kept) => {
         if (!isProposed || !kept) return;
         const epochs = new Map(told.map(({ partition, assignment }) => [partition, assignment.epoch]));
-        for (const partition of message.begin) transfers.begin(partition, epochs.get(partition) ?? 0);
+        const begin = message.ring === membership.memberTable.ring.version ? message.begin : [];
+        for (const partition of begin) transfers.begin(partition, epochs.get(partition) ?? 0);
         answer(this.#seen(told));
       }),
     );

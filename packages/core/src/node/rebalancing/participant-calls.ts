@@ -138,11 +138,11 @@ export class ParticipantCalls {
       this.#asking.delete(name);
       if (this.#stopped) return;
       if (reply.kind !== "owners-seen") return this.#onEnded(false);
-      for (const { partition, record } of begun)
-        this.#progressAt(partition, record.epoch)?.begunAtMs.set(instance, clock.monotonicMs());
       const newer = decodeAssignments(primitives.text, reply.newer);
       if (newer.length > 0) table.take(newer, () => this.#onEnded(true));
       if (reply.ring !== ring || ring !== memberTable.ring.version) return this.#onEnded(false);
+      for (const { partition, record } of begun)
+        this.#progressAt(partition, record.epoch)?.begunAtMs.set(instance, clock.monotonicMs());
       this.heard(instance, reply);
       const stored = this.#decode(reply.proposed);
       // A member of release 0.1 stores no proposals, and needs none: while there is one, all members see each step.

@@ -165,7 +165,7 @@ export class Rebalancing {
     const { environment, membership, table } = this.#options;
     const { memberTable } = membership;
     const target = memberTable.ring.owners(partition);
-    const author = authorOf(table.record(partition), target, memberTable.isCounted);
+    const author = authorOf(table.record(partition), target, (name) => memberTable.isMember(name));
     if (author === environment.self) this.#driver.assignmentsChanged([partition]);
     else if (author !== undefined) this.assignmentSync.confirmed(partition, author);
   }

@@ -133,7 +133,8 @@ export class Transfers {
 
   /**
    * The author of an assignment tells this new owner to start. By now every participant has seen the assignment, and
-   * refuses writes that go only to the old owners. So what is merged from now on includes all earlier writes.
+   * refuses writes that go only to the old owners. So what is merged from now on includes all earlier writes. This node
+   * has the author's membership log, so it knows every old owner that is left.
    */
   begin(partition: number, epoch: number): void {
     const { environment, memberTable, table, synced } = this.#options;
@@ -142,7 +143,7 @@ export class Transfers {
     if (record.epoch !== epoch || record.phase !== 1 || this.hasConfirmed(partition, epoch)) return;
     if (this.#merges.get(partition)?.epoch === epoch) return;
     const isSyncing = record.from.includes(self) && !synced.has(partition);
-    const sources = sourcesOf(record, self, memberTable.isCounted);
+    const sources = sourcesOf(record, self, (name) => memberTable.isMember(name));
     this.#dropMerge(partition, epoch);
     if (injectedBugs.has("serves-before-data")) return this.#addMerge(partition, epoch, [], isSyncing);
     this.#addMerge(partition, epoch, isSyncing ? this.#others(partition) : sources, isSyncing);

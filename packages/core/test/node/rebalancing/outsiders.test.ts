@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import type { ChangeView } from "../../../src/node/api/api.js";
+import type { AssignmentTable } from "../../../src/node/membership/assignment-table.js";
 import { TestCluster } from "../cluster.js";
 
 const keys = Array.from({ length: 40 }, (_, i) => `k${i}`);
@@ -30,6 +31,21 @@ describe("a member that has missed a change", () => {
     const key = ofN1.find(isMissed) ?? "";
     for (const other of ["n1", "n3"]) cluster.heal("n2", other);
     expect(cluster.values("n2", key, strict)).toEqual(["v"]);
+  });
+});
+
+describe("an assignment that names an owner which never joined", () => {
+  it("is replaced when all members agree that there is none", () => {
+    const cluster = TestCluster.of(3);
+    cluster.put("n1", "k", "v", { w: "all" });
+    const { partition } = cluster.place("k");
+    const { epoch } = cluster.node("n1").placement(partition);
+    const assignment = { epoch: epoch + 1, from: [], to: ["stranger", "n1", "n2"], phase: 3 } as const;
+    (cluster.node("n1").assignments as AssignmentTable).take([{ partition, assignment }], () => {});
+    cluster.timeline.run(10);
+    cluster.settle();
+    expect(cluster.node("n3").placement(partition).epoch).toBe(epoch + 4);
+    expect(cluster.values("n3", "k", { local: true })).toEqual(["v"]);
   });
 });
 
