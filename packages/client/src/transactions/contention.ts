@@ -1,17 +1,15 @@
 /**
- * How long a transaction pauses after another writer has changed its keys first. With the usual growing pauses, the writers that have lost most often
- * would try least often, and starve. So pauses grow only at first, and then shrink with the writer's age: the oldest writers soon have the keys
- * nearly to themselves.
+ * How long a transaction pauses after another client has changed its keys first. The unit is the time of the lost run, so that slow runs, as on a
+ * busy cluster, also become rarer. With pauses that only grow, the transactions that have lost most often would try least often, and starve. So
+ * they shrink again when a part of the timeout has passed.
  */
 
-const PAUSE_FIRST_MS = 4;
-const PAUSE_MAX_MS = 256;
-/** A writer that has tried for so long hardly pauses any more. */
-const URGENT_MS = 1_200;
+const RUNS_MAX = 16;
+/** The part of its timeout after which a transaction's pauses are shortest. */
+const URGENT = 0.5;
 
-/** `losses`: how often the writer has lost, from 1. `ageMs`: since its first attempt began. */
-export function contentionPauseMs(losses: number, ageMs: number): number {
-  const growing = PAUSE_FIRST_MS * 4 ** (losses - 1);
-  const shrinking = PAUSE_FIRST_MS + PAUSE_MAX_MS * Math.max(0, 1 - ageMs / URGENT_MS) ** 2;
-  return Math.random() * Math.min(growing, shrinking);
+/** `losses`: how often it has lost, from 1. `ageMs`: since its first run began. */
+export function contentionPauseMs(losses: number, runMs: number, ageMs: number, timeoutMs: number): number {
+  const growing = Math.min(timeoutMs / RUNS_MAX, runMs * Math.min(2 ** losses, RUNS_MAX));
+  return Math.random() * growing * Math.max(1 / RUNS_MAX, 1 - ageMs / (URGENT * timeoutMs));
 }

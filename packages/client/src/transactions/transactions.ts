@@ -34,6 +34,7 @@ export class Transactions {
     let turn: KeyTurn | undefined;
     try {
       for (let losses = 0; ; losses++) {
+        const runBegunMs = performance.now();
         const run = new Run({ deadline, closed, send: (operations) => this.#send(operations, deadline) });
         if (earlier !== undefined) await run.preload(earlier);
         const ended = await this.#attempt(run, work, deadline, earlier === undefined);
@@ -41,8 +42,9 @@ export class Transactions {
         earlier = run;
         turn ??= this.#turns.take([...run.named.keys()]);
         // The first loss may be to a transaction of this client, later ones are to other clients.
+        const nowMs = performance.now();
         if (losses === 0) await deadline.within("turn", turn.begun);
-        else await pause(contentionPauseMs(losses, performance.now() - begunMs), deadline.ends);
+        else await pause(contentionPauseMs(losses, nowMs - runBegunMs, nowMs - begunMs, timeoutMs), deadline.ends);
       }
     } catch (error) {
       if (!(error instanceof TimeoutError) || earlier === undefined || performance.now() < deadline.endMs - 1)

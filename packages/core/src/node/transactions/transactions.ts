@@ -37,6 +37,7 @@ export interface TransactionsOptions {
 }
 
 const CLAIM_OPERATION = claiming(KEY_OPERATION);
+const SNAPSHOTS_MAX = 3;
 const NO_BYTES = new Uint8Array();
 /** Beside its value, the result of a step has a version, a content type and a writer. */
 const RESULT_BYTES_BESIDE_VALUE = 1024;
@@ -63,19 +64,28 @@ export class Transactions {
   }
 
   run(command: Transact, timeoutMs: number, reply: Reply<Transacted>): void {
-    const { environment, epochs } = this.#options;
+    const { environment } = this.#options;
     const { operations, idempotencyKey } = command;
     const planned = this.#refusalOf(command) ?? this.#stepsOf(command);
     if (!planned.ok) return reply(planned);
     const deadlineAtMs = environment.clock.monotonicMs() + timeoutMs;
-    const steps = planned.value;
     // Only a record can give a retry the same answer.
-    if (idempotencyKey !== undefined || operations.some(isWrite))
-      return this.#commit(command, steps, deadlineAtMs, reply);
-    readSnapshot({ intents: this.intents, epochs }, steps, deadlineAtMs, (read) => {
+    const snapshots = idempotencyKey !== undefined || operations.some(isWrite) ? 0 : SNAPSHOTS_MAX;
+    this.#read(command, planned.value, snapshots, deadlineAtMs, reply);
+  }
+
+  /** Tries so many snapshots. Writers could come between the reads for ever, so then intents keep them out. */
+  #read(
+    command: Transact,
+    steps: readonly KeyStep<KeyOperation>[],
+    snapshots: number,
+    deadlineAtMs: number,
+    reply: Reply<Transacted>,
+  ): void {
+    if (snapshots === 0) return this.#commit(command, steps, deadlineAtMs, reply);
+    readSnapshot({ intents: this.intents, epochs: this.#options.epochs }, steps, deadlineAtMs, (read) => {
       if (!read.ok) return reply({ ok: false, failure: { ...read.failure, effect: "none" } });
-      // Writers could come between the reads for ever. Intents keep them out.
-      if (read.value === undefined) return this.#commit(command, steps, deadlineAtMs, reply);
+      if (read.value === undefined) return this.#read(command, steps, snapshots - 1, deadlineAtMs, reply);
       const answer = this.#answerOf(read.value);
       this.stats[isCommitted(answer) ? "committed" : "refused"]++;
       reply(answer);
