@@ -133,8 +133,8 @@ export class RawClient implements Transport {
     // Checked here, because a member closes the connection of a client whose message is too large.
     const refusal = transactionRefusal(operations, this.ring.valueBytesMax);
     if (refusal?.ok === false) throw errorOf(refusal.failure);
-    const { idempotencyKey } = options;
-    const message = { kind: "transact", operations, idempotencyKey, writer: this.session.writer } as const;
+    const { idempotencyKey, reservation } = options;
+    const message = { kind: "transact", operations, idempotencyKey, reservation, writer: this.session.writer } as const;
     const isRepeatable = idempotencyKey !== undefined || !operations.some(isWrite);
     const accept = (answer: Message): Transacted | undefined => (answer.kind === "transacted" ? answer : undefined);
     return this.session.ask({ message, partition: ANY_PARTITION, isRepeatable, accept }, options);

@@ -29,6 +29,7 @@ export interface KindOptions {
 export interface TransactOptions extends CallOptions {
   /** A transaction that writes is only repeated if it has one. */
   readonly idempotencyKey?: string | undefined;
+  readonly reservation?: "make" | "use" | undefined;
 }
 
 export interface GetOptions

@@ -15,11 +15,13 @@ export type Names = Pick<Operation, "bucket" | "key">;
 /** A key, and what a read has found. */
 type Found = Names & OperationResult;
 
+type Send = (operations: readonly Operation[]) => Promise<Transacted>;
+
 export interface RunOptions {
   readonly deadline: Deadline;
   /** Identifies the client: each of its buckets has this signal. */
   readonly closed: AbortSignal;
-  readonly send: (operations: readonly Operation[]) => Promise<Transacted>;
+  readonly send: Send;
 }
 
 export function nameOf({ bucket, key }: Names): string {
@@ -47,10 +49,10 @@ export class Run implements Transaction {
   }
 
   /** Reads at one moment what an outdated run has asked for. So a function that reads key after key is not outdated at the same place again. */
-  async preload(earlier: Run): Promise<void> {
+  async preload(earlier: Run, send: Send): Promise<void> {
     const keys = [...earlier.#reads.values(), ...earlier.#wanted.values()];
     if (keys.length === 0 || valueBytesOf([...earlier.#reads.values()]) > sharedLimits.transactionBytesMax / 2) return;
-    const { results } = await this.#options.send(keys.map(({ bucket, key }) => ({ op: "get", bucket, key })));
+    const { results } = await send(keys.map(({ bucket, key }) => ({ op: "get", bucket, key })));
     for (const [at, { bucket, key }] of keys.entries())
       this.#spare.set(nameOf({ bucket, key }), { bucket, key, ...results[at] });
   }
@@ -68,9 +70,13 @@ export class Run implements Transaction {
     refuse(ttlSeconds === undefined ? undefined : ttlProblem(ttlSeconds));
     const { contentType } = registers.codec;
     const bytes = registers.encoded(value, this.#reads.get(nameOf(names))?.version, this.#options.deadline);
-    const write = Promise.resolve(bytes).then(
-      (each): Operation => ({ op: "put", ...names, value: each, contentType, ttlSeconds }),
-    );
+    const write = Promise.resolve(bytes).then((each): Operation => ({
+      op: "put",
+      ...names,
+      value: each,
+      contentType,
+      ttlSeconds,
+    }));
     // An error of the codec is thrown by `operations`.
     write.catch(() => {});
     this.#writes.set(nameOf(names), write);
@@ -79,6 +85,10 @@ export class Run implements Transaction {
   delete<T>(bucket: ConsistentBucket<T>, key: string): void {
     const { names } = this.#name(bucket, key);
     this.#writes.set(nameOf(names), Promise.resolve({ op: "delete", ...names }));
+  }
+
+  get hasWrites(): boolean {
+    return this.#writes.size > 0;
   }
 
   end(): void {
@@ -100,8 +110,13 @@ export class Run implements Transaction {
   #name<T>(bucket: ConsistentBucket<T>, key: string): { registers: Registers<T>; names: Names } {
     const registers = (bucket as Partial<ConsistentBucket<T>> | undefined)?.registers;
     if (registers?.transport.closed !== this.#options.closed)
-      throw new ValidationError("bad-parameter", "a transaction takes buckets that its client's consistentBucket() gave");
-    refuse(this.#hasEnded ? "the transaction has ended; await all that uses `tx` inside its function" : keyProblem(key));
+      throw new ValidationError(
+        "bad-parameter",
+        "a transaction takes buckets that its client's consistentBucket() gave",
+      );
+    refuse(
+      this.#hasEnded ? "the transaction has ended; await all that uses `tx` inside its function" : keyProblem(key),
+    );
     const names = { bucket: registers.name, key };
     const { transactionKeysMax } = sharedLimits;
     if (this.named.size === transactionKeysMax && !this.named.has(nameOf(names)))

@@ -4,6 +4,7 @@ import { isWrite, sharedLimits, type Operation, type Transacted } from "@kvorum/
 import { contentionPauseMs } from "./contention.js";
 import type { ConsistentKinds } from "../consistent/kinds.js";
 import { TimeoutError, ValidationError } from "../errors.js";
+import type { TransactOptions } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
 import { pause } from "../waits/aborts.js";
 import { Deadline } from "../waits/deadline.js";
@@ -12,6 +13,9 @@ import { Run } from "./run.js";
 import type { Transaction, TransactionOptions } from "./transaction.js";
 
 type Work<R> = (tx: Transaction) => R | Promise<R>;
+type Naming = Pick<TransactOptions, "idempotencyKey" | "reservation">;
+
+const LOSSES_TO_RESERVE = 2;
 
 /** The transactions of one client. */
 export class Transactions {
@@ -32,14 +36,22 @@ export class Transactions {
     const begunMs = performance.now();
     let earlier: Run | undefined;
     let turn: KeyTurn | undefined;
+    let isWriter = false;
     try {
       for (let losses = 0; ; losses++) {
         const runBegunMs = performance.now();
-        const run = new Run({ deadline, closed, send: (operations) => this.#send(operations, deadline) });
-        if (earlier !== undefined) await run.preload(earlier);
-        const ended = await this.#attempt(run, work, deadline, earlier === undefined);
+        const run = new Run({ deadline, closed, send: (operations) => this.#send(operations, deadline, {}) });
+        // Quicker writers could come between its reads and its commit for ever. A reservation makes them wait.
+        const reserves = isWriter && losses >= LOSSES_TO_RESERVE;
+        const idempotencyKey = randomUUID();
+        const reading = reserves ? ({ idempotencyKey, reservation: "make" } as const) : {};
+        if (earlier !== undefined)
+          await run.preload(earlier, (operations) => this.#send(operations, deadline, reading));
+        const committing = { idempotencyKey, reservation: reserves ? "use" : undefined } as const;
+        const ended = await this.#attempt(run, work, deadline, earlier === undefined, committing);
         if (ended !== undefined) return ended.result;
         earlier = run;
+        isWriter ||= run.hasWrites;
         turn ??= this.#turns.take([...run.named.keys()]);
         // The first loss may be to a transaction of this client, later ones are to other clients.
         const nowMs = performance.now();
@@ -57,7 +69,13 @@ export class Transactions {
   }
 
   /** Undefined if the function must run again. */
-  async #attempt<R>(run: Run, work: Work<R>, deadline: Deadline, isFirst: boolean): Promise<{ result: R } | undefined> {
+  async #attempt<R>(
+    run: Run,
+    work: Work<R>,
+    deadline: Deadline,
+    isFirst: boolean,
+    committing: Naming,
+  ): Promise<{ result: R } | undefined> {
     let result: R;
     try {
       result = await deadline.within("change", (async () => work(run))());
@@ -72,16 +90,15 @@ export class Transactions {
     if (operations.length === 0) return { result };
     // It would overtake transactions of this client that have lost already.
     if (isFirst && this.#turns.isTaken([...run.named.keys()])) return undefined;
-    const { failed } = await this.#send(operations, deadline);
+    const { failed } = await this.#send(operations, deadline, committing);
     return failed.length === 0 ? { result } : undefined;
   }
 
-  #send(operations: readonly Operation[], deadline: Deadline): Promise<Transacted> {
+  #send(operations: readonly Operation[], deadline: Deadline, naming: Naming): Promise<Transacted> {
     const writes = operations.some(isWrite);
-    const idempotencyKey = writes ? randomUUID() : undefined;
     let send = (): Promise<Transacted> => {
       const timeoutMs = Math.min(deadline.left(writes ? "write" : "read"), this.requestTimeoutMs);
-      return this.transport.transact(operations, { timeoutMs, signal: deadline.ends.signal, idempotencyKey });
+      return this.transport.transact(operations, { timeoutMs, signal: deadline.ends.signal, ...naming });
     };
     for (const name of new Set(operations.map(({ bucket }) => bucket))) {
       const inner = send;

@@ -95,7 +95,8 @@ export class NodeTransport implements Transport {
   }
 
   async transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
-    const command = { kind: "transact", operations, idempotencyKey: options.idempotencyKey } as const;
+    const { idempotencyKey, reservation } = options;
+    const command = { kind: "transact", operations, idempotencyKey, reservation } as const;
     return this.#ask(options, (timeoutMs, reply) =>
       this.#options.api.transact(command, { door: "embedded", timeoutMs }, reply),
     );

@@ -104,6 +104,21 @@ test("many transfers between two accounts all get through", async () => {
   expect(await amounts()).toEqual([90, 110]);
 });
 
+test("a transaction gets through although another writer changes its key during every run", async () => {
+  const { kv, accounts } = await bank();
+  const writes: Promise<unknown>[] = [];
+  await kv.transaction(async (tx) => {
+    const a = await tx.get(accounts, "a");
+    // It is sent before the commit, and so wins, until a reservation makes it wait.
+    writes.push(accounts.put("a", writes.length));
+    if (writes.length < 3) await writes.at(-1);
+    tx.put(accounts, "b", a as number);
+  });
+  await Promise.all(writes);
+  // On a very slow machine a reservation may lapse, which costs a further run.
+  expect((await accounts.get("b"))?.value).toBe(writes.length - 2);
+});
+
 test("a function that hangs ends with the timeout or the signal", async () => {
   const { kv } = await bank();
   const never = (): Promise<void> => new Promise(() => {});

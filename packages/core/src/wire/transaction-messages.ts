@@ -5,6 +5,12 @@ import { operationKinds, type Operation, type OperationResult } from "../base/tr
 import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
 import { clientRequest, unserved } from "./descriptor.js";
 
+/**
+ * For a client that has lost repeatedly. `make`: the transaction only reads, and its keys stay claimed for a moment. `use`: it
+ * has the idempotency key of such a one, and takes its keys over. No guarantee depends on a reservation.
+ */
+const reservations = ["make", "use"] as const;
+
 export interface Transact {
   readonly kind: "transact";
   readonly operations: readonly Operation[];
@@ -12,6 +18,7 @@ export interface Transact {
   readonly idempotencyKey?: string | undefined;
   /** The name that is stored with the values. */
   readonly writer?: string | undefined;
+  readonly reservation?: (typeof reservations)[number] | undefined;
 }
 
 export interface Transacted {
@@ -70,16 +77,23 @@ export const transactionMessages = {
     size: "any",
     // And for each operation the rights on its bucket (access/rights.ts, `refusalOfTransaction`).
     needs: "credential",
-    write(writer, { operations, idempotencyKey, writer: name }) {
+    write(writer, { operations, idempotencyKey, writer: name, reservation }) {
       writeList(writer, operations, (operation) => writeOperation(writer, operation));
-      writeFlags(writer, idempotencyKey !== undefined, name !== undefined);
+      writeFlags(writer, idempotencyKey !== undefined, name !== undefined, reservation !== undefined);
       if (idempotencyKey !== undefined) writer.string(idempotencyKey);
       if (name !== undefined) writer.string(name);
+      if (reservation !== undefined) writeOneOf(writer, reservations, reservation);
     },
     read(reader) {
       const operations = readList(reader, () => readOperation(reader), sharedLimits.transactionKeysMax);
-      const has = readFlags(reader, 2);
-      return { kind: "transact", operations, ...(has(0) && { idempotencyKey: reader.string() }), ...(has(1) && { writer: reader.string() }) };
+      const has = readFlags(reader, 3);
+      return {
+        kind: "transact",
+        operations,
+        ...(has(0) && { idempotencyKey: reader.string() }),
+        ...(has(1) && { writer: reader.string() }),
+        ...(has(2) && { reservation: readOneOf(reader, reservations) }),
+      };
     },
   }),
   transacted: /* @__PURE__ */ unserved<Transacted>({

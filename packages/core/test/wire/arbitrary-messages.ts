@@ -404,6 +404,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
       ),
       idempotencyKey: text,
       writer: text,
+      reservation: fc.constantFrom("make" as const, "use" as const),
     },
     { requiredKeys: ["kind", "operations"] },
   ),

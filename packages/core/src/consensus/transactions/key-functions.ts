@@ -57,8 +57,7 @@ function applyClaim<Argument>(
   if (met !== undefined) {
     const before = resolved(content, met, undefined);
     if (isSameAttempt(met.attempt, attempt)) return claimed(text, run(before, met.ballot), met.ballot, undefined);
-    if (verdict !== undefined && isSameAttempt(met.attempt, verdict.attempt))
-      free = resolved(content, met, verdict.applies);
+    if (verdict !== undefined && covers(verdict, met.attempt)) free = resolved(content, met, verdict.applies);
     else if (isEarlier(met.attempt, attempt)) free = before;
     else {
       // A condition that fails however the other transaction ends need not wait for it.
@@ -82,6 +81,15 @@ function isEarlier(a: Attempt, b: Attempt): boolean {
   return equalBytes(a.name, b.name) && compareBallots(a.begun, b.begun) < 0;
 }
 
+function covers({ attempt }: Verdict, other: Attempt): boolean {
+  return isSameAttempt(other, attempt) || isEarlier(other, attempt);
+}
+
+/** The verdict on every attempt of a transaction that never commits, such as a reservation. It holds while they are pending, too. */
+export function droppingAll(name: Uint8Array): Verdict {
+  return { attempt: { name, begun: { epoch: 2 ** 32 - 1, round: 0, n: 0 } }, applies: undefined };
+}
+
 function claimed(text: TextCodec, step: Step, ballot: Ballot, next: Content | undefined): Step {
   if (step.kind !== "done") return step;
   const writer = new Writer(text);
@@ -100,11 +108,10 @@ export function decodeClaimed(text: TextCodec, result: Uint8Array): Claimed | un
 /** Applies or drops the key's intent, if it belongs to the verdict's attempt. */
 export const RESOLVE: RegisterFunction<Verdict> = {
   name: "transaction-resolve",
-  apply(content, { attempt, applies }, { primitives }) {
+  apply(content, verdict, { primitives }) {
     const met = content.intent && decodeIntent(primitives.text, content.intent);
-    if (met === undefined || !(isSameAttempt(met.attempt, attempt) || isEarlier(met.attempt, attempt)))
-      return { kind: "done" };
-    return { kind: "done", next: resolved(content, met, applies) };
+    if (met === undefined || !covers(verdict, met.attempt)) return { kind: "done" };
+    return { kind: "done", next: resolved(content, met, verdict.applies) };
   },
   write: writeVerdict,
   read: readVerdict,

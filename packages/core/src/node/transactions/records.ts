@@ -103,6 +103,13 @@ export class Records {
     this.finish(name, record, () => this.finishing--);
   }
 
+  /** Ends a reservation, so that those who wait for it go on. */
+  release(name: Uint8Array): void {
+    this.read(name, this.clock.monotonicMs() + limits.requestTimeoutMs, (read) => {
+      if (read.ok && read.value !== undefined) this.finishOwn(name, read.value);
+    });
+  }
+
   #stepped(outcome: Outcome<Answer>, changed: (result: Uint8Array) => TransactionRecord): Outcome<Stepped> {
     if (!outcome.ok) return outcome;
     const answer = outcome.value;

@@ -9,11 +9,12 @@ import type { OperationResult } from "../../base/transaction.js";
 import type { VersionTexts } from "../../consensus/ballot.js";
 import type { Condition } from "../../consensus/conditions.js";
 import { TRANSACTION_NAME_BYTES } from "../../consensus/transactions/intent.js";
-import { claiming } from "../../consensus/transactions/key-functions.js";
+import { claiming, droppingAll } from "../../consensus/transactions/key-functions.js";
 import { decodeFound, KEY_OPERATION } from "../../consensus/transactions/operation-function.js";
 import type { Found, KeyOperation } from "../../consensus/transactions/operation-function.js";
 import { majority } from "../../quorum/needed.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
+import { writeFlags } from "../../wire/codec-parts.js";
 import { decodeMessage, encodeMessage, numberOf } from "../../wire/message-codecs.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { Reply } from "../api/api.js";
@@ -92,7 +93,12 @@ export class Transactions {
     });
   }
 
-  #refusalOf({ operations, writer }: Transact): Outcome<never> | undefined {
+  #refusalOf({ operations, writer, reservation, idempotencyKey }: Transact): Outcome<never> | undefined {
+    if (
+      reservation !== undefined &&
+      (idempotencyKey === undefined || (reservation === "make" && operations.some(isWrite)))
+    )
+      return fail("bad-parameter", "a reservation has an idempotency key, and only reads");
     const { environment, buckets } = this.#options;
     const problem = writer === undefined ? undefined : writerProblem(writer);
     if (problem !== undefined) return fail("bad-parameter", problem);
@@ -136,12 +142,15 @@ export class Transactions {
     reply: Reply<Transacted>,
   ): void {
     const { primitives } = this.#options.environment;
-    const { idempotencyKey, operations } = command;
+    const { idempotencyKey, operations, reservation } = command;
+    const reserved = reservation === "use" ? this.#nameOf(idempotencyKey, true) : undefined;
     const isNamed = idempotencyKey !== undefined;
     /** Without an idempotency key no other node asks for the answer, so it is not stored. */
     let own: Outcome<Transacted> = TOO_MUCH_READ;
     const plan: Plan<KeyOperation> = {
-      name: this.#nameOf(idempotencyKey),
+      name: this.#nameOf(idempotencyKey, reservation === "make"),
+      isReservation: reservation === "make",
+      verdict: reserved && droppingAll(reserved),
       request: isNamed ? primitives.hash64(this.#encode({ kind: "transact", operations })) : 0n,
       steps,
       resultBytesMax: limits.transactionBytesMax + steps.length * RESULT_BYTES_BESIDE_VALUE,
@@ -154,6 +163,7 @@ export class Transactions {
       },
     };
     new TwoPhaseCommit(this.intents, plan, deadlineAtMs, (outcome) => {
+      if (reserved !== undefined) this.intents.records.release(reserved);
       reply(outcome.ok ? (isNamed ? this.#decode(outcome.value) : own) : outcome);
     }).begin();
   }
@@ -176,10 +186,10 @@ export class Transactions {
   }
 
   /** The same idempotency key gives the same name at every node. Without one, the name is new. */
-  #nameOf(idempotencyKey: string | undefined): Uint8Array {
+  #nameOf(idempotencyKey: string | undefined, isReservation: boolean): Uint8Array {
     const { primitives, identity, clock, rng } = this.#options.environment;
     const writer = new Writer(primitives.text);
-    writer.u8(idempotencyKey === undefined ? 0 : 1);
+    writeFlags(writer, idempotencyKey !== undefined, isReservation);
     writer.string(idempotencyKey ?? `${identity.instance} ${clock.wallMs()} ${rng.u32()} ${rng.u32()}`);
     return primitives.keyedHash(NO_BYTES, writer.view()).slice(0, TRANSACTION_NAME_BYTES);
   }

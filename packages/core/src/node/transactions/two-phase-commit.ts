@@ -28,6 +28,10 @@ export interface Plan<Argument> {
   /** A hash of the request. */
   readonly request: bigint;
   readonly steps: readonly KeyStep<Argument>[];
+  /** It never commits: it answers while it is pending, so that its keys stay claimed. */
+  readonly isReservation: boolean;
+  /** On the reservation whose keys it takes over. */
+  readonly verdict: Verdict | undefined;
   /** When the results are larger, no further step begins, and the transaction is refused. */
   readonly resultBytesMax: number;
   /** Whether a step's function has said this. Other failures, such as `clock-skew`, decide nothing. */
@@ -80,7 +84,7 @@ export class TwoPhaseCommit<Argument> {
     let failure: Failure | undefined;
     const isWanted = (): boolean => !isRefused && failure === undefined;
     const claim = (step: KeyStep<Argument>, index: number, ended: (goesOn: boolean) => void): void =>
-      this.#claim(record, step, isWanted, undefined, (outcome) => {
+      this.#claim(record, step, isWanted, this.plan.verdict, (outcome) => {
         if (!outcome.ok) failure ??= outcome.failure;
         else if (!outcome.value.ok) [isRefused, outcomes[index]] = [true, outcome.value];
         else {
@@ -96,6 +100,7 @@ export class TwoPhaseCommit<Argument> {
       if (failure !== undefined && !isRefused) return this.#giveUp(record, failure);
       const { answer, commits } = this.plan.answerOf(outcomes);
       const isCommit = commits && !isRefused;
+      if (isCommit && this.plan.isReservation) return this.#keep(record, answer);
       this.#decide(record, { state: isCommit ? "committed" : "refused", intents: isCommit ? ballots : [], answer });
     });
   }
@@ -126,6 +131,17 @@ export class TwoPhaseCommit<Argument> {
       intents.waitFor(step.id, answer.seen.content, waiter, (decided) =>
         decided.ok ? this.#claim(record, step, isWanted, decided.value, done) : done(decided),
       );
+    });
+  }
+
+  /** If the attempt is still pending, it has held all its keys at one moment, so its results show that moment. */
+  #keep(pending: TransactionRecord, answer: Uint8Array): void {
+    const { name } = this.plan;
+    this.intents.records.read(name, this.deadlineAtMs, (read) => {
+      if (!read.ok) this.#giveUp(pending, read.failure);
+      else if (isOfAttempt(read.value, { name, begun: pending.begun }) && read.value.state === "pending")
+        this.done(ok(answer));
+      else this.#again(pending);
     });
   }
 
