@@ -84,7 +84,7 @@ export class Lock implements AsyncDisposable {
   }
 
   #renewAfter(ms: number): void {
-    this.#renewal = setTimeout(() => (this.#renewing = this.#renew()), Math.max(0, ms)).unref();
+    this.#renewal = setTimeout(() => void (this.#renewing = this.#renew()), Math.max(0, ms)).unref();
   }
 
   async #renew(): Promise<void> {
