@@ -103,8 +103,11 @@ export class RegisterModel {
   /** All states that can follow. */
   *next(state: State): Iterable<State> {
     for (const name of this.#names) {
-      const steps = [this.#lead, this.#vote, this.#repair, this.#refill, this.#exchange];
-      for (const step of steps) yield* step.call(this, state, name);
+      yield* this.#lead(state, name);
+      yield* this.#vote(state, name);
+      yield* this.#repair(state, name);
+      yield* this.#refill(state, name);
+      yield* this.#exchange(state, name);
     }
   }
 

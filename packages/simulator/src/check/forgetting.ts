@@ -22,8 +22,7 @@ export function forgetting(bench: Bench): Checker {
   const seen = new Map<string, Map<string, Seen>>();
   /** After a ring change, a member may hand a key over, drop it, and get it back later. */
   let hasRingChanged = false;
-  let hasBegun = false;
-  let founded: string | undefined;
+  const founded = world.standing.map((name) => world.node(name)?.ring.version).find((version) => version !== undefined);
   const look = (node: string, bucket: string, key: string): void => {
     const name = nameOf({ bucket, key });
     const ofNode = seen.get(node) ?? new Map<string, Seen>();
@@ -64,15 +63,13 @@ export function forgetting(bench: Bench): Checker {
   return {
     event: (event) => {
       // A member that restarts reports the ring that it already had.
-      if (event.kind === "ring" && hasBegun && event.version !== founded) hasRingChanged = true;
+      if (event.kind === "ring" && event.version !== founded) hasRingChanged = true;
       if (event.kind !== "fault") return;
       if (event.fault === "wipe") seen.delete(event.node);
       if (event.fault === "damage") seen.get(event.node)?.delete(event.about);
       if (event.fault === "damage-fact") forgetRemoved(event.node);
     },
     attempt: ({ operation: { bucket, key } }) => {
-      hasBegun = true;
-      founded ??= world.standing.map((name) => world.node(name)?.ring.version).find((version) => version !== undefined);
       for (const owner of lens.owners(bucket, key)) look(owner, bucket, key);
     },
     end: ({ keys }) => {

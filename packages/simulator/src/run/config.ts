@@ -2,7 +2,7 @@
 import type { QuorumArg, Rng } from "@kvorum/core";
 import { faultFamilies, type FaultFamily } from "../faults/all.js";
 import { REMOVALS_REPLICAS } from "../faults/removals.js";
-import type { Contention } from "../workload/consistent/contenders.js";
+import type { Contention } from "../workload/consistent/programs.js";
 import { healerNames, type Healers } from "../world/healers.js";
 import type { WorldShape } from "../world/shape.js";
 

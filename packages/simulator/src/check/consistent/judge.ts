@@ -63,13 +63,14 @@ function intentsOf({ world }: Bench): string[] {
   return [...latest].flatMap(([name, body]) => (decodeRegister(primitives.text, body).content.intent ? name : []));
 }
 
-function demand({ world, ends, report }: Bench, callers: Callers, asked: readonly Asked[]): void {
+function demand(bench: Bench, callers: Callers, asked: readonly Asked[]): void {
+  const { world, ends } = bench;
   const ended: Call[] = [];
   for (const each of asked) callers.call(each, { ...MANNER, place: callers.calls.length }, (call) => ended.push(call));
   world.until(() => ended.length === asked.length, Infinity);
   for (const call of ended.filter(({ outcome }) => outcome !== "done")) {
     // For a day after the time has leapt, members refuse keys that have expired only by the leap (I83).
     const isInDoubt = ends.wasAClockWrong && call.failure?.startsWith("clock-skew") === true;
-    if (!isInDoubt) report("registers-recover", described(call));
+    if (!isInDoubt) bench.report("registers-recover", described(call));
   }
 }

@@ -2,15 +2,7 @@
 import type { Rng } from "@kvorum/core";
 import { onlyReads, type Call } from "../../check/consistent/calls.js";
 import type { CallManner, Callers } from "./callers.js";
-import { drawProgram, type Program } from "./programs.js";
-
-export interface Contention {
-  readonly clients: number;
-  /** How many programs each client runs. */
-  readonly programs: number;
-  /** Of the programs, how many consist of transactions. */
-  readonly transactionShare: number;
-}
+import { drawProgram, type Contention, type Program } from "./programs.js";
 
 const TIMEOUTS_MS = [200, 1_000, 2_000];
 /** Clients begin their programs at multiples of this time, so that they meet. */

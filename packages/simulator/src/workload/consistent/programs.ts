@@ -7,6 +7,14 @@ import type { Access, Call } from "../../check/consistent/calls.js";
 export type Asked = Access | readonly Access[];
 export type Program = Generator<Asked, void, Call>;
 
+export interface Contention {
+  readonly clients: number;
+  /** How many programs each client runs. */
+  readonly programs: number;
+  /** Of the programs, how many consist of transactions. */
+  readonly transactionShare: number;
+}
+
 export const ACCOUNTS = ["account-0", "account-1", "account-2", "account-3"] as const;
 const OPENING_AMOUNT = 100;
 export const BANK: Bank = { accounts: ACCOUNTS, sum: ACCOUNTS.length * OPENING_AMOUNT };
