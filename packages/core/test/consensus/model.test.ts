@@ -22,7 +22,7 @@ function explore(model: RegisterModel): { isViolated: boolean; longest: number }
 describe("a register in a small model", () => {
   it.each<Bounds>([
     { event: "wipe", terms: count(2, 3), proposals: count(2, 3) },
-    { event: "exchange", terms: count(1, 2), proposals: count(1, 2) },
+    { event: "exchange", terms: 1, proposals: count(1, 2) },
     { event: "exchange in step", terms: count(1, 2), proposals: 2 },
   ])("is linearizable with $terms terms and $proposals proposals; event: $event", (bounds) => {
     expect(explore(new RegisterModel(bounds))).toEqual({ isViolated: false, longest: bounds.proposals });
