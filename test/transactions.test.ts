@@ -10,8 +10,17 @@ const cluster = useCluster();
 const http = (index = 0): Http => cluster().node(index).http;
 const run = (...args: string[]): Promise<Ended> => kvorum(args, { env: { KVORUM_URL: http().url } });
 
-async function transact(operations: unknown, headers: Headers = {}, node = 0): Promise<[number, Record<string, unknown>]> {
-  const reply = await http(node).send("POST", "/v1/transactions?timeout=50000", headers, JSON.stringify({ operations }));
+async function transact(
+  operations: unknown,
+  headers: Headers = {},
+  node = 0,
+): Promise<[number, Record<string, unknown>]> {
+  const reply = await http(node).send(
+    "POST",
+    "/v1/transactions?timeout=50000",
+    headers,
+    JSON.stringify({ operations }),
+  );
   return [reply.status, jsonOf(reply)];
 }
 const op = (kind: string, key: string, more: object = {}): object => ({ op: kind, bucket: "t", key, ...more });
@@ -21,14 +30,27 @@ beforeAll(async () => {
 });
 
 it("over HTTP: results in order, ETags as in headers, 412 with indexes, and the first answer for a retry", async () => {
-  const create = [op("put", "a", { value: '{"n":1}', ifAbsent: true }), op("put", "b", { value: "/wA=", encoding: "base64" }), op("get", "c")];
+  const create = [
+    op("put", "a", { value: '{"n":1}', ifAbsent: true }),
+    op("put", "b", { value: "/wA=", encoding: "base64" }),
+    op("get", "c"),
+  ];
   const first = await transact(create, { "idempotency-key": "one" });
   const { headers } = await http(1).get(kv("t", "a"));
-  expect([first, headers["content-type"]]).toEqual([[200, { results: [{ etag: headers.etag }, { etag: expect.any(String) }, {}] }], "application/json"]);
+  expect([first, headers["content-type"]]).toEqual([
+    [200, { results: [{ etag: headers.etag }, { etag: expect.any(String) }, {}] }],
+    "application/json",
+  ]);
   expect(await transact(create, { "idempotency-key": "one" }, 2)).toEqual(first);
-  expect(await transact(create.slice(1), { "idempotency-key": "one" }, 1)).toMatchObject([422, { type: "urn:kvorum:idempotency-mismatch" }]);
+  expect(await transact(create.slice(1), { "idempotency-key": "one" }, 1)).toMatchObject([
+    422,
+    { type: "urn:kvorum:idempotency-mismatch" },
+  ]);
   expect(await transact(create.toReversed())).toMatchObject([412, { failed: [2], effect: "none" }]);
-  expect(await transact([op("delete", "a", { ifMatch: headers.etag }), op("get", "b")])).toMatchObject([200, { results: [{}, { value: "/wA=", encoding: "base64" }] }]);
+  expect(await transact([op("delete", "a", { ifMatch: headers.etag }), op("get", "b")])).toMatchObject([
+    200,
+    { results: [{}, { value: "/wA=", encoding: "base64" }] },
+  ]);
   expect((await http(2).get(kv("t", "a"))).status).toBe(404);
 });
 
@@ -39,7 +61,10 @@ it.each([
   [op("get", "k", { ifmatch: "x" }), /^operation 1: there is no "ifmatch" here; did you mean "ifMatch"/],
   [op("get", "k", { bucket: "plain" }), /^operation 1: the bucket plain is not consistent/],
 ])("over HTTP, %j is refused and nothing is written", async (wrong, detail) => {
-  expect(await transact([op("put", "untouched", { value: "x" }), wrong])).toMatchObject([400, { detail: expect.stringMatching(detail) }]);
+  expect(await transact([op("put", "untouched", { value: "x" }), wrong])).toMatchObject([
+    400,
+    { detail: expect.stringMatching(detail) },
+  ]);
   expect((await http().get(kv("t", "untouched"))).status).toBe(404);
 });
 
@@ -53,9 +78,15 @@ it("clients that transfer between the same accounts keep their sum, and 4 MiB fi
       for (let round = 0; round < 5; round++) {
         await client.transaction(async (tx) => {
           tx.put(accounts, "x", ((await tx.get(accounts, "x")) ?? 0) - 1);
-          tx.put(accounts, names[1 + (at % 2)] as string, ((await tx.get(accounts, names[1 + (at % 2)] as string)) ?? 0) + 1);
+          tx.put(
+            accounts,
+            names[1 + (at % 2)] as string,
+            ((await tx.get(accounts, names[1 + (at % 2)] as string)) ?? 0) + 1,
+          );
         });
-        const [x = 0, y = 0, z = 0] = await client.transaction((tx) => Promise.all(names.map((name) => tx.get(accounts, name))));
+        const [x = 0, y = 0, z = 0] = await client.transaction((tx) =>
+          Promise.all(names.map((name) => tx.get(accounts, name))),
+        );
         expect(x + y + z).toBe(0);
       }
     }),
@@ -73,10 +104,16 @@ it("clients that transfer between the same accounts keep their sum, and 4 MiB fi
 });
 
 it("kvorum lock keeps others out, gives a command's exit code, and stops the command when the lock is lost", async () => {
-  const holder = spawnKvorum(["lock", "job", "--ttl", "10s", "--", "sh", "-c", "echo $KVORUM_LOCK_TOKEN; exec sleep 600"], { env: { KVORUM_URL: http().url } });
+  const holder = spawnKvorum(
+    ["lock", "job", "--ttl", "10s", "--", "sh", "-c", "echo $KVORUM_LOCK_TOKEN; exec sleep 600"],
+    { env: { KVORUM_URL: http().url } },
+  );
   const ended = once(holder, "exit");
   const token = String((await once(holder.stdout, "data"))[0]).trim();
-  expect(await run("lock", "job", "--try", "--", "true")).toMatchObject({ code: 1, stderr: expect.stringContaining("another holder has the lock job") });
+  expect(await run("lock", "job", "--try", "--", "true")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("another holder has the lock job"),
+  });
   await http().delete(kv("_locks", "job"));
   const next = await run("lock", "job", "--", "sh", "-c", "echo $KVORUM_LOCK_TOKEN; exit 7");
   expect([next.code, next.stdout.toString().trim() > token]).toEqual([7, true]);

@@ -1,7 +1,14 @@
 /** A transport whose requests fail when a test demands it, before or after they have taken effect. */
 import { isWrite, type ConflictPage, type KeyPage, type Operation, type Transacted } from "@kvorum/core";
 import { errorOf, TimeoutError, UnreachableError, type KvorumError, type KvorumErrorCode } from "../errors.js";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, TransactOptions, WriteResult } from "../request-options.js";
+import type {
+  CallOptions,
+  DeleteOptions,
+  GetOptions,
+  PutOptions,
+  TransactOptions,
+  WriteResult,
+} from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 import { TransportAround } from "../transports/around.js";
 import type { ConflictQuery, KeyQuery } from "../transports/transport.js";
@@ -60,7 +67,9 @@ export class FaultyTransport extends TransportAround {
   }
 
   override transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
-    return this.#run(operations.some(isWrite) ? "commit" : "get", operations, options, () => this.inner.transact(operations, options));
+    return this.#run(operations.some(isWrite) ? "commit" : "get", operations, options, () =>
+      this.inner.transact(operations, options),
+    );
   }
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {

@@ -1,7 +1,14 @@
 /** A transport that passes all calls to another one. Subclasses override only the calls that they change. */
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core";
 import type { ReadResult } from "../read-result.js";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, TransactOptions, WriteResult } from "../request-options.js";
+import type {
+  CallOptions,
+  DeleteOptions,
+  GetOptions,
+  PutOptions,
+  TransactOptions,
+  WriteResult,
+} from "../request-options.js";
 import type { ConflictQuery, KeyQuery, Transport } from "./transport.js";
 
 export class TransportAround implements Transport {

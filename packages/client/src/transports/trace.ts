@@ -4,7 +4,14 @@
  */
 import { tracingChannel } from "node:diagnostics_channel";
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, TransactOptions, WriteResult } from "../request-options.js";
+import type {
+  CallOptions,
+  DeleteOptions,
+  GetOptions,
+  PutOptions,
+  TransactOptions,
+  WriteResult,
+} from "../request-options.js";
 import type { QuorumReport, ReadResult } from "../read-result.js";
 import { TransportAround } from "./around.js";
 import type { ConflictQuery, KeyQuery } from "./transport.js";

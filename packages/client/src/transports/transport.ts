@@ -3,7 +3,14 @@
  * call a node in the same process (node-transport.ts), or wrap another transport.
  */
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, TransactOptions, WriteResult } from "../request-options.js";
+import type {
+  CallOptions,
+  DeleteOptions,
+  GetOptions,
+  PutOptions,
+  TransactOptions,
+  WriteResult,
+} from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 
 export interface KeyQuery {

@@ -38,11 +38,7 @@ export function valueBytesOf(items: readonly (Operation | OperationResult)[]): n
 }
 
 /** An error that names the operation by its index. */
-export function operationFailure(
-  index: number,
-  problem: string,
-  code: FailureCode = "bad-parameter",
-): Outcome<never> {
+export function operationFailure(index: number, problem: string, code: FailureCode = "bad-parameter"): Outcome<never> {
   return fail(code, `operation ${index}: ${problem}`);
 }
 

@@ -16,7 +16,11 @@ test("the example is what the page says", () => {
   const version = { epoch: 1, round: 2, n: 4 };
   expect(ballot).toEqual({ ...version, n: 5 });
   expect(content).toMatchObject({ version, value: { bytes: Uint8Array.of(0x68, 0x69), contentType: "text/plain" } });
-  expect(findReceipt(receipts, 0x0102030405060708n)).toMatchObject({ check: 7, atSeconds: 1_700_000_000, ballot: version });
+  expect(findReceipt(receipts, 0x0102030405060708n)).toMatchObject({
+    check: 7,
+    atSeconds: 1_700_000_000,
+    ballot: version,
+  });
 });
 
 test("with any byte changed it is malformed, or a register that has just these bytes and readable receipts", () => {

@@ -40,13 +40,20 @@ export class Phases {
   }
 
   /** The read round: finds the highest state among a majority that has promised the term, and no higher one. `hasLaggard`: one of them has not voted for `own`. */
-  survey({ tenure, key, jobs }: Subject, own: Register, done: (highest: Register | Setback, hasLaggard: boolean) => void): void {
+  survey(
+    { tenure, key, jobs }: Subject,
+    own: Register,
+    done: (highest: Register | Setback, hasLaggard: boolean) => void,
+  ): void {
     const { environment, epochs, placements, owners, terms } = this.#options;
     const epoch = epochs.enter();
     const canvass = new Canvass([tenure.electorate.readers], ({ isWon, highest: { ballot, body }, outrankedBy }) => {
       if (!isWon) terms.end(tenure, outrankedBy);
       const isOwn = body === undefined || compareBallots(ballot, own.ballot) <= 0;
-      done(isWon ? (isOwn ? own : decodeRegister(environment.primitives.text, body)) : canvass.setback, canvass.hasLaggard);
+      done(
+        isWon ? (isOwn ? own : decodeRegister(environment.primitives.text, body)) : canvass.setback,
+        canvass.hasLaggard,
+      );
       epochs.leave(epoch);
     });
     canvass.onAgreed = (member) => tenure.promised.add(member);

@@ -152,7 +152,8 @@ export class MetIntents implements Intents {
     const { clock, primitives } = this.environment;
     const record = recordIn(primitives.text, content);
     // In both directions, so that a clock that was wrong cannot keep a record for long.
-    if (record === undefined || Math.abs(clock.wallMs() - record.begunAtMs) < limits.transactionPatienceMaxMs) return done();
+    if (record === undefined || Math.abs(clock.wallMs() - record.begunAtMs) < limits.transactionPatienceMaxMs)
+      return done();
     this.stats.takeovers++;
     this.records.finish(name, record, done);
   }

@@ -36,8 +36,15 @@ export class Bank {
     }
   }
 
-  begin(name: string, operations: Operation[], done: (outcome: Outcome<Transacted>) => void, idempotencyKey?: string): void {
-    this.cluster.node(name).transact({ kind: "transact", operations, idempotencyKey }, { door: "http", timeoutMs: 5_000 }, done);
+  begin(
+    name: string,
+    operations: Operation[],
+    done: (outcome: Outcome<Transacted>) => void,
+    idempotencyKey?: string,
+  ): void {
+    this.cluster
+      .node(name)
+      .transact({ kind: "transact", operations, idempotencyKey }, { door: "http", timeoutMs: 5_000 }, done);
   }
 
   run(name: string, operations: Operation[], idempotencyKey?: string): Outcome<Transacted> {

@@ -63,7 +63,10 @@ function collect(exchange: Exchange, bytesMax: number, done: (body: Uint8Array) 
 
 function tooLarge({ operation }: Exchange, size: string, bytesMax: number): ProblemError {
   if (operation === "transaction")
-    return new ProblemError("too-large", `the limit for a transaction as JSON is ${bytesMax} bytes, and this one has ${size}`);
+    return new ProblemError(
+      "too-large",
+      `the limit for a transaction as JSON is ${bytesMax} bytes, and this one has ${size}`,
+    );
   return new ProblemError(
     "too-large",
     `the limit for a value is ${bytesMax} bytes, and this one has ${size}; store less under one key`,

@@ -13,7 +13,14 @@ export const transactionOperations: readonly OperationDescription[] = [
     requestBody: { required: true, content: jsonContent("Transaction") },
     responses: {
       "200": json("TransactionResults", "The transaction is committed"),
-      ...problems(...read, "condition-failed", "transaction-conflict", "too-large", "idempotency-mismatch", "storage-full"),
+      ...problems(
+        ...read,
+        "condition-failed",
+        "transaction-conflict",
+        "too-large",
+        "idempotency-mismatch",
+        "storage-full",
+      ),
     },
   },
 ];

@@ -75,7 +75,14 @@ function pathsOf(): Json {
 
 function componentSchemas(): Json {
   const registry = z.registry<{ id: string }>();
-  const all = { ...documents, ...conflictDocuments, ...overviewDocuments, ...trafficDocuments, ...tokenDocuments, ...transactionDocuments };
+  const all = {
+    ...documents,
+    ...conflictDocuments,
+    ...overviewDocuments,
+    ...trafficDocuments,
+    ...tokenDocuments,
+    ...transactionDocuments,
+  };
   for (const [id, schema] of Object.entries(all)) registry.add(schema, { id });
   const made = z.toJSONSchema(registry, { uri: (id) => `#/components/schemas/${id}`, io: "input" }).schemas;
   return Object.fromEntries(Object.entries(made).map(([id, schema]) => [id, withoutIdentity(schema)]));

@@ -25,7 +25,10 @@ export const problem = z.object({
     description:
       "With every error of a request that changes something. none: nothing was started. unknown: it may still appear",
   }),
-  failed: z.array(count).optional().meta({ description: "The indexes of a transaction's operations whose condition has failed" }),
+  failed: z
+    .array(count)
+    .optional()
+    .meta({ description: "The indexes of a transaction's operations whose condition has failed" }),
   paths: z
     .array(z.object({ path: z.string(), kind: z.enum(["conflict", "unknown"]) }))
     .optional()

@@ -13,7 +13,10 @@ export const transactionOperation = z.strictObject({
   value: z.string().optional().meta({ description: "For a `put`" }),
   encoding: encoding.optional().meta({ description: "Of the value; left out: utf8" }),
   contentType: z.string().optional().meta({ description: "Left out: JSON, text or bytes, as the value suggests" }),
-  ttl: z.number().optional().meta({ description: "Seconds until the value expires, 0 for never; left out: the bucket's" }),
+  ttl: z
+    .number()
+    .optional()
+    .meta({ description: "Seconds until the value expires, 0 for never; left out: the bucket's" }),
 });
 
 const result = z.object({
