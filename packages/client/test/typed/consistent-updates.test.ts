@@ -106,8 +106,8 @@ test("a retry tells its age, unless the caller's own key may be older, and an un
 
 test("a transaction that has waited long pauses less than a young one", () => {
   const longest = (losses: number, ageMs: number): number =>
-    Math.max(...Array.from({ length: 200 }, () => contentionPauseMs(losses, ageMs)));
-  expect(longest(1, 0)).toBeLessThan(5);
+    Math.max(...Array.from({ length: 200 }, () => contentionPauseMs(losses, 10, ageMs, 5_000)));
+  expect(longest(1, 0)).toBeLessThan(20);
   expect(longest(5, 100)).toBeGreaterThan(50);
-  expect(longest(50, 1_500)).toBeLessThan(5);
+  expect(longest(50, 2_500)).toBeLessThan(10);
 });
