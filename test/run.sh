@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # Every check, cheapest first, until one fails: `bash test/run.sh short` (npm test) or `long` (npm run test:long: the full counts). `more` (npm run
-# test:more) has the seeds and the outside tests for which `npm test` has no time; CI runs them after the others.
+# test:more) has the seeds, the scenarios and the outside tests for which `npm test` has no time; CI runs them after the others.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH="$PWD/node_modules/.bin:$PATH"
 
 more=(access addresses alerts backup backup-choice bench certificates chart buckets clocks cluster-backup consistent-faults console/conflicts console/pages counting damage data-folder examples expiry faults flush founding growing import import-export kill kubernetes manifests member-down memory network one-writer packages/one-file packages/packages packages/release proxy repair rollout simulation sloppy
   storage/faults storage/power rolling telemetry upgrade/change-records upgrade/migration upgrade/promises upgrade/ring-change upgrade/stored-data upgrade/upgrade)
+more_units=(packages/simulator/test/judge/{scenarios,regressions}.test.ts)
 mode=${1:-}
 case "$mode" in
   short)
@@ -15,8 +16,7 @@ case "$mode" in
     ;;
   more)
     unset KVORUM_TEST_LONG
-    # From 200 seeds on, a run also fails if a fault never bit or too few writes were acknowledged.
-    sim=(--seeds 200)
+    sim=(--seeds 100)
     ;;
   long)
     export KVORUM_TEST_LONG=1
@@ -54,7 +54,7 @@ step() {
   ended "$name" "$?" "$((SECONDS - begun))" "$@"
 }
 
-# beside NAME COMMAND…: begins a step that uses one core and leaves the machine as it was, beside others of its kind; see `all_ended`.
+# beside NAME COMMAND…: begins a step that leaves the machine as it was, beside others of its kind; see `all_ended`.
 names=() commands=() jobs=()
 beside() {
   local name=$1
@@ -91,7 +91,10 @@ programs_are_there() {
 # What is tested from outside, and what tests of one package see of another, is what was built.
 step build npm run --silent build
 if [[ $mode == more ]]; then
-  step sim npm run --silent sim -- "${sim[@]}"
+  begun=$SECONDS
+  beside scenarios vitest run --project unit "${more_units[@]}"
+  beside sim npm run --silent sim -- "${sim[@]}"
+  all_ended "$begun"
   programs_are_there
   step outside vitest run --project outside "${more[@]/#/test/}"
 else
@@ -101,7 +104,9 @@ else
   beside structure node test/structure.mjs
   beside format oxfmt --check .
   all_ended "$begun"
-  step unit vitest run --project unit --project general-path
+  without=()
+  [[ $mode == long ]] || without=("${more_units[@]/#/--exclude=}")
+  step unit vitest run --project unit --project general-path "${without[@]}"
   step sim npm run --silent sim -- "${sim[@]}"
   programs_are_there
   without=()

@@ -84,7 +84,8 @@ async function expectWorking(project: string, client: string, nodes: number): Pr
   expect(await run(project, process.execPath, smoke, String(nodes))).toContain("works on Node");
 }
 
-describe("from a git URL", { timeout }, () => {
+// Each of these installs and builds the whole checkout again, which takes minutes.
+describe.runIf(isLong)("from a git URL", { timeout }, () => {
   const repository = join(work, "kvorum.git");
   const url = `git+file://${repository}`;
   // The files as they are now, committed or not.
@@ -101,14 +102,14 @@ describe("from a git URL", { timeout }, () => {
     expect(existsSync(join(project, "node_modules/kvorum/packages/node_modules/@aws-sdk/client-s3"))).toBe(true);
   });
 
-  it.runIf(isLong)("-g gives the command", async () => {
+  it("-g gives the command", async () => {
     const prefix = join(work, "global");
     mkdirSync(join(prefix, "lib"), { recursive: true });
     await run(work, "npm", "install", "-g", "--prefix", prefix, url);
     expect(await run(work, join(prefix, "bin/kvorum"), "certs", "init", "--help")).toContain("certs init");
   });
 
-  it.runIf(isLong)("npx runs the command", async () => {
+  it("npx runs the command", async () => {
     expect(await run(work, "npx", "--yes", url, "--version")).toContain(version);
   });
 });
