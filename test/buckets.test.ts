@@ -5,7 +5,7 @@ import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv } from "./support/http.js";
 import { kvorum } from "./support/program.js";
 
-const DEFAULTS = { n: 3, r: "quorum", w: "quorum", conflicts: "siblings" };
+const DEFAULTS = { n: 3, r: "quorum", w: "quorum", conflicts: "siblings", consistency: "available" };
 const JSON_TYPE = { "content-type": "application/json" };
 const cluster = useCluster({ flags: ["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`] });
 

@@ -166,7 +166,7 @@ describe("conflicts", () => {
 
 describe("buckets", () => {
   const json = { "content-type": "application/json" };
-  const defaults = { n: 3, r: "quorum", w: "quorum", conflicts: "siblings" };
+  const defaults = { n: 3, r: "quorum", w: "quorum", conflicts: "siblings", consistency: "available" };
 
   it("one without settings answers with the defaults, and is listed once it holds a key", async () => {
     expect(await http().json("/v1/buckets/plain")).toEqual(defaults);
