@@ -5,8 +5,11 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH="$PWD/node_modules/.bin:$PATH"
 
-more=(access addresses alerts backup backup-choice bench certificates chart buckets clocks cluster-backup consistent-faults console/conflicts console/pages counting damage data-folder examples expiry faults flush founding growing import import-export kill kubernetes manifests member-down memory network one-writer packages/one-file packages/packages packages/release proxy repair rollout simulation sloppy
-  storage/faults storage/power rolling telemetry upgrade/change-records upgrade/migration upgrade/promises upgrade/ring-change upgrade/stored-data upgrade/upgrade)
+more=(access alerts backup buckets certificates chart clocks consistent-faults console/conflicts console/pages counting damage data-folder examples expiry faults flush growing
+  import-export kill member-down network one-writer packages/one-file packages/packages packages/release repair sloppy storage/power rolling telemetry
+  upgrade/change-records upgrade/migration upgrade/promises upgrade/ring-change upgrade/stored-data upgrade/upgrade)
+# CI has no time for these. Run them after a change of what they test.
+long_only=(addresses backup-choice bench cluster-backup founding guide-kubernetes import kubernetes 'long/*' manifests memory proxy rollout simulation storage/faults)
 more_units=(packages/simulator/test/judge/{scenarios,regressions}.test.ts)
 mode=${1:-}
 case "$mode" in
@@ -96,7 +99,8 @@ if [[ $mode == more ]]; then
   beside sim npm run --silent sim -- "${sim[@]}"
   all_ended "$begun"
   programs_are_there
-  step outside vitest run --project outside "${more[@]/#/test/}"
+  files=("${more[@]/#/test/}")
+  step outside vitest run --project outside "${files[@]/%/.test.ts}"
 else
   begun=$SECONDS
   beside types tsc -p tsconfig.types.json
@@ -110,10 +114,7 @@ else
   step sim npm run --silent sim -- "${sim[@]}"
   programs_are_there
   without=()
-  [[ $mode == long ]] || for file in "${more[@]}"; do without+=("--exclude=test/$file.test.ts"); done
-  [[ $mode == long ]] || without+=("--exclude=test/long/**")
-  # It installs Kubernetes.
-  [[ $mode == long ]] || without+=("--exclude=test/guide-kubernetes.test.ts")
+  [[ $mode == long ]] || for file in "${more[@]}" "${long_only[@]}"; do without+=("--exclude=test/$file.test.ts"); done
   step outside vitest run --project outside "${without[@]}"
 fi
 
