@@ -209,6 +209,8 @@ class Listing {
         pages.push(...goodPages(node, place, replies));
         if (pages.length >= needed) return done(ok(pages));
         node.fence.reconcileFirst(partition, replies, (isLevel) => {
+          // A partition that was asked for ahead is not needed any more when the page is full.
+          if (this.#keys.length === this.query.limit) return giveUp();
           const hasMoved = node.placements.of(partition).reads !== owners;
           const isWorthIt = hasMoved || (isLevel && refusals < owners.length);
           if (!isWorthIt || node.clock.monotonicMs() >= this.deadlineAtMs) return tooFew();
