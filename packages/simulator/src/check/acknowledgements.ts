@@ -28,7 +28,9 @@ function check(bench: Bench, losses: Losses, event: WorldEvent & { readonly kind
   const { names, standing } = bench.world;
   // A member that was removed since may have been an owner when it confirmed the write.
   const departed = names.filter((name) => !standing.includes(name));
-  const members = operation.sloppy ? names : new Set([...bench.lens.owners(bucket, key), ...departed]);
+  // A fault that this answer has set off may have cut the power of all members, and then none tells the owners.
+  const owners = bench.lens.owners(bucket, key);
+  const members = operation.sloppy || owners.length === 0 ? names : new Set([...owners, ...departed]);
   const holders = [...members].filter((owner) => {
     const record = bench.lens.flushed(owner, bucket, key);
     const holds = record !== undefined && bench.lens.state(record.body).vector.covers(dot);
