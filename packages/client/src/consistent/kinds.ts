@@ -69,7 +69,7 @@ function isForbidden(error: unknown): boolean {
   return error instanceof KvorumError && error.code === "forbidden";
 }
 
-/** Whatever became of the bucket, the call that needed it has written nothing. */
+/** The call that needed the bucket has written nothing, even if the bucket was created. */
 function notCreated(bucket: string, error: unknown): unknown {
   if (!(error instanceof KvorumError)) return error;
   const why = isForbidden(error)

@@ -29,7 +29,7 @@ export function nameOf({ bucket, key }: Names): string {
 }
 
 export class Run implements Transaction {
-  /** Another client has changed a key that this run has read. Whatever the function does now, it is called again. */
+  /** Another client has changed a key that this run has read. So the client calls the function again. */
   isOutdated = false;
   readonly #options: RunOptions;
   /** Each key that the function has named. */

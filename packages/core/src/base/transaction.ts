@@ -42,7 +42,7 @@ export function operationFailure(index: number, problem: string, code: FailureCo
   return fail(code, `operation ${index}: ${problem}`);
 }
 
-/** Why a transaction is invalid, whatever its buckets hold; undefined if it is valid. */
+/** Why a transaction is invalid, judged without reading its keys; undefined if it is valid. */
 export function transactionRefusal(
   operations: readonly Operation[],
   valueBytesMax: number,

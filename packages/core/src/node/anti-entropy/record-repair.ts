@@ -138,7 +138,7 @@ export class RecordRepair {
     });
   }
 
-  /** `mayEnd`: false if the record stays incomplete, whatever the others send. */
+  /** `mayEnd`: false if the record stays incomplete even after all owners answer. */
   #fetch(task: RepairTask, mayEnd: boolean): void {
     const { key } = task;
     const { epoch, phase } = this.#options.placements.epochOf(key.partition);

@@ -13,7 +13,7 @@ export interface ConsensusStats {
   conditionsFailed: number;
   /** Reads that the owners' reports did not decide, so that they went to the proposer. */
   writeBacks: number;
-  /** Retries that were answered from a receipt, and those whose outcome nobody could tell. */
+  /** Retries that were answered from a receipt, and those whose receipt may have been dropped. */
   repeats: number;
   unsettled: number;
 }
