@@ -149,7 +149,7 @@ module.exports = {
         path: "^packages/server/src/(storage|transport|data-folder|migration|config|runtime)",
         pathNot: composition,
       },
-      to: { path: "^packages/server/src/(doors|cli)" },
+      to: { path: "^packages/server/src/(doors|http|inbox|observability|cli)" },
     },
     {
       name: "composition-imports-no-cli",
@@ -160,7 +160,7 @@ module.exports = {
     {
       name: "doors-import-no-adapters",
       severity: "error",
-      from: { path: "^packages/server/src/doors" },
+      from: { path: "^packages/server/src/(doors|http|inbox|observability|dynamodb)" },
       to: { path: "^packages/server/src/(storage|transport|data-folder|migration|runtime|cli)" },
     },
     {
@@ -173,7 +173,7 @@ module.exports = {
         path: "^packages/[^/]+/src/",
         pathNot: [
           "^packages/[^/]+/src/index\\.ts$",
-          "^packages/(client|server)/src/(internal|testing|tls)\\.ts$",
+          "^packages/(client|server)/src/(internal|testing|tls|keyv|unstorage|express-session)\\.ts$",
           "^packages/core/src/checks\\.ts$",
           "^$1/",
         ],

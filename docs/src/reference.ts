@@ -17,12 +17,12 @@ import { buildProgram } from "../../packages/server/dist/cli/program.js";
 import { schema } from "../../packages/server/dist/config/schema.js";
 import { environmentName, settingNames, settingOf } from "../../packages/server/dist/config/settings.js";
 import { formatSize } from "../../packages/server/dist/config/size.js";
-import { problemKinds } from "../../packages/server/dist/doors/http/problem.js";
-import { addCertificateMetrics } from "../../packages/server/dist/doors/metrics/certificate-metrics.js";
-import { addDiskMetrics } from "../../packages/server/dist/doors/metrics/disk-metrics.js";
-import { addDoorMetrics } from "../../packages/server/dist/doors/metrics/door-metrics.js";
-import { NodeMetrics } from "../../packages/server/dist/doors/metrics/node-metrics.js";
-import { addPeerMetrics } from "../../packages/server/dist/doors/metrics/peer-metrics.js";
+import { problemKinds } from "../../packages/server/dist/doors/rest/problem.js";
+import { addCertificateMetrics } from "../../packages/server/dist/observability/metrics/certificate-metrics.js";
+import { addDiskMetrics } from "../../packages/server/dist/observability/metrics/disk-metrics.js";
+import { addDoorMetrics } from "../../packages/server/dist/observability/metrics/door-metrics.js";
+import { NodeMetrics } from "../../packages/server/dist/observability/metrics/node-metrics.js";
+import { addPeerMetrics } from "../../packages/server/dist/observability/metrics/peer-metrics.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 

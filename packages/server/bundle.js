@@ -38,7 +38,7 @@ const withoutFolder = {
     onLoad({ filter: /lmdb-storage\.js$/ }, () => ({
       contents: `export const openLmdb = async () => { throw new Error(${JSON.stringify(refusal)}); };`,
     }));
-    onLoad({ filter: /console-folder\.js$/ }, async ({ path }) => {
+    onLoad({ filter: /console\/folder\.js$/ }, async ({ path }) => {
       const { readConsole } = await import(path);
       const encoded = readConsole().map(({ path: name, plain, gzip }) => [
         name,

@@ -5,7 +5,7 @@
 import { randomUUID } from "node:crypto";
 import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { LENGTH_HEADER, OFFSET_HEADER, SNAPSHOT_HEADER } from "../doors/http/snapshots.js";
+import { LENGTH_HEADER, OFFSET_HEADER, SNAPSHOT_HEADER } from "../doors/rest/backups/snapshots.js";
 import { resumed } from "../tools/resumed.js";
 import { ConnectionError, type Download } from "./http-client.js";
 

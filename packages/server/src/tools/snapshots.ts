@@ -9,7 +9,7 @@ import { basename, join } from "node:path";
 import { Readable } from "node:stream";
 import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT_FILE } from "../data-folder/format-file.js";
-import type { Resuming, Snapshot, Snapshots } from "../doors/http/snapshots.js";
+import type { Resuming, Snapshot, Snapshots } from "../doors/rest/backups/snapshots.js";
 import { backupFolder } from "./backup-folder.js";
 import {
   backupStream,

@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { bucketRights, openAccess, type Caller, type Needs, type Right } from "@kvorum/core";
-import { routes } from "../../src/doors/http/door.js";
+import { routes } from "../../src/doors/rest/door.js";
 import { openDoor, type Answer, type Harness } from "./harness.js";
 
 const isOfBuckets = (right: Right): boolean => bucketRights.includes(right);

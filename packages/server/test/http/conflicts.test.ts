@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
-import { conflictDocuments } from "../../src/doors/http/conflict-schemas.js";
+import { conflictDocuments } from "../../src/doors/rest/conflicts/schemas.js";
 import { openDoor, type Answer, type Harness } from "./harness.js";
 
 let door: Harness;

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { ok } from "@kvorum/core";
 import { afterEach, expect, test, vi } from "vitest";
-import { Connection, CONNECTION_BYTES } from "../../src/doors/http/connections.js";
-import { RequestGroups } from "../../src/doors/http/request-groups.js";
+import { Connection, CONNECTION_BYTES } from "../../src/http/connections.js";
+import { RequestGroups } from "../../src/http/request-groups.js";
 import { gotOf, openDoor, type Harness } from "./harness.js";
 
 const KIB = 1024;

@@ -4,9 +4,9 @@
  */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { fail, ok } from "@kvorum/core";
-import { conflictDocuments } from "../../src/doors/http/conflict-schemas.js";
-import { documents } from "../../src/doors/http/schemas.js";
-import { trafficDocuments } from "../../src/doors/http/traffic-schemas.js";
+import { conflictDocuments } from "../../src/doors/rest/conflicts/schemas.js";
+import { documents } from "../../src/doors/rest/openapi/schemas.js";
+import { trafficDocuments } from "../../src/doors/rest/traffic/schemas.js";
 import { clusterView } from "./fake-node.js";
 import { openDoor } from "./harness.js";
 import type { Answer, Harness } from "./harness.js";

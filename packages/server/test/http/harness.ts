@@ -16,9 +16,9 @@ import { EMPTY_CONTEXT } from "../../../core/src/versions/context.js";
 import { merge } from "../../../core/src/versions/merge.js";
 import { stampAt } from "../../../core/src/base/hlc.js";
 import { testPrimitives } from "../../../core/test/primitives.js";
-import { createHttpDoor } from "../../src/doors/http/door.js";
-import type { HttpDoor, HttpDoorOptions } from "../../src/doors/http/door.js";
-import { NodeMetrics } from "../../src/doors/metrics/node-metrics.js";
+import { createHttpDoor } from "../../src/doors/rest/door.js";
+import type { HttpDoor, HttpDoorOptions } from "../../src/doors/rest/door.js";
+import { NodeMetrics } from "../../src/observability/metrics/node-metrics.js";
 import { FakeNode, nothing } from "./fake-node.js";
 
 export interface Answer {

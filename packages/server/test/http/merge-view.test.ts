@@ -4,7 +4,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest"
 import { choiceOfPicks, isQuestion, rowsOf, writeBack, type MergeView, type ShownVersion } from "@kvorum/core/checks";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
 import { count } from "../../../core/test/counts.js";
-import { conflictDocuments } from "../../src/doors/http/conflict-schemas.js";
+import { conflictDocuments } from "../../src/doors/rest/conflicts/schemas.js";
 import { openDoor, type Harness } from "./harness.js";
 
 let door: Harness;

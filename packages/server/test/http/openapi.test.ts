@@ -1,8 +1,8 @@
 /** /v1/openapi.json is valid OpenAPI 3.1 and describes every route of the server. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
-import { routes } from "../../src/doors/http/door.js";
-import { openApiDocument } from "../../src/doors/http/openapi.js";
+import { routes } from "../../src/doors/rest/door.js";
+import { openApiDocument } from "../../src/doors/rest/openapi/document.js";
 import { openDoor } from "./harness.js";
 import type { Harness } from "./harness.js";
 

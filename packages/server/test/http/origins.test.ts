@@ -3,7 +3,7 @@
  * the page (I120).
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { routes } from "../../src/doors/http/door.js";
+import { routes } from "../../src/doors/rest/door.js";
 import { openDoor, type Harness } from "./harness.js";
 
 const PAGE = "https://console.example";

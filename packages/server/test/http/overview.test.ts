@@ -1,7 +1,7 @@
 /** Previews of keys and the usage of members over HTTP, on a real node in memory. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
-import { overviewDocuments } from "../../src/doors/http/overview-schemas.js";
+import { overviewDocuments } from "../../src/doors/rest/console/overview-schemas.js";
 import { openDoor, type Answer, type Harness } from "./harness.js";
 
 const usage = { upMs: 5, storedBytes: 6, disk: { size: 9, free: 1 }, processor: 0.5 };

@@ -1,7 +1,7 @@
 /** GET and HEAD on a key: every status, header and byte of the answers. */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { fail, ok } from "@kvorum/core";
-import { envelope } from "../../src/doors/http/key-schemas.js";
+import { envelope } from "../../src/doors/rest/keys/schemas.js";
 import { nothing } from "./fake-node.js";
 import { gotOf, gotTombstone, openDoor } from "./harness.js";
 import type { Harness } from "./harness.js";

@@ -1,7 +1,7 @@
 /** When requests over HTTP wait for others, and for how long. */
 import { setImmediate as turnEnds } from "node:timers/promises";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { RequestGroups } from "../../src/doors/http/request-groups.js";
+import { RequestGroups } from "../../src/http/request-groups.js";
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] }));
 afterEach(() => void vi.useRealTimers());

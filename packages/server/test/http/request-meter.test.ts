@@ -2,8 +2,8 @@
 import { Hangup, type Envelope, type Hello, type Message } from "@kvorum/core";
 import { expect, it } from "vitest";
 import { testPrimitives } from "../../../core/test/primitives.js";
-import type { NodeMetrics } from "../../src/doors/metrics/node-metrics.js";
-import { RequestMeter } from "../../src/doors/metrics/request-meter.js";
+import type { NodeMetrics } from "../../src/observability/metrics/node-metrics.js";
+import { RequestMeter } from "../../src/observability/metrics/request-meter.js";
 
 it("each value that a batch has stored counts as a put", () => {
   const counted: string[] = [];

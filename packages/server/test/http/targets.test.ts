@@ -5,7 +5,7 @@
 import * as fc from "fast-check";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { count } from "../../../core/test/counts.js";
-import { decodeSegment, parseQuery } from "../../src/doors/http/target.js";
+import { decodeSegment, parseQuery } from "../../src/doors/rest/target.js";
 import { openDoor } from "./harness.js";
 import type { Harness } from "./harness.js";
 

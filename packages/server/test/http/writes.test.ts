@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { CURRENT_CONTEXT, fail, failureCodes, ok } from "@kvorum/core";
 import type { FailureCode } from "@kvorum/core";
-import { problem } from "../../src/doors/http/schemas.js";
+import { problem } from "../../src/doors/rest/openapi/schemas.js";
 import { done } from "./fake-node.js";
 import { openDoor } from "./harness.js";
 import type { Harness } from "./harness.js";

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
 import { HttpClient } from "../../src/cli/http-client.js";
-import type { Snapshot } from "../../src/doors/http/snapshots.js";
+import type { Snapshot } from "../../src/doors/rest/backups/snapshots.js";
 import { open } from "../../src/open.js";
 import { wholeOf } from "../../src/tools/read-backup.js";
 import { FolderSnapshots } from "../../src/tools/snapshots.js";

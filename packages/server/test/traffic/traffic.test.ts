@@ -1,10 +1,10 @@
 /** What a node remembers of its clients' requests: the hot keys, with limited memory, and samples of the last hour. */
 import { expect, test } from "vitest";
 import { Rng } from "@kvorum/core";
-import { HotKeys } from "../../src/doors/traffic/hot-keys.js";
-import { percentileMs, SAMPLE_MS, SAMPLES_MAX, TrafficSamples } from "../../src/doors/traffic/samples.js";
-import { SlowRequests } from "../../src/doors/traffic/slow-requests.js";
-import { NodeMetrics } from "../../src/doors/metrics/node-metrics.js";
+import { HotKeys } from "../../src/observability/traffic/hot-keys.js";
+import { percentileMs, SAMPLE_MS, SAMPLES_MAX, TrafficSamples } from "../../src/observability/traffic/samples.js";
+import { SlowRequests } from "../../src/observability/traffic/slow-requests.js";
+import { NodeMetrics } from "../../src/observability/metrics/node-metrics.js";
 import { FakeNode } from "../http/fake-node.js";
 import { ManualClock } from "../transport/manual-clock.js";
 

@@ -5,9 +5,9 @@
 import { keyedHash, nodeText } from "@kvorum/client/internal";
 import { VersionVector, parseDot, stampAt, type Sibling } from "@kvorum/core";
 import type { MergeView, WriteBack } from "@kvorum/core/checks";
-import { mergeView } from "../../doors/conflicts/merge-view.js";
-import { mergerWith } from "../../doors/conflicts/merging.js";
-import { decide, type Undecided, type Way } from "../../doors/conflicts/rules.js";
+import { mergeView } from "../../inbox/merge-view.js";
+import { mergerWith } from "../../inbox/merging.js";
+import { decide, type Undecided, type Way } from "../../inbox/rules.js";
 import type { SiblingView } from "../api.js";
 
 type Told = SiblingView & { readonly deleted?: boolean };

@@ -1,0 +1,90 @@
+/**
+ * `GET /v1/backup`: a snapshot of this node's data folder as a stream. `POST` names the files that the client has from an
+ * earlier backup, which are left out. Neither changes anything.
+ */
+import { readBody } from "../body.js";
+import type { Exchange } from "../exchange.js";
+import { readDocument } from "../json-body.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+import { backupOrder } from "../openapi/schemas.js";
+import { LENGTH_HEADER, OFFSET_HEADER, SNAPSHOT_HEADER, type Resuming, type Snapshots } from "./snapshots.js";
+import { parseQuery, type Target } from "../target.js";
+
+export const BACKUP_TYPE = "application/vnd.kvorum.backup";
+
+export const backupRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/backup", needs: "backup", operation: undefined, handle: whole },
+  { method: "POST", path: "/v1/backup", needs: "backup", operation: undefined, handle: changed },
+];
+
+function whole(exchange: Exchange, target: Target): void {
+  parseQuery(target.query, []);
+  const snapshots = snapshotsOf(exchange);
+  // HEAD does not state a length, because that would require a snapshot.
+  if (exchange.request.method === "HEAD") return exchange.send(200, { "Content-Type": BACKUP_TYPE }, undefined);
+  take(exchange, snapshots);
+}
+
+function changed(exchange: Exchange, target: Target): void {
+  parseQuery(target.query, []);
+  const snapshots = snapshotsOf(exchange);
+  readBody(exchange, exchange.door.limits.valueBytesMax, (body) => {
+    const { have } = readDocument(backupOrder, body, '{"have":[]}');
+    take(exchange, snapshots, have);
+  });
+}
+
+function snapshotsOf({ door: { snapshots } }: Exchange): Snapshots {
+  if (snapshots === undefined) {
+    const detail =
+      'this node\'s storage engine takes no snapshots while it runs: stop the node and copy its folder, or run nodes with the engine "log"';
+    throw new ProblemError("not-supported", detail);
+  }
+  return snapshots;
+}
+
+function resumingOf({ request: { headers } }: Exchange): Resuming | undefined {
+  const name = headers[SNAPSHOT_HEADER.toLowerCase()];
+  const offset = headers[OFFSET_HEADER.toLowerCase()];
+  if (name === undefined && offset === undefined) return undefined;
+  if (/^[\w-]{16,64}$/.test(String(name)) && /^\d{1,15}$/.test(String(offset ?? 0)))
+    return { name: String(name), offset: Number(offset ?? 0) };
+  throw new ProblemError(
+    "bad-parameter",
+    `${SNAPSHOT_HEADER} is 16-64 of A-Z a-z 0-9 _ -, and ${OFFSET_HEADER} a number of bytes`,
+  );
+}
+
+function take(exchange: Exchange, snapshots: Snapshots, have?: readonly string[]): void {
+  const resuming = resumingOf(exchange);
+  snapshots.take(have, resuming).then(
+    (taken) => exchange.run(() => send(exchange, taken, resuming)),
+    (error: unknown) =>
+      exchange.run(() => {
+        throw error;
+      }),
+  );
+}
+
+function send(exchange: Exchange, taken: Awaited<ReturnType<Snapshots["take"]>>, resuming: Resuming | undefined): void {
+  if (taken.kind === "gone")
+    throw new ProblemError(
+      "not-found",
+      "the download was cut, and this node no longer has its snapshot; back up again",
+    );
+  if (taken.kind === "busy")
+    throw new ProblemError("overloaded", "another backup of this node is being sent; try again");
+  if (taken.kind === "failed") throw new ProblemError("storage-failed", `no snapshot could be taken: ${taken.reason}`);
+  const headers = {
+    "Content-Type": BACKUP_TYPE,
+    "Cache-Control": "no-store",
+    "Content-Length": Math.max(0, taken.bytes - (resuming?.offset ?? 0)),
+    ...(resuming && { [LENGTH_HEADER]: taken.bytes }),
+  };
+  exchange.stream(headers, taken.stream, () => {
+    taken
+      .discard()
+      .catch((error: unknown) => exchange.door.log("warn", "a snapshot was left behind", { why: String(error) }));
+  });
+}

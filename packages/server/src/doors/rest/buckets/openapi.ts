@@ -1,0 +1,97 @@
+/** The operations on buckets, as OpenAPI describes them. */
+import * as parameters from "../openapi/parameters.js";
+import { json, jsonContent, problems, read, write, type OperationDescription } from "../openapi/responses.js";
+
+export const bucketOperations: readonly OperationDescription[] = [
+  {
+    method: "get",
+    path: "/v1/kv/{bucket}",
+    operationId: "listKeys",
+    tags: ["buckets"],
+    summary: "The keys of a bucket over the whole cluster, in no promised order",
+    parameters: [
+      parameters.bucketInPath,
+      parameters.prefix,
+      parameters.limit,
+      parameters.cursor,
+      parameters.within,
+      parameters.timeout,
+    ],
+    responses: { "200": json("KeyPage", "A page of keys"), ...problems(...read) },
+  },
+  {
+    method: "get",
+    path: "/v1/buckets",
+    operationId: "listBuckets",
+    tags: ["buckets"],
+    summary: "All buckets that are configured or hold a key",
+    parameters: [parameters.timeout],
+    responses: { "200": json("BucketList", "The buckets"), ...problems(...read) },
+  },
+  {
+    method: "get",
+    path: "/v1/buckets/{bucket}",
+    operationId: "getBucket",
+    tags: ["buckets"],
+    summary: "How a bucket is read and written",
+    parameters: [parameters.bucketInPath],
+    responses: { "200": json("BucketConfig", "Its configuration"), ...problems("bad-parameter") },
+  },
+  {
+    method: "put",
+    path: "/v1/buckets/{bucket}",
+    operationId: "setBucket",
+    tags: ["buckets"],
+    summary: "Change how a bucket is read and written; settings that are left out stay as they are",
+    parameters: [parameters.bucketInPath],
+    requestBody: { required: true, content: jsonContent("BucketChange") },
+    responses: {
+      "200": json(
+        "BucketConfig",
+        "Its configuration now, on the disks of a majority and in force on all members that are up",
+      ),
+      ...problems(
+        "bad-parameter",
+        "n-fixed",
+        "kind-fixed",
+        "too-large",
+        "quorum-not-met",
+        "overloaded",
+        "stopping",
+        "storage-failed",
+      ),
+    },
+  },
+  {
+    method: "delete",
+    path: "/v1/buckets/{bucket}",
+    operationId: "deleteBucket",
+    tags: ["buckets"],
+    summary: "Delete a bucket with its keys and its settings, for good",
+    parameters: [parameters.bucketInPath],
+    responses: {
+      "204": { description: "It is gone, or there was none; the name has the default settings" },
+      ...problems("bad-parameter", "quorum-not-met", "overloaded", "stopping", "storage-failed"),
+    },
+  },
+  {
+    method: "post",
+    path: "/v1/buckets/{bucket}/empty",
+    operationId: "emptyBucket",
+    tags: ["buckets"],
+    summary: "Delete all keys of a bucket, a page at a time: send the cursor back until it is null",
+    parameters: [parameters.bucketInPath, ...parameters.writer, parameters.timeout],
+    requestBody: { required: true, content: jsonContent("EmptyOrder") },
+    responses: { "200": json("Emptied", "So many keys are gone"), ...problems(...write, "too-large") },
+  },
+  {
+    method: "post",
+    path: "/v1/buckets/{bucket}/previews",
+    operationId: "previewKeys",
+    tags: ["buckets"],
+    summary: "For each of some keys the beginning of its value, its size, age and expiry; nothing is changed",
+    parameters: [parameters.bucketInPath, parameters.timeout],
+    requestBody: { required: true, content: jsonContent("PreviewOrder") },
+    responses: { "200": json("Previews", "A preview of each key"), ...problems(...read, "too-large") },
+  },
+];

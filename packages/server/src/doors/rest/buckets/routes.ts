@@ -1,0 +1,107 @@
+/** Buckets over HTTP: lists their names, reads and changes their settings, and deletes them. */
+import { mergeRulesProblem, type BucketChange, type BucketConfig, type BucketCount } from "@kvorum/core";
+import { parseLifetime } from "@kvorum/core/checks";
+import { emptyPage } from "../../../inbox/empty-bucket.js";
+import { readBody } from "../body.js";
+import type { Exchange } from "../exchange.js";
+import { readDocument } from "../json-body.js";
+import { order, SMALL } from "../keys/key-work.js";
+import { bucketOf, checkedQuorum, timeoutOf } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+import { bucketChange, emptyOrder } from "./schemas.js";
+import { parseQuery } from "../target.js";
+import type { Target } from "../target.js";
+
+const PATH = "/v1/buckets/:bucket";
+const EXAMPLE = '{"r":"quorum","w":"quorum","conflicts":"siblings"}';
+
+export const bucketRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/buckets", needs: "list", operation: "buckets", handle: list },
+  { method: "GET", path: PATH, needs: "read", operation: "get-bucket", handle: get },
+  { method: "PUT", path: PATH, needs: "configure", operation: "set-bucket", handle: put },
+  { method: "DELETE", path: PATH, needs: ["configure", "write"], operation: "set-bucket", handle: remove },
+  { method: "POST", path: `${PATH}/empty`, needs: ["list", "write"], operation: "set-bucket", handle: empty },
+];
+
+function list(exchange: Exchange, { query }: Target): void {
+  const { door } = exchange;
+  const timeoutMs = timeoutOf(door, parseQuery(query, ["timeout"]));
+  exchange.ask<readonly BucketCount[]>(
+    (reply) => door.node.listBuckets(timeoutMs, reply),
+    (all) => {
+      const buckets = all
+        .filter(({ name }) => exchange.caller.may("list", name))
+        .map((bucket) => ({ ...bucket, consistency: door.node.bucketConfig(bucket.name).consistency }));
+      exchange.json(200, { buckets });
+    },
+  );
+}
+
+/** Buckets need not be created. One that was never configured has the default settings. */
+function get(exchange: Exchange, target: Target): void {
+  const bucket = bucketOf(target);
+  parseQuery(target.query, []);
+  answerConfig(exchange, exchange.door.node.bucketConfig(bucket));
+}
+
+function put(exchange: Exchange, target: Target): void {
+  const { node, limits } = exchange.door;
+  const bucket = bucketOf(target);
+  parseQuery(target.query, []);
+  readBody(exchange, limits.httpDocumentBytesMax, (body) => {
+    const change = changeOf(body, node.bucketConfig(bucket).n);
+    exchange.ask<BucketConfig>(
+      (reply) => node.setBucketConfig(bucket, change, reply),
+      (config) => answerConfig(exchange, config),
+    );
+  });
+}
+
+function answerConfig(exchange: Exchange, config: BucketConfig): void {
+  exchange.json(200, { ...config, consistency: config.consistency ?? "available" });
+}
+
+function remove(exchange: Exchange, target: Target): void {
+  const bucket = bucketOf(target);
+  parseQuery(target.query, []);
+  exchange.ask<BucketConfig>(
+    (reply) => exchange.door.node.deleteBucket(bucket, reply),
+    () => exchange.send(204, {}, undefined),
+  );
+}
+
+/** Deletes a page of keys. The client sends the cursor back until there is none. */
+function empty(exchange: Exchange, target: Target): void {
+  const bucket = bucketOf(target);
+  order(exchange, target, emptyOrder, SMALL, (keys, { cursor }, by) =>
+    emptyPage(keys, bucket, { cursor: cursor ?? undefined, by }),
+  );
+}
+
+function changeOf(body: Uint8Array, n: number): BucketChange {
+  const { r, w, conflicts, ttl, merge, changes, consistency, n: wanted } = readDocument(bucketChange, body, EXAMPLE);
+  const problem = mergeRulesProblem(merge ?? {});
+  if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
+  if (wanted !== undefined && wanted !== n) {
+    throw new ProblemError(
+      "n-fixed",
+      `n is ${n} for every bucket of this cluster, fixed when it was founded; leave n out`,
+    );
+  }
+  return {
+    ...(r !== undefined && { r: checkedQuorum("r", r, n) }),
+    ...(w !== undefined && { w: checkedQuorum("w", w, n) }),
+    ...(conflicts !== undefined && { conflicts }),
+    ...(ttl !== undefined && { ttl: (typeof ttl === "string" ? secondsOf(ttl) : ttl) || null }),
+    ...(merge !== undefined && { merge }),
+    ...(changes !== undefined && { changes }),
+    ...(consistency !== undefined && { consistency }),
+  };
+}
+
+function secondsOf(ttl: string): number {
+  const seconds = parseLifetime(ttl);
+  if (typeof seconds === "number") return seconds;
+  throw new ProblemError("bad-parameter", `ttl ${seconds}`);
+}

@@ -1,0 +1,84 @@
+/** The JSON documents about buckets: their settings, and lists of buckets and keys. */
+import { changesSettings, consistencies, limits, mergeRuleNames, TTL_WORDS } from "@kvorum/core";
+import type { BucketConfig, KeyPage, QuorumArg } from "@kvorum/core";
+import { z } from "zod";
+import { LIFETIME } from "../../../config/duration.js";
+import { count, cursor, name } from "../openapi/schema-parts.js";
+
+export const quorumArg = z
+  .union(
+    [z.int().min(1).max(99), z.enum(["one", "quorum", "all"])],
+    'expected a number from 1 to n, or "one", "quorum", "all"',
+  )
+  .meta({ description: "Replies needed: a number up to n, or a word" }) satisfies z.ZodType<QuorumArg>;
+
+const conflicts = z.enum(["siblings", "lww"]).meta({
+  description:
+    "siblings keeps concurrent writes for the reader to resolve; lww keeps the newest by timestamp and loses the others",
+});
+
+const ttl = z.int().min(1).max(limits.ttlSecondsMax);
+
+const mergeRule = z.union(
+  [z.enum(mergeRuleNames), z.strictObject({ by: z.string().min(1) })],
+  `expected one of ${mergeRuleNames.join(", ")}, or {"by":"FIELD"} for a list`,
+);
+
+const merge = z.record(z.string(), mergeRule).meta({
+  description:
+    "What decides if several versions changed a path, or by which field a list's elements are matched. Paths are JSON Pointers; * stands for every element or member",
+});
+
+export const bucketConfig = z.strictObject({
+  n: count.meta({ description: "Replicas of a key: the cluster's, fixed when it was founded" }),
+  consistency: z.enum(consistencies).meta({
+    description:
+      "available: every write is taken, and concurrent ones are kept. consistent: reads and writes are linearizable, and need a majority. Only an empty bucket becomes consistent, and it stays so",
+  }),
+  r: quorumArg,
+  w: quorumArg,
+  conflicts,
+  ttl: ttl
+    .optional()
+    .meta({ description: "Seconds after which a value expires, unless its PUT says otherwise; left out: never" }),
+  merge: merge.optional(),
+  changes: z
+    .enum(changesSettings)
+    .optional()
+    .meta({ description: `What a version keeps of the values that it replaced; left out: ${changesSettings[0]}` }),
+}) satisfies z.ZodType<BucketConfig>;
+
+export const bucketChange = bucketConfig
+  .extend({
+    ttl: z.union(
+      [z.int().min(0).max(limits.ttlSecondsMax), z.string().regex(LIFETIME), z.null()],
+      `expected ${TTL_WORDS}, or a duration such as "30m"`,
+    ),
+    merge: merge.nullable(),
+  })
+  .partial()
+  .meta({
+    description:
+      'What is left out stays. n may only be what it is; with a ttl of 0, null or "none", values do not expire by default. merge replaces all rules, and null removes them',
+  });
+
+export const emptyOrder = z.strictObject({ cursor: cursor.optional() });
+export const emptied = z.object({
+  deleted: count,
+  failed: count.meta({ description: "Keys that stay, because too few replicas answered" }),
+  cursor,
+});
+
+export const bucketList = z.object({
+  buckets: z.array(
+    z.object({
+      name,
+      keys: count.meta({ description: "Live keys of the member that has most of them" }),
+      total: count.meta({ description: "Live keys in the whole cluster" }),
+      estimated: z.boolean().meta({ description: "Members did not answer or data is moving, so total is an estimate" }),
+      consistency: z.literal("consistent").optional().meta({ description: "Left out for an available bucket" }),
+    }),
+  ),
+});
+
+export const keyPage = z.object({ keys: z.array(z.string()), cursor }) satisfies z.ZodType<KeyPage>;

@@ -1,0 +1,79 @@
+/** The JSON documents of the conflict inbox. */
+import { contentKindOf, stampMs, type Primitives } from "@kvorum/core";
+import type { BulkPage } from "../../../inbox/bulk.js";
+import type { HistoryLine } from "../../../inbox/history.js";
+import type { InboxPage, ShownConflict } from "../../../inbox/inbox.js";
+import type { Name } from "../../../inbox/node-keys.js";
+import type { Note } from "../../../inbox/notes.js";
+import { reasonText } from "../../../inbox/reason-text.js";
+import type { Resolved } from "../../../inbox/resolve.js";
+import { contextText, siblingDocument } from "../keys/envelope.js";
+
+type Json = Readonly<Record<string, unknown>>;
+
+export function inboxDocument({ conflicts, cursor, total, postponed }: InboxPage): Json {
+  return {
+    conflicts: conflicts.map(({ note, ...view }) => ({ ...view, ...noteDocument(note) })),
+    cursor,
+    total,
+    postponed,
+  };
+}
+
+export function noteDocument(note: Note | undefined): Json {
+  if (note === undefined) return { postponed: null, assigned: null };
+  const { postponed, assigned, by, at } = note;
+  return { postponed, assigned: assigned && { ...assigned, by, at } };
+}
+
+export function conflictDocument(primitives: Primitives, name: Name, shown: ShownConflict): Json {
+  const { story, context, kind, note, resolutions, restored, merge } = shown;
+  const { versions, bases, reason } = story;
+  const second = versions[1];
+  return {
+    ...name,
+    context: contextText(context) ?? null,
+    siblings: versions.map((version, at) => ({
+      ...siblingDocument(version),
+      deleted: version.deleted,
+      kind: contentKindOf([version], primitives.text),
+      bytes: version.value.length,
+      base: bases.findIndex((base) => base.versions.includes(at)),
+    })),
+    since: second === undefined ? null : stampMs(second.stamp),
+    kind,
+    reason: { code: reason, ...reasonText(story) },
+    bases,
+    merge: merge ?? null,
+    restored,
+    ...noteDocument(note),
+    history: resolutions.map(resolutionDocument),
+  };
+}
+
+export function resolvedDocument({ resolution, context, ...counts }: Resolved): Json {
+  return {
+    resolution: resolutionDocument({ ...resolution, undoable: true }),
+    context: contextText(context),
+    ...counts,
+  };
+}
+
+export function resolutionDocument({ pages: _pages, laterRule, ...line }: HistoryLine): Json {
+  return { ...line, rule: laterRule ?? line.rule };
+}
+
+export function bulkDocument({ batch, results, cursor }: BulkPage): Json {
+  const count = (outcome: string): number => results.filter((each) => each.outcome === outcome).length;
+  return {
+    batch,
+    results: results.map(({ decided, ...result }) => ({
+      ...result,
+      ...decided,
+    })),
+    resolved: count("resolved"),
+    skipped: count("skipped"),
+    failed: count("failed"),
+    cursor,
+  };
+}

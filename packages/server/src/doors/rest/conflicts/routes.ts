@@ -1,0 +1,190 @@
+/**
+ * The conflict inbox over HTTP: list, compare, resolve, undo, postpone, assign, and resolve many at once
+ * (docs/guide/inbox.md).
+ */
+import { conflictOrders, type ConflictQuery, type ConflictViews } from "@kvorum/core";
+import type { z } from "zod";
+import { applyRule, undoRule } from "../../../inbox/bulk.js";
+import { linesOf, readHistory } from "../../../inbox/history.js";
+import { inboxStates, listInbox, showConflict, withQuestions } from "../../../inbox/inbox.js";
+import { NOTES_MAX, setNote } from "../../../inbox/notes.js";
+import { resolve, type Decision } from "../../../inbox/resolve.js";
+import { undo } from "../../../inbox/undo.js";
+import { hasAll, requireAll, scoped } from "../credentials.js";
+import * as documents from "./documents.js";
+import { bulkOrder, bulkUndoOrder, noteChange, resolveOrder, undoOrder } from "./schemas.js";
+import { valueDocument } from "../keys/envelope.js";
+import type { Exchange } from "../exchange.js";
+import { keysOf, order, SMALL, work } from "../keys/key-work.js";
+import { checkedBucket, checkedKey, flag, keyNamesOf, oneOf, pageOf, timeoutOf, wholeNumber } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+import { decodeSegment, parseQuery, type Query, type Target } from "../target.js";
+
+const KEY = "/v1/conflicts/:bucket/:key";
+
+export const conflictRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/conflicts", needs: "list", operation: "conflicts", handle: list },
+  { method: "GET", path: KEY, needs: "read", operation: "conflicts", handle: show },
+  { method: "POST", path: `${KEY}/resolve`, needs: ["read", "write"], operation: "resolve", handle: decide },
+  { method: "POST", path: `${KEY}/undo`, needs: ["read", "write"], operation: "resolve", handle: takeBack },
+  { method: "PUT", path: `${KEY}/note`, needs: "write", operation: "resolve", handle: note },
+  { method: "GET", path: "/v1/resolutions", needs: "list", operation: "conflicts", handle: history },
+  { method: "POST", path: "/v1/resolutions", needs: ["read", "write"], operation: "resolve", handle: applyToMany },
+  {
+    method: "POST",
+    path: "/v1/resolutions/:id/undo",
+    needs: ["read", "write"],
+    operation: "resolve",
+    handle: takeBackMany,
+  },
+];
+
+/** The number of keys that a rule resolves in one request. */
+const BULK_DEFAULT = 100;
+const BULK_MAX = 500;
+/** Holds so many keys of the greatest length, even if JSON takes six bytes for each of their bytes. */
+const BULK_BYTES_MAX = 4 * 1024 * 1024;
+
+function list(exchange: Exchange, target: Target): void {
+  const { door } = exchange;
+  const names = ["bucket", "age", "state", "deletes", "questions", "order", "limit", "cursor", "timeout"] as const;
+  const query = parseQuery(target.query, names);
+  const bucket = scoped(exchange, ["list"], bucketIn(query).bucket);
+  const asked: ConflictQuery = {
+    ...(bucket !== undefined && { bucket }),
+    ...pageOf(door, query),
+    ageMs: ageOf(query),
+    deletes: flag(query, "deletes", false),
+    order: oneOf(query, "order", conflictOrders, "key"),
+  };
+  const timeoutMs = timeoutOf(door, query);
+  const asksQuestions = flag(query, "questions", false);
+  if (query.get("state") === undefined && !asksQuestions) {
+    return exchange.ask<ConflictViews>(
+      (reply) => door.node.listConflicts(asked, timeoutMs, reply),
+      ({ conflicts, cursor, total }) => exchange.json(200, { conflicts, cursor, total }),
+    );
+  }
+  const state = oneOf(query, "state", inboxStates, "all");
+  const keys = keysOf(exchange, timeoutMs);
+  const mayRead = (name: string): boolean => exchange.caller.may("read", name);
+  const page = listInbox(keys, asked, state);
+  work(exchange, asksQuestions ? page.then((all) => withQuestions(keys, all, mayRead)) : page, documents.inboxDocument);
+}
+
+function show(exchange: Exchange, target: Target): void {
+  const { door } = exchange;
+  const name = keyNamesOf(target);
+  const timeoutMs = timeoutOf(door, parseQuery(target.query, ["timeout"]));
+  work(exchange, showConflict(keysOf(exchange, timeoutMs), name), (shown) =>
+    documents.conflictDocument(door.primitives, name, shown),
+  );
+}
+
+function decide(exchange: Exchange, target: Target): void {
+  const { limits } = exchange.door;
+  const name = keyNamesOf(target);
+  // The JSON of a value may be larger than the value: base64 adds a third, and a control character takes six letters.
+  order(exchange, target, resolveOrder, SMALL + 6 * limits.valueBytesMax, async (keys, asked, by) => {
+    const { context, how = "" } = asked;
+    const decision = { context: Buffer.from(context ?? "", "base64url"), result: resultOf(asked), how, by };
+    return documents.resolvedDocument(await resolve(keys, name, decision));
+  });
+}
+
+function resultOf(asked: z.infer<typeof resolveOrder>): Decision["result"] {
+  const { value, encoding = "utf8", contentType, delete: isDelete = false, expires, merge } = asked;
+  if (merge !== undefined) {
+    const other = (["value", "encoding", "contentType", "delete", "expires"] as const).find((each) => each in asked);
+    if (other === undefined) return { merge: merge === "exact" ? "merge" : merge };
+    throw new ProblemError("bad-parameter", `the body has "merge", and so cannot have "${other}"`);
+  }
+  if (isDelete === (value !== undefined)) {
+    throw new ProblemError("bad-parameter", 'the body has a "value", "delete": true or "merge", and only one of them');
+  }
+  if (value === undefined) return { delete: true };
+  // Text that was sent in base64 is compared with the versions as text.
+  return { ...valueDocument(Buffer.from(value, encoding)), contentType, expires };
+}
+
+function takeBack(exchange: Exchange, target: Target): void {
+  const name = keyNamesOf(target);
+  order(exchange, target, undoOrder, SMALL, async (keys, { resolution }, by) => ({
+    siblings: await undo(keys, name, resolution, by),
+  }));
+}
+
+function note(exchange: Exchange, target: Target): void {
+  const name = keyNamesOf(target);
+  order(exchange, target, noteChange, SMALL, async (keys, { postponed, assigned }, by) => {
+    const taken = { postponed, assigned, by: by ?? null, at: keys.nowMs() };
+    if (await setNote(keys, name, taken)) return documents.noteDocument(taken);
+    const detail = `${NOTES_MAX} conflicts are put off or assigned, and no more can be; resolve some of them first`;
+    throw new ProblemError("overloaded", detail);
+  });
+}
+
+function history(exchange: Exchange, target: Target): void {
+  const query = parseQuery(target.query, ["bucket", "limit", "timeout"]);
+  const { bucket } = bucketIn(query);
+  const limit = wholeNumber(query, "limit", { least: 1, most: 500, unless: 100 });
+  const keys = keysOf(exchange, timeoutOf(exchange.door, query));
+  work(exchange, readHistory(keys), (entries) => {
+    const isShown = (name: string | null): boolean =>
+      name === null ? hasAll(exchange, "list") : exchange.caller.may("list", name);
+    const found = linesOf(entries, keys.nowMs()).filter(
+      (entry) => (bucket === undefined || entry.bucket === bucket) && isShown(entry.bucket),
+    );
+    return { resolutions: found.slice(0, limit).map(documents.resolutionDocument) };
+  });
+}
+
+function applyToMany(exchange: Exchange, target: Target): void {
+  order(exchange, target, bulkOrder, BULK_BYTES_MAX, async (keys, asked, by) => {
+    const { rule, bucket, age = 0, dryRun = false, limit = BULK_DEFAULT, cursor, batch } = asked;
+    const ageMs = 1_000 * age;
+    const allowed = (name: string | undefined): string | undefined =>
+      scoped(exchange, ["read", "write"], name === undefined ? undefined : checkedBucket(name));
+    for (const each of asked.keys ?? []) {
+      allowed(each.bucket);
+      checkedKey(each.key);
+    }
+    const [only, other] = new Set(asked.keys?.map((each) => each.bucket));
+    if (bucket !== undefined && only !== undefined && (only !== bucket || other !== undefined)) {
+      throw new ProblemError("bad-parameter", `"keys" names a key outside of the bucket ${bucket}`);
+    }
+    const named = allowed(other === undefined ? (only ?? bucket) : undefined);
+    const most = Math.min(limit, BULK_MAX);
+    const page = {
+      rule,
+      previewed: asked.keys,
+      bucket: named,
+      ageMs,
+      limit: most,
+      cursor: cursor ?? undefined,
+      dryRun,
+      batch: batch ?? undefined,
+      by,
+    };
+    return documents.bulkDocument(await applyRule(keys, page));
+  });
+}
+
+function takeBackMany(exchange: Exchange, target: Target): void {
+  const id = decodeSegment(target.path[3] ?? "", "the id");
+  // A rule may have changed keys of any bucket.
+  requireAll(exchange, "write");
+  order(exchange, target, bulkUndoOrder, SMALL, (keys, { cursor }, by) =>
+    undoRule(keys, id, { page: Number(cursor ?? 0), by }),
+  );
+}
+
+function bucketIn(query: Query): { readonly bucket?: string } {
+  const bucket = query.get("bucket") ?? "";
+  return bucket === "" ? {} : { bucket: checkedBucket(bucket) };
+}
+
+function ageOf(query: Query): number {
+  return 1_000 * wholeNumber(query, "age", { least: 0, most: 3_155_760_000, unless: 0 });
+}

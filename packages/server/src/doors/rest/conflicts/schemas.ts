@@ -1,0 +1,274 @@
+/** The JSON documents of the conflict inbox, as schemas.ts has the others. */
+import { conflictReasons, contentKinds, limits, writerProblem } from "@kvorum/core";
+import { partStates } from "@kvorum/core/checks";
+import { z } from "zod";
+import { rules } from "../../../inbox/history.js";
+import { envelope } from "../keys/schemas.js";
+import type { SchemaName } from "../openapi/schemas.js";
+import type { overviewDocuments } from "../console/overview-schemas.js";
+import type { transactionDocuments } from "../transactions/schemas.js";
+import type { tokenDocuments } from "../tokens/schemas.js";
+import type { trafficDocuments } from "../traffic/schemas.js";
+import { count, cursor, timestamp } from "../openapi/schema-parts.js";
+
+const person = z.string().refine((name) => writerProblem(name) === undefined, "expected 1-64 printable characters");
+const words = (most: number): z.ZodString => z.string().max(most);
+const rule = z.enum(rules).meta({
+  description:
+    "merge: the three-way merge, if it leaves no question. union: also joins the lists that it leaves open. higher: also takes the larger of the numbers that it leaves open. newest: the version that was saved last",
+});
+const kind = z.enum(contentKinds).meta({ description: "mixed: the versions are of different kinds" });
+const reason = z.enum(conflictReasons).meta({
+  description:
+    "What each writer had seen, as far as the clocks prove it. delete: one deleted the key while another changed it. no-read: one wrote without reading. stand-in: a fallback took a write because it could reach no owner. same-version: all changed the same version. old-version: one changed an old version. crossed: each had seen a change that another had not",
+});
+
+const assigned = z.object({ to: person, note: words(500) });
+const noted = {
+  postponed: timestamp.nullable().meta({ description: "Until then it is not among the open conflicts" }),
+  assigned: assigned.extend({ by: z.string().nullable(), at: timestamp }).nullable(),
+};
+
+export const conflictPage = z.object({
+  conflicts: z.array(
+    z.object({
+      bucket: z.string(),
+      key: z.string(),
+      siblings: count.meta({ description: "Versions with a value" }),
+      deleted: z.boolean().meta({ description: "One more version is a delete" }),
+      since: timestamp,
+      kind,
+      writers: z.array(z.string()),
+      reason,
+      postponed: noted.postponed.optional(),
+      assigned: noted.assigned.optional(),
+      questions: count.nullable().optional().meta({
+        description:
+          "With `questions=true`: how many its merge leaves. Null if the versions cannot be merged, are larger than 64 KiB, or were not read",
+      }),
+    }),
+  ),
+  cursor,
+  total: count,
+  postponed: count.optional().meta({ description: "With `state`: how many of them are put off" }),
+});
+
+const resolution = z.object({
+  id: z.string(),
+  at: timestamp,
+  by: z.string().nullable(),
+  bucket: z.string().nullable(),
+  key: z.string().nullable().meta({ description: "Null for a rule that was applied to many keys" }),
+  how: z.string(),
+  rule: rule.nullable(),
+  batch: z.string().nullable().meta({ description: "The id of the rule's own entry" }),
+  versions: count,
+  count: count.meta({ description: "Keys that were resolved" }),
+  undone: z.object({ at: timestamp, by: z.string().nullable() }).nullable(),
+  undoable: z
+    .boolean()
+    .meta({ description: "It is not undone, not too old, and no later decision about the key is listed" }),
+});
+
+export const resolutions = z.object({ resolutions: z.array(resolution) });
+
+const sibling = envelope.shape.siblings.element.extend({
+  deleted: z.boolean(),
+  kind,
+  bytes: count,
+  base: z.int().meta({ description: "Its place in `bases`" }),
+});
+
+const partValue = z.string().nullable().meta({ description: "JSON, or lines of a text; null: it is not there" });
+const placed = {
+  id: z.string().meta({ description: "Unique in the merge. In JSON it is the path" }),
+  name: z.string(),
+  identity: z.string().optional().meta({ description: "Of an element of a list, as JSON" }),
+};
+
+const mergePart = z.object({
+  ...placed,
+  state: z.enum(partStates).meta({
+    description:
+      "same: all versions agree. merged: changed without a conflict. ruled: a conflict that a rule decided. conflict: changed in different ways. unknown: the versions do not say who changed it. The last two are questions",
+  }),
+  ancestor: partValue.optional().meta({ description: "Before the versions parted; left out if that is not known" }),
+  values: z.array(partValue).meta({ description: "In the order of `siblings`; empty for `same`" }),
+  changedBy: z.array(count).meta({ description: "Places in `siblings`" }),
+  result: partValue.optional().meta({ description: "Left out for a question" }),
+  rule: z.string().optional(),
+  isOrder: z.literal(true).optional().meta({ description: "Its values are lists of identities" }),
+  joined: z.string().optional().meta({ description: "For a question about lists: their elements, each once" }),
+});
+
+const mergeGroup = z.object({
+  ...placed,
+  of: z.enum(["object", "list", "text"]),
+  get parts(): z.ZodType {
+    return z.array(z.union([mergePart, mergeGroup]));
+  },
+  order: mergePart.optional().meta({ description: "Of a list whose versions disagree about it" }),
+});
+
+const merge = z.object({
+  kind: z.enum(["json", "text"]),
+  ancestor: z.string().nullable().meta({ description: "The value before the versions parted, if it is known" }),
+  root: z.union([mergePart, mergeGroup]),
+  questions: count,
+  like: count.meta({ description: "The place of the version whose layout and line ends the result has" }),
+});
+
+export const conflict = z.object({
+  bucket: z.string(),
+  key: z.string(),
+  context: envelope.shape.context,
+  siblings: z.array(sibling).meta({ description: "The oldest first" }),
+  since: timestamp.nullable(),
+  kind,
+  reason: z.object({ code: reason, summary: z.string(), detail: z.string() }),
+  bases: z
+    .array(z.object({ versions: z.array(count), after: z.array(count), blind: z.boolean() }))
+    .meta({ description: "What the writers had seen. `after`: the bases that this one contains" }),
+  merge: merge.nullable().meta({ description: "Null if only whole versions can be chosen" }),
+  restored: z
+    .boolean()
+    .meta({ description: "An undo put the versions back; they are shown as they were first written" }),
+  ...noted,
+  history: z.array(resolution),
+});
+
+const shownContext = z
+  .string()
+  .min(1)
+  .max(limits.contextCharsMax)
+  .nullable()
+  .meta({ description: "Of what was shown; null for a key that was never written" });
+
+export const resolveOrder = z.strictObject({
+  context: shownContext,
+  value: z.string().optional(),
+  encoding: z.enum(["utf8", "base64"]).optional(),
+  contentType: words(limits.contentTypeBytesMax).optional().meta({ description: "Left out: that of the versions" }),
+  delete: z.boolean().optional().meta({ description: "Instead of a value" }),
+  merge: z.enum(["exact", "prefer-newest"]).optional().meta({
+    description:
+      "Instead of a value: the three-way merge of the shown versions. Its questions are a 409, or with prefer-newest get the latest change",
+  }),
+  expires: timestamp.min(1).max(limits.expiresAtMsMax).nullable().optional().meta({
+    description:
+      "When the value expires; null: never. Left out: with the version that has this value, or else with the last of those shown; if none was shown, by the TTL of the bucket",
+  }),
+  how: words(200).optional().meta({ description: "For the history" }),
+});
+
+export const resolved = z.object({
+  resolution,
+  context: z.string(),
+  siblings: count,
+  newer: count.meta({ description: "Versions that were written meanwhile. They stay" }),
+  overwritten: count.meta({
+    description:
+      "Versions that were written meanwhile in a last-write-wins bucket. They were replaced, and undo restores them",
+  }),
+});
+
+export const valueHistory = z.object({
+  bucket: z.string(),
+  key: z.string(),
+  versions: z
+    .array(envelope.shape.siblings.element.extend({ bytes: count }))
+    .meta({ description: "The newest first, without the value that stands now" }),
+});
+
+export const restoreOrder = z.strictObject({
+  dot: z.string().max(200).meta({ description: "Of a version in the key's history" }),
+  context: shownContext.optional(),
+});
+export const restored = resolved.extend({});
+
+export const undoOrder = z.strictObject({ resolution: z.string() });
+export const undone = z.object({ siblings: count });
+
+export const noteChange = z.strictObject({ postponed: timestamp.nullable(), assigned: assigned.nullable() });
+export const note = z.object(noted);
+
+export const bulkOrder = z.strictObject({
+  rule,
+  bucket: z.string().optional(),
+  age: count.optional().meta({ description: "Seconds: only conflicts at least so old" }),
+  dryRun: z.boolean().optional().meta({ description: "Shows what would be written, and writes nothing" }),
+  keys: z
+    .array(z.strictObject({ bucket: z.string(), key: z.string(), seen: z.string().max(64) }))
+    .max(500)
+    .optional()
+    .meta({ description: "Results of a dry run. Exactly these keys are decided, unless they have changed since" }),
+  limit: z.int().min(1).max(500).optional(),
+  cursor: z.string().nullable().optional(),
+  batch: z.string().max(64).nullable().optional().meta({ description: "The id that the first page gave" }),
+});
+
+export const bulkResult = z.object({
+  batch: z.string().nullable(),
+  results: z.array(
+    z.object({
+      bucket: z.string(),
+      key: z.string(),
+      versions: count,
+      outcome: z.enum(["resolved", "skipped", "failed"]),
+      why: z.string().optional(),
+      seen: z.string().optional().meta({ description: "In a dry run: give it back in `keys`" }),
+      value: z.string().optional(),
+      encoding: z.enum(["utf8", "base64"]).optional(),
+      contentType: z.string().optional(),
+      expires: timestamp.nullable().optional(),
+    }),
+  ),
+  resolved: count,
+  skipped: count,
+  failed: count,
+  cursor,
+});
+
+export const bulkUndoOrder = z.strictObject({
+  cursor: z
+    .string()
+    .regex(/^\d{1,9}$/)
+    .nullable()
+    .optional(),
+});
+export const bulkUndone = z.object({
+  undone: count,
+  changed: count.meta({ description: "Keys that have changed since, and stay as they are" }),
+  cursor,
+});
+
+/** The schemas by name, as in schemas.ts. */
+export const conflictDocuments = {
+  BulkOrder: bulkOrder,
+  BulkResult: bulkResult,
+  BulkUndoOrder: bulkUndoOrder,
+  BulkUndone: bulkUndone,
+  Conflict: conflict,
+  ConflictPage: conflictPage,
+  MergeGroup: mergeGroup,
+  MergePart: mergePart,
+  Note: note,
+  NoteChange: noteChange,
+  ResolveOrder: resolveOrder,
+  Resolved: resolved,
+  Resolutions: resolutions,
+  RestoreOrder: restoreOrder,
+  Restored: restored,
+  UndoOrder: undoOrder,
+  Undone: undone,
+  ValueHistory: valueHistory,
+} as const;
+
+/** Every document that the OpenAPI description has. */
+export type DocumentName =
+  | SchemaName
+  | keyof typeof conflictDocuments
+  | keyof typeof overviewDocuments
+  | keyof typeof tokenDocuments
+  | keyof typeof transactionDocuments
+  | keyof typeof trafficDocuments;

@@ -1,0 +1,56 @@
+/** The documents that the console receives as events, by name. A page gets each one when it opens. */
+import type { NodeApi } from "@kvorum/core";
+import { countOpen } from "../../../inbox/inbox.js";
+import { NodeKeys, type KeysOptions } from "../../../inbox/node-keys.js";
+import type { EventSource } from "../events.js";
+
+/** How long the count waits for a member that seems to be up, and does not answer. */
+const COUNT_MS = 1_000;
+
+export function liveDocuments(options: Omit<KeysOptions, "timeoutMs">): Readonly<Record<string, EventSource>> {
+  const { node, clock, log } = options;
+  return {
+    cluster: () => clusterOf(node, clock.wallMs()),
+    ring: () => ringOf(node),
+    counts: () =>
+      countOpen(new NodeKeys({ ...options, timeoutMs: COUNT_MS })).then(
+        (conflicts) => ({ conflicts }),
+        (error: unknown) => {
+          log("debug", "the conflicts were not counted", { why: String(error) });
+          return undefined;
+        },
+      ),
+  };
+}
+
+/** The cluster without the fields that change all the time, so that a quiet cluster causes no events. */
+function clusterOf(node: NodeApi, nowMs: number): object {
+  const { members, tombstones, ...view } = node.cluster();
+  return {
+    ...view,
+    members: members.map(({ phi: _phi, heardMsAgo, why: _why, ...member }) => {
+      if (member.status === "up" || heardMsAgo === null) return member;
+      return { ...member, silentSince: roundSecond(nowMs - heardMsAgo) };
+    }),
+    tombstones: { count: tombstones.count, reaped: tombstones.reaped, oldest: tombstones.oldest },
+  };
+}
+
+/** This time is the difference of two clocks. It is rounded, because otherwise it would differ at each look. */
+function roundSecond(ms: number): number {
+  return Math.round(ms / 1_000) * 1_000;
+}
+
+/**
+ * The owners of each partition, as indexes into one list of members. This takes a tenth of the bytes of `GET /v1/ring`.
+ */
+function ringOf(node: NodeApi): object {
+  const places = new Map<string, number>();
+  const placeOf = (name: string): number => {
+    const place = places.get(name) ?? places.size;
+    places.set(name, place);
+    return place;
+  };
+  const owners = node.ringView().partitions.map((partition) => partition.owners.map(placeOf));
+  return { members: [...places.keys()], owners };
+}

@@ -1,0 +1,48 @@
+/** The JSON documents that give an overview of members and of keys, as schemas.ts has the others. */
+import { contentKinds, limits } from "@kvorum/core";
+import { z } from "zod";
+import { count, timestamp } from "../openapi/schema-parts.js";
+
+const usage = z.object({
+  upMs: count.meta({ description: "Milliseconds since its start" }),
+  storedBytes: count.nullable().meta({ description: "What its store takes on the disk" }),
+  disk: z
+    .object({ size: z.number().nonnegative(), free: z.number().nonnegative() })
+    .nullable()
+    .meta({ description: "Bytes of the file system of its data folder" }),
+  processor: z.number().nonnegative().nullable().meta({ description: "In the last seconds; 1 is one whole core" }),
+});
+export type Usage = z.infer<typeof usage>;
+
+export const USAGE_TOPIC = "usage";
+/** What each member reports on that topic. */
+export const memberUsage = usage.extend({ keys: count.meta({ description: "Live keys that it holds as an owner" }) });
+
+export const clusterUsage = z.object({
+  members: z.array(memberUsage.extend({ node: z.string() })),
+  unreached: z.array(z.string()).meta({ description: "Members that did not answer, or whose release does not tell" }),
+});
+
+export const previewOrder = z.strictObject({ keys: z.array(z.string()).max(limits.previewKeysMax) });
+
+const newest = z.object({
+  kind: z.enum(contentKinds),
+  contentType: z.string(),
+  text: z.string().meta({ description: "The beginning of JSON or text, on one line; empty for other values" }),
+  bytes: count,
+  timestamp,
+  expires: timestamp.optional(),
+});
+
+const preview = z.object({
+  key: z.string(),
+  siblings: count.meta({ description: "Versions with a value; 0 if the key has none, or could not be read" }),
+  newest: newest.optional().meta({ description: "The version that was written last" }),
+  problem: z.string().optional().meta({ description: "Why the key could not be read" }),
+});
+export type Preview = z.infer<typeof preview>;
+
+export const previews = z.object({ previews: z.array(preview).meta({ description: "In the order of the keys" }) });
+
+/** The schemas by name, as in schemas.ts. */
+export const overviewDocuments = { PreviewOrder: previewOrder, Previews: previews, Usage: clusterUsage } as const;

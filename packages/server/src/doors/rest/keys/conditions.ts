@@ -1,0 +1,51 @@
+/** Entity tags, and the headers `If-Match` and `If-None-Match` (RFC 9110 §8.8.3, §13). The tag of a register is its version in quotes. */
+import type { IncomingHttpHeaders } from "node:http";
+import type { PutCommand } from "@kvorum/core";
+import { ProblemError } from "../problem.js";
+
+export type Conditions = Pick<PutCommand, "ifAbsent" | "ifMatch" | "ifNoneMatch">;
+
+export const NO_CONDITIONS: Conditions = { ifAbsent: false, ifMatch: undefined, ifNoneMatch: undefined };
+
+/** One element of a list. People leave the quotes out, or their shell does; that can mean nothing else. */
+const TAG = /[ \t,]*(W\/)?(?:"([^"\s]*)"|([^"\s,*]+))[ \t]*(?:,[ \t,]*|$)/gy;
+
+export function entityTag(version: string): string {
+  return `"${version}"`;
+}
+
+/** The version in an entity tag; any other text is taken for a version itself. */
+export function versionIn(text: string): string {
+  return /^"(.*)"$/s.exec(text)?.[1] ?? text;
+}
+
+/** Whether a bucket can honour them is for the node to say. @throws ProblemError for a malformed header. */
+export function conditionsOf({ "if-match": match, "if-none-match": noneMatch }: IncomingHttpHeaders): Conditions {
+  if (match === undefined && noneMatch === undefined) return NO_CONDITIONS;
+  return {
+    ifAbsent: noneMatch === "*",
+    ifMatch: match === undefined ? undefined : match === "*" ? "any" : versionsOf("If-Match", match),
+    ifNoneMatch: noneMatch === undefined || noneMatch === "*" ? undefined : versionsOf("If-None-Match", noneMatch),
+  };
+}
+
+/** The status with which the conditions answer a read that has found a value; undefined if they hold. Without a value they do not count. */
+export function statusOfRead(
+  { ifAbsent, ifMatch, ifNoneMatch }: Conditions,
+  version: string | undefined,
+): 304 | 412 | undefined {
+  const isAmong = (versions: readonly string[]): boolean => version !== undefined && versions.includes(version);
+  if (ifMatch !== undefined && ifMatch !== "any" && !isAmong(ifMatch)) return 412;
+  return ifAbsent || (ifNoneMatch !== undefined && isAmong(ifNoneMatch)) ? 304 : undefined;
+}
+
+/** `If-Match` compares strongly, so a weak tag matches nothing there. */
+function versionsOf(name: "If-Match" | "If-None-Match", text: string): readonly string[] {
+  const tags = [...text.matchAll(TAG)];
+  if (text === "" || tags.reduce((length, [tag]) => length + tag.length, 0) < text.length) {
+    const detail = `${name} is * or a list of entity tags, each as the header ETag has given it, not ${JSON.stringify(text.slice(0, 100))}`;
+    throw new ProblemError("bad-parameter", detail);
+  }
+  const comparable = tags.filter(([, weak]) => weak === undefined || name === "If-None-Match");
+  return comparable.map(([, , quoted, bare = ""]) => quoted ?? bare);
+}

@@ -1,0 +1,110 @@
+/**
+ * The envelope: a JSON document with all siblings of a key, each with its value, dot, clock and origin, and with the
+ * context that covers them.
+ */
+import { isUtf8 } from "node:buffer";
+import { contextText as textOf } from "@kvorum/client/internal";
+import { Reader, clockJson, compareAge, decodeState, formatDot, stampMs, valued } from "@kvorum/core";
+import type { Got, Origin, Primitives, Sibling, Trace } from "@kvorum/core";
+import type { KeyNames } from "../parameters.js";
+
+export const ENVELOPE_TYPE = "application/vnd.kvorum+json";
+
+/** One sibling as JSON. */
+export interface SiblingDocument {
+  readonly value: string;
+  /** `utf8` if the value is valid UTF-8, otherwise `base64`. */
+  readonly encoding: "utf8" | "base64";
+  readonly contentType: string;
+  /** `actor:n` */
+  readonly dot: string;
+  /** Milliseconds since the epoch. */
+  readonly timestamp: number;
+  /** When the value expires, in milliseconds since the epoch; undefined if it does not expire. */
+  readonly expires?: number | undefined;
+  /** The version vector of this version. It includes the version's own dot and everything that the writer had seen. */
+  readonly clock: Readonly<Record<string, number>>;
+  readonly origin: Omit<Origin, "writer"> & { readonly writer?: string | undefined };
+}
+
+export interface EnvelopeDocument {
+  readonly bucket: string;
+  readonly key: string;
+  /** Null if the key was never written, and in a consistent bucket. */
+  readonly context: string | null;
+  /** Of the value in a consistent bucket: the ETag without its quotes. */
+  readonly version?: string | undefined;
+  readonly siblings: readonly SiblingDocument[];
+  readonly quorum: { readonly needed: number; readonly received: number; readonly fallbacks: number };
+  /** The path of the request, if the client sent `explain=true`. */
+  readonly trace?: Trace | undefined;
+}
+
+/**
+ * The siblings that have a value, the oldest first, as in the console: so their numbers are the same on every node and in every answer, and a new one gets
+ * the last number. The coordinator has already removed expired ones.
+ */
+export function siblingsOf(primitives: Primitives, { body }: Got): readonly Sibling[] {
+  const siblings = body.length === 0 ? [] : valued(decodeState(new Reader(primitives.text, body)));
+  return siblings.length < 2 ? siblings : siblings.toSorted(compareAge);
+}
+
+export function envelopeOf({ bucket, key }: KeyNames, got: Got, siblings: readonly Sibling[]): EnvelopeDocument {
+  const { needed, received, fallbacks, version, trace } = got;
+  return {
+    bucket,
+    key,
+    context: contextText(got.context) ?? null,
+    ...(version !== undefined && { version }),
+    siblings: siblings.map(siblingDocument),
+    quorum: { needed, received, fallbacks },
+    ...(trace !== undefined && { trace }),
+  };
+}
+
+/** The context as text for headers and envelopes; undefined if it is empty. */
+export function contextText(context: Uint8Array): string | undefined {
+  return context.length === 0 ? undefined : textOf(context);
+}
+
+/** The same memory as a Buffer, without a copy. */
+export function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+/** Whether an `Accept` header contains the envelope's type. */
+export function wantsEnvelope(accept: string | undefined): boolean {
+  // A fast check first: most requests have no such header, or `*/*`.
+  if (accept === undefined || !/kvorum/i.test(accept)) return false;
+  return accept.split(",").some((range) => {
+    const [type, ...parameters] = range.split(";").map((part) => part.trim().toLowerCase());
+    return type === ENVELOPE_TYPE && !parameters.some((parameter) => /^q=0(\.0*)?$/.test(parameter));
+  });
+}
+
+/** Bytes as JSON can have them. */
+export function valueDocument(value: Uint8Array): Pick<SiblingDocument, "value" | "encoding"> {
+  const bytes = asBuffer(value);
+  const encoding = isUtf8(bytes) ? "utf8" : "base64";
+  return { value: bytes.toString(encoding), encoding };
+}
+
+export function siblingDocument({
+  value,
+  contentType,
+  dot,
+  stamp,
+  expiresAtMs,
+  clock,
+  origin,
+}: Sibling): SiblingDocument {
+  return {
+    ...valueDocument(value),
+    contentType,
+    dot: formatDot(dot),
+    timestamp: stampMs(stamp),
+    ...(expiresAtMs !== undefined && { expires: expiresAtMs }),
+    clock: clockJson(clock),
+    origin,
+  };
+}

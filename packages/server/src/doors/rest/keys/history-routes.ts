@@ -1,0 +1,34 @@
+/** Overwritten values of a key in a last-write-wins bucket: to view, and to restore (decision 56). */
+import { listOverwritten, restoreVersion } from "../../../inbox/overwritten.js";
+import { resolvedDocument } from "../conflicts/documents.js";
+import { restoreOrder } from "../conflicts/schemas.js";
+import { siblingDocument } from "./envelope.js";
+import type { Exchange } from "../exchange.js";
+import { keysOf, order, SMALL, work } from "./key-work.js";
+import { keyNamesOf, timeoutOf } from "../parameters.js";
+import type { Route } from "../routes.js";
+import { parseQuery, type Target } from "../target.js";
+
+const KEY = "/v1/kv/:bucket/:key";
+
+export const historyRoutes: readonly Route[] = [
+  { method: "GET", path: `${KEY}/history`, needs: "read", operation: "conflicts", handle: show },
+  { method: "POST", path: `${KEY}/restore`, needs: ["read", "write"], operation: "resolve", handle: restore },
+];
+
+function show(exchange: Exchange, target: Target): void {
+  const name = keyNamesOf(target);
+  const timeoutMs = timeoutOf(exchange.door, parseQuery(target.query, ["timeout"]));
+  work(exchange, listOverwritten(keysOf(exchange, timeoutMs), name), (versions) => ({
+    ...name,
+    versions: versions.map((version) => ({ ...siblingDocument(version), bytes: version.value.length })),
+  }));
+}
+
+function restore(exchange: Exchange, target: Target): void {
+  const name = keyNamesOf(target);
+  order(exchange, target, restoreOrder, SMALL, async (keys, { dot, context: shown }, by) => {
+    const context = shown === undefined ? undefined : Buffer.from(shown ?? "", "base64url");
+    return resolvedDocument(await restoreVersion(keys, name, { dot, context, by }));
+  });
+}

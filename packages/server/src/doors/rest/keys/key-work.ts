@@ -1,0 +1,67 @@
+/** Requests that take several steps on keys: reads their JSON body, lets the work run, and answers with its result or its problem. */
+import { ok } from "@kvorum/core";
+import type { z } from "zod";
+import { NodeFailure, NodeKeys } from "../../../inbox/node-keys.js";
+import { UnknownVersion } from "../../../inbox/overwritten.js";
+import { Unmerged } from "../../../inbox/resolve.js";
+import { ChangedSince, UnknownResolution } from "../../../inbox/undo.js";
+import { readBody } from "../body.js";
+import type { Exchange } from "../exchange.js";
+import { readDocument } from "../json-body.js";
+import { timeoutOf } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import { parseQuery, type Target } from "../target.js";
+import { writerOf } from "./write-headers.js";
+
+/** For a body without a value. */
+export const SMALL = 64 * 1024;
+
+/** Reads a JSON body, does what it asks, and answers with the result. */
+export function order<S extends z.ZodType>(
+  exchange: Exchange,
+  target: Target,
+  schema: S,
+  bytesMax: number,
+  run: (keys: NodeKeys, asked: z.infer<S>, by: string | undefined) => Promise<object>,
+): void {
+  const timeoutMs = timeoutOf(exchange.door, parseQuery(target.query, ["timeout"]));
+  const by = writerOf(exchange.request.headers["kvorum-writer"]);
+  readBody(exchange, bytesMax, (body) => {
+    const asked = readDocument(schema, body);
+    work(exchange, run(keysOf(exchange, timeoutMs), asked, by), (result) => result);
+  });
+}
+
+export function keysOf({ door }: Exchange, timeoutMs: number): NodeKeys {
+  const { node, primitives, clock, log } = door;
+  return new NodeKeys({ node, primitives, clock, log, timeoutMs });
+}
+
+/** Answers with what a promise gives; what it is rejected with becomes a problem. */
+export function work<T>(exchange: Exchange, result: Promise<T>, documentOf: (value: T) => object): void {
+  exchange.ask<T>(
+    (reply) => {
+      result.then(
+        (value) => reply(ok(value)),
+        (error: unknown) => exchange.run(() => refuse(exchange, error)),
+      );
+    },
+    (value) => exchange.json(200, documentOf(value)),
+  );
+}
+
+function refuse(exchange: Exchange, error: unknown): void {
+  if (error instanceof NodeFailure) return exchange.fail(error.problem);
+  if (error instanceof ChangedSince) throw new ProblemError("changed-since", `Can't undo: ${error.message}`);
+  if (error instanceof Unmerged) {
+    const paths = error.undecided.open.map(({ path, kind }) => ({ path, kind }));
+    throw new ProblemError("siblings", error.message, { paths });
+  }
+  if (error instanceof UnknownResolution) {
+    throw new ProblemError("not-found", "no such decision is known; they are kept for 30 days");
+  }
+  if (error instanceof UnknownVersion) {
+    throw new ProblemError("not-found", "this version is not kept any more; the key's history lists those that are");
+  }
+  throw error;
+}

@@ -1,0 +1,153 @@
+/** The operations on one key, as OpenAPI describes them. */
+import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE } from "@kvorum/core";
+import { ENVELOPE_TYPE } from "./envelope.js";
+import * as parameters from "../openapi/parameters.js";
+import {
+  json,
+  jsonContent,
+  problems,
+  read,
+  withoutContent,
+  write,
+  type OperationDescription,
+} from "../openapi/responses.js";
+import { PROBLEM_TYPE } from "../problem.js";
+
+const KEY = "/v1/kv/{bucket}/{key}";
+const anyBytes = { "*/*": { schema: {} } };
+const keyInPath = [parameters.bucketInPath, parameters.keyInPath, parameters.sentPath];
+const causal = { "Kvorum-Context": parameters.contextHeader, "Kvorum-Fallbacks": parameters.fallbacksHeader };
+const tagged = { ...causal, ETag: parameters.entityTagHeader };
+const written = { ...tagged, "Kvorum-Siblings": parameters.writtenSiblingsHeader };
+const found = {
+  ...tagged,
+  "Kvorum-Siblings": parameters.siblingsHeader,
+  "Kvorum-Expires": parameters.expiresHeader,
+};
+
+const conditional = ["exists", "condition-failed", "outcome-unknown"] as const;
+
+export const keyOperations: readonly OperationDescription[] = [
+  readOperation("get"),
+  readOperation("head"),
+  {
+    method: "put",
+    path: KEY,
+    operationId: "putValue",
+    tags: ["keys"],
+    summary:
+      "Write a value, in place of what the context covers and of nothing else; in a consistent bucket, in place of the value",
+    parameters: [
+      ...keyInPath,
+      ...parameters.quorumParameters,
+      ...parameters.writeHeaders,
+      parameters.ttl,
+      parameters.expires,
+      parameters.changes,
+      ...parameters.conditions,
+    ],
+    requestBody: {
+      description: "The value: any bytes, kept with their Content-Type",
+      required: true,
+      content: anyBytes,
+    },
+    responses: {
+      "200": json("ExplainedWrite", "On w disks; the answer with explain=true"),
+      "204": { description: "On w disks", headers: written },
+      ...problems(...write, ...conditional, "too-large"),
+    },
+  },
+  {
+    method: "patch",
+    path: KEY,
+    operationId: "patchValue",
+    tags: ["keys"],
+    summary: "Change a part of a JSON value: the node reads it, merges its siblings, applies the patch and writes",
+    parameters: [
+      ...keyInPath,
+      ...parameters.quorumParameters,
+      ...parameters.patchHeaders,
+      parameters.expires,
+      ...parameters.conditions,
+    ],
+    requestBody: {
+      description: "A JSON Merge Patch (RFC 7396), or changes of counters and sets. A missing key counts as {}",
+      required: true,
+      content: { [MERGE_PATCH_TYPE]: { schema: {} }, ...jsonContent("KvorumPatch", KVORUM_PATCH_TYPE) },
+    },
+    responses: {
+      "200": {
+        description: "On w disks: the new value, or for a retry the value now. With explain=true an ExplainedWrite",
+        headers: { ...written, "Kvorum-Expires": parameters.expiresHeader },
+        content: { "application/json": { schema: {} } },
+      },
+      ...problems(
+        ...read,
+        ...conditional,
+        ...(["siblings", "unpatchable", "idempotency-mismatch", "unsupported-media-type"] as const),
+        ...(["too-large", "clock-skew", "storage-full"] as const),
+      ),
+    },
+  },
+  {
+    method: "delete",
+    path: KEY,
+    operationId: "deleteValue",
+    tags: ["keys"],
+    summary: "Remove what the context covers; a value written concurrently survives",
+    parameters: [...keyInPath, ...parameters.quorumParameters, ...parameters.writeHeaders, ...parameters.conditions],
+    responses: {
+      "200": json("ExplainedWrite", "Removed, or nothing was there; the answer with explain=true"),
+      "204": { description: "Removed, or nothing was there", headers: written },
+      ...problems(...write, ...conditional),
+    },
+  },
+  {
+    method: "get",
+    path: `${KEY}/explain`,
+    operationId: "explainKey",
+    tags: ["cluster"],
+    summary: "Where a key lives and what each replica holds; nothing is repaired by asking",
+    parameters: [...keyInPath, parameters.timeout],
+    responses: { "200": json("Explanation", "The copy of each replica"), ...problems(...read) },
+  },
+];
+
+function readOperation(method: "get" | "head"): OperationDescription {
+  const isGet = method === "get";
+  const refusals = problems(...read, "siblings", "condition-failed");
+  const body = <T>(content: T): { content?: T } => (isGet ? { content } : {});
+  return {
+    method,
+    path: KEY,
+    operationId: isGet ? "getValue" : "headValue",
+    tags: ["keys"],
+    summary: isGet
+      ? "Read a key: its value, or its siblings when there are several"
+      : "What GET would say, without its body",
+    parameters: [
+      ...keyInPath,
+      ...parameters.quorumParameters,
+      parameters.local,
+      parameters.siblings,
+      parameters.accept,
+      ...parameters.conditions,
+    ],
+    responses: {
+      "200": {
+        description:
+          "The key has one value, or its siblings were merged: the bytes with their Content-Type, or the envelope if asked for",
+        headers: found,
+        ...body({ ...jsonContent("Envelope", ENVELOPE_TYPE), ...anyBytes }),
+      },
+      "300": { description: "Siblings stand", headers: found, ...body(jsonContent("Envelope", ENVELOPE_TYPE)) },
+      "304": { description: "If-None-Match names the value that the key has", headers: found },
+      "404": {
+        description: "The key has no value. With a Kvorum-Context: it had one",
+        headers: causal,
+        ...body({ ...jsonContent("Problem", PROBLEM_TYPE), ...jsonContent("Envelope", ENVELOPE_TYPE) }),
+      },
+      ...(isGet ? refusals : withoutContent(refusals)),
+    },
+  };
+}

@@ -1,0 +1,282 @@
+/** One key over HTTP: GET, HEAD, PUT, PATCH and DELETE on `/v1/kv/:bucket/:key` (Dynamo §4.3). */
+import type { OutgoingHttpHeaders } from "node:http";
+import { mergeText } from "@kvorum/client/internal";
+import { isRegister, mergeVersions, NO_VERSIONS, patchTypes, stampMs } from "@kvorum/core";
+import type { Got, Merge, PutCommand, PutDone, Sibling } from "@kvorum/core";
+import { lastExpiry } from "@kvorum/core/checks";
+import { readBody } from "../body.js";
+import { conditionsOf, entityTag, statusOfRead, type Conditions } from "./conditions.js";
+import { ownKey } from "../credentials.js";
+import { ENVELOPE_TYPE, asBuffer, contextText, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
+import type { Exchange } from "../exchange.js";
+import { mergedEnvelope } from "./merge-document.js";
+import { keyNamesOf, quorumParametersOf } from "../parameters.js";
+import type { KeyNames, QuorumParameters, SiblingsAnswer } from "../parameters.js";
+import { PROBLEM_TYPE, ProblemError, problemDocument } from "../problem.js";
+import type { Route } from "../routes.js";
+import type { Target } from "../target.js";
+import {
+  DEFAULT_CONTENT_TYPE,
+  changesOf,
+  contentTypeOf,
+  expiryOf,
+  guessedType,
+  isContentType,
+  patchTypeOf,
+  refuseContext,
+  refuseExpiry,
+  writeHeadersOf,
+} from "./write-headers.js";
+import type { WriteHeaders } from "./write-headers.js";
+
+const PATH = "/v1/kv/:bucket/:key";
+
+export const kvRoutes: readonly Route[] = [
+  { method: "GET", path: PATH, needs: "read", operation: "get", handle: get },
+  { method: "PUT", path: PATH, needs: "write", operation: "put", handle: put },
+  // A patch answers with the new value, so it needs the right to read it.
+  { method: "PATCH", path: PATH, needs: ["read", "write"], operation: "patch", handle: patch },
+  { method: "DELETE", path: PATH, needs: "write", operation: "delete", handle: remove },
+];
+
+function get(exchange: Exchange, target: Target): void {
+  const { door, request } = exchange;
+  const names = namesOf(exchange, target);
+  const { r, sloppy, local, explain, siblings, timeoutMs } = quorumParametersOf(door, target, names.bucket, true);
+  const asEnvelope = explain || wantsEnvelope(request.headers.accept);
+  const { id } = door.node.keyOf(names.bucket, names.key);
+  const conditions = conditionsOf(request.headers);
+  if (conditions.ifMatch !== undefined && !isRegister(id)) throw new ProblemError("bad-parameter", NO_VERSIONS);
+  door.metrics.hotKeys.saw(id, false);
+  exchange.ask<Got>(
+    (reply) => {
+      const { hangup } = exchange.connection;
+      const asked = door.node.request(id, {
+        door: "http",
+        timeoutMs,
+        explain,
+        requestId: exchange.id,
+        caller: exchange.caller.name,
+        hangup,
+      });
+      door.node.get(asked, { kind: "get", id, r, sloppy, local, hops: 0, explain }, reply);
+    },
+    (got) => answerRead(exchange, names, got, { form: siblings, asEnvelope, conditions }),
+  );
+}
+
+function put(exchange: Exchange, target: Target): void {
+  const { limits } = exchange.door;
+  const { headers } = exchange.request;
+  const write = writeOf(exchange, target);
+  const contentType = contentTypeOf(headers, limits);
+  const changes = changesOf(headers);
+  const expiry = expiryOf(headers);
+  readBody(exchange, limits.valueBytesMax, (value) =>
+    submit(exchange, write, { value, contentType: contentType ?? guessedType(value), changes, ...expiry }),
+  );
+}
+
+function patch(exchange: Exchange, target: Target): void {
+  const { headers } = exchange.request;
+  const write = writeOf(exchange, target);
+  refuseContext(headers);
+  const expiry = expiryOf(headers);
+  const contentType = patchTypeOf(headers);
+  if (contentType === undefined) {
+    const detail = `the Content-Type of a PATCH is ${patchTypes.join(" or ")}`;
+    const problem = { code: "unsupported-media-type", detail, effect: "none" } as const;
+    return exchange.fail(problem, { "Accept-Patch": patchTypes.join(", ") });
+  }
+  readBody(exchange, exchange.door.limits.valueBytesMax, (value) =>
+    submit(exchange, write, { value, contentType, patch: { r: write.quorum.r }, ...expiry }),
+  );
+}
+
+/** The body of a DELETE is ignored. */
+function remove(exchange: Exchange, target: Target): void {
+  refuseExpiry(exchange.request.headers);
+  const write = writeOf(exchange, target);
+  submit(exchange, write, { value: undefined, contentType: "" });
+}
+
+function namesOf(exchange: Exchange, target: Target): KeyNames {
+  const names = keyNamesOf(target);
+  exchange.subject = `${names.bucket}/${names.key}`;
+  return names;
+}
+
+interface Write {
+  readonly id: Uint8Array;
+  readonly headers: WriteHeaders;
+  readonly conditions: Conditions;
+  readonly quorum: QuorumParameters;
+}
+
+/** Reads and checks everything except the body. */
+function writeOf(exchange: Exchange, target: Target): Write {
+  const { door, request } = exchange;
+  const { bucket, key } = namesOf(exchange, target);
+  const quorum = quorumParametersOf(door, target, bucket, false);
+  const headers = writeHeadersOf(request.headers, door.limits);
+  return { id: door.node.keyOf(bucket, key).id, headers, conditions: conditionsOf(request.headers), quorum };
+}
+
+function submit(
+  exchange: Exchange,
+  { id, headers, conditions, quorum }: Write,
+  what: Pick<PutCommand, "value" | "contentType" | "changes" | "patch" | "ttlSeconds" | "expiresAtMs">,
+): void {
+  const { value, contentType, ttlSeconds, expiresAtMs } = what;
+  const { ifAbsent, ifMatch, ifNoneMatch } = conditions;
+  const { node, metrics } = exchange.door;
+  metrics.hotKeys.saw(id, true);
+  const { context, idempotencyKey, attempt, writer } = headers;
+  const { w, sloppy, timeoutMs, explain } = quorum;
+  const write: PutCommand = {
+    kind: "put",
+    id,
+    value,
+    contentType,
+    ifAbsent,
+    ifMatch,
+    ifNoneMatch,
+    ttlSeconds,
+    expiresAtMs,
+    context,
+    changes: what.changes,
+    patch: what.patch,
+    writer,
+    w,
+    sloppy,
+    hops: 0,
+    explain,
+    operation: undefined,
+  };
+  const operation =
+    idempotencyKey === undefined ? undefined : node.operationOf(ownKey(exchange, idempotencyKey), write, attempt);
+  exchange.ask<PutDone>(
+    (reply) => {
+      const asked = node.request(id, {
+        door: "http",
+        timeoutMs,
+        explain,
+        requestId: exchange.id,
+        caller: exchange.caller.name,
+      });
+      node.put(asked, operation === undefined ? write : { ...write, operation }, reply);
+    },
+    (done) => answerWrite(exchange, done),
+  );
+}
+
+function answerWrite(exchange: Exchange, done: PutDone): void {
+  if (done.trace !== undefined) return answerTrace(exchange, done);
+  if (done.value === undefined) return exchange.send(204, writtenHeaders(done), undefined);
+  answerValue(exchange, { value: done.value, contentType: "application/json" }, writtenHeaders(done));
+}
+
+/** Writes are answered with 204, which has no body. An explained write has a document, so its status is 200. */
+function answerTrace(exchange: Exchange, done: PutDone): void {
+  const { context, version, needed, received, fallbacks, trace } = done;
+  const headers = writtenHeaders(done);
+  headers["Content-Type"] = "application/json";
+  const document = { context: contextText(context) ?? null, version, quorum: { needed, received, fallbacks }, trace };
+  const value = done.value && asBuffer(done.value).toString();
+  exchange.send(200, headers, Buffer.from(JSON.stringify({ value, ...document })));
+}
+
+/** How the client wants a read to be answered. */
+interface Wishes {
+  readonly form: SiblingsAnswer;
+  readonly asEnvelope: boolean;
+  readonly conditions: Conditions;
+}
+
+function answerRead(exchange: Exchange, names: KeyNames, got: Got, { form, asEnvelope, conditions }: Wishes): void {
+  const siblings = siblingsOf(exchange.door.primitives, got);
+  const headers = causalHeaders(got);
+  if (siblings.length === 0) return answerNothing(exchange, names, got, { headers, asEnvelope });
+
+  exchange.door.metrics.observeSiblings(siblings.length);
+  headers["Kvorum-Siblings"] = String(siblings.length);
+  const merge =
+    form === "merge" && (asEnvelope || siblings.length > 1) ? mergeOf(exchange, names, siblings) : undefined;
+  if (siblings.length === 1 || merge?.bytes !== undefined) {
+    const expires = lastExpiry(siblings.map(({ expiresAtMs }) => ({ expires: expiresAtMs })));
+    if (expires !== undefined) headers["Kvorum-Expires"] = String(expires);
+  }
+  const status = statusOfRead(conditions, got.version);
+  if (status === 304) return exchange.send(304, headers, undefined);
+  if (status === 412) {
+    const detail = "the value has another version than If-Match names";
+    return exchange.fail({ code: "condition-failed", detail, effect: "none" }, { ETag: headers["ETag"] });
+  }
+  if (!asEnvelope && siblings.length === 1) return answerValue(exchange, siblings[0] as Sibling, headers);
+  if (!asEnvelope && form === "refuse") {
+    const detail = `${names.bucket}/${names.key} has ${siblings.length} versions, and one was asked for; resolve them, or ask with siblings=merge or siblings=newest`;
+    throw new ProblemError("siblings", detail);
+  }
+  if (!asEnvelope && form === "newest") return answerValue(exchange, newestOf(siblings), headers);
+  if (!asEnvelope && merge?.bytes !== undefined)
+    return answerValue(exchange, { value: merge.bytes, contentType: merge.contentType }, headers);
+  headers["Content-Type"] = ENVELOPE_TYPE;
+  const envelope = envelopeOf(names, got, siblings);
+  const body = merge === undefined ? JSON.stringify(envelope) : mergedEnvelope(envelope, merge);
+  exchange.send(asEnvelope ? 200 : 300, headers, Buffer.from(body));
+}
+
+function mergeOf({ door }: Exchange, { bucket }: KeyNames, siblings: readonly Sibling[]): Merge {
+  return mergeVersions(siblings, door.node.bucketConfig(bucket).merge ?? {}, { ...door.primitives, mergeText });
+}
+
+function newestOf(siblings: readonly Sibling[]): Sibling {
+  return siblings.reduce((newest, each) => (stampMs(each.stamp) > stampMs(newest.stamp) ? each : newest));
+}
+
+function answerValue(
+  exchange: Exchange,
+  { value, contentType }: Pick<Sibling, "value" | "contentType">,
+  headers: OutgoingHttpHeaders,
+): void {
+  headers["Content-Type"] = isContentType(contentType) ? contentType : DEFAULT_CONTENT_TYPE;
+  // Any client can store HTML. These headers prevent a browser from running it as a page of this node.
+  headers["X-Content-Type-Options"] = "nosniff";
+  headers["Content-Security-Policy"] = "sandbox";
+  exchange.send(200, headers, value);
+}
+
+function answerNothing(
+  exchange: Exchange,
+  names: KeyNames,
+  got: Got,
+  { headers, asEnvelope }: { readonly headers: OutgoingHttpHeaders; readonly asEnvelope: boolean },
+): void {
+  headers["Content-Type"] = asEnvelope ? ENVELOPE_TYPE : PROBLEM_TYPE;
+  const detail = `${names.bucket}/${names.key} has no value`;
+  const document = asEnvelope
+    ? envelopeOf(names, got, [])
+    : problemDocument({ code: "not-found", detail, effect: "none" }, exchange.request.method);
+  exchange.send(404, headers, Buffer.from(JSON.stringify(document)), "not-found");
+}
+
+/** Tells the client also how many values the key has now: more than one is a conflict. */
+function writtenHeaders(done: PutDone): OutgoingHttpHeaders {
+  const headers = causalHeaders(done);
+  headers["Kvorum-Siblings"] = String(done.siblings);
+  if (done.expiresAtMs !== undefined) headers["Kvorum-Expires"] = String(done.expiresAtMs);
+  return headers;
+}
+
+/**
+ * The context or the version for the client's next write and, if there were any, the number of fallbacks that counted towards the
+ * quorum.
+ */
+function causalHeaders({ context, version, fallbacks }: Got | PutDone): OutgoingHttpHeaders {
+  const headers: OutgoingHttpHeaders = { "Cache-Control": "no-store" };
+  const text = contextText(context);
+  if (text !== undefined) headers["Kvorum-Context"] = text;
+  if (version !== undefined) headers["ETag"] = entityTag(version);
+  if (fallbacks > 0) headers["Kvorum-Fallbacks"] = String(fallbacks);
+  return headers;
+}

@@ -1,0 +1,123 @@
+/** The JSON documents about one key: the envelope, patches, and the path of a request. */
+import { limits, tracedAnswers, tracedQuestions, type Trace } from "@kvorum/core";
+import { z } from "zod";
+import type { EnvelopeDocument } from "./envelope.js";
+import { count, dot, name, timestamp } from "../openapi/schema-parts.js";
+
+const version = z.string().optional().meta({ description: "In a consistent bucket: the ETag without its quotes" });
+const quorum = z.object({ needed: count, received: count, fallbacks: count });
+const milliseconds = z.number().nonnegative();
+
+export const trace = z.object({
+  coordinator: name,
+  passedOnBy: name
+    .optional()
+    .meta({ description: "The node that took the request and passed it on to the coordinator" }),
+  partition: count,
+  preferenceList: z.array(name),
+  answeredMs: milliseconds.meta({
+    description: "When the quorum was complete. Without explain=true the request is answered at this moment",
+  }),
+  replicas: z.array(
+    z.object({
+      node: name,
+      role: z.enum(["primary", "fallback"]),
+      for: name.optional().meta({ description: "The owner that a fallback keeps the write for" }),
+      asked: z.enum(tracedQuestions),
+      askedMs: milliseconds.meta({ description: "Milliseconds since the asking node took the request" }),
+      answeredMs: milliseconds.nullable().meta({ description: "Null when no answer came" }),
+      gaveUpMs: milliseconds.optional().meta({ description: "How long an answer was waited for that did not come" }),
+      answer: z.enum(tracedAnswers),
+      counted: z.boolean().meta({ description: "It was among the replies that the quorum was made of" }),
+    }),
+  ),
+  repaired: z.array(name).meta({ description: "Members that were given what they lacked, after the answer" }),
+  hints: z.array(z.object({ for: name, on: name })).meta({
+    description: "Owners that lack the write, each with the member that keeps it for them",
+  }),
+}) satisfies z.ZodType<Trace>;
+
+const held = z.object({ value: z.unknown().optional().meta({ description: "Left out if nothing stands there" }) });
+
+const openPath = z.object({
+  path: z.string().meta({ description: "Such as /lines/sku=pen/qty; empty for the whole value" }),
+  kind: z.enum(["conflict", "unknown"]).meta({
+    description: "conflict: several versions changed it. unknown: they differ, and it is not known which changed it",
+  }),
+  ancestor: held.optional().meta({ description: "What the writers had read there; left out if it is not known" }),
+  candidates: z.array(held.extend({ siblings: z.array(count).meta({ description: "Their indexes, from 0" }) })),
+});
+
+export const envelope = z.object({
+  bucket: name,
+  key: z.string(),
+  context: z.string().max(limits.contextCharsMax).nullable().meta({
+    description:
+      "Send it back as Kvorum-Context with the write that follows this read; null when the key was never seen, and in a consistent bucket",
+  }),
+  version,
+  siblings: z.array(
+    z.object({
+      value: z.string(),
+      encoding: z.enum(["utf8", "base64"]).meta({ description: "How `value` holds the bytes" }),
+      contentType: z.string(),
+      dot,
+      timestamp,
+      expires: timestamp.optional().meta({
+        description: "Milliseconds since the epoch from which on no read shows it; left out for a value that stays",
+      }),
+      clock: z.record(z.string(), count).meta({
+        description:
+          "The version vector that the write was made with, its own dot included: by it any two versions can be compared",
+      }),
+      origin: z.object({
+        node: name.meta({ description: "Where the write was coordinated" }),
+        fallback: z.boolean().meta({ description: "Whether that node wrote it as a fallback" }),
+        context: z.boolean().meta({ description: "Whether the write followed a read; false for a blind one" }),
+        writer: z
+          .string()
+          .max(2 * limits.writerCharsMax)
+          .optional()
+          .meta({
+            description: "Who wrote, as the writer said: a program's or a person's name",
+          }),
+      }),
+      changed: z
+        .array(z.string())
+        .optional()
+        .meta({ description: "With siblings=merge: the paths that this version is known to have changed" }),
+    }),
+  ),
+  merged: z.unknown().optional().meta({
+    description: "With siblings=merge: the merged value without its open paths; null if the whole value is open",
+  }),
+  paths: z.array(openPath).optional().meta({ description: "With siblings=merge: what the merge could not decide" }),
+  ancestor: held.optional().meta({ description: "With siblings=merge: what all writers had read, if it is known" }),
+  quorum,
+  trace: trace.optional(),
+}) satisfies z.ZodType<EnvelopeDocument>;
+
+/** The answer to an explained PUT, PATCH or DELETE. */
+export const explainedWrite = z.object({
+  value: z.string().optional().meta({ description: "After a PATCH: the new value" }),
+  context: z.string().nullable(),
+  version,
+  quorum,
+  trace,
+});
+
+const elements = z.record(z.string(), z.array(z.unknown()));
+
+/** Only for the OpenAPI document: the node reads patches itself, so that numbers keep their digits. */
+export const kvorumPatch = z.strictObject({
+  increment: z
+    .record(z.string(), z.number())
+    .optional()
+    .meta({ description: "By path; in an available bucket each needs the rule sum" }),
+  add: elements
+    .optional()
+    .meta({ description: "By path, the elements to add; in an available bucket each path needs the rule set" }),
+  remove: elements
+    .optional()
+    .meta({ description: "By path, the elements to remove; in an available bucket each path needs the rule set" }),
+});

@@ -1,0 +1,88 @@
+/** The operations on the process that answers, as OpenAPI describes them: health, backups, metrics and the console. */
+import { BACKUP_TYPE } from "../backups/routes.js";
+import * as parameters from "../openapi/parameters.js";
+import { json, jsonContent, plain, problems, type OperationDescription, type Response } from "../openapi/responses.js";
+import type { ProblemName } from "../problem.js";
+import { OFFSET_HEADER, SNAPSHOT_HEADER } from "../backups/snapshots.js";
+
+const resuming: readonly parameters.Parameter[] = [
+  {
+    name: SNAPSHOT_HEADER,
+    in: "header",
+    description: "A random name for the snapshot: the node keeps it for a while, so that a download can go on",
+    schema: { type: "string", pattern: "^[A-Za-z0-9_-]{16,64}$" },
+  },
+  {
+    name: OFFSET_HEADER,
+    in: "header",
+    description: "Send the named snapshot from this byte on. Asking for its end deletes it",
+    schema: { type: "integer", minimum: 0 },
+  },
+];
+
+export const nodeOperations: readonly OperationDescription[] = [
+  nodeOperation("/health/live", "isLive", "Whether the process answers", json("Health", "It does")),
+  nodeOperation("/health/ready", "isReady", "Whether the node takes requests", json("Health", "It does"), "not-ready"),
+  {
+    ...nodeOperation(
+      "/v1/backup",
+      "getBackup",
+      "A snapshot of this node's data folder as one stream; kvorum backup --node makes a folder of it",
+      { description: "The snapshot (docs/formats/backup.md)", content: { [BACKUP_TYPE]: { schema: {} } } },
+      ...(["bad-parameter", "not-found", "not-supported", "overloaded", "storage-failed", "stopping"] as const),
+    ),
+    parameters: resuming,
+  },
+  {
+    ...nodeOperation(
+      "/v1/backup",
+      "getChangedBackup",
+      "The same without the contents of files that the client has: closed ones never change",
+      { description: "The snapshot (docs/formats/backup.md)", content: { [BACKUP_TYPE]: { schema: {} } } },
+      ...([
+        "bad-parameter",
+        "not-found",
+        "too-large",
+        "not-supported",
+        "overloaded",
+        "storage-failed",
+        "stopping",
+      ] as const),
+    ),
+    method: "post",
+    parameters: resuming,
+    requestBody: { required: true, content: jsonContent("BackupOrder") },
+  },
+  nodeOperation("/metrics", "getMetrics", "The node's numbers for Prometheus", plain("text/plain", "Prometheus text")),
+  nodeOperation("/v1/openapi.json", "getDescription", "This document", plain("application/json", "OpenAPI 3.1")),
+  nodeOperation("/", "getPage", "The web console", plain("text/html", "Its page")),
+  {
+    ...nodeOperation("/assets/{file}", "getAsset", "A file of the console", plain("*/*", "The file"), "not-found"),
+    parameters: [parameters.fileInPath],
+  },
+  nodeOperation(
+    "/v1/events",
+    "getEvents",
+    "Live data as server-sent events: each is sent when it has changed, at most once a second",
+    plain("text/event-stream", "`cluster`, `ring`, `counts`: what each is called, with a JSON document as its data"),
+    "overloaded",
+    "stopping",
+  ),
+];
+
+function nodeOperation(
+  path: string,
+  operationId: string,
+  summary: string,
+  good: Response,
+  ...names: readonly ProblemName[]
+): OperationDescription {
+  return {
+    method: "get",
+    path,
+    operationId,
+    tags: ["node"],
+    summary,
+    responses: { "200": good, ...problems(...names) },
+  };
+}

@@ -1,0 +1,47 @@
+/** Information about this node: health, metrics, and the OpenAPI document. */
+import type { Exchange } from "../exchange.js";
+import { openApiDocument } from "../openapi/document.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+
+export const nodeRoutes: readonly Route[] = [
+  { method: "GET", path: "/health/live", needs: "nothing", operation: undefined, handle: live },
+  { method: "GET", path: "/health/ready", needs: "nothing", operation: undefined, handle: ready },
+  { method: "GET", path: "/metrics", needs: "observe", operation: undefined, handle: metrics },
+  { method: "GET", path: "/v1/openapi.json", needs: "observe", operation: undefined, handle: openApi },
+];
+
+/** Always 200: if the process can answer, it is alive. */
+function live(exchange: Exchange): void {
+  exchange.json(200, { status: "live" });
+}
+
+function ready(exchange: Exchange): void {
+  const { node, connections } = exchange.door;
+  if (connections.isLeaving) throw new ProblemError("not-ready", "the node will stop soon; ask another one");
+  if (!node.ready())
+    throw new ProblemError(
+      "not-ready",
+      "the node is still joining, or its disk is full or does not answer; ask again, or another node",
+    );
+  exchange.json(200, { status: "ready" });
+}
+
+function metrics(exchange: Exchange): void {
+  const { metrics } = exchange.door;
+  metrics.text().then(
+    (text) => exchange.run(() => exchange.send(200, { "Content-Type": metrics.contentType }, Buffer.from(text))),
+    (error: unknown) =>
+      exchange.run(() => {
+        throw error;
+      }),
+  );
+}
+
+let openApiBytes: Buffer | undefined;
+
+/** Built at the first request, because most nodes are never asked for it. */
+function openApi(exchange: Exchange): void {
+  openApiBytes ??= Buffer.from(JSON.stringify(openApiDocument()));
+  exchange.send(200, { "Content-Type": "application/json" }, openApiBytes);
+}

@@ -1,0 +1,71 @@
+/** What the descriptions of all operations in the OpenAPI document are made of: their type, and answers with documents or problems. */
+import type { DocumentName } from "../conflicts/schemas.js";
+import { retryAfterHeader, type Header, type Parameter } from "./parameters.js";
+import { PROBLEM_TYPE, problemKinds, type ProblemName } from "../problem.js";
+
+export interface Response {
+  readonly description: string;
+  readonly headers?: Readonly<Record<string, Header>>;
+  readonly content?: Readonly<Record<string, { readonly schema: Readonly<Record<string, unknown>> }>>;
+}
+
+export interface OperationDescription {
+  readonly method: "get" | "head" | "post" | "put" | "patch" | "delete";
+  readonly path: string;
+  readonly operationId: string;
+  readonly tags: readonly string[];
+  readonly summary: string;
+  readonly parameters?: readonly Parameter[];
+  readonly requestBody?: Readonly<Record<string, unknown>>;
+  readonly responses: Readonly<Record<string, Response>>;
+}
+
+export const read: ProblemName[] = ["bad-parameter", "overloaded", "quorum-not-met", "stopping", "storage-failed"];
+export const write: ProblemName[] = [
+  ...read,
+  "bad-context",
+  "too-many-siblings",
+  "idempotency-mismatch",
+  "clock-skew",
+  "storage-full",
+];
+
+/** The error answers, one for each status. Several problems may have the same status. */
+export function problems(...names: readonly ProblemName[]): Record<string, Response> {
+  const responses: Record<string, Response> = {};
+  for (const name of [...names, "unauthorized", "forbidden"] as const) {
+    const { status, title } = problemKinds[name];
+    const earlier = responses[status]?.description;
+    const description = `\`urn:kvorum:${name}\` ${title}`;
+    responses[status] = {
+      description: earlier === undefined ? description : `${earlier}. ${description}`,
+      ...(status === 503 && { headers: { "Retry-After": retryAfterHeader } }),
+      content: jsonContent("Problem", PROBLEM_TYPE),
+    };
+  }
+  return responses;
+}
+
+export function withoutContent(responses: Readonly<Record<string, Response>>): Record<string, Response> {
+  return Object.fromEntries(Object.entries(responses).map(([status, { content: _none, ...rest }]) => [status, rest]));
+}
+
+export function json(name: DocumentName, description: string): Response {
+  return { description, content: jsonContent(name) };
+}
+
+export function plain(type: string, description: string): Response {
+  return {
+    description,
+    content: { [type]: { schema: type.endsWith("json") ? { type: "object" } : { type: "string" } } },
+  };
+}
+
+export function jsonContent(name: DocumentName, type = "application/json"): NonNullable<Response["content"]> {
+  return { [type]: { schema: { $ref: `#/components/schemas/${name}` } } };
+}
+
+export function oneOf(...names: readonly DocumentName[]): NonNullable<Response["content"]> {
+  const schema = { oneOf: names.map((name) => ({ $ref: `#/components/schemas/${name}` })) };
+  return { "application/json": { schema } };
+}

@@ -1,0 +1,71 @@
+/**
+ * The zod schemas of the HTTP API by name, with those that belong to no topic. They check requests, and describe requests and answers in the
+ * OpenAPI document.
+ */
+import { z } from "zod";
+import { bucketChange, bucketConfig, bucketList, emptied, emptyOrder, keyPage } from "../buckets/schemas.js";
+import { change, cluster, digests, explanation, place, removal, repair, ring, risk, stay } from "../cluster/schemas.js";
+import { envelope, explainedWrite, kvorumPatch, trace } from "../keys/schemas.js";
+import { count } from "./schema-parts.js";
+
+export const backupOrder = z.strictObject({
+  have: z
+    .array(z.string().regex(/^[0-9a-f]{16}$/))
+    .meta({ description: "The ids of the files that the client has from an earlier backup of this member" }),
+});
+
+export const health = z.object({ status: z.enum(["live", "ready"]) });
+
+export const problem = z.object({
+  type: z.string().meta({ description: "urn:kvorum:<name>: stable" }),
+  title: z.string(),
+  status: z.int(),
+  detail: z.string().meta({ description: "What was wrong and what to do" }),
+  effect: z.enum(["none", "unknown"]).optional().meta({
+    description:
+      "With every error of a request that changes something. none: nothing was started. unknown: it may still appear",
+  }),
+  failed: z
+    .array(count)
+    .optional()
+    .meta({ description: "The indexes of a transaction's operations whose condition has failed" }),
+  paths: z
+    .array(z.object({ path: z.string(), kind: z.enum(["conflict", "unknown"]) }))
+    .optional()
+    .meta({ description: "The paths that a merge leaves open" }),
+  needed: count.optional().meta({ description: "Replies that the quorum needed" }),
+  received: count.optional().meta({ description: "Replies that came in time" }),
+  members: count.optional().meta({
+    description:
+      "Members that there are, where more replies are needed than that: no retry helps until members are added",
+  }),
+  trace: trace.optional(),
+});
+
+/** The schemas by name. Generated clients use these names for their types. */
+export const documents = {
+  BackupOrder: backupOrder,
+  BucketChange: bucketChange,
+  BucketConfig: bucketConfig,
+  BucketList: bucketList,
+  Change: change,
+  Cluster: cluster,
+  Emptied: emptied,
+  EmptyOrder: emptyOrder,
+  Envelope: envelope,
+  ExplainedWrite: explainedWrite,
+  Explanation: explanation,
+  Health: health,
+  KeyPage: keyPage,
+  KvorumPatch: kvorumPatch,
+  Digests: digests,
+  Place: place,
+  Problem: problem,
+  Removal: removal,
+  Stay: stay,
+  Repair: repair,
+  Ring: ring,
+  Risk: risk,
+} as const;
+
+export type SchemaName = keyof typeof documents;

@@ -1,0 +1,88 @@
+/** Tokens over HTTP, for administrators: list, create and revoke them, and admit new members (decision 50). */
+import { randomBytes } from "node:crypto";
+import {
+  hashOfToken,
+  TOKEN_BYTES,
+  tokenIdOf,
+  tokenText,
+  type Primitives,
+  type TokenAdmin,
+  type TokenRecord,
+} from "@kvorum/core";
+import type { z } from "zod";
+import { readBody } from "../body.js";
+import type { Exchange } from "../exchange.js";
+import { readDocument } from "../json-body.js";
+import type { Route } from "../routes.js";
+import { decodeSegment, parseQuery, type Target } from "../target.js";
+import { joinTokenOrder, tokenOrder } from "./schemas.js";
+
+const PLACE_OF_NAME = 3;
+const JOIN_SECONDS = 3_600;
+
+export const tokenRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/tokens", needs: "administer", operation: "tokens", handle: list },
+  { method: "POST", path: "/v1/tokens", needs: "administer", operation: "tokens", handle: create },
+  { method: "DELETE", path: "/v1/tokens/:name", needs: "administer", operation: "tokens", handle: revoke },
+  { method: "POST", path: "/v1/join-tokens", needs: "administer", operation: "tokens", handle: admitMember },
+];
+
+/** A new token. Its text is not stored anywhere: who loses it needs another one. */
+export function newToken(
+  primitives: Primitives,
+  asked: Pick<TokenRecord, "kind" | "name" | "rights" | "buckets" | "expiresAtMs">,
+  text = tokenText(randomBytes(TOKEN_BYTES)),
+): { readonly text: string; readonly record: Parameters<TokenAdmin["addToken"]>[0] } {
+  return { text, record: { ...asked, id: tokenIdOf(text) ?? "", hash: hashOfToken(primitives, text) } };
+}
+
+function list(exchange: Exchange, { query }: Target): void {
+  parseQuery(query, []);
+  const { access } = exchange.door;
+  exchange.json(200, { required: access.isRequired, tokens: access.tokens().map(documentOf) });
+}
+
+function create(exchange: Exchange, target: Target): void {
+  order(exchange, target, tokenOrder, ({ name, rights, buckets = [], ttl }) => ({
+    ...{ kind: "access", name, rights, buckets },
+    expiresAtMs: ttl === undefined ? 0 : exchange.door.clock.wallMs() + 1_000 * ttl,
+  }));
+}
+
+function admitMember(exchange: Exchange, target: Target): void {
+  order(exchange, target, joinTokenOrder, ({ name, ttl = JOIN_SECONDS }) => ({
+    ...{ kind: "join", name, rights: [], buckets: [] },
+    expiresAtMs: exchange.door.clock.wallMs() + 1_000 * ttl,
+  }));
+}
+
+function order<S extends z.ZodType>(
+  exchange: Exchange,
+  { query }: Target,
+  schema: S,
+  tokenFor: (asked: z.infer<S>) => Parameters<typeof newToken>[1],
+): void {
+  parseQuery(query, []);
+  const { access, primitives, limits } = exchange.door;
+  readBody(exchange, limits.httpDocumentBytesMax, (body) => {
+    const { text, record } = newToken(primitives, tokenFor(readDocument(schema, body)));
+    exchange.ask<TokenRecord>(
+      (reply) => access.addToken(record, reply),
+      (added) => exchange.json(201, { ...documentOf(added), token: text }),
+    );
+  });
+}
+
+function revoke(exchange: Exchange, target: Target): void {
+  parseQuery(target.query, []);
+  const name = decodeSegment(target.path[PLACE_OF_NAME] ?? "", "the token's name");
+  exchange.ask<number>(
+    (reply) => exchange.door.access.revokeTokens(name, reply),
+    (revoked) => exchange.json(200, { revoked }),
+  );
+}
+
+function documentOf({ id, kind, name, rights, buckets, createdAtMs, expiresAtMs }: TokenRecord): object {
+  const about = { id, kind, name, rights, buckets: buckets.length === 0 ? null : buckets };
+  return { ...about, created: createdAtMs, expires: expiresAtMs === 0 ? null : expiresAtMs };
+}

@@ -1,0 +1,26 @@
+/** Transactions, as OpenAPI describes them. */
+import { timeout, writeHeaders } from "../openapi/parameters.js";
+import { json, jsonContent, problems, read, type OperationDescription } from "../openapi/responses.js";
+
+export const transactionOperations: readonly OperationDescription[] = [
+  {
+    method: "post",
+    path: "/v1/transactions",
+    operationId: "transact",
+    tags: ["keys"],
+    summary: "Read, check, write and delete keys of consistent buckets: all at one moment, or none",
+    parameters: [timeout, ...writeHeaders.filter(({ name }) => name === "Idempotency-Key" || name === "Kvorum-Writer")],
+    requestBody: { required: true, content: jsonContent("Transaction") },
+    responses: {
+      "200": json("TransactionResults", "The transaction is committed"),
+      ...problems(
+        ...read,
+        "condition-failed",
+        "transaction-conflict",
+        "too-large",
+        "idempotency-mismatch",
+        "storage-full",
+      ),
+    },
+  },
+];

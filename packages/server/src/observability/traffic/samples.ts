@@ -1,0 +1,176 @@
+/**
+ * Request rates and latencies of the last hour, in memory. Every 15 seconds, the increase of the node's counters is
+ * stored as a sample. So requests cost no more than the metrics alone.
+ */
+import type { Clock } from "@kvorum/core";
+import type { NodeMetrics, Operation } from "../metrics/node-metrics.js";
+import { problemKinds } from "../../doors/rest/problem.js";
+
+export const SAMPLE_MS = 15_000;
+export const SAMPLES_MAX = 240;
+/** After less time than this, a rate would be too inaccurate. */
+const PART_MS = 1_000;
+
+/** Counts since the node's start. */
+interface Totals {
+  readonly reads: number;
+  readonly writes: number;
+  readonly failed: number;
+  readonly refused: number;
+  readonly conflicts: number;
+  /** The number of requests in each bucket of the metrics' latency histogram. */
+  readonly readTimes: Float64Array;
+  readonly writeTimes: Float64Array;
+}
+
+/** Rates are per second, times in milliseconds; a time is null if there was no such request. */
+export const sampleFields = [
+  "reads",
+  "writes",
+  "failed",
+  "refused",
+  "conflicts",
+  "readP50",
+  "readP99",
+  "writeP50",
+  "writeP99",
+] as const;
+export type Sample = { readonly [Field in (typeof sampleFields)[number]]: number | null };
+
+/** One list for each field, all of the same length. */
+export type SampleColumns = { readonly [Field in keyof Sample]: readonly (number | null)[] };
+
+export interface TrafficReport extends SampleColumns {
+  readonly everyMs: number;
+  /**
+   * When the first sample began, in milliseconds since the epoch. The samples of all members begin at the same times.
+   */
+  readonly since: number;
+}
+
+const reads: readonly Operation[] = ["get"];
+const writes: readonly Operation[] = ["put", "patch", "delete"];
+const BLANK = Object.fromEntries(sampleFields.map((field) => [field, null])) as Sample;
+
+export class TrafficSamples {
+  readonly #samples: Sample[] = [];
+  /** The number of the next sample: the time of its beginning, divided by {@link SAMPLE_MS}. */
+  #next: number;
+  #before: Totals;
+  #beforeAtMs: number;
+
+  constructor(
+    readonly metrics: NodeMetrics,
+    readonly clock: Clock,
+  ) {
+    this.#next = slotAt(clock.wallMs());
+    this.#before = totalsOf(metrics);
+    this.#beforeAtMs = clock.monotonicMs();
+  }
+
+  /** Milliseconds until the next sample is complete. */
+  get dueInMs(): number {
+    return SAMPLE_MS - (this.clock.wallMs() % SAMPLE_MS);
+  }
+
+  take(): void {
+    // The timer is due at the end of a sample, and may be a little early.
+    const slot = slotAt(this.clock.wallMs() + SAMPLE_MS / 2) - 1;
+    // While the machine slept, no samples were taken.
+    for (let missed = Math.min(SAMPLES_MAX, slot - this.#next); missed > 0; missed--) this.#add(BLANK);
+    this.#add(this.#current());
+    this.#next = Math.max(this.#next, slot + 1);
+    this.#before = totalsOf(this.metrics);
+    this.#beforeAtMs = this.clock.monotonicMs();
+  }
+
+  /** All samples, the last of which may not be complete. */
+  report(): TrafficReport {
+    const isPart = this.clock.monotonicMs() - this.#beforeAtMs >= PART_MS;
+    const samples = isPart ? [...this.#samples, this.#current()] : this.#samples;
+    const columns = sampleFields.map((field) => [field, samples.map((sample) => rounded(sample[field]))]);
+    const since = (this.#next - this.#samples.length) * SAMPLE_MS;
+    return { everyMs: SAMPLE_MS, since, ...(Object.fromEntries(columns) as unknown as SampleColumns) };
+  }
+
+  #add(sample: Sample): void {
+    this.#samples.push(sample);
+    if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
+  }
+
+  #current(): Sample {
+    const now = totalsOf(this.metrics);
+    const before = this.#before;
+    const seconds = Math.max(0.001, (this.clock.monotonicMs() - this.#beforeAtMs) / 1_000);
+    const rate = (of: "reads" | "writes" | "failed" | "refused" | "conflicts"): number =>
+      (now[of] - before[of]) / seconds;
+    const { bounds } = this.metrics.seconds;
+    const reading = now.readTimes.map((count, at) => count - (before.readTimes[at] ?? 0));
+    const writing = now.writeTimes.map((count, at) => count - (before.writeTimes[at] ?? 0));
+    return {
+      ...{ reads: rate("reads"), writes: rate("writes"), failed: rate("failed"), refused: rate("refused") },
+      conflicts: rate("conflicts"),
+      ...{ readP50: percentileMs(reading, bounds, 0.5), readP99: percentileMs(reading, bounds, 0.99) },
+      ...{ writeP50: percentileMs(writing, bounds, 0.5), writeP99: percentileMs(writing, bounds, 0.99) },
+    };
+  }
+}
+
+function slotAt(wallMs: number): number {
+  return Math.floor(wallMs / SAMPLE_MS);
+}
+
+function rounded(value: number | null): number | null {
+  return value === null ? null : Number(value.toPrecision(3));
+}
+
+function totalsOf({ answers, seconds, siblings }: NodeMetrics): Totals {
+  const count = (operations: readonly Operation[], isCounted: (result: string) => boolean): number => {
+    let sum = 0;
+    for (const operation of operations)
+      for (const [result, times] of answers.get(operation) ?? []) if (isCounted(result)) sum += times;
+    return sum;
+  };
+  const all = [...reads, ...writes];
+  const found = siblings.countsOf("");
+  return {
+    reads: count(reads, () => true),
+    writes: count(writes, () => true),
+    failed: count(all, isFailure),
+    refused: count(all, (result) => result === "overloaded"),
+    // The first bucket has the reads that found one value.
+    conflicts: found.reduce((sum, times, at) => (at === 0 ? sum : sum + times), 0),
+    readTimes: added(reads.map((operation) => seconds.countsOf(operation))),
+    writeTimes: added(writes.map((operation) => seconds.countsOf(operation))),
+  };
+}
+
+/**
+ * Whether the cluster caused the failure, not the request. Requests refused because of overload are counted separately.
+ */
+function isFailure(result: string): boolean {
+  const kind = problemKinds[result as keyof typeof problemKinds] as { readonly status: number } | undefined;
+  return kind !== undefined && kind.status >= 500 && result !== "overloaded";
+}
+
+function added(lists: readonly Float64Array[]): Float64Array {
+  const sum = new Float64Array(lists[0]?.length ?? 0);
+  for (const list of lists) for (const [at, count] of list.entries()) sum[at] = (sum[at] as number) + count;
+  return sum;
+}
+
+/** The time within which this share of the requests was answered. `counts` are by upper bounds in seconds; within a bucket they count as evenly spread. */
+export function percentileMs(counts: Float64Array, bounds: readonly number[], share: number): number | null {
+  const wanted = share * counts.reduce((sum, count) => sum + count, 0);
+  if (wanted === 0) return null;
+  let below = 0;
+  for (const [at, count] of counts.entries()) {
+    if (count > 0 && below + count >= wanted) {
+      const from = bounds[at - 1] ?? 0;
+      const to = bounds[at] ?? from;
+      return 1_000 * (from + (to - from) * ((wanted - below) / count));
+    }
+    below += count;
+  }
+  return 1_000 * (bounds.at(-1) ?? 0);
+}
