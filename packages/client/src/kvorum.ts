@@ -161,7 +161,17 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   async configure(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
     checkOptions(taken("configure", options));
     // With `n`, so that a program can pass on what `configuration` gave.
-    warnOfUnknown("configure()", change, ["consistency", "conflicts", "r", "w", "ttl", "merge", "changes", "n"]);
+    warnOfUnknown("configure()", change, [
+      "consistency",
+      "ordered",
+      "conflicts",
+      "r",
+      "w",
+      "ttl",
+      "merge",
+      "changes",
+      "n",
+    ]);
     const { timeout, signal } = options;
     return at(bucket, this.#transport.setBucketConfig(bucket, change, { timeoutMs: timeout, signal }));
   }

@@ -160,13 +160,13 @@ export class RawClient implements Transport {
   async setBucketConfig(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
     const problem = bucketChangeProblem(change);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    const { r, w, conflicts, ttl, merge, changes, consistency } = change;
-    const more = JSON.stringify({ merge, changes, consistency });
+    const { r, w, conflicts, ttl, merge, changes, consistency, ordered } = change;
+    const more = JSON.stringify({ merge, changes, consistency, ordered });
     const message = { kind: "client-set-bucket", bucket: checked(bucket), r, w, conflicts, ttl, more } as const;
     const answer = await this.#askAnyone(message, bucketSaidOf, options);
     const ignored =
-      consistency === "consistent"
-        ? "consistency"
+      consistency === "consistent" || ordered === true
+        ? "the bucket's kind"
         : merge !== undefined || changes !== undefined
           ? "merge and changes"
           : undefined;

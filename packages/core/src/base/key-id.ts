@@ -13,12 +13,30 @@ export interface KeyId {
   readonly partition: number;
 }
 
-/** `plain`: a key of an available bucket, which may have siblings. `consistent`: a register. */
-export type KeyKind = "plain" | "consistent";
+/** `sort` is there for the items of ordered buckets, and may be empty. */
+export interface KeyNames {
+  readonly bucket: string;
+  readonly key: string;
+  readonly sort?: string;
+}
+
+/**
+ * `plain`: a key of an available bucket, which may have siblings. `consistent`: a register. The other two are the same
+ * for the items of an ordered bucket.
+ */
+export const keyKinds = ["plain", "ordered", "consistent", "ordered-consistent"] as const;
+export type KeyKind = (typeof keyKinds)[number];
 
 export const SLASH = 0x2f;
-/** Follows the slash in the id of a register. UTF-8 has no such byte, nor FD and FF, which are kept for further kinds. */
-const CONSISTENT = 0xfe;
+/** In the id of any but a plain key, the slash is followed by this byte plus the kind's number. UTF-8 has no such bytes. */
+const KIND_BASE = 0xfc;
+/** The bits of a kind's number. */
+const ORDERED = 1;
+const CONSISTENT = 2;
+/** Ends the key in an item's id. The sort key follows, so the ids of one key compare like their sort keys. */
+const KEY_END = 0xff;
+/** The bits of an item's hash that depend on its sort key. The other 16 suffice for the largest number of partitions. */
+const ITEM_BITS = (1n << 48n) - 1n;
 /** Reused by every call: allocating an array for each key would cost more than hashing it. */
 const scratch = new Uint8Array(4096);
 
@@ -32,53 +50,129 @@ export function partitionOfHigh(high: number, partitions: number): number {
   return high >>> (1 + Math.clz32(partitions));
 }
 
+export function keyKindOf(isConsistent: boolean, isOrdered: boolean): KeyKind {
+  return keyKinds[(isConsistent ? CONSISTENT : 0) | (isOrdered ? ORDERED : 0)] as KeyKind;
+}
+
+export function isOrderedKind(kind: KeyKind): boolean {
+  return kind === "ordered" || kind === "ordered-consistent";
+}
+
+export function isConsistentKind(kind: KeyKind): boolean {
+  return kind === "consistent" || kind === "ordered-consistent";
+}
+
 export function keyIdOf(
   primitives: Primitives,
   partitions: number,
   bucket: string,
   key: string,
   kind: KeyKind = "plain",
+  sort?: string,
 ): KeyId {
-  return keyIdOfBytes(primitives, partitions, idOf(primitives, bucket, key, kind));
+  return keyIdOfBytes(primitives, partitions, idOf(primitives, bucket, key, kind, sort));
 }
 
-/** With the beginning of a key, the result is the beginning of its id. */
-export function idOf({ text }: Primitives, bucket: string, key: string, kind: KeyKind): Uint8Array {
-  const bytesMax = (bucket.length + 1 + key.length) * 3;
+/**
+ * With a sort key, the result is an item's id even if `kind` is not ordered, so that a node refuses the request instead
+ * of ignoring the sort key. With the beginning of a sort key, the result is the beginning of the item's id.
+ */
+export function idOf({ text }: Primitives, bucket: string, key: string, kind: KeyKind, sort?: string): Uint8Array {
+  const number = keyKinds.indexOf(kind) | (sort === undefined ? 0 : ORDERED);
+  const bytesMax = (bucket.length + 1 + key.length + (sort?.length ?? 0)) * 3;
   const room = bytesMax <= scratch.length ? scratch : new Uint8Array(bytesMax);
   let at = text.encodeInto(bucket, room, 0);
   room[at++] = SLASH;
-  if (kind === "consistent") room[at++] = CONSISTENT;
-  return room.slice(0, at + text.encodeInto(key, room, at));
+  if (number !== 0) room[at++] = KIND_BASE + number;
+  at += text.encodeInto(key, room, at);
+  if ((number & ORDERED) !== 0) room[at++] = KEY_END;
+  return room.slice(0, sort === undefined ? at : at + text.encodeInto(sort, room, at));
 }
 
-/** Whether the id is that of a key in a consistent bucket. */
+/** What the ids of all keys that begin with `prefix` begin with. */
+export function idPrefixOf(primitives: Primitives, bucket: string, prefix: string, kind: KeyKind): Uint8Array {
+  const id = idOf(primitives, bucket, prefix, kind);
+  return isOrderedKind(kind) ? id.subarray(0, -1) : id;
+}
+
+/** Also for the beginning of an id. */
+export function kindOfId(id: Uint8Array): KeyKind {
+  return keyKinds[kindAfter(id, slashOf(id))] as KeyKind;
+}
+
+/** Whether the id is that of a key or an item in a consistent bucket. */
 export function isRegister(id: Uint8Array): boolean {
-  for (let at = 0; at < id.length; at++) if (id[at] === SLASH) return id[at + 1] === CONSISTENT;
-  return false;
+  return (kindAfter(id, slashOf(id)) & CONSISTENT) !== 0;
+}
+
+/** Whether the id is that of an item in an ordered bucket. */
+export function isItem(id: Uint8Array): boolean {
+  return (kindAfter(id, slashOf(id)) & ORDERED) !== 0;
 }
 
 /** Where the key's name begins in an id whose first slash is at `slash`. */
 export function keyStartOf(id: Uint8Array, slash: number): number {
-  return id[slash + 1] === CONSISTENT ? slash + 2 : slash + 1;
+  return kindAfter(id, slash) === 0 ? slash + 1 : slash + 2;
+}
+
+/** Where the sort key begins; the bytes before it are the same for all items of a key. 0 if the id has no sort key. */
+export function sortStartOf(id: Uint8Array): number {
+  const slash = slashOf(id);
+  return (kindAfter(id, slash) & ORDERED) === 0 ? 0 : id.indexOf(KEY_END, slash + 2) + 1;
+}
+
+/** For short names, this loop is faster than `indexOf`. Returns the id's length if it has no slash. */
+function slashOf(id: Uint8Array): number {
+  let at = 0;
+  while (at < id.length && id[at] !== SLASH) at++;
+  return at;
+}
+
+function kindAfter(id: Uint8Array, slash: number): number {
+  return slash + 1 < id.length ? Math.max(0, (id[slash + 1] as number) - KIND_BASE) : 0;
+}
+
+/** The upper 16 bits of an item's hash come from bucket and key alone, so all items of a key are in one partition. */
+export function hashOfId(primitives: Pick<Primitives, "hash64">, id: Uint8Array): bigint {
+  const hash = primitives.hash64(id);
+  const sortStart = sortStartOf(id);
+  if (sortStart === 0) return hash;
+  return (primitives.hash64(id.subarray(0, sortStart)) & ~ITEM_BITS) | (hash & ITEM_BITS);
+}
+
+/** Given an item's hash: the range in which those of all items of its key lie, `to` included. Other keys have hashes there too. */
+export function hashesBeside(hash: bigint): { from: bigint; to: bigint } {
+  return { from: hash & ~ITEM_BITS, to: hash | ITEM_BITS };
 }
 
 export function keyIdOfBytes(primitives: Primitives, partitions: number, id: Uint8Array): KeyId {
-  const hash = primitives.hash64(id);
+  const hash = hashOfId(primitives, id);
   return { id, hash, partition: partitionOf(hash, partitions) };
 }
 
-export function namesOf(primitives: Pick<Primitives, "text">, id: Uint8Array): { bucket: string; key: string } {
+export function namesOf({ text }: Pick<Primitives, "text">, id: Uint8Array): KeyNames {
   const slash = id.indexOf(SLASH);
-  return {
-    bucket: primitives.text.decode(id, 0, slash),
-    key: primitives.text.decode(id, keyStartOf(id, slash), id.length),
-  };
+  const bucket = text.decode(id, 0, slash);
+  const sortStart = sortStartOf(id);
+  const key = text.decode(id, keyStartOf(id, slash), sortStart === 0 ? id.length : sortStart - 1);
+  return sortStart === 0 ? { bucket, key } : { bucket, key, sort: text.decode(id, sortStart, id.length) };
 }
 
-/** The name under which a node counts the registers of a bucket. Its plain keys are counted under its own name. */
-export function registersOf(bucket: string): string {
-  return `${bucket}/`;
+const COUNTED_AS: Record<KeyKind, string> = {
+  plain: "",
+  consistent: "/",
+  ordered: "/items",
+  "ordered-consistent": "/item-registers",
+};
+
+/** The name under which a node counts a bucket's keys of one kind. Such names are stored (bucket-tags.ts). */
+export function countedAs(bucket: string, kind: KeyKind): string {
+  return bucket + COUNTED_AS[kind];
+}
+
+/** Those of all kinds, in the order of {@link keyKinds}. */
+export function allCountedAs(bucket: string): string[] {
+  return keyKinds.map((kind) => countedAs(bucket, kind));
 }
 
 /** Tells the bucket of a key's id. Requests mostly concern few buckets, so the last name is remembered. */
@@ -86,7 +180,7 @@ export class BucketNames {
   /** The bytes of the last bucket's name, with the slash behind it. */
   #last = new Uint8Array();
   #name = "";
-  #registers = "";
+  #counted: string[] = [];
 
   constructor(readonly primitives: Primitives) {}
 
@@ -97,14 +191,15 @@ export class BucketNames {
     if (at === last.length && at > 0) return this.#name;
     const slash = id.indexOf(SLASH);
     this.#name = this.primitives.text.decode(id, 0, slash);
-    this.#registers = registersOf(this.#name);
+    this.#counted = [];
     this.#last = id.slice(0, slash + 1);
     return this.#name;
   }
 
-  /** The name under which the key is counted: see {@link registersOf}. */
+  /** The name under which the key is counted: see {@link countedAs}. */
   countedAs(id: Uint8Array): string {
     const name = this.of(id);
-    return id[this.#last.length] === CONSISTENT ? this.#registers : name;
+    const kind = kindAfter(id, this.#last.length - 1);
+    return (this.#counted[kind] ??= countedAs(name, keyKinds[kind] as KeyKind));
   }
 }

@@ -9,6 +9,9 @@ export const sharedLimits = {
   bucketBytesMax: 64,
   /** The length of a key in UTF-8. */
   keyBytesMax: 1024,
+  /** The length of a key in an ordered bucket, and of a sort key. DynamoDB's binary keys fit into them as hex digits. */
+  orderedKeyBytesMax: 4096,
+  sortKeyBytesMax: 2048,
   /** The size of a value, unless `--value-bytes-max` says otherwise. */
   valueBytesMax: 1024 * 1024,
   /** The length of a content type. */

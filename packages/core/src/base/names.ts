@@ -17,14 +17,23 @@ export function bucketProblem(bucket: string): string | undefined {
   return `a bucket's name is 1-${sharedLimits.bucketBytesMax} of A-Z a-z 0-9 . _ -, not ${quote(bucket)}`;
 }
 
-export function keyProblem(key: string): string | undefined {
-  if (typeof key !== "string") return `a key is a string, not ${String(key)}`;
-  const bytes = utf8Length(key);
-  if (bytes === 0) return "the key is empty; a key is 1-1024 bytes of UTF-8";
-  if (bytes > sharedLimits.keyBytesMax)
-    return `the key is ${bytes} bytes of UTF-8, and the limit is ${sharedLimits.keyBytesMax}`;
-  if (bytes !== key.length && loneSurrogate.test(key))
-    return "the key is not well-formed Unicode; encode it as UTF-8 and percent-encode that";
+/** `isOrdered`: the key is one of an ordered bucket, and may be longer. */
+export function keyProblem(key: string, isOrdered = false): string | undefined {
+  const bytesMax = isOrdered ? sharedLimits.orderedKeyBytesMax : sharedLimits.keyBytesMax;
+  return key === "" ? `the key is empty; a key is 1-${bytesMax} bytes of UTF-8` : textProblem("key", key, bytesMax);
+}
+
+/** A sort key may be empty. */
+export function sortProblem(sort: string): string | undefined {
+  return textProblem("sort key", sort, sharedLimits.sortKeyBytesMax);
+}
+
+function textProblem(what: string, text: string, bytesMax: number): string | undefined {
+  if (typeof text !== "string") return `a ${what} is a string, not ${String(text)}`;
+  const bytes = utf8Length(text);
+  if (bytes > bytesMax) return `the ${what} is ${bytes} bytes of UTF-8, and the limit is ${bytesMax}`;
+  if (bytes !== text.length && loneSurrogate.test(text))
+    return `the ${what} is not well-formed Unicode; encode it as UTF-8 and percent-encode that`;
   return undefined;
 }
 

@@ -91,8 +91,16 @@ function conflictsListed({ conflicts, cursor, total }: ConflictPage): Message {
   return { kind: "client-conflicts-listed", conflicts, cursor: cursor ?? "", total };
 }
 
-function bucketSaid({ n, r, w, conflicts, ttl, merge, changes, consistency }: BucketConfig): ClientBucketSaid {
-  return { kind: "client-bucket-said", n, r, w, conflicts, ttl, more: JSON.stringify({ merge, changes, consistency }) };
+function bucketSaid({ n, r, w, conflicts, ttl, merge, changes, consistency, ordered }: BucketConfig): ClientBucketSaid {
+  return {
+    kind: "client-bucket-said",
+    n,
+    r,
+    w,
+    conflicts,
+    ttl,
+    more: JSON.stringify({ merge, changes, consistency, ordered }),
+  };
 }
 
 function jsonObjectOf(text: string): object | undefined {

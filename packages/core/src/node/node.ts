@@ -289,9 +289,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.recordRepair.pending;
   }
 
-  keyOf(bucket: string, key: string, kind: KeyKind = this.#parts.buckets.kindOf(bucket)): KeyId {
+  keyOf(bucket: string, key: string, kind: KeyKind = this.#parts.buckets.kindOf(bucket), sort?: string): KeyId {
     const { primitives, identity } = this.#parts.environment;
-    return keyIdOf(primitives, identity.partitions, bucket, key, kind);
+    return keyIdOf(primitives, identity.partitions, bucket, key, kind, sort);
   }
 
   keyOfId(id: Uint8Array): KeyId {

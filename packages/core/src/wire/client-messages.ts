@@ -99,7 +99,7 @@ export interface ClientSetBucket {
   readonly conflicts: "siblings" | "lww" | undefined;
   /** The default TTL in seconds; null removes it. */
   readonly ttl: number | null | undefined;
-  /** The changes of `merge`, `changes` and `consistency`, as a JSON object. Release 0.1 ignores them. */
+  /** The changes of `merge`, `changes`, `consistency` and `ordered`, as a JSON object. Release 0.1 ignores them. */
   readonly more?: string | undefined;
 }
 
@@ -117,7 +117,7 @@ export interface ClientBucketSaid {
   readonly conflicts: "siblings" | "lww";
   /** The default TTL in seconds; undefined if the bucket has no default. */
   readonly ttl: number | undefined;
-  /** `merge`, `changes` and `consistency` as a JSON object; undefined from release 0.1, which has none. */
+  /** `merge`, `changes`, `consistency` and `ordered` as a JSON object; undefined from release 0.1, which has none. */
   readonly more?: string | undefined;
 }
 

@@ -35,7 +35,7 @@ export interface AdmissionOptions {
   readonly table: AssignmentTable;
   readonly boot: Boot;
   readonly stateFormat: StateFormat;
-  readonly buckets: Pick<Buckets, "consistent">;
+  readonly buckets: Pick<Buckets, "kinds">;
 }
 
 export class Admission {
@@ -52,8 +52,7 @@ export class Admission {
 
   admit(join: Join, { hello: { credential: token }, protocol }: Link, answer: Answer): void {
     const { stateFormat, buckets } = this.#options;
-    if (protocol === 1 && (stateFormat.isKnownToAll || buckets.consistent.size > 0))
-      return refuse(answer, EARLIER_RELEASE);
+    if (protocol === 1 && (stateFormat.isKnownToAll || buckets.kinds.size > 0)) return refuse(answer, EARLIER_RELEASE);
     const joiner = `${join.name}/${join.instance}/${token}`;
     const waiting = this.#waiting.get(joiner);
     if (waiting !== undefined) {

@@ -71,33 +71,39 @@ export class BucketAdmin {
 
   #set(bucket: string, change: BucketChange, done: Reply<true>): void {
     const { buckets, lister, quorum } = this.#options;
-    const isConsistent = (): boolean => buckets.kindOf(bucket) === "consistent";
     const refusal = this.#kindRefusal(bucket, change);
     if (refusal !== undefined) return done(refusal);
-    if (change.consistency !== "consistent" || isConsistent()) return buckets.set(bucket, change, done);
-    lister.list({ bucket, prefix: "", limit: 1 }, EMPTY_CHECK_MS, (page) => {
+    const gained = (): string => kindGained(buckets.config(bucket), change);
+    if (gained() === "") return buckets.set(bucket, change, done);
+    const detail = `only an empty bucket can become ${gained()}, and ${bucket} has keys; import them into a new bucket, or delete this one first`;
+    lister.list({ bucket, keyKind: buckets.kindOf(bucket), prefix: "", limit: 1 }, EMPTY_CHECK_MS, (page) => {
       if (page.ok && page.value.keys.length === 0) return buckets.set(bucket, change, done);
-      const detail = `only an empty bucket can become consistent, and ${bucket} has keys; import them into a new bucket, or delete this one first`;
       const refused = page.ok ? fail("kind-fixed", detail) : page;
-      // Another member may have been asked for the same meanwhile. Those that know of it list no plain keys any more.
-      quorum.reachAll(() => (isConsistent() ? buckets.set(bucket, change, done) : done(refused)));
+      // Another member may have been asked for the same meanwhile. Those that know of it list no keys of the old kind any more.
+      quorum.reachAll(() => (gained() === "" ? buckets.set(bucket, change, done) : done(refused)));
     });
   }
 
   #kindRefusal(bucket: string, change: BucketChange): Outcome<never> | undefined {
     const { buckets, membership, facts } = this.#options;
-    const isConsistent = buckets.kindOf(bucket) === "consistent";
-    if (!isConsistent && change.consistency !== "consistent") return undefined;
-    if (change.consistency === "available")
+    const config = buckets.config(bucket);
+    const isConsistent = config.consistency === "consistent";
+    if (isConsistent && change.consistency === "available")
       return fail("kind-fixed", `the bucket ${bucket} is consistent, and stays so until it is deleted`);
-    if (bucket === SYSTEM_BUCKET) return fail("kind-fixed", `${SYSTEM_BUCKET} belongs to the cluster itself`);
-    const named = Object.entries(change).filter(([, value]) => value !== undefined);
-    const problem = consistentProblem({ ...buckets.config(bucket), ...Object.fromEntries(named) });
-    if (problem !== undefined) return fail("bad-parameter", problem);
+    if (config.ordered === true && change.ordered === false)
+      return fail("kind-fixed", `the bucket ${bucket} is ordered, and stays so until it is deleted`);
+    const gained = kindGained(config, change);
+    if (gained !== "" && bucket === SYSTEM_BUCKET)
+      return fail("kind-fixed", `${SYSTEM_BUCKET} belongs to the cluster itself`);
+    if (isConsistent || change.consistency === "consistent") {
+      const named = Object.entries(change).filter(([, value]) => value !== undefined);
+      const problem = consistentProblem({ ...config, ...Object.fromEntries(named) });
+      if (problem !== undefined) return fail("bad-parameter", problem);
+    }
     const behind = membership.memberTable.members().filter(({ instance }) => !facts.isCurrent(instance));
-    if (isConsistent || behind.length === 0) return undefined;
+    if (gained === "" || behind.length === 0) return undefined;
     const names = behind.map(({ name }) => name).join(", ");
-    return fail("bad-parameter", `consistent buckets need release 0.2 or later on every member: upgrade ${names}`);
+    return fail("bad-parameter", `${gained} buckets need release 0.2 or later on every member: upgrade ${names}`);
   }
 
   /** When this answers, members that are up show nothing of the bucket. They remove its records in the background. */
@@ -180,4 +186,11 @@ export class BucketAdmin {
       }
     });
   }
+}
+
+/** What the change makes of the bucket, in words; empty if its kind stays. */
+function kindGained(config: BucketConfig, { consistency, ordered }: BucketChange): string {
+  const isOrdering = ordered === true && config.ordered !== true;
+  const isMakingConsistent = consistency === "consistent" && config.consistency !== "consistent";
+  return [isOrdering && "ordered", isMakingConsistent && "consistent"].filter(Boolean).join(" and ");
 }

@@ -3,6 +3,7 @@
  * or to stay after all, and removes a dead one.
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
+import { isConsistentKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { memberProblem } from "../../base/names.js";
 import { majority } from "../../quorum/needed.js";
@@ -39,7 +40,7 @@ export interface MembershipAdminOptions {
   readonly membership: Membership;
   readonly placements: Placements;
   readonly transferService: TransferService;
-  readonly buckets: Pick<Buckets, "consistent">;
+  readonly buckets: Pick<Buckets, "kinds">;
   readonly quorum: AdminQuorum;
   readonly rebalancing: Pick<Rebalancing, "waitingFor">;
   readonly stateFormat: StateFormat;
@@ -190,7 +191,7 @@ export class MembershipAdmin {
   /** Whether a majority of some set of owners would be removed: they alone may have voted for a write (I363). */
   #losesWrites(name: string): boolean {
     const { environment, membership, placements, buckets } = this.#options;
-    if (buckets.consistent.size === 0) return false;
+    if (![...buckets.kinds.values()].some(isConsistentKind)) return false;
     const isGone = (owner: string): boolean => owner === name || !membership.memberTable.isCounted(owner);
     for (let partition = 0; partition < environment.identity.partitions; partition++) {
       const owners = placements.of(partition).named.reads;

@@ -1,5 +1,5 @@
-/** Finds the plain keys that this node has in consistent buckets (requests/stray-fence.ts), for the risk report. */
-import { idOf, namesOf } from "../../base/key-id.js";
+/** Finds the keys of another kind that this node has in consistent and ordered buckets (requests/stray-fence.ts), for the risk report. */
+import { countedAs, idOf, keyKinds, namesOf, type KeyKind } from "../../base/key-id.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
 import type { RiskSaid } from "../../wire/report-messages.js";
 import type { Environment } from "../environment.js";
@@ -10,7 +10,7 @@ import type { States } from "../replica/states.js";
 
 export interface StraysOptions {
   readonly environment: Environment;
-  readonly buckets: Pick<Buckets, "consistent" | "isStray" | "nameOf">;
+  readonly buckets: Pick<Buckets, "kinds" | "isStray" | "nameOf">;
   readonly stats: PartitionStats;
   readonly replica: Replica;
   readonly states: States;
@@ -30,31 +30,38 @@ export class Strays {
   /** Counts them by bucket, and logs their names if there are new ones. */
   count(): RiskSaid["strays"] {
     const { environment, buckets, stats } = this.#options;
-    if (buckets.consistent.size === 0) return [];
-    const plain = stats.liveByBucket(() => true, environment.clock.wallMs());
-    const counts = [...buckets.consistent].map((bucket) => ({ bucket, keys: plain.get(bucket) ?? 0 }));
-    for (const { bucket, keys } of counts) {
-      if (keys > (this.#logged.get(bucket) ?? 0)) this.#log(bucket);
+    if (buckets.kinds.size === 0) return [];
+    const live = stats.liveByBucket(() => true, environment.clock.wallMs());
+    const counts = [...buckets.kinds].map(([bucket, kind]) => {
+      const names = strayNames(bucket, kind);
+      return { bucket, names, keys: names.reduce((sum, name) => sum + (live.get(name) ?? 0), 0) };
+    });
+    for (const { bucket, names, keys } of counts) {
+      if (keys > (this.#logged.get(bucket) ?? 0)) this.#log(bucket, new Set(names));
       this.#logged.set(bucket, keys);
     }
-    return counts.filter(({ keys }) => keys > 0);
+    return counts.filter(({ keys }) => keys > 0).map(({ bucket, keys }) => ({ bucket, keys }));
   }
 
-  #log(bucket: string): void {
+  #log(bucket: string, names: ReadonlySet<string>): void {
     const { environment, buckets, stats, replica, states } = this.#options;
     const { primitives, identity, clock, log } = environment;
-    const only = new Set([bucket]);
+    // Without its slash, the name selects keys of every kind.
+    const prefix = idOf(primitives, bucket, "", "plain").subarray(0, -1);
     let left = LOGGED_MAX;
     const take = (stored: StoredRecord): boolean => {
       const isStray = buckets.isStray(stored.key) && buckets.nameOf(stored.key) === bucket;
       const body = isStray ? replica.decode(stored)?.body : undefined;
       if (body !== undefined && states.liveCount(body, clock.wallMs()) > 0 && left-- > 0)
-        log("warn", "stray key", namesOf(primitives, stored.key));
+        log("warn", "stray key", { ...namesOf(primitives, stored.key) });
       return left > 0;
     };
     for (let partition = 0; partition < identity.partitions; partition++) {
-      if (stats.mayHave(partition, only))
-        replica.scan(partition, 0n, HASH_MAX, take, () => {}, idOf(primitives, bucket, "", "plain"));
+      if (stats.mayHave(partition, names)) replica.scan(partition, 0n, HASH_MAX, take, () => {}, prefix);
     }
   }
+}
+
+function strayNames(bucket: string, own: KeyKind): string[] {
+  return keyKinds.filter((kind) => kind !== own).map((kind) => countedAs(bucket, kind));
 }

@@ -25,6 +25,8 @@ export type Consistency = (typeof consistencies)[number];
 export interface BucketConfig extends MergeSettings {
   /** Absent means `available`. Only an empty bucket becomes `consistent`, and it stays so until it is deleted. */
   readonly consistency?: Consistency | undefined;
+  /** Whether a key has items, in the order of their sort keys. Absent means no. It is chosen under the same rules. */
+  readonly ordered?: boolean | undefined;
   /** The number of replicas of each key (N). It is fixed when the cluster is founded. */
   readonly n: number;
   /** How many replies a read needs by default (R): a number, `one`, `quorum` or `all`. */
@@ -198,6 +200,8 @@ export interface BucketCount {
 
 export interface KeyPage {
   readonly keys: readonly string[];
+  /** If the page lists the items of an ordered bucket: the sort key of each. A key then appears once for each item. */
+  readonly sorts?: readonly string[];
   /** The state of each key, if the query asks for states. Empty for a key that must be read alone. */
   readonly states?: readonly Uint8Array[];
   readonly cursor: string | null;
@@ -394,8 +398,8 @@ export interface NodeApi {
   /** Lets a door remove what it keeps about a bucket. The deletion is answered when it calls `done`. */
   afterDeletion?: (bucket: string, done: () => void) => void;
   readonly valueHistory: ValueHistory;
-  /** The address of a key. The caller must have checked both names (base/names.ts). `kind`: by default that of the bucket. */
-  keyOf(bucket: string, key: string, kind?: KeyKind): KeyId;
+  /** The address of a key. The caller must have checked the names (base/names.ts). `kind`: by default that of the bucket. */
+  keyOf(bucket: string, key: string, kind?: KeyKind, sort?: string): KeyId;
   /**
    * The identity of a write for an idempotency key. `attempt` is 1 for the first attempt; undefined means that earlier
    * attempts are possible.

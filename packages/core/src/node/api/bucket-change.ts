@@ -1,4 +1,5 @@
 /** The settings of a bucket, and their check for gossiped facts and for requests that do not use HTTP, which has its own. */
+import { keyKindOf, type KeyKind } from "../../base/key-id.js";
 import { quorumArgProblem } from "../../base/quorum-arg.js";
 import { ttlProblem } from "../../base/ttl.js";
 import { changesSettings, mergeRulesProblem } from "../../merging/rules.js";
@@ -6,9 +7,9 @@ import { consistencies, type BucketChange, type BucketConfig } from "./api.js";
 
 /**
  * The settings of a bucket that can change, with their defaults. Members store and merge each one by its name here.
- * `consistency` is stored in the same way, but only ever as `consistent`, so no change can undo it (I355).
+ * `consistency` and `ordered` are stored in the same way, but only ever as `consistent` and `true`, so no change can undo them (I355).
  */
-export const defaultBucketSettings: Required<Omit<BucketChange, "consistency">> = {
+export const defaultBucketSettings: Required<Omit<BucketChange, "consistency" | "ordered">> = {
   r: "quorum",
   w: "quorum",
   conflicts: "siblings",
@@ -18,18 +19,23 @@ export const defaultBucketSettings: Required<Omit<BucketChange, "consistency">> 
 };
 
 export function isSettingName(name: string): boolean {
-  return name === "consistency" || Object.hasOwn(defaultBucketSettings, name);
+  return name === "consistency" || name === "ordered" || Object.hasOwn(defaultBucketSettings, name);
 }
 
 /** `n` may be there, because the configuration that a program has read contains it. It changes nothing. */
-const NAMES: readonly string[] = ["n", ...Object.keys(defaultBucketSettings), "consistency"];
+const NAMES: readonly string[] = ["n", ...Object.keys(defaultBucketSettings), "consistency", "ordered"];
+
+/** The kind of the keys of a bucket with these settings. */
+export function kindOfBucket({ consistency, ordered }: Pick<BucketConfig, "consistency" | "ordered">): KeyKind {
+  return keyKindOf(consistency === "consistent", ordered === true);
+}
 
 /**
  * Says what is wrong with the change; undefined if it is valid. `n` is the cluster's number of replicas, if the caller
  * knows it.
  */
 export function bucketChangeProblem(change: BucketChange, n?: number): string | undefined {
-  const { r, w, conflicts, ttl, merge, changes, consistency } = change;
+  const { r, w, conflicts, ttl, merge, changes, consistency, ordered } = change;
   // TypeScript catches it, but plain JavaScript does not.
   const unknown = Object.keys(change).find((name) => !NAMES.includes(name));
   if (unknown !== undefined) return `a bucket has no ${JSON.stringify(unknown)}; known are ${NAMES.join(", ")}`;
@@ -45,6 +51,8 @@ export function bucketChangeProblem(change: BucketChange, n?: number): string | 
     return `changes is one of ${changesSettings.join(", ")}, not ${JSON.stringify(changes)}`;
   if (consistency !== undefined && !consistencies.includes(consistency))
     return `consistency is "available" or "consistent", not ${JSON.stringify(consistency)}`;
+  if (ordered !== undefined && typeof ordered !== "boolean")
+    return `ordered is true or false, not ${JSON.stringify(ordered)}`;
   return ttl === undefined || ttl === null ? undefined : ttlProblem(ttl);
 }
 

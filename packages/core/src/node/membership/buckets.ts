@@ -1,13 +1,13 @@
 /** The settings and deletions of buckets that are in force on this node, and the changes that it makes to them. */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
-import { BucketNames, isRegister, type KeyKind } from "../../base/key-id.js";
+import { BucketNames, isConsistentKind, isItem, isOrderedKind, isRegister, type KeyKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { StorageError } from "../../ports/storage.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import type { BucketChange, BucketConfig, Reply } from "../api/api.js";
-import { defaultBucketSettings } from "../api/bucket-change.js";
+import { defaultBucketSettings, kindOfBucket } from "../api/bucket-change.js";
 import type { Environment } from "../environment.js";
 import { entryOf, isNewer, mergeEntries, NO_ENTRY, valuesOf, type BucketEntry } from "./bucket-entry.js";
 import { BucketFacts } from "./bucket-facts.js";
@@ -34,7 +34,7 @@ export class Buckets {
   readonly #names: BucketNames;
   readonly #default: BucketConfig;
   readonly #configs = new Map<string, BucketConfig>();
-  readonly #consistent = new Set<string>();
+  readonly #kinds = new Map<string, KeyKind>();
   readonly #merging = new WeakMap<BucketConfig, string>();
   readonly #deletedAt = new Map<string, Stamp>();
   /** The buckets whose entry is being written, with the edits that wait for that. */
@@ -80,16 +80,19 @@ export class Buckets {
   }
 
   kindOf(bucket: string): KeyKind {
-    return this.#consistent.has(bucket) ? "consistent" : "plain";
+    return this.#kinds.get(bucket) ?? "plain";
   }
 
-  get consistent(): ReadonlySet<string> {
-    return this.#consistent;
+  /** The buckets that are consistent, ordered or both. */
+  get kinds(): ReadonlyMap<string, KeyKind> {
+    return this.#kinds;
   }
 
-  /** Whether the id is that of a plain key in a consistent bucket. */
+  /** Whether the id was built by a member that had not heard yet that its bucket is consistent, or ordered. */
   isStray(id: Uint8Array): boolean {
-    return this.#consistent.size > 0 && this.#consistent.has(this.#names.of(id)) && !isRegister(id);
+    const kind = this.#kinds.size > 0 ? this.#kinds.get(this.#names.of(id)) : undefined;
+    if (kind === undefined) return false;
+    return (isConsistentKind(kind) && !isRegister(id)) || (isOrderedKind(kind) && !isItem(id));
   }
 
   /** The bucket that a key's id names. */
@@ -128,14 +131,18 @@ export class Buckets {
   }
 
   /** Changes the named settings, and answers when that is on this member's disk. */
-  set(bucket: string, { consistency, ...settings }: BucketChange, reply: Reply<true>): void {
+  set(bucket: string, { consistency, ordered, ...settings }: BucketChange, reply: Reply<true>): void {
     const { environment, stamp } = this.#options;
     const { identity, injectedBugs } = environment;
     const edit: Edit = (entry) => {
       const isFull = this.#configs.size + this.#arriving >= limits.bucketsConfiguredMax;
       if (isFull && !this.#configs.has(bucket)) return TOO_MANY;
-      const isCreated = consistency === "consistent" && this.kindOf(bucket) === "plain";
-      const change = isCreated ? { ...settings, consistency } : settings;
+      const kind = this.kindOf(bucket);
+      const change = {
+        ...settings,
+        ...(consistency === "consistent" && !isConsistentKind(kind) && { consistency }),
+        ...(ordered === true && !isOrderedKind(kind) && { ordered }),
+      };
       // A change that names no setting still makes the bucket appear in the list.
       const named = entryOf(change, NO_STAMP, 0).settings.size > 0 || entry.settings.size > 0;
       const values = injectedBugs.has("settings-published-whole") ? { ...this.config(bucket), ...change } : change;
@@ -231,8 +238,9 @@ export class Buckets {
     const merged = this.#facts.merged(bucket);
     if (merged.settings.size === 0) this.#configs.delete(bucket);
     else this.#configs.set(bucket, this.#configOf(merged, this.#default.n));
-    if (this.#configs.get(bucket)?.consistency === "consistent") this.#consistent.add(bucket);
-    else this.#consistent.delete(bucket);
+    const kind = kindOfBucket(this.#configs.get(bucket) ?? this.#default);
+    if (kind === "plain") this.#kinds.delete(bucket);
+    else this.#kinds.set(bucket, kind);
     const before = this.deletedAt(bucket);
     if (merged.deletedAt === NO_STAMP) this.#deletedAt.delete(bucket);
     else this.#deletedAt.set(bucket, merged.deletedAt);
@@ -242,7 +250,9 @@ export class Buckets {
   #configOf(entry: BucketEntry, n: number): BucketConfig {
     const values: BucketChange = valuesOf(entry);
     // Another member may have made a change that does not suit a consistent bucket before it knew that this is one.
-    const suiting = values.consistency === "consistent" ? { consistency: values.consistency, ttl: values.ttl } : values;
+    const { consistency, ordered } = values;
+    const suiting =
+      consistency === "consistent" ? { consistency, ...(ordered && { ordered }), ttl: values.ttl } : values;
     const { ttl, merge, changes, ...others } = { ...defaultBucketSettings, ...(suiting as object) };
     const config = {
       n,

@@ -1,6 +1,6 @@
 /**
  * Short numbers for the buckets that this node has keys of. The store's index has them beside each key, so that keys
- * are counted by bucket without being read. The registers of a bucket have a number of their own (`registersOf`).
+ * are counted by bucket without being read. Each kind of key has a number of its own (`countedAs`).
  */
 import { BucketNames, keyStartOf, SLASH } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";

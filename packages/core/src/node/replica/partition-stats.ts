@@ -3,7 +3,7 @@
  * each write, and as values expire.
  */
 import type { Primitives } from "../../base/primitives.js";
-import { BucketNames, registersOf, type KeyId } from "../../base/key-id.js";
+import { BucketNames, allCountedAs, countedAs, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import { expiryOf, LiveKeys, type ExpiryTime } from "../../replication/live-keys.js";
 import type { ConflictReason, ContentKind } from "../../versions/reading/conflict.js";
@@ -85,7 +85,7 @@ export function countedKey(
 }
 
 /** The records of transactions, which are no keys to users. */
-const OWN_REGISTERS = registersOf(SYSTEM_BUCKET);
+const OWN_REGISTERS = countedAs(SYSTEM_BUCKET, "consistent");
 
 /** The numbers of one partition. */
 class Tally {
@@ -196,13 +196,13 @@ export class PartitionStats {
     return total;
   }
 
-  /** The registers of a bucket are under a name of their own (`registersOf`). */
+  /** Each kind of key is under a name of its own (`countedAs`). */
   liveByBucket(owned: (partition: number) => boolean, nowMs: number): Map<string, number> {
     const totals = new Map<string, number>();
     for (const [, { lives }] of this.#owned(owned)) {
       for (const [name, bucket] of lives) totals.set(name, (totals.get(name) ?? 0) + bucket.liveAt(nowMs));
     }
-    for (const bucket of this.hidden) for (const name of [bucket, registersOf(bucket)]) totals.delete(name);
+    for (const bucket of this.hidden) for (const name of allCountedAs(bucket)) totals.delete(name);
     return totals;
   }
 

@@ -147,7 +147,7 @@ export interface CoordinatorParts
   readonly forwarding: ForwardingParts;
   readonly fastPath: FastReadsOptions;
   readonly deadlines: Deadlines;
-  readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "mergingOf" | "nameOf">;
+  readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "isStray" | "mergingOf" | "nameOf">;
   readonly replica: Pick<Replica, "read" | "glance">;
   readonly states: States;
 }
@@ -171,7 +171,7 @@ export interface ServiceParts extends Pick<Environment, "settings" | "clock" | "
   readonly fence: Pick<Fence, "serves" | "admits" | "refusal">;
   readonly replica: Replica;
   readonly states: States;
-  readonly buckets: Pick<Buckets, "consistent">;
+  readonly buckets: Pick<Buckets, "kinds">;
   readonly storage: Pick<WatchedStorage, "apply">;
   readonly suffrage: Suffrage;
   readonly deleted: Pick<DeletedBuckets, "remainsOf">;

@@ -2,7 +2,7 @@
 import { MalformedError } from "../../base/bytes.js";
 import { namesOf, SLASH } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { bucketProblem, keyProblem, utf8Length, writerProblem } from "../../base/names.js";
+import { bucketProblem, keyProblem, sortProblem, utf8Length, writerProblem } from "../../base/names.js";
 import { expiresProblem, ttlProblem } from "../../base/ttl.js";
 import type { Primitives } from "../../base/primitives.js";
 import { isCurrentContext } from "../../versions/context-token.js";
@@ -17,7 +17,7 @@ export function isBlindDelete({ value, context }: PutCommand): boolean {
   return value === undefined && (context.length === 0 || isCurrentContext(context));
 }
 
-const ID_BYTES_MAX = limits.bucketBytesMax + 2 + limits.keyBytesMax;
+const ID_BYTES_MAX = limits.bucketBytesMax + 3 + limits.orderedKeyBytesMax + limits.sortKeyBytesMax;
 
 /** Returns a message for people that says what is wrong with the command, or undefined if it is valid. */
 export function commandProblem(primitives: Primitives, command: GetCommand | PutCommand): string | undefined {
@@ -48,6 +48,8 @@ function isTouch(bytes: Uint8Array): boolean {
 function namesProblem(primitives: Primitives, id: Uint8Array): string {
   if (id.length > ID_BYTES_MAX) return `the key's id is ${id.length} bytes, and the limit is ${ID_BYTES_MAX}`;
   if (!id.includes(SLASH)) return "the key's id is not bucket/key";
-  const { bucket, key } = namesOf(primitives, id);
-  return bucketProblem(bucket) ?? keyProblem(key) ?? "the key is not UTF-8";
+  const { bucket, key, sort } = namesOf(primitives, id);
+  return (
+    bucketProblem(bucket) ?? keyProblem(key, sort !== undefined) ?? sortProblem(sort ?? "") ?? "the key is not UTF-8"
+  );
 }

@@ -5,7 +5,7 @@
 import { compareBytes, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { decodeBase64url, encodeBase64url } from "../../base/base64url.js";
 import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
-import { idOf, namesOf, type KeyKind } from "../../base/key-id.js";
+import { idPrefixOf, isOrderedKind, namesOf, type KeyKind } from "../../base/key-id.js";
 import { readMajority } from "../../quorum/needed.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import type { Listed, ListedKey, ListKeys, Message } from "../../wire/messages.js";
@@ -27,6 +27,8 @@ export interface KeyQuery {
   readonly prefix: string;
   readonly limit: number;
   readonly cursor?: string;
+  /** In an ordered bucket: whether the page lists each item, and not each key once. A page with states always does. */
+  readonly items?: boolean;
   /** Whether the page contains the states of its keys. */
   readonly withStates?: boolean;
   /** False when the client is gone: then the list ends. */
@@ -135,7 +137,7 @@ class Listing {
     readonly start: Place,
   ) {
     this.#dueAtMs = lister.node.clock.monotonicMs() + (query.withinMs ?? Infinity);
-    this.#prefix = idOf(lister.node.primitives, query.bucket, query.prefix, query.keyKind ?? "plain");
+    this.#prefix = idPrefixOf(lister.node.primitives, query.bucket, query.prefix, query.keyKind ?? "plain");
   }
 
   run(place: Place): void {
@@ -300,10 +302,16 @@ class Listing {
 
   #finish(next: Place | undefined): void {
     const { node } = this.lister;
-    const keys = this.#keys.map(({ id }) => namesOf(node.primitives, id).key);
-    const cursor = next === undefined ? null : this.lister.encodeCursor(next);
-    if (this.query.withStates !== true) return this.reply(ok({ keys, cursor }));
-    this.reply(ok({ keys, states: this.#keys.map(({ body }) => body ?? NO_STATE), cursor }));
+    const { keyKind = "plain", withStates = false } = this.query;
+    const names = this.#keys.map(({ id }) => namesOf(node.primitives, id));
+    this.reply(
+      ok({
+        keys: names.map(({ key }) => key),
+        ...(isOrderedKind(keyKind) && { sorts: names.map(({ sort = "" }) => sort) }),
+        ...(withStates && { states: this.#keys.map(({ body }) => body ?? NO_STATE) }),
+        cursor: next === undefined ? null : this.lister.encodeCursor(next),
+      }),
+    );
   }
 }
 

@@ -1,24 +1,32 @@
 /** Refuses a request whose id is of another kind than the keys of its bucket (I356). */
 import { fail, type Outcome } from "../../base/failure.js";
-import { isRegister } from "../../base/key-id.js";
+import { isItem, isRegister } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { Request } from "../api/request.js";
 import type { Buckets } from "../membership/buckets.js";
 
-/** The node's own requests are not checked. Nor is one for a register that another member has checked and forwarded. */
+/** The node's own requests are not checked. Nor is one that another member has checked and forwarded, unless this node knows more. */
 export function kindRefusal(
-  buckets: Pick<Buckets, "configOf" | "nameOf">,
+  buckets: Pick<Buckets, "configOf" | "nameOf" | "isStray">,
   { key: { id }, door }: Pick<Request, "key" | "door">,
 ): Outcome<never> | undefined {
-  const isConsistent = buckets.configOf(id).consistency === "consistent";
-  if (isRegister(id) === isConsistent || door === "node" || (door === "member" && !isConsistent)) return undefined;
+  const { consistency, ordered = false } = buckets.configOf(id);
+  const isConsistent = consistency === "consistent";
+  if ((isRegister(id) === isConsistent && isItem(id) === ordered) || door === "node") return undefined;
+  if (door === "member" && !buckets.isStray(id)) return undefined;
   const bucket = buckets.nameOf(id);
+  if (isItem(id) && !ordered && door !== "member") {
+    const detail = `the bucket ${bucket} is not ordered, so its keys have no sort keys; only an empty bucket can become ordered`;
+    return fail(door === "http" ? "bad-parameter" : "kind-fixed", detail);
+  }
   // No program has chosen this id, but a member that had not heard of the bucket's creation or deletion yet.
   if (door === "http" || door === "member")
     return fail("overloaded", `the bucket ${bucket} has just been created or deleted; send the request again`);
   // Not `kind-fixed`: clients of release 0.1 come here, and do not know that code.
-  if (isConsistent)
+  if (isConsistent && !isRegister(id))
     return fail("bad-parameter", `the bucket ${bucket} is consistent: open it with consistentBucket, not with bucket`);
+  if (ordered && !isItem(id))
+    return fail("bad-parameter", `the bucket ${bucket} is ordered: reach the items of a key with collection(key)`);
   if (bucket === SYSTEM_BUCKET) return fail("forbidden", `the registers of ${bucket} belong to the cluster itself`);
   return fail(
     "kind-fixed",

@@ -1,6 +1,6 @@
 /** Answers other members' requests for this node's own copies: states, digests, pages of keys, and numbers of keys. */
 import { compareBytes } from "../../base/bytes.js";
-import { isRegister, registersOf } from "../../base/key-id.js";
+import { countedAs, isRegister, kindOfId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem } from "../../base/names.js";
 import { ballotIn, expiryIn, hasIntent } from "../../consensus/register.js";
@@ -138,7 +138,7 @@ export class ReplicaService {
   #buckets(): MessageOf<"inventoried">["buckets"] {
     const { stats, clock, buckets } = this.node;
     const totals = stats.liveByBucket((partition) => this.node.placements.isOwner(partition), clock.wallMs());
-    for (const bucket of buckets.consistent) totals.set(bucket, totals.get(registersOf(bucket)) ?? 0);
+    for (const [bucket, kind] of buckets.kinds) totals.set(bucket, totals.get(countedAs(bucket, kind)) ?? 0);
     const named = [...totals].filter(([name, keys]) => keys > 0 && bucketProblem(name) === undefined);
     return named.slice(0, limits.inventoryMax).map(([name, keys]) => ({ name, keys }));
   }
@@ -150,12 +150,13 @@ export class ReplicaService {
     if (!isServed()) return answer(fence.refusal(request.partition));
     const keys: MessageOf<"listed">["keys"][number][] = [];
     const nowMs = this.node.clock.wallMs();
+    const kind = kindOfId(request.prefix);
     const wantsRegisters = isRegister(request.prefix);
     const placement = this.node.placements.of(request.partition);
     const isTelling = (local: LocalRecord): boolean => !wantsRegisters || isPlainVote(local, placement, nowMs);
     let more = false;
     const take = (record: StoredRecord): boolean => {
-      if (!startsWith(record.key, request.prefix) || isRegister(record.key) !== wantsRegisters) return true;
+      if (!startsWith(record.key, request.prefix) || kindOfId(record.key) !== kind) return true;
       if (keys.length >= request.limit) {
         more = true;
         return false;

@@ -1,6 +1,6 @@
 /**
- * A member that has missed the creation of a consistent bucket takes it for an empty available one. The members that know
- * better keep it from finding a quorum for its plain keys, the *strays*, so that it neither reports a register as absent
+ * A member that has missed the creation of a consistent or ordered bucket takes it for an empty plain one. The members that know
+ * better keep it from finding a quorum for its plain keys, the *strays*, so that it neither reports a key as absent
  * nor acknowledges a write that no read will show (I357).
  */
 import { fail } from "../../base/failure.js";
@@ -9,18 +9,14 @@ import type { Buckets } from "../membership/buckets.js";
 
 type Answer = (message: Message) => void;
 
-const REFUSAL: Message = { kind: "failed", failure: fail("kind-fixed", "the bucket is consistent").failure };
+const REFUSAL: Message = { kind: "failed", failure: fail("kind-fixed", "the bucket is consistent or ordered").failure };
 
 /**
  * Returns `answer`, changed so that what it says of strays counts for no quorum. States are stored all the same: a hint
  * may bring a write that was acknowledged.
  */
-export function fencingStrays(
-  buckets: Pick<Buckets, "consistent" | "isStray">,
-  request: Message,
-  answer: Answer,
-): Answer {
-  if (buckets.consistent.size === 0) return answer;
+export function fencingStrays(buckets: Pick<Buckets, "kinds" | "isStray">, request: Message, answer: Answer): Answer {
+  if (buckets.kinds.size === 0) return answer;
   if (request.kind === "digests" || request.kind === "stores") {
     const asked = request.kind === "digests" ? request.keys : request.states;
     const isStray = asked.map(({ id }) => buckets.isStray(id));

@@ -51,7 +51,10 @@ export interface RefusedWrite {
 /** It does not compile if a command or a bucket has a field, or a bucket a mode, that is not named here. */
 export function planWrite(
   command: Handled<PutCommand, Deciding | Carried | Patching | OfRegisters>,
-  bucket: Handled<BucketConfig, "n" | "r" | "w" | "conflicts" | "ttl" | "merge" | "changes" | "consistency">,
+  bucket: Handled<
+    BucketConfig,
+    "n" | "r" | "w" | "conflicts" | "ttl" | "merge" | "changes" | "consistency" | "ordered"
+  >,
   valueBytesMax: number,
 ): WritePlan | RegisterPlan | RefusedWrite {
   const { value, context, ifAbsent, operation, w = bucket.w, expiresAtMs } = command;

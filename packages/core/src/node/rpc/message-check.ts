@@ -4,7 +4,7 @@
  * that no request asks for. What fails ends the connection: a correct member never sends it.
  */
 import { isUtf8, Reader } from "../../base/bytes.js";
-import { keyStartOf, partitionOf, SLASH } from "../../base/key-id.js";
+import { hashOfId, isItem, keyStartOf, partitionOf, SLASH, sortStartOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem, memberProblem } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -24,15 +24,23 @@ export interface MessageCheckOptions {
 export function idProblem(primitives: Primitives, id: Uint8Array): string | undefined {
   const slash = id.indexOf(SLASH);
   const keyStart = keyStartOf(id, slash);
-  const keyBytes = id.length - keyStart;
-  const isSized = slash > 0 && slash <= limits.bucketBytesMax && keyBytes > 0 && keyBytes <= limits.keyBytesMax;
+  const sortStart = sortStartOf(id);
+  const keyEnd = sortStart === 0 ? id.length : sortStart - 1;
+  const isKeySized =
+    sortStart === 0
+      ? keyEnd - keyStart <= limits.keyBytesMax && !isItem(id)
+      : keyEnd - keyStart <= limits.orderedKeyBytesMax && id.length - sortStart <= limits.sortKeyBytesMax;
+  const isSized = slash > 0 && slash <= limits.bucketBytesMax && keyEnd > keyStart && isKeySized;
   if (!isSized) return `an id of ${id.length} bytes that is not bucket/key`;
   for (let at = 0; at < slash; at++) if (!isBucketByte(id[at] as number)) return "an id whose bucket can't exist";
-  for (let at = keyStart; at < id.length; at++) {
-    if ((id[at] as number) >= 0x80)
-      return isUtf8(primitives.text, id.subarray(at)) ? undefined : "an id that is not UTF-8";
-  }
-  return undefined;
+  const isText =
+    isTextBetween(primitives, id, keyStart, keyEnd) && isTextBetween(primitives, id, keyEnd + 1, id.length);
+  return isText ? undefined : "an id that is not UTF-8";
+}
+
+function isTextBetween({ text }: Primitives, id: Uint8Array, from: number, end: number): boolean {
+  for (let at = from; at < end; at++) if ((id[at] as number) >= 0x80) return isUtf8(text, id.subarray(at, end));
+  return true;
 }
 
 /** A-Z a-z 0-9 . _ - */
@@ -88,7 +96,7 @@ export class MessageCheck implements ValueChecks {
     const { primitives, partitions } = this.#options;
     const problem = this.id(id);
     if (problem !== undefined) return problem;
-    return partitionOf(primitives.hash64(id), partitions) === partition ? undefined : "a key of another partition";
+    return partitionOf(hashOfId(primitives, id), partitions) === partition ? undefined : "a key of another partition";
   }
 
   partition(partition: number): string | undefined {

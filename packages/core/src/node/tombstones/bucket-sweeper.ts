@@ -3,7 +3,7 @@
  * members. They need no tombstones: the deletion itself keeps old copies out (replica/deleted-buckets.ts).
  */
 import { stampMs } from "../../base/hlc.js";
-import { isRegister, namesOf, registersOf, type KeyId } from "../../base/key-id.js";
+import { allCountedAs, isRegister, namesOf, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import { HASH_MAX, type Storage, type StoredRecord } from "../../ports/storage.js";
@@ -82,11 +82,11 @@ export class BucketSweeper {
         if (!isDone) this.#due.add(bucket);
         if (this.#due.has(bucket)) continue;
         deleted.unswept.delete(bucket);
-        for (const name of [bucket, registersOf(bucket)]) this.#releaseTag(name);
+        for (const name of allCountedAs(bucket)) this.#releaseTag(name);
       }
       this.#passAfter(isDone ? 0 : RETRY_MS);
     };
-    const names = new Set([...buckets, ...[...buckets].map(registersOf), SYSTEM_BUCKET]);
+    const names = new Set([...[...buckets].flatMap(allCountedAs), SYSTEM_BUCKET]);
     this.#sweepFrom(0, 0n, names, () => overwritten.removeDeleted(end));
   }
 

@@ -24,7 +24,7 @@ describe("the id of a key in a message", () => {
     const wrong = ["", "b", "/k", "b/", "ä/k", "a b/k", "[/k", "`/k", "{/k", `${"b".repeat(65)}/k`];
     for (const id of [...wrong, `b/${"k".repeat(1_025)}`, "b/".padEnd(3_000, "k")])
       expect(idProblem(testPrimitives, bytesOf(id))).not.toBe(undefined);
-    expect(idProblem(testPrimitives, Uint8Array.of(0x62, 0x2f, 0xff))).toMatch("UTF-8");
+    expect(idProblem(testPrimitives, Uint8Array.of(0x62, 0x2f, 0xfc))).toMatch("UTF-8");
   });
 });
 

@@ -34,7 +34,7 @@ export function guardedApi(
   const bucketOf = (id: Uint8Array): string => primitives.text.decode(id, 0, id.indexOf(SLASH));
   return {
     cluster: () => api.cluster(),
-    keyOf: (bucket, key, kind) => api.keyOf(bucket, key, kind),
+    keyOf: (bucket, key, kind, sort) => api.keyOf(bucket, key, kind, sort),
     bucketConfig: (bucket) => api.bucketConfig(bucket),
     request: (id, options) => api.request(id, options),
     get: (request, command, reply) => {

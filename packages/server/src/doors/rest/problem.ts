@@ -55,7 +55,7 @@ export const problemKinds: Readonly<Record<ProblemName, ProblemKind>> = {
   "not-ready": { status: 503, title: "The node does not take requests yet" },
   "not-supported": { status: 501, title: "This node can't do that" },
   siblings: { status: 409, title: "The key has several versions" },
-  "kind-fixed": { status: 409, title: "A bucket's consistency never changes" },
+  "kind-fixed": { status: 409, title: "The bucket is of another kind" },
   unpatchable: { status: 422, title: "The patch does not fit the key's value" },
   "transaction-conflict": { status: 409, title: "Other transactions held the keys for too long" },
   "unsupported-media-type": { status: 415, title: "The Content-Type is not that of a patch" },

@@ -64,7 +64,7 @@ export class RequestMeter {
     };
     return {
       cluster: () => api.cluster(),
-      keyOf: (bucket, key, kind) => api.keyOf(bucket, key, kind),
+      keyOf: (bucket, key, kind, sort) => api.keyOf(bucket, key, kind, sort),
       bucketConfig: (bucket) => api.bucketConfig(bucket),
       request: (id, options) => api.request(id, options),
       get: (request, command, reply) => {

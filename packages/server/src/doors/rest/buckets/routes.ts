@@ -32,7 +32,10 @@ function list(exchange: Exchange, { query }: Target): void {
     (all) => {
       const buckets = all
         .filter(({ name }) => exchange.caller.may("list", name))
-        .map((bucket) => ({ ...bucket, consistency: door.node.bucketConfig(bucket.name).consistency }));
+        .map((bucket) => {
+          const { consistency, ordered } = door.node.bucketConfig(bucket.name);
+          return { ...bucket, consistency, ordered };
+        });
       exchange.json(200, { buckets });
     },
   );
@@ -80,7 +83,17 @@ function empty(exchange: Exchange, target: Target): void {
 }
 
 function changeOf(body: Uint8Array, n: number): BucketChange {
-  const { r, w, conflicts, ttl, merge, changes, consistency, n: wanted } = readDocument(bucketChange, body, EXAMPLE);
+  const {
+    r,
+    w,
+    conflicts,
+    ttl,
+    merge,
+    changes,
+    consistency,
+    ordered,
+    n: wanted,
+  } = readDocument(bucketChange, body, EXAMPLE);
   const problem = mergeRulesProblem(merge ?? {});
   if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
   if (wanted !== undefined && wanted !== n) {
@@ -97,6 +110,7 @@ function changeOf(body: Uint8Array, n: number): BucketChange {
     ...(merge !== undefined && { merge }),
     ...(changes !== undefined && { changes }),
     ...(consistency !== undefined && { consistency }),
+    ...(ordered !== undefined && { ordered }),
   };
 }
 

@@ -35,6 +35,10 @@ export const bucketConfig = z.strictObject({
     description:
       "available: every write is taken, and concurrent ones are kept. consistent: reads and writes are linearizable, and need a majority. Only an empty bucket becomes consistent, and it stays so",
   }),
+  ordered: z.boolean().optional().meta({
+    description:
+      "A key has items, in the order of their sort keys. Only an empty bucket becomes ordered, and it stays so; left out: false",
+  }),
   r: quorumArg,
   w: quorumArg,
   conflicts,
@@ -77,6 +81,7 @@ export const bucketList = z.object({
       total: count.meta({ description: "Live keys in the whole cluster" }),
       estimated: z.boolean().meta({ description: "Members did not answer or data is moving, so total is an estimate" }),
       consistency: z.literal("consistent").optional().meta({ description: "Left out for an available bucket" }),
+      ordered: z.literal(true).optional().meta({ description: "Left out for a bucket without sort keys" }),
     }),
   ),
 });
