@@ -4,6 +4,18 @@ import { sharedLimits } from "./limits.js";
 /** Where nodes keep what people have decided about conflicts. It is in no list of buckets, and its own siblings are merged when they are read. */
 export const SYSTEM_BUCKET = "_kvorum";
 
+const TABLE_BUCKET = /^_table\.[\w.-]{3,32}\.[0-9a-f]{12}(?:$|\.)/;
+
+/** The bucket of a table's items. `unique`: twelve random hex digits, so that a name used again inherits nothing. */
+export function tableBucket(table: string, unique: string): string {
+  return `_table.${table.slice(0, 32)}.${unique}`;
+}
+
+/** Whether the bucket is that of a table, or has its name and a suffix. Only DynamoDB's door writes there (I449). */
+export function isTableBucket(bucket: string): boolean {
+  return bucket.startsWith("_") && TABLE_BUCKET.test(bucket);
+}
+
 const bucketPattern = /^[A-Za-z0-9._-]{1,64}$/;
 const memberPattern = /^[A-Za-z0-9._-]{1,64}$/;
 /** Without controls, lone surrogates, and marks that change the direction of the text around them. */

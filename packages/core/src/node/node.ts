@@ -26,6 +26,7 @@ import { RepairAdmin } from "./admin/repair-admin.js";
 import { RiskReport } from "./admin/risk-report.js";
 import { RoomWatch } from "./admin/room-watch.js";
 import { Strays } from "./admin/strays.js";
+import { TableAdmin } from "./admin/table-admin.js";
 import { MembersHistory } from "./admin/value-history.js";
 import { clusterView, digestsView, placeView, ringView } from "./admin/views.js";
 import type * as api from "./api/api.js";
@@ -58,6 +59,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
   readonly doorReports: DoorReports;
   readonly valueHistory: MembersHistory;
+  readonly tableBuckets: TableAdmin;
   afterDeletion = (_bucket: string, done: () => void): void => done();
   readonly #parts: NodeParts;
   readonly #intake: Intake;
@@ -97,6 +99,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const quorum = new AdminQuorum({ environment, facts, peers, membership, placements });
     environment.access.onQuorum = (make, reply, isUrgent) => quorum.change(make, reply, { isUrgent });
     this.#bucketAdmin = new BucketAdmin({ environment, facts, peers, membership, buckets, sweeper, quorum, lister });
+    this.tableBuckets = new TableAdmin({
+      ...{ facts, membership, buckets, quorum, intake, bucketAdmin: this.#bucketAdmin },
+      afterDeletion: (bucket, done) => this.afterDeletion(bucket, done),
+    });
     sweeper.deleteVersions = (command, done) =>
       this.put(this.request(command.id, { door: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
     const transferService = new TransferService({

@@ -41,6 +41,7 @@ import { watchUsage } from "../observability/metrics/usage.js";
 import { SlowRequests } from "../observability/traffic/slow-requests.js";
 import { openMigrated } from "../migration/migrate-folder.js";
 import { loadEngine, type OpenedStorage } from "../storage/open-storage.js";
+import { Catalogue } from "../tables/catalogue.js";
 import { reinstateCommand } from "../tools/reinstate-folder.js";
 import { FolderSnapshots } from "../tools/snapshots.js";
 import { Certificates } from "../tls/certificates.js";
@@ -168,6 +169,7 @@ async function startOn(
   const folderWatch = watchFolder(folder, onGone);
   const usage = watchUsage(folder.path, stats && (() => stats().diskBytes));
   const watches = [folderWatch.end, watchDescriptors(faults), usage.end];
+  const catalogue = new Catalogue();
   const starter = new Starter({
     ...{ primitives, storage, network, log, faults, clock: systemClock, name: config.name },
     rng: new Rng(randomInt(2 ** 32)),
@@ -184,7 +186,10 @@ async function startOn(
         );
       },
     },
-    onNode: (node, begin) => composed.send({ node, begin }),
+    onNode: (node, begin) => {
+      catalogue.follow(node.tableBuckets, log);
+      composed.send({ node, begin });
+    },
     onFatal: (kind, reason) => {
       const send = (gone: boolean): void => (gone ? onGone() : fatal.send(errorOf(kind, reason, folder.path)));
       void folderWatch.isGone().then(send);

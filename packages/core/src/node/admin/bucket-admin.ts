@@ -3,9 +3,9 @@
  * when no member needs them any more, so that they take no space for ever (I234).
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
-import { stampMs, type Stamp } from "../../base/hlc.js";
+import { NO_STAMP, stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
-import { SYSTEM_BUCKET } from "../../base/names.js";
+import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
 import type { AskFactsKept } from "../../wire/admin-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { BucketChange, BucketConfig, Reply } from "../api/api.js";
@@ -63,6 +63,7 @@ export class BucketAdmin {
 
   set(bucket: string, change: BucketChange, reply: Reply<BucketConfig>): void {
     const { quorum, buckets } = this.#options;
+    if (isTableBucket(bucket)) return reply(ofTable(bucket, "UpdateTable"));
     quorum.change<true>(
       (done) => this.#set(bucket, change, done),
       (outcome) => reply(outcome.ok ? ok(buckets.config(bucket)) : outcome),
@@ -108,13 +109,19 @@ export class BucketAdmin {
 
   /** When this answers, members that are up show nothing of the bucket. They remove its records in the background. */
   delete(bucket: string, reply: Reply<BucketConfig>): void {
-    const { quorum, buckets, membership, facts } = this.#options;
     if (bucket === SYSTEM_BUCKET)
       return reply(fail("bad-parameter", `${SYSTEM_BUCKET} belongs to the cluster itself, and can't be deleted`));
+    if (this.#options.buckets.definitions.has(bucket)) return reply(ofTable(bucket, "DeleteTable"));
+    this.remove(bucket, NO_STAMP, reply);
+  }
+
+  /** {@link delete} for any bucket. The deletion's stamp exceeds `floor`. */
+  remove(bucket: string, floor: Stamp, reply: Reply<BucketConfig>): void {
+    const { quorum, buckets, membership, facts } = this.#options;
     const make = (done: Reply<true>): void => {
       if (facts.gossip.fullness > FULLNESS_MAX) return done(TOO_MANY);
       const earlier = membership.memberTable.members().filter(({ instance }) => facts.isEarlier(instance));
-      if (earlier.length === 0) return buckets.delete(bucket, quorum.newestStamp, done);
+      if (earlier.length === 0) return buckets.delete(bucket, Math.max(floor, quorum.newestStamp) as Stamp, done);
       const names = earlier.map(({ name }) => name).join(", ");
       done(fail("bad-parameter", `a bucket can't be deleted while members run an earlier release: upgrade ${names}`));
     };
@@ -193,4 +200,8 @@ function kindGained(config: BucketConfig, { consistency, ordered }: BucketChange
   const isOrdering = ordered === true && config.ordered !== true;
   const isMakingConsistent = consistency === "consistent" && config.consistency !== "consistent";
   return [isOrdering && "ordered", isMakingConsistent && "consistent"].filter(Boolean).join(" and ");
+}
+
+function ofTable(bucket: string, operation: string): Outcome<never> {
+  return fail("forbidden", `the bucket ${bucket} belongs to a table: use ${operation} of DynamoDB's API`);
 }

@@ -10,7 +10,7 @@ import type { Placement } from "../../ring/placement.js";
 import type { Trace, TracedAnswer, TracedHint, TracedQuestion } from "../../base/trace.js";
 
 /** How the request arrived. `node`: this node itself needs the answer, for example for a list of keys. */
-export type Door = "http" | "client" | "embedded" | "member" | "node";
+export type Door = "http" | "dynamodb" | "client" | "embedded" | "member" | "node";
 
 /** Where a request comes from, and how it shall be answered. */
 export interface RequestOptions {

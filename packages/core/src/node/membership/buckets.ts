@@ -8,11 +8,13 @@ import type { StorageError } from "../../ports/storage.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import type { BucketChange, BucketConfig, Reply } from "../api/api.js";
 import { defaultBucketSettings, kindOfBucket } from "../api/bucket-change.js";
+import type { TableBucket } from "../api/table-buckets.js";
 import type { Environment } from "../environment.js";
 import { entryOf, isNewer, mergeEntries, NO_ENTRY, valuesOf, type BucketEntry } from "./bucket-entry.js";
 import { BucketFacts } from "./bucket-facts.js";
 import type { FactStore } from "./fact-store.js";
 import type { BucketFact } from "./facts.js";
+import { TableDefinitions, tableEntryOf } from "./table-definitions.js";
 
 export interface BucketsOptions {
   readonly environment: Environment;
@@ -29,6 +31,7 @@ export interface BucketsOptions {
 type Edit = (entry: BucketEntry) => Outcome<BucketEntry>;
 
 export class Buckets {
+  readonly definitions = new TableDefinitions();
   readonly #options: BucketsOptions;
   readonly #facts: BucketFacts;
   readonly #names: BucketNames;
@@ -135,8 +138,7 @@ export class Buckets {
     const { environment, stamp } = this.#options;
     const { identity, injectedBugs } = environment;
     const edit: Edit = (entry) => {
-      const isFull = this.#configs.size + this.#arriving >= limits.bucketsConfiguredMax;
-      if (isFull && !this.#configs.has(bucket)) return TOO_MANY;
+      if (!this.#hasRoomFor(bucket)) return TOO_MANY;
       const kind = this.kindOf(bucket);
       const change = {
         ...settings,
@@ -151,6 +153,21 @@ export class Buckets {
       return ok(mergeEntries(entry, named ? entryOf(values, at, identity.instance) : first));
     };
     this.#edit(bucket, edit, reply);
+  }
+
+  #hasRoomFor(bucket: string): boolean {
+    return this.#configs.has(bucket) || this.#configs.size + this.#arriving < limits.bucketsConfiguredMax;
+  }
+
+  tableRefusal(table: TableBucket): Outcome<never> | undefined {
+    if (!this.#hasRoomFor(table.bucket)) return TOO_MANY;
+    const problem = this.#facts.problemOf(table.bucket, tableEntryOf(table));
+    return problem === undefined ? undefined : fail("too-large", problem);
+  }
+
+  /** Like {@link set}. It has no effect if a later revision or a deletion is in force. */
+  defineTable(table: TableBucket, reply: Reply<true>): void {
+    this.#edit(table.bucket, (entry) => ok(mergeEntries(entry, tableEntryOf(table))), reply);
   }
 
   /** Deletes the settings and all versions up to a new stamp above `floor`. Answers when that is on this member's disk. */
@@ -244,6 +261,7 @@ export class Buckets {
     const before = this.deletedAt(bucket);
     if (merged.deletedAt === NO_STAMP) this.#deletedAt.delete(bucket);
     else this.#deletedAt.set(bucket, merged.deletedAt);
+    this.definitions.apply(bucket, merged);
     if (merged.deletedAt > before) this.#options.onDeleted(bucket);
   }
 

@@ -15,12 +15,12 @@ export function kindRefusal(
   if ((isRegister(id) === isConsistent && isItem(id) === ordered) || door === "node") return undefined;
   if (door === "member" && !buckets.isStray(id)) return undefined;
   const bucket = buckets.nameOf(id);
-  if (isItem(id) && !ordered && door !== "member") {
+  if (isItem(id) && !ordered && door !== "member" && door !== "dynamodb") {
     const detail = `the bucket ${bucket} is not ordered, so its keys have no sort keys; only an empty bucket can become ordered`;
     return fail(door === "http" ? "bad-parameter" : "kind-fixed", detail);
   }
   // No program has chosen this id, but a member that had not heard of the bucket's creation or deletion yet.
-  if (door === "http" || door === "member")
+  if (door === "http" || door === "dynamodb" || door === "member")
     return fail("overloaded", `the bucket ${bucket} has just been created or deleted; send the request again`);
   // Not `kind-fixed`: clients of release 0.1 come here, and do not know that code.
   if (isConsistent && !isRegister(id))

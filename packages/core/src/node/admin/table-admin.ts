@@ -1,0 +1,60 @@
+/** Creates, changes and deletes the buckets of tables, each time on a majority of the members (decision 75). */
+import { fail, type Outcome } from "../../base/failure.js";
+import type { Stamp } from "../../base/hlc.js";
+import type { Reply } from "../api/api.js";
+import type { DefinitionWatcher, TableBucket, TableBuckets } from "../api/table-buckets.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { FactStore } from "../membership/fact-store.js";
+import type { Membership } from "../membership/membership.js";
+import type { Intake } from "../requests/intake.js";
+import type { AdminQuorum } from "./admin-quorum.js";
+import type { BucketAdmin } from "./bucket-admin.js";
+
+export interface TableAdminOptions {
+  readonly facts: FactStore;
+  readonly membership: Membership;
+  readonly buckets: Buckets;
+  readonly quorum: AdminQuorum;
+  readonly bucketAdmin: Pick<BucketAdmin, "remove">;
+  readonly intake: Pick<Intake, "enter">;
+  readonly afterDeletion: (bucket: string, done: () => void) => void;
+}
+
+export class TableAdmin implements TableBuckets {
+  readonly #options: TableAdminOptions;
+
+  constructor(options: TableAdminOptions) {
+    this.#options = options;
+  }
+
+  follow(watcher: DefinitionWatcher): void {
+    this.#options.buckets.definitions.follow(watcher);
+  }
+
+  revisionAfter(last: number): number {
+    return this.#options.membership.stamp(last as Stamp);
+  }
+
+  refusalOf(table: TableBucket): Outcome<never> | undefined {
+    const { membership, facts, buckets } = this.#options;
+    const behind = membership.memberTable.members().filter(({ instance }) => facts.isEarlier(instance));
+    if (behind.length === 0) return buckets.tableRefusal(table);
+    const names = behind.map(({ name }) => name).join(", ");
+    return fail("bad-parameter", `tables need release 0.2 or later on every member: upgrade ${names}`);
+  }
+
+  define(table: TableBucket, reply: Reply<unknown>): void {
+    const { intake, quorum, buckets } = this.#options;
+    const answer = intake.enter(reply);
+    if (answer !== undefined) quorum.change<true>((done) => buckets.defineTable(table, done), answer);
+  }
+
+  drop(bucket: string, revision: number, reply: Reply<unknown>): void {
+    const { intake, bucketAdmin, afterDeletion } = this.#options;
+    const answer = intake.enter(reply);
+    if (answer === undefined) return;
+    bucketAdmin.remove(bucket, revision as Stamp, (outcome) =>
+      outcome.ok ? afterDeletion(bucket, () => answer(outcome)) : answer(outcome),
+    );
+  }
+}

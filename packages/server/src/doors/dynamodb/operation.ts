@@ -1,0 +1,37 @@
+/** An operation of DynamoDB's API, and what it knows of its request beside the members. */
+import type { Caller, Clock, Log, Node, Primitives, RequestOptions, Right } from "@kvorum/core";
+import type { Home } from "../../dynamodb/arn.js";
+import type { Table } from "../../dynamodb/table.js";
+import type { Catalogue } from "../../tables/catalogue.js";
+
+/**
+ * Gets the request's JSON, unchecked. Returns the answer's members, or its finished JSON as bytes.
+ * @throws DynamoError, or NodeFailure, which the door translates
+ */
+export type Operation = (request: unknown, context: Context) => Promise<object | Uint8Array>;
+
+export interface Context extends Home {
+  readonly node: Node;
+  readonly primitives: Primitives;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly catalogue: Catalogue;
+  readonly caller: Caller;
+  /** Its name, such as `PutItem`. */
+  readonly operation: string;
+  readonly accessKeyId: string;
+  /** What an SDK sends with each attempt of one call. Old SDKs send none. */
+  readonly invocationId: string | undefined;
+  /** From 1. The first attempt may arrive after the second. */
+  readonly attempt: number | undefined;
+  /** The request's JSON as it arrived, without compression. */
+  readonly body: Uint8Array;
+  /** Until when the request may be held, on the monotonic clock. That is several timeouts of the node. */
+  readonly deadlineAtMs: number;
+  /** For one call of the node, with the node's timeout or the time that is left. A read ends when its client is gone. */
+  options(kind?: "read" | "write"): RequestOptions;
+  /** The name in a `TableName`, which may be an ARN. @throws DynamoError if the caller lacks a right on that table */
+  allowed(nameOrArn: string, needs: Right | readonly Right[]): string;
+  /** The table, from memory. @throws DynamoError as {@link allowed}, and if there is no such table */
+  table(nameOrArn: string, needs: Right | readonly Right[]): Table;
+}
