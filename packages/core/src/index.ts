@@ -38,6 +38,7 @@ export { adminPrefixes, factProblem } from "./node/membership/facts.js";
 export { isNameRefusal } from "./node/membership/refusals.js";
 export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
 export * from "./node/api/api.js";
+export type * from "./node/api/ranges.js";
 export type * from "./node/api/table-buckets.js";
 export { NO_VERSIONS } from "./node/requests/write-plan.js";
 export { Request, type Door, type RequestObserver, type RequestOptions } from "./node/api/request.js";

@@ -5,9 +5,11 @@ import { limits } from "../base/limits.js";
 import { bucketProblem } from "../base/names.js";
 import type { Hangup } from "../ports/hangup.js";
 import type { ClientBucketSaid, ClientRequest } from "../wire/client-messages.js";
-import type { Message } from "../wire/messages.js";
+import type { ClientRange, Message } from "../wire/messages.js";
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, NodeApi } from "./api/api.js";
 import { bucketChangeProblem } from "./api/bucket-change.js";
+import type { ItemPage } from "./api/ranges.js";
+import type { RequestOptions } from "./api/request.js";
 
 const NO_STATE = new Uint8Array();
 
@@ -64,6 +66,16 @@ export function serveClient(
     default:
       unreachable(request);
   }
+}
+
+export function serveRange(api: NodeApi, request: ClientRange, options: RequestOptions, reply: Reply): void {
+  const { bucket, key, prefix, start, end, reverse, limit, r } = request;
+  const query = { bucket, key, prefix, start, end, reverse, limit, r, cursor: request.cursor || undefined };
+  api.ranges.range(query, options, answered(reply, rangeSaid));
+}
+
+function rangeSaid({ items, cursor }: ItemPage): Message {
+  return { kind: "client-range-said", items: items.map(({ sort = "", got }) => ({ sort, got })), cursor: cursor ?? "" };
 }
 
 function problemOf(request: ClientRequest): string | undefined {

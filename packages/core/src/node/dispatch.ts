@@ -21,7 +21,7 @@ import type { RiskReport } from "./admin/risk-report.js";
 import { ringTable } from "./admin/views.js";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.js";
 import type { NodeApi } from "./api/api.js";
-import { serveClient } from "./client-service.js";
+import { serveClient, serveRange } from "./client-service.js";
 import type { Outbidding } from "./consensus/outbidding.js";
 import type { Registers } from "./consensus/registers.js";
 import type { Environment } from "./environment.js";
@@ -174,6 +174,10 @@ export class Dispatcher {
         return this.#command(message, link, deadlineMs, answer);
       case "transact":
         return api.transact(message, { door: "client", timeoutMs: deadlineMs }, (outcome) =>
+          answer(messageOf(outcome)),
+        );
+      case "client-range":
+        return serveRange(api, message, { door: "client", timeoutMs: deadlineMs, hangup: link.hangup }, (outcome) =>
           answer(messageOf(outcome)),
         );
       case "gossip":

@@ -59,6 +59,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
   readonly doorReports: DoorReports;
   readonly valueHistory: MembersHistory;
+  declare readonly ranges: api.NodeApi["ranges"];
+  declare readonly indexes: api.NodeApi["indexes"];
   readonly tableBuckets: TableAdmin;
   afterDeletion = (_bucket: string, done: () => void): void => done();
   readonly #parts: NodeParts;

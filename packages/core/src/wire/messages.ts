@@ -9,6 +9,7 @@ import { hintMessages } from "./hint-messages.js";
 import { listMessages } from "./list-messages.js";
 import { membershipMessages } from "./membership-messages.js";
 import { outbidMessages } from "./outbid-messages.js";
+import { rangeMessages } from "./range-messages.js";
 import { reapMessages } from "./reap-messages.js";
 import { registerMessages } from "./register-messages.js";
 import { replicaMessages } from "./replica-messages.js";
@@ -24,6 +25,7 @@ export type { Challenge, Hello, Proof, Refused } from "./greeting-messages.js";
 export type * from "./list-messages.js";
 export { conflictOrders, conflictScopes } from "./list-messages.js";
 export type * from "./membership-messages.js";
+export type * from "./range-messages.js";
 export type * from "./replica-messages.js";
 export type { Transact, Transacted } from "./transaction-messages.js";
 export type { Pull, Pulled } from "./transfer-messages.js";
@@ -38,6 +40,7 @@ const topics = {
   ...listMessages,
   ...membershipMessages,
   ...outbidMessages,
+  ...rangeMessages,
   ...reapMessages,
   ...registerMessages,
   ...replicaMessages,

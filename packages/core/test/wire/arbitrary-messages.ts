@@ -418,6 +418,14 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     results: list(fc.constantFrom(...putResults)),
     receipts: list(fc.record({ context: bytes(), needed: byte })),
   }),
+  "client-range": fc.record({
+    ...{ kind: kind("client-range"), bucket: text, key: text, prefix: text, start: text, end: optional(text) },
+    ...{ reverse: fc.boolean(), limit: natural, r: quorum, cursor: text },
+  }),
+  "client-range-said": fc.record({
+    ...{ kind: kind("client-range-said"), cursor: text },
+    items: list(fc.record({ sort: text, got: fc.constant(0).chain(() => messagesByKind.got) })),
+  }),
   "client-states": fc.record({ kind: kind("client-states"), bucket: text, prefix: text, limit: natural, cursor: text }),
   "client-states-said": fc.record({
     ...{ kind: kind("client-states-said"), cursor: text },

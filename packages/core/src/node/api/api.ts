@@ -13,6 +13,7 @@ import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { ConflictOrder, GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { ConsensusStats } from "./consensus-stats.js";
+import type { IndexReads, RangeReads } from "./ranges.js";
 import type { Request, RequestOptions } from "./request.js";
 import type { TransactionStats } from "./transaction-stats.js";
 
@@ -398,6 +399,8 @@ export interface NodeApi {
   /** Lets a door remove what it keeps about a bucket. The deletion is answered when it calls `done`. */
   afterDeletion?: (bucket: string, done: () => void) => void;
   readonly valueHistory: ValueHistory;
+  readonly ranges: RangeReads;
+  readonly indexes: IndexReads;
   /** The address of a key. The caller must have checked the names (base/names.ts). `kind`: by default that of the bucket. */
   keyOf(bucket: string, key: string, kind?: KeyKind, sort?: string): KeyId;
   /**

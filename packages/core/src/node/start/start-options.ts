@@ -6,6 +6,7 @@ import type { Faults } from "../../ports/faults.js";
 import type { Network } from "../../ports/network.js";
 import type { Storage } from "../../ports/storage.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
+import type { IndexesOf } from "../api/ranges.js";
 import type { AdvertisedAddresses, NodeSettings } from "../api/settings.js";
 import type { Log } from "../environment.js";
 import type { Node } from "../node.js";
@@ -36,6 +37,8 @@ export interface StartOptions {
   readonly faults?: Faults;
   /** Only the simulator injects bugs. */
   readonly injectedBugs?: ReadonlySet<InjectedBug>;
+  /** Must be the same function on all members. Without it, no bucket has an index. */
+  readonly indexesOf?: IndexesOf;
   readonly name: string;
   readonly settings: NodeSettings;
   /** Undefined in the simulator: its members prove nothing. */

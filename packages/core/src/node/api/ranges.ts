@@ -1,0 +1,113 @@
+/** Reading many items at once: a range of one key's items, a scan of a bucket, and a query of an index. */
+import type { Outcome } from "../../base/failure.js";
+import type { KeyNames } from "../../base/key-id.js";
+import type { QuorumArg } from "../../base/quorum-arg.js";
+import type { Got } from "../../wire/messages.js";
+import type { RequestOptions } from "./request.js";
+
+/** Texts are compared by their UTF-8 bytes. The next text after `t` is `t + "\0"`, which turns either bound into its other form. */
+export interface Bounds {
+  readonly prefix?: string | undefined;
+  /** Included. */
+  readonly start?: string | undefined;
+  /** Not included. */
+  readonly end?: string | undefined;
+  /** Begins at the end. */
+  readonly reverse?: boolean | undefined;
+}
+
+/** The names of an item in its bucket. It need not exist. */
+export type ItemNames = Omit<KeyNames, "bucket">;
+
+/** One of `total` disjoint parts of a bucket, from 0. The items of one key are in one part. */
+export interface Segment {
+  readonly index: number;
+  readonly total: number;
+}
+
+export interface PageQuery {
+  readonly bucket: string;
+  /** How many items the page has at most. */
+  readonly limit: number;
+  /** The page ends with the item at which its stored states reach this size. */
+  readonly bytesMax?: number | undefined;
+  /** That of the page before. */
+  readonly cursor?: string | undefined;
+  /** By default, the bucket's. */
+  readonly r?: QuorumArg | undefined;
+  /** In an available bucket: if fewer than `r` owners can be reached, one is enough. */
+  readonly orFewer?: boolean | undefined;
+}
+
+/** The items of one key in an ordered bucket, by their sort keys. */
+export interface RangeQuery extends PageQuery, Bounds {
+  readonly key: string;
+  /** Continues behind this sort key, in the range's direction. */
+  readonly after?: string | undefined;
+}
+
+/** All items of any bucket. The order is the same on all nodes; the items of one key follow each other, by their sort keys. */
+export interface ScanQuery extends PageQuery {
+  /** Only keys that begin like this. */
+  readonly prefix?: string | undefined;
+  readonly segment?: Segment | undefined;
+  readonly after?: ItemNames | undefined;
+}
+
+/** Items by their index keys, and those with equal index keys by their names. The bounds apply to the part that follows `equal`. */
+export interface IndexQuery extends PageQuery, Bounds {
+  /** {@link IndexDefinition.id} */
+  readonly index: string;
+  /** The first parts of the index key. Without any, the query is a scan of the index. */
+  readonly equal: readonly string[];
+  readonly segment?: Segment | undefined;
+  readonly after?: (ItemNames & { readonly indexKey: readonly string[] }) | undefined;
+}
+
+/** A key or an item that has a value. Its fields are computed when they are used. */
+export interface PageItem extends ItemNames {
+  readonly id: Uint8Array;
+  /** Undefined if there are siblings. */
+  readonly value: Uint8Array | undefined;
+  /** What a read of this item would answer. */
+  readonly got: Got;
+  /** In the answer to an {@link IndexQuery}. An item with siblings appears under the index key of each. */
+  readonly indexKey?: readonly string[] | undefined;
+}
+
+/** A page may be short, or even empty, although more follows: only a cursor of null says that nothing does. */
+export interface ItemPage {
+  readonly items: readonly PageItem[];
+  readonly cursor: string | null;
+}
+
+type PageReply = (outcome: Outcome<ItemPage>) => void;
+
+/**
+ * A page shows every write that was acknowledged before it was asked for, as a read with the same `r` does. In a
+ * consistent bucket each item is linearizable. A page is no snapshot. Both calls check their input themselves.
+ */
+export interface RangeReads {
+  range(query: RangeQuery, options: RequestOptions, reply: PageReply): void;
+  scan(query: ScanQuery, options: RequestOptions, reply: PageReply): void;
+}
+
+export interface IndexReads {
+  /** Each item is read from its owners, so none is deleted, uncommitted or under a former index key. */
+  query(query: IndexQuery, options: RequestOptions, reply: PageReply): void;
+  /** Whether enough members have built the index to answer for the whole bucket. It does not wait for them. */
+  isReady(bucket: string, index: string, timeoutMs: number, reply: (outcome: Outcome<boolean>) => void): void;
+}
+
+export interface IndexDefinition {
+  /** Unique in its bucket, and never used again for another function. */
+  readonly id: string;
+  /**
+   * The parts of a value's index key; undefined if the index leaves the value out. It must be pure, and must not throw.
+   * All indexes of a bucket get the same array in a row, so that one can parse it for the others.
+   */
+  keyOf(value: Uint8Array): readonly string[] | undefined;
+}
+
+/** Derives a bucket's indexes from its settings, which are gossiped facts. Each member asks it again and again. */
+export type IndexesOf = (bucket: string) => readonly IndexDefinition[];
