@@ -103,3 +103,12 @@ export type * from "./merging/types.js";
 export { isJsonOrText } from "./versions/reading/conflict.js";
 export * from "./consensus/ballot.js";
 export { decodeRegister, isRegisterBody, laterOf } from "./consensus/register.js";
+export type { Content, Value } from "./consensus/register.js";
+export type {
+  Occasion,
+  Operation as RegisterOperation,
+  RegisterFunction,
+  Step as RegisterStep,
+} from "./consensus/operation.js";
+export type { OperationName } from "./consensus/receipts.js";
+export type * from "./node/api/functions.js";

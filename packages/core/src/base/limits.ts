@@ -170,6 +170,8 @@ export const limits = /* @__PURE__ */ (() =>
     receiptsMax: 256,
     /** How many bytes of dropped receipts a node remembers, of all registers together. */
     archivedReceiptBytesMax: 4 * 1024 * 1024,
+    /** How many bytes a node remembers of the results that are too long for a receipt, such as the items that writes of a table return. */
+    longResultBytesMax: 32 * 1024 * 1024,
     /** How many operations on one register share a round, and after how many bytes of values no further one joins them. */
     roundOperationsMax: 128,
     roundBytesMax: 4 * 1024 * 1024,

@@ -54,6 +54,8 @@ export class Round {
   readonly #refusals: Receipt[] = [];
   /** How many attempts were answered from a receipt. */
   repeats = 0;
+  /** The results that are too long for their receipts. */
+  readonly longResults: { readonly ballot: Ballot; readonly result: Uint8Array }[] = [];
 
   /** `base`: the state with the highest ballot among a majority that has promised the proposer's term. */
   constructor(
@@ -160,8 +162,10 @@ export class Round {
   #note({ id, check }: OperationName, isRetry: boolean, ballot: Ballot, step: Step): void {
     const atSeconds = Math.min(Math.floor(this.setting.wallMs / 1000), 2 ** 32 - 1);
     if (step.kind === "done") {
-      const result = step.result !== undefined && step.result.length <= RESULT_BYTES_MAX ? step.result : NO_RESULT;
-      this.#receipts.push({ id, check, ballot, atSeconds, result });
+      const { result = NO_RESULT } = step;
+      const isLong = result.length > RESULT_BYTES_MAX;
+      if (isLong) this.longResults.push({ ballot, result });
+      this.#receipts.push({ id, check, ballot, atSeconds, result: isLong ? NO_RESULT : result });
     } else if (step.kind === "refused" && isRetry) {
       const result = Uint8Array.of(failureCodes.indexOf(step.failure.code));
       this.#refusals.push({ id, check, ballot, atSeconds, result });

@@ -155,6 +155,7 @@ export class Dispatcher {
       case "accepts":
       case "propose":
       case "archive":
+      case "result":
         return this.#options.registers.handle(message, link.hello.name, deadlineMs, answer);
       case "outbid":
         return this.#options.outbidding.handle(message, link.hello.instance, answer);

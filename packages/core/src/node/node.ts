@@ -30,11 +30,12 @@ import { TableAdmin } from "./admin/table-admin.js";
 import { MembersHistory } from "./admin/value-history.js";
 import { clusterView, digestsView, placeView, ringView } from "./admin/views.js";
 import type * as api from "./api/api.js";
+import type { Functions } from "./api/functions.js";
 import type { Request, RequestObserver, RequestOptions } from "./api/request.js";
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
 import { NodeParts, type NodeOptions } from "./compose/parts.js";
 import { composeRequests } from "./compose/requests.js";
-import { composeTransactions } from "./compose/transactions.js";
+import { composeFunctions, composeTransactions } from "./compose/transactions.js";
 import { Dispatcher } from "./dispatch.js";
 import type { CopyNotes } from "../replication/copy-notes.js";
 import type { Hints } from "./handoff/hints.js";
@@ -62,6 +63,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   declare readonly ranges: api.NodeApi["ranges"];
   declare readonly indexes: api.NodeApi["indexes"];
   readonly tableBuckets: TableAdmin;
+  readonly functions: Functions;
   afterDeletion = (_bucket: string, done: () => void): void => done();
   readonly #parts: NodeParts;
   readonly #intake: Intake;
@@ -95,6 +97,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#coordinator = coordinator;
     this.#lister = lister;
     this.#transactions = composeTransactions(parts);
+    this.functions = composeFunctions(parts, intake, this.#transactions, options.functions);
 
     // admin
     const { facts, bucketSweeper: sweeper } = parts;

@@ -28,10 +28,17 @@ export interface Surveys {
   readonly keys: readonly Survey[];
 }
 
+/** The result of the operation with this ballot, if it is too long for a receipt. */
+export interface LongResult {
+  readonly ballot: Ballot;
+  readonly result: Uint8Array;
+}
+
 /** Asks for a vote. The state contains its ballot. */
 export interface Accept {
   readonly id: Uint8Array;
   readonly body: Uint8Array;
+  readonly longResults: readonly LongResult[];
 }
 
 export interface Accepts {
@@ -108,6 +115,19 @@ export interface ArchiveSaid {
   readonly horizon: { readonly ballot: Ballot; readonly atSeconds: number; readonly agoMs: number } | undefined;
 }
 
+/** Asks for a {@link LongResult}. */
+export interface AskResult {
+  readonly kind: "result";
+  readonly id: Uint8Array;
+  readonly ballot: Ballot;
+}
+
+export interface ResultSaid {
+  readonly kind: "result-said";
+  /** Empty if the owner does not remember it. */
+  readonly result: Uint8Array;
+}
+
 export const registerMessages = {
   prepare: request<Prepare>({
     number: 120,
@@ -143,14 +163,22 @@ export const registerMessages = {
     carries: "writes",
     check: ({ states }, valid) => valid.ids(states),
     write(writer, { states }) {
-      writeList(writer, states, ({ id, body }) => {
+      writeList(writer, states, ({ id, body, longResults }) => {
         writer.blob(id);
         writer.blob(body);
+        writeList(writer, longResults, ({ ballot, result }) => {
+          writeBallot(writer, ballot);
+          writer.blob(result);
+        });
       });
     },
     read: (reader) => ({
       kind: "accepts",
-      states: readList(reader, () => ({ id: reader.blob(), body: reader.blob() })),
+      states: readList(reader, () => ({
+        id: reader.blob(),
+        body: reader.blob(),
+        longResults: readList(reader, () => ({ ballot: readBallot(reader), result: reader.blob() })),
+      })),
     }),
   }),
   "owner-said": reply<OwnersSaid>({
@@ -219,6 +247,23 @@ export const registerMessages = {
       const horizon = { ballot: readBallot(reader), atSeconds: reader.uvarint(), agoMs: reader.uvarint() };
       return { kind: "archive-said", receipts, horizon };
     },
+  }),
+  result: request<AskResult>({
+    number: 138,
+    size: "small",
+    carries: "no-state",
+    check: ({ id }, valid) => valid.id(id),
+    write(writer, { id, ballot }) {
+      writer.blob(id);
+      writeBallot(writer, ballot);
+    },
+    read: (reader) => ({ kind: "result", id: reader.blob(), ballot: readBallot(reader) }),
+  }),
+  "result-said": reply<ResultSaid>({
+    number: 139,
+    size: "any",
+    write: (writer, { result }) => writer.blob(result),
+    read: (reader) => ({ kind: "result-said", result: reader.blob() }),
   }),
 };
 

@@ -480,7 +480,10 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
   }),
   prepare: fc.record({ kind: kind("prepare"), partition: u16, term }),
   surveys: fc.record({ kind: kind("surveys"), keys: list(fc.record({ id: bytes(), term, known: ballot })) }),
-  accepts: fc.record({ kind: kind("accepts"), states: list(fc.record(state)) }),
+  accepts: fc.record({
+    kind: kind("accepts"),
+    states: list(fc.record({ ...state, longResults: list(fc.record({ ballot, result: bytes() })) })),
+  }),
   "owner-said": fc.record({
     kind: kind("owner-said"),
     answers: list(
@@ -510,6 +513,8 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     ...{ kind: kind("archive-said"), receipts: bytes() },
     horizon: optional(fc.record({ ballot, atSeconds: u32, agoMs: natural })),
   }),
+  result: fc.record({ kind: kind("result"), id: bytes(), ballot }),
+  "result-said": fc.record({ kind: kind("result-said"), result: bytes() }),
   outbid: fc.record({ kind: kind("outbid"), partition: u16, epoch: u16, round: u16 }),
   "outbid-said": fc.record({ kind: kind("outbid-said"), epoch: u16, round: u16 }),
   "quiescence-said": fc.record({

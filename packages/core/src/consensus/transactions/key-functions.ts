@@ -60,9 +60,11 @@ function applyClaim<Argument>(
     if (verdict !== undefined && covers(verdict, met.attempt)) free = resolved(content, met, verdict.applies);
     else if (isEarlier(met.attempt, attempt)) free = before;
     else {
-      // A condition that fails however the other transaction ends need not wait for it.
+      // A condition that fails in the same way however the other transaction ends need not wait for it.
       const step = run(before);
-      const failsAnyway = step.kind === "refused" && run(resolved(content, met, met.ballot)).kind === "refused";
+      const other = step.kind === "refused" ? run(resolved(content, met, met.ballot)) : step;
+      const failsAnyway =
+        step.kind === "refused" && other.kind === "refused" && other.failure.detail === step.failure.detail;
       return failsAnyway ? step : { kind: "blocked" };
     }
     // A value does not expire under an intent. Now the proposer may delete it, before the claim is sent again.

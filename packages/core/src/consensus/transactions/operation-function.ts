@@ -6,6 +6,7 @@ import { conditionFailure } from "../conditions.js";
 import { WRITE, type Write } from "../functions.js";
 import type { RegisterFunction } from "../operation.js";
 import { readValue, writeValue, type Content, type Value } from "../register.js";
+import { claiming } from "./key-functions.js";
 
 /** Only a put has a value. */
 export interface KeyOperation extends Write {
@@ -40,6 +41,8 @@ export const KEY_OPERATION: RegisterFunction<KeyOperation> = {
     return { op, ...WRITE.read(reader) };
   },
 };
+
+export const CLAIM_OPERATION = /* @__PURE__ */ claiming(KEY_OPERATION);
 
 function encodeFound(text: TextCodec, found: Found): Uint8Array {
   const writer = new Writer(text);

@@ -1,11 +1,12 @@
 /**
- * The three steps in the life of a transaction's record. Each runs in the record's queue, so it is a compare-and-set, and
+ * The steps in the life of a transaction's record. Each runs in the record's queue, so it is a compare-and-set, and
  * each is harmless to repeat at any later time. One that changes nothing shows the record instead.
  */
+import { equalBytes } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import type { Occasion, RegisterFunction, Step } from "../operation.js";
 import { readAttempt, writeAttempt, type Attempt } from "./intent.js";
-import { encodeRecord, isOfAttempt, readDecision, readProposal, recordIn, UNDECIDED } from "./record.js";
+import { ABORTED, encodeRecord, isOfAttempt, readDecision, readProposal, recordIn, UNDECIDED } from "./record.js";
 import { writeDecision, writeProposal, type Decision, type Proposal, type TransactionRecord } from "./record.js";
 
 const SHOWN: Step = { kind: "shown" };
@@ -55,6 +56,18 @@ export const FINISH: RegisterFunction<Attempt> = {
   },
   write: writeAttempt,
   read: readAttempt,
+};
+
+/** Takes back the refusal that has this answer, so that the transaction may begin again. A refused attempt has changed nothing. */
+export const REOPEN: RegisterFunction<Uint8Array> = {
+  name: "transaction-reopen",
+  apply(content, answer, occasion) {
+    const record = recordIn(occasion.primitives.text, content);
+    const isMeant = record?.state === "refused" && equalBytes(record.answer, answer);
+    return isMeant ? stored({ ...record, ...ABORTED }, occasion) : SHOWN;
+  },
+  write: (writer, answer) => writer.blob(answer),
+  read: (reader) => reader.blob(),
 };
 
 function stored(record: TransactionRecord, { ballot, nowMs, primitives }: Occasion): Step & { kind: "done" } {

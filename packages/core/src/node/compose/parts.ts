@@ -2,6 +2,7 @@
 import { hasFastPath } from "../api/injected-bugs.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import type { RegisterFunction } from "../../consensus/operation.js";
 import { Forest } from "../../merkle/forest.js";
 import type { Network } from "../../ports/network.js";
 import type { QueuedHint } from "../../replication/hint-queue.js";
@@ -60,6 +61,7 @@ export interface NodeOptions {
   readonly environment: Environment;
   readonly storage: WatchedStorage;
   readonly network: Network;
+  readonly functions: readonly RegisterFunction<unknown>[];
   /**
    * The record of this start, which is already on disk, and its random number, by which it differs from the start of a
    * copy of the data folder.

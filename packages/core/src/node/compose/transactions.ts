@@ -1,6 +1,8 @@
 /** Creates the part of a node that runs transactions, and lets registers ask it about the intents that they meet. */
+import type { Intake } from "../requests/intake.js";
+import { FunctionCalls } from "../transactions/function-calls.js";
 import { Transactions } from "../transactions/transactions.js";
-import type { NodeParts } from "./parts.js";
+import type { NodeOptions, NodeParts } from "./parts.js";
 
 export function composeTransactions(parts: NodeParts): Transactions {
   const { environment, registers, membership, buckets, epochs } = parts;
@@ -8,4 +10,13 @@ export function composeTransactions(parts: NodeParts): Transactions {
   registers.intents = transactions.intents;
   parts.upkeep.onIntent = (id, { content }) => transactions.intents.tidy(id, content);
   return transactions;
+}
+
+export function composeFunctions(
+  { registers, epochs }: NodeParts,
+  intake: Intake,
+  { intents }: Transactions,
+  functions: NodeOptions["functions"],
+): FunctionCalls {
+  return new FunctionCalls({ intake, registers, intents, epochs, functions });
 }

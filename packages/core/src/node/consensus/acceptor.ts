@@ -6,7 +6,7 @@ import { ballotIn, decodeRegister, NO_REGISTER, receiveRegister, type Register }
 import { judgeAccept, judgePrepare, judgeReadRound, type Standing, type Verdict } from "../../consensus/voting.js";
 import type { StorageError } from "../../ports/storage.js";
 import { bodyIn, votedIn } from "../../replication/record.js";
-import type { Accepts, OwnerSaid, Prepare, Survey, Surveys } from "../../wire/register-messages.js";
+import type { Accept, Accepts, OwnerSaid, Prepare, Survey, Surveys } from "../../wire/register-messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { Environment } from "../environment.js";
 import type { Fence } from "../membership/fence.js";
@@ -17,6 +17,7 @@ import type { Replica } from "../replica/replica.js";
 import type { Suffrage } from "./api.js";
 import type { Archives } from "./archives.js";
 import type { KnownProposers } from "./known-proposers.js";
+import type { LongResults } from "./long-results.js";
 import type { Promises } from "./promises.js";
 
 export interface AcceptorOptions {
@@ -29,6 +30,7 @@ export interface AcceptorOptions {
   readonly suffrage: Suffrage;
   readonly proposers: KnownProposers;
   readonly archives: Archives;
+  readonly longResults: LongResults;
 }
 
 export type Say = (said: OwnerSaid) => void;
@@ -68,7 +70,7 @@ export class Acceptor {
     const { text } = environment.primitives;
     gather(
       message.states,
-      ({ id, body }, say) => this.accept(keyOf(id), receiveRegister(text, body), body, from, say),
+      (each, say) => this.accept(keyOf(each.id), receiveRegister(text, each.body), each, from, say),
       answer,
     );
   }
@@ -95,8 +97,9 @@ export class Acceptor {
   }
 
   /** `body` is `register`, encoded. */
-  accept(key: KeyId, register: Register, body: Uint8Array, proposer: string, say: Say): void {
+  accept(key: KeyId, register: Register, { body, longResults }: Accept, proposer: string, say: Say): void {
     const { replica, deleted, promises } = this.#options;
+    this.#options.longResults.keep(key, longResults);
     const { partition, hash } = key;
     const stored = (status: StoredStatus): void => {
       const left = (this.#unflushed.get(hash) as number) - 1;

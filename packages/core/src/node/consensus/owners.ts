@@ -87,7 +87,8 @@ export class Owners {
     );
     this.#accepts = this.#channel<Accept>(
       (states) => ({ kind: "accepts", states }),
-      ({ id, body }) => id.length + body.length,
+      ({ id, body, longResults }) =>
+        longResults.reduce((bytes, { result }) => bytes + result.length, id.length + body.length),
     );
   }
 
@@ -129,7 +130,7 @@ export class Owners {
   accept(member: string, key: KeyId, register: Register, accept: Accept, listener: Listener): void {
     const { environment, acceptor } = this.#options;
     if (member !== environment.self) return this.#ask(this.#accepts, member, key, accept, listener);
-    acceptor.accept(key, register, accept.body, member, (said) => listener.hear(member, said));
+    acceptor.accept(key, register, accept, member, (said) => listener.hear(member, said));
   }
 
   #ask<Item>(

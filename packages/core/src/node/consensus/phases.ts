@@ -3,6 +3,7 @@ import { CopyPool, Writer } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
 import { compareBallots } from "../../consensus/ballot.js";
 import { decodeRegister, encodeRegister, type Register } from "../../consensus/register.js";
+import type { Round } from "../../consensus/round.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
@@ -74,7 +75,7 @@ export class Phases {
    */
   accept(
     { tenure, key, jobs }: Subject,
-    register: Register,
+    { proposal: register, longResults }: Pick<Round, "proposal" | "longResults">,
     decided: (setback: Setback | undefined) => void,
     done: (setback: Setback | undefined) => void,
   ): void {
@@ -111,7 +112,7 @@ export class Phases {
     const deadline = deadlines.at(clock.monotonicMs() + PATIENCE_MS, () => hear(self, SILENT));
     this.#writer.reset();
     encodeRegister(this.#writer, register);
-    const accept = { id: key.id, body: this.#copies.copy(this.#writer.view()) };
+    const accept = { id: key.id, body: this.#copies.copy(this.#writer.view()), longResults };
     const { all } = placements.of(key.partition);
     for (const member of all) owners.accept(member, key, register, accept, member === self ? { hear } : listener);
     for (const set of tenure.electorate.writers) {

@@ -144,7 +144,7 @@ export class Proposer {
     const subject = { tenure, key, jobs };
     const accept = (): void => {
       stats.rounds++;
-      phases.accept(subject, round.proposal, decided, goOn);
+      phases.accept(subject, round, decided, goOn);
     };
     if (!round.isIdle || !tenure.hasProposed(round.base)) return accept();
     // This term's last proposal for the key is chosen, or the term would have ended. So a round that has nothing to store
@@ -196,6 +196,7 @@ function applyWaiting(
     job.isProposed = answer.kind === "done";
     answers.push(answer);
     if ("seen" in answer) bytes += answer.seen?.content.value?.bytes.length ?? 0;
+    if (answer.kind === "done") bytes += answer.result.length;
   }
   line.waiting = jobs.splice(answers.length);
   return { jobs, answers };

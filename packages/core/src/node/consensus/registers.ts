@@ -8,7 +8,7 @@ import { clientFunctions, READ } from "../../consensus/functions.js";
 import type { Answer, Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
 import { hasExpired, NO_REGISTER, type Register } from "../../consensus/register.js";
 import type { Message } from "../../wire/messages.js";
-import type { Accepts, AskArchive, Prepare, Propose, Surveys } from "../../wire/register-messages.js";
+import type { Accepts, AskArchive, Prepare, Propose, AskResult, Surveys } from "../../wire/register-messages.js";
 import type { Reply } from "../api/api.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { CallRecord } from "../api/request.js";
@@ -19,13 +19,14 @@ import { Archives } from "./archives.js";
 import { Errand, type ErrandParts } from "./errand.js";
 import { Forwarding } from "./forwarding.js";
 import { KnownProposers } from "./known-proposers.js";
+import { LongResults } from "./long-results.js";
 import { Owners, type OwnersOptions } from "./owners.js";
 import { Phases, type PhasesOptions } from "./phases.js";
 import { Proposer, type ProposerOptions } from "./proposer.js";
 import { Reader } from "./reader.js";
 import { Terms, type TermsOptions } from "./terms.js";
 
-type Own = "acceptor" | "archives" | "owners" | "phases" | "proposers" | "stats" | "terms";
+type Own = "acceptor" | "archives" | "longResults" | "owners" | "phases" | "proposers" | "stats" | "terms";
 export type RegistersOptions = Omit<
   AcceptorOptions & OwnersOptions & TermsOptions & PhasesOptions & ProposerOptions,
   Own
@@ -52,6 +53,7 @@ export class Registers implements RegisterAccess {
   };
   /** Set when the node is composed. */
   intents!: Intents;
+  readonly longResults: LongResults;
   readonly #options: RegistersOptions;
   readonly #acceptor: Acceptor;
   readonly #archives: Archives;
@@ -65,7 +67,8 @@ export class Registers implements RegisterAccess {
     const { identity, clock } = options.environment;
     const proposers = new KnownProposers(options);
     const archives = new Archives(options);
-    const acceptor = new Acceptor({ ...options, proposers, archives });
+    this.longResults = new LongResults(options);
+    const acceptor = new Acceptor({ ...options, proposers, archives, longResults: this.longResults });
     const owners = new Owners({ ...options, acceptor, proposers });
     const terms = new Terms({ ...options, proposers, owners, stats });
     const proposer = new Proposer({
@@ -143,7 +146,7 @@ export class Registers implements RegisterAccess {
 
   /** @throws MalformedError */
   handle(
-    message: Prepare | Surveys | Accepts | Propose | AskArchive,
+    message: Prepare | Surveys | Accepts | Propose | AskArchive | AskResult,
     from: string,
     leftMs: number,
     answer: (reply: Message) => void,
@@ -157,6 +160,8 @@ export class Registers implements RegisterAccess {
         return this.#parts.forwarding.serve(message, from, Math.min(leftMs, limits.requestTimeoutMaxMs), answer);
       case "archive":
         return answer(this.#archives.lend(message));
+      case "result":
+        return answer(this.longResults.lend(message));
       default:
         return unreachable(message);
     }

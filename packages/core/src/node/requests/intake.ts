@@ -7,7 +7,7 @@ import { limits } from "../../base/limits.js";
 import { isWrite, valueBytesOf } from "../../base/transaction.js";
 import type { Faults } from "../../ports/faults.js";
 import type { ClientPuts } from "../../wire/client-messages.js";
-import type { Got, PutDone, Transact } from "../../wire/messages.js";
+import type { Transact } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import { Request, type RequestObserver, type RequestOptions } from "../api/request.js";
 import type { NodeSettings } from "../api/settings.js";
@@ -77,7 +77,7 @@ export class Intake {
   }
 
   /** Starts a read or a write unless it is refused. `begin` gets the function that answers it. */
-  take<T extends Got | PutDone>(request: Request, reply: Reply<T>, begin: (answer: Reply<T>) => void): void {
+  take<T extends object>(request: Request, reply: Reply<T>, begin: (answer: Reply<T>) => void): void {
     const answering = this.#answering(request, reply);
     const refusal = this.#options.refusal();
     if (refusal !== undefined) return answering(refusal);
@@ -87,7 +87,12 @@ export class Intake {
   }
 
   /** Like {@link take}, for a write of so many bytes. Those of HTTP count towards its own budget, and those of an embedding program are its own memory. */
-  takeWrite(request: Request, bytes: number, reply: Reply<PutDone>, begin: (answer: Reply<PutDone>) => void): void {
+  takeWrite<T extends object>(
+    request: Request,
+    bytes: number,
+    reply: Reply<T>,
+    begin: (answer: Reply<T>) => void,
+  ): void {
     const held = request.door === "client" || request.door === "member" ? bytes : 0;
     const refusal = this.#writeRefusal(held);
     if (refusal === undefined) this.take(request, this.#holding(held, reply), begin);
@@ -102,9 +107,7 @@ export class Intake {
     begin: (leftMs: number, answer: Reply<T>) => void,
   ): void {
     const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-    const refusal = this.#writeRefusal(bytes);
-    if (refusal === undefined) this.#takeTimed(timeoutMs, this.#holding(bytes, reply), begin);
-    else reply(refusal);
+    this.takeWrites(bytes, timeoutMs, reply, begin);
   }
 
   /** The same for a transaction. */
@@ -115,8 +118,19 @@ export class Intake {
     begin: (leftMs: number, answer: Reply<T>) => void,
   ): void {
     const held = door === "client" ? valueBytesOf(operations) : 0;
-    const refusal = operations.some(isWrite) ? this.#writeRefusal(held) : undefined;
-    if (refusal === undefined) this.#takeTimed(timeoutMs, this.#holding(held, reply), begin);
+    if (operations.some(isWrite)) this.takeWrites(held, timeoutMs, reply, begin);
+    else this.takeTimed(timeoutMs, reply, begin);
+  }
+
+  /** Like {@link takeTimed}, for writes of which this node holds so many bytes. */
+  takeWrites<T>(
+    bytes: number,
+    timeoutMs: number,
+    reply: Reply<T>,
+    begin: (leftMs: number, answer: Reply<T>) => void,
+  ): void {
+    const refusal = this.#writeRefusal(bytes);
+    if (refusal === undefined) this.takeTimed(timeoutMs, this.#holding(bytes, reply), begin);
     else reply(refusal);
   }
 
@@ -144,7 +158,7 @@ export class Intake {
       const detail = `${this.#pages + this.#waitingPages.length} lists are collected or wait already; try again shortly, or ask another node`;
       return reply(fail("overloaded", detail, "none", { retryAfterMs: PAGE_RETRY_MS }));
     }
-    this.#takeTimed(timeoutMs, reply, (leftMs, answer) => {
+    this.takeTimed(timeoutMs, reply, (leftMs, answer) => {
       const untilMs = clock.monotonicMs() + leftMs;
       const end: Reply<T> = (outcome) => {
         this.#pages--;
@@ -175,7 +189,7 @@ export class Intake {
   }
 
   /** Starts a request that is not about one key. `begin` also gets the remaining time. */
-  #takeTimed<T>(timeoutMs: number, reply: Reply<T>, begin: (leftMs: number, answer: Reply<T>) => void): void {
+  takeTimed<T>(timeoutMs: number, reply: Reply<T>, begin: (leftMs: number, answer: Reply<T>) => void): void {
     const { clock } = this.#options;
     const answer = this.enter(reply);
     if (answer === undefined) return;
@@ -195,7 +209,7 @@ export class Intake {
   }
 
   /** Client latency throttles background work. Failed requests are excluded: they measure the client's timeout, not this node's load. */
-  #answering<T extends Got | PutDone>(request: Request, reply: Reply<T>): Reply<T> {
+  #answering<T extends object>(request: Request, reply: Reply<T>): Reply<T> {
     const { clock, budget, requestLog } = this.#options;
     request.onTrace = this.observer?.(request);
     const answer = request.isExplained ? requestLog.explaining(request, reply) : reply;

@@ -1,19 +1,19 @@
 /** Clients' reads and writes in consistent buckets: turns a command into an operation on a register, and its answer into a result. */
 import { joined, low32 } from "../../base/bytes.js";
-import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { compareBallots } from "../../consensus/ballot.js";
 import type { Condition, Versions } from "../../consensus/conditions.js";
 import { PATCH, TOUCH, WRITE } from "../../consensus/functions.js";
 import { majorityOf } from "../../consensus/majorities.js";
-import type { Answer, Operation, Seen } from "../../consensus/operation.js";
+import type { Operation, Seen } from "../../consensus/operation.js";
 import type { OperationName } from "../../consensus/receipts.js";
 import { decodeRegister, hasExpired, NO_REGISTER } from "../../consensus/register.js";
 import { asKeyState } from "../../consensus/shown.js";
 import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
-import type { CallRecord, Request } from "../api/request.js";
-import type { Errand } from "../consensus/errand.js";
+import type { Request } from "../api/request.js";
+import { callsOf, readCommitted, runPastIntents, type Done } from "../consensus/past-intents.js";
 import { agreedExpiry } from "./clock-check.js";
 import type { RegisterParts } from "./collaborators.js";
 import { parsedPatch } from "./patch-check.js";
@@ -47,13 +47,9 @@ export class RegisterRequests {
   }
 
   #read(request: Request, reply: Reply<Got>): void {
-    const { registers } = this.node;
-    const { key, deadlineAtMs } = request;
-    const answer: Reply<Seen> = (outcome) => reply(outcome.ok ? ok(this.#got(request, outcome.value)) : outcome);
-    registers.readKey(key, deadlineAtMs, callsOf(request), (outcome) => {
-      if (!outcome.ok || outcome.value.content.intent === undefined) return answer(outcome);
-      registers.intents.view(key.id, outcome.value, deadlineAtMs, answer);
-    });
+    readCommitted(this.node.registers, request, (outcome) =>
+      reply(outcome.ok ? ok(this.#got(request, outcome.value)) : outcome),
+    );
   }
 
   put(request: Request, command: PutCommand, plan: RegisterPlan, reply: Reply<PutDone>): void {
@@ -65,31 +61,9 @@ export class RegisterRequests {
     const ageMs = tag?.maybeRetry === true ? Math.min(tag.ageMs ?? Infinity, limits.operationMemoryMs) : undefined;
     const errand = this.node.registers.errand(request.key, operation.value, ageMs, request.deadlineAtMs);
     errand.calls = callsOf(request);
-    this.#run(errand, (outcome) => {
+    runPastIntents(this.node.registers, errand, (outcome) => {
       reply(outcome.ok ? ok(this.#done(request, command, expiry.value, outcome.value)) : outcome);
       this.#turns.written(request.key.hash, command);
-    });
-  }
-
-  /** A write that meets an intent has it resolved, and runs again. */
-  #run(errand: Errand, reply: Reply<Extract<Answer, { kind: "done" }>>): void {
-    const { intents, stats } = this.node.registers;
-    const failed = (failure: Failure): void => reply({ ok: false, failure });
-    errand.run((outcome) => {
-      if (!outcome.ok) return reply(outcome);
-      const answer = outcome.value;
-      if (answer.kind === "done") return reply(ok(answer));
-      if (answer.kind === "refused") {
-        const { code } = answer.failure;
-        if (code === "exists" || code === "condition-failed") stats.conditionsFailed++;
-        if (code === "outcome-unknown") stats.unsettled++;
-        // This refusal has left no receipt, so another attempt may still run.
-        return failed(code === "clock-skew" ? errand.failed(answer.failure) : answer.failure);
-      }
-      intents.clear(errand.key.id, answer.seen, errand.deadlineAtMs, (cleared) => {
-        if (cleared.ok) this.#run(errand, reply);
-        else failed(errand.failed({ ...cleared.failure, effect: "none" }));
-      });
     });
   }
 
@@ -140,12 +114,7 @@ export class RegisterRequests {
     return { kind: "got", body, context: NOTHING, needed, received: needed, fallbacks: 0, version: text };
   }
 
-  #done(
-    request: Request,
-    command: PutCommand,
-    expiry: number | undefined,
-    { ballot, result, seen }: Extract<Answer, { kind: "done" }>,
-  ): PutDone {
+  #done(request: Request, command: PutCommand, expiry: number | undefined, { ballot, result, seen }: Done): PutDone {
     const isDelete = command.value === undefined;
     const needed = majorityFor(request);
     const shown = seen?.content.value;
@@ -168,9 +137,4 @@ export class RegisterRequests {
 
 function majorityFor({ placement }: Request): number {
   return majorityOf(placement.named.reads);
-}
-
-/** Noting every call would slow all requests down. */
-function callsOf(request: Request): CallRecord[] | undefined {
-  return request.isExplained || request.onTrace !== undefined ? request.calls : undefined;
 }

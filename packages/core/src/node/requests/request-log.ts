@@ -4,7 +4,6 @@
  */
 import { ok, type Outcome } from "../../base/failure.js";
 import { namesOf } from "../../base/key-id.js";
-import type { Got, PutDone } from "../../wire/messages.js";
 import { SLOW_REQUEST, type Trace, type TracedCall } from "../../base/trace.js";
 import type { Reply } from "../api/api.js";
 import type { CallRecord, Request } from "../api/request.js";
@@ -31,7 +30,7 @@ export class RequestLog {
    * Delays the answer of an explained request until its repairs and hints are finished too, so that the trace contains
    * them, but not beyond its deadline.
    */
-  explaining<T extends Got | PutDone>(request: Request, reply: Reply<T>): Reply<T> {
+  explaining<T extends object>(request: Request, reply: Reply<T>): Reply<T> {
     const { clock, deadlines } = this.node;
     return (outcome) => {
       const leftMs = request.deadlineAtMs - clock.monotonicMs();
@@ -111,7 +110,7 @@ export class RequestLog {
   }
 }
 
-function withTrace<T extends Got | PutDone>(outcome: Outcome<T>, trace: Trace): Outcome<T> {
+function withTrace<T extends object>(outcome: Outcome<T>, trace: Trace): Outcome<T> {
   if (outcome.ok) return ok({ ...outcome.value, trace });
   return { ok: false, failure: { ...outcome.failure, trace } };
 }

@@ -422,6 +422,7 @@ export class Starter implements NetworkHandler {
       environment,
       storage,
       network,
+      functions: this.#options.functions ?? [],
       onDeparted: () => this.#options.onDeparted?.(),
       onFatal: (kind, reason) => this.#options.onFatal(kind, reason),
     });

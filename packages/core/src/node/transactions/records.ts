@@ -7,7 +7,7 @@ import type { Primitives } from "../../base/primitives.js";
 import type { Answer } from "../../consensus/operation.js";
 import { TRANSACTION_NAME_BYTES, type Attempt, type Verdict } from "../../consensus/transactions/intent.js";
 import { RESOLVE } from "../../consensus/transactions/key-functions.js";
-import { BEGIN, DECIDE, FINISH } from "../../consensus/transactions/record-functions.js";
+import { BEGIN, DECIDE, FINISH, REOPEN } from "../../consensus/transactions/record-functions.js";
 import { ABORTED, decodeRecord, isOfAttempt, recordIn } from "../../consensus/transactions/record.js";
 import type { Decision, Proposal, TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Clock } from "../../ports/clock.js";
@@ -33,6 +33,7 @@ export class Records {
     registers.define(BEGIN);
     registers.define(DECIDE);
     registers.define(FINISH);
+    registers.define(REOPEN);
     registers.define(RESOLVE);
   }
 
@@ -66,6 +67,10 @@ export class Records {
     this.registers.run(this.#idOf(name), { function: DECIDE, argument }, deadlineAtMs, (outcome) =>
       done(this.#stepped(outcome, () => ({ ...pending, ...decision }))),
     );
+  }
+
+  reopen(name: Uint8Array, answer: Uint8Array, deadlineAtMs: number, done: Reply<unknown>): void {
+    this.registers.run(this.#idOf(name), { function: REOPEN, argument: answer }, deadlineAtMs, done);
   }
 
   resolve(id: Uint8Array, verdict: Verdict, deadlineAtMs: number, done: Reply<unknown>): void {

@@ -13,6 +13,9 @@ import type { Reply } from "../api/api.js";
 import { eachOf } from "./each-of.js";
 import type { MetIntents } from "./met-intents.js";
 
+/** How often a snapshot is tried before its keys are claimed. */
+export const SNAPSHOTS_MAX = 3;
+
 export interface KeyRead {
   readonly id: Uint8Array;
   readonly argument: KeyOperation;

@@ -8,13 +8,11 @@ import { isWrite, operationFailure, transactionRefusal, valueBytesOf } from "../
 import type { OperationResult } from "../../base/transaction.js";
 import type { VersionTexts } from "../../consensus/ballot.js";
 import type { Condition } from "../../consensus/conditions.js";
-import { TRANSACTION_NAME_BYTES } from "../../consensus/transactions/intent.js";
-import { claiming, droppingAll } from "../../consensus/transactions/key-functions.js";
-import { decodeFound, KEY_OPERATION } from "../../consensus/transactions/operation-function.js";
+import { droppingAll } from "../../consensus/transactions/key-functions.js";
+import { CLAIM_OPERATION, decodeFound } from "../../consensus/transactions/operation-function.js";
 import type { Found, KeyOperation } from "../../consensus/transactions/operation-function.js";
 import { majority } from "../../quorum/needed.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
-import { writeFlags } from "../../wire/codec-parts.js";
 import { decodeMessage, encodeMessage, numberOf } from "../../wire/message-codecs.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { Reply } from "../api/api.js";
@@ -25,8 +23,9 @@ import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import { agreedExpiry } from "../requests/clock-check.js";
 import { MetIntents } from "./met-intents.js";
+import { recordNameOf } from "./record-name.js";
 import { Records } from "./records.js";
-import { readSnapshot, type Findings } from "./snapshot.js";
+import { readSnapshot, SNAPSHOTS_MAX, type Findings } from "./snapshot.js";
 import { TwoPhaseCommit, type KeyStep, type Plan } from "./two-phase-commit.js";
 
 export interface TransactionsOptions {
@@ -37,8 +36,6 @@ export interface TransactionsOptions {
   readonly epochs: InFlightEpochs;
 }
 
-const CLAIM_OPERATION = claiming(KEY_OPERATION);
-const SNAPSHOTS_MAX = 3;
 const NO_BYTES = new Uint8Array();
 /** Beside its value, the result of a step has a version, a content type and a writer. */
 const RESULT_BYTES_BESIDE_VALUE = 1024;
@@ -141,14 +138,15 @@ export class Transactions {
     deadlineAtMs: number,
     reply: Reply<Transacted>,
   ): void {
-    const { primitives } = this.#options.environment;
+    const { environment } = this.#options;
+    const { primitives } = environment;
     const { idempotencyKey, operations, reservation } = command;
-    const reserved = reservation === "use" ? this.#nameOf(idempotencyKey, true) : undefined;
+    const reserved = reservation === "use" ? recordNameOf(environment, idempotencyKey, "reservation") : undefined;
     const isNamed = idempotencyKey !== undefined;
     /** Without an idempotency key no other node asks for the answer, so it is not stored. */
     let own: Outcome<Transacted> = TOO_MUCH_READ;
     const plan: Plan<KeyOperation> = {
-      name: this.#nameOf(idempotencyKey, reservation === "make"),
+      name: recordNameOf(environment, idempotencyKey, reservation === "make" ? "reservation" : "transaction"),
       isReservation: reservation === "make",
       verdict: reserved && droppingAll(reserved),
       request: isNamed ? primitives.hash64(this.#encode({ kind: "transact", operations })) : 0n,
@@ -183,15 +181,6 @@ export class Transactions {
     return found.value === undefined
       ? { version }
       : { version, value: found.value.bytes, contentType: found.value.contentType };
-  }
-
-  /** The same idempotency key gives the same name at every node. Without one, the name is new. */
-  #nameOf(idempotencyKey: string | undefined, isReservation: boolean): Uint8Array {
-    const { primitives, identity, clock, rng } = this.#options.environment;
-    const writer = new Writer(primitives.text);
-    writeFlags(writer, idempotencyKey !== undefined, isReservation);
-    writer.string(idempotencyKey ?? `${identity.instance} ${clock.wallMs()} ${rng.u32()} ${rng.u32()}`);
-    return primitives.keyedHash(NO_BYTES, writer.view()).slice(0, TRANSACTION_NAME_BYTES);
   }
 
   #encode(message: Transact | Transacted): Uint8Array {

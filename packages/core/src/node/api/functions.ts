@@ -1,0 +1,52 @@
+/** How a door runs functions of its own on registers. Every member must have them among its `functions` when it starts. */
+import type { Outcome } from "../../base/failure.js";
+import type { Operation, RegisterFunction } from "../../consensus/operation.js";
+import type { Content } from "../../consensus/register.js";
+import type { Request, RequestOptions } from "./request.js";
+
+type Reply<T> = (outcome: Outcome<T>) => void;
+
+/** An operation that has taken effect, in this attempt or an earlier one. */
+export interface Ran {
+  /** The function's. It is empty for a retry if it was long, and no owner remembers it any more. */
+  readonly result: Uint8Array;
+}
+
+/** One function at several keys, all or nothing. A step refuses with `condition-failed` or `unpatchable`. */
+export interface FunctionTransaction<Argument> {
+  /** The same for all attempts, at every node. Undefined if there is only this one. */
+  readonly token: string | undefined;
+  /** A hash of the request. Another one with the same token fails with `idempotency-mismatch`. */
+  readonly request: bigint;
+  readonly function: RegisterFunction<Argument>;
+  readonly steps: readonly { readonly id: Uint8Array; readonly argument: Argument }[];
+  /**
+   * The answer for all attempts, from each step's result or refusal. The transaction commits if all steps have a result.
+   * A step is undefined if it was given up, because another one had refused.
+   */
+  answerOf(outcomes: readonly (Outcome<Uint8Array> | undefined)[]): Uint8Array;
+  /** Whether this answer is a refusal that does not hold for this request. Then the steps run again. */
+  isOutdated(answer: Uint8Array): boolean;
+}
+
+export interface Functions {
+  /** A linearizable read of what is committed. */
+  read(request: Request, reply: Reply<{ readonly content: Content }>): void;
+  /** The values of several registers at one moment. Above `transactionBytesMax` it fails with `too-large`. */
+  readTogether(
+    ids: readonly Uint8Array[],
+    options: RequestOptions,
+    reply: Reply<readonly (Uint8Array | undefined)[]>,
+  ): void;
+  /**
+   * Runs the operation in the key's queue, after any transaction that holds the key. A refusal is the failure.
+   * `ageMs`: of a retry, at most how long ago its first attempt began.
+   */
+  run<Argument>(request: Request, operation: Operation<Argument>, ageMs: number | undefined, reply: Reply<Ran>): void;
+  /** `reply` gets the answer that the transaction's record has. */
+  transact<Argument>(
+    transaction: FunctionTransaction<Argument>,
+    options: RequestOptions,
+    reply: Reply<Uint8Array>,
+  ): void;
+}

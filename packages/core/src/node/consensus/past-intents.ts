@@ -1,0 +1,45 @@
+/** Clients' reads and writes of one register. Neither ever shows its client a transaction's intent. */
+import { ok, type Failure } from "../../base/failure.js";
+import type { Answer, Seen } from "../../consensus/operation.js";
+import type { Reply } from "../api/api.js";
+import type { CallRecord, Request } from "../api/request.js";
+import type { Errand } from "./errand.js";
+import type { Registers } from "./registers.js";
+
+export type Done = Extract<Answer, { kind: "done" }>;
+
+/** A linearizable read of what is committed. */
+export function readCommitted(registers: Registers, request: Request, reply: Reply<Seen>): void {
+  const { key, deadlineAtMs } = request;
+  registers.readKey(key, deadlineAtMs, callsOf(request), (outcome) => {
+    if (!outcome.ok || outcome.value.content.intent === undefined) return reply(outcome);
+    registers.intents.view(key.id, outcome.value, deadlineAtMs, reply);
+  });
+}
+
+/** A write that meets an intent has it resolved, and runs again. */
+export function runPastIntents(registers: Registers, errand: Errand, reply: Reply<Done>): void {
+  const { intents, stats } = registers;
+  const failed = (failure: Failure): void => reply({ ok: false, failure });
+  errand.run((outcome) => {
+    if (!outcome.ok) return reply(outcome);
+    const answer = outcome.value;
+    if (answer.kind === "done") return reply(ok(answer));
+    if (answer.kind === "refused") {
+      const { code } = answer.failure;
+      if (code === "exists" || code === "condition-failed") stats.conditionsFailed++;
+      if (code === "outcome-unknown") stats.unsettled++;
+      // This refusal has left no receipt, so another attempt may still run.
+      return failed(code === "clock-skew" ? errand.failed(answer.failure) : answer.failure);
+    }
+    intents.clear(errand.key.id, answer.seen, errand.deadlineAtMs, (cleared) => {
+      if (cleared.ok) runPastIntents(registers, errand, reply);
+      else failed(errand.failed({ ...cleared.failure, effect: "none" }));
+    });
+  });
+}
+
+/** Noting every call would slow all requests down. */
+export function callsOf(request: Request): CallRecord[] | undefined {
+  return request.isExplained || request.onTrace !== undefined ? request.calls : undefined;
+}

@@ -1,0 +1,141 @@
+/** Runs the doors' own functions on registers, alone or as a transaction. Each call passes the intake like any request. */
+import { fail, ok } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
+import type { Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
+import { claiming } from "../../consensus/transactions/key-functions.js";
+import { CLAIM_OPERATION, decodeFound } from "../../consensus/transactions/operation-function.js";
+import type { Found, KeyOperation } from "../../consensus/transactions/operation-function.js";
+import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
+import type { Reply } from "../api/api.js";
+import type { Functions, FunctionTransaction, Ran } from "../api/functions.js";
+import type { Request, RequestOptions } from "../api/request.js";
+import { callsOf, readCommitted, runPastIntents } from "../consensus/past-intents.js";
+import type { Registers } from "../consensus/registers.js";
+import type { Intake } from "../requests/intake.js";
+import type { MetIntents } from "./met-intents.js";
+import { recordNameOf } from "./record-name.js";
+import { readSnapshot, SNAPSHOTS_MAX, type Findings, type KeyRead } from "./snapshot.js";
+import { TwoPhaseCommit, type Plan } from "./two-phase-commit.js";
+
+export interface FunctionCallsOptions {
+  readonly intake: Intake;
+  readonly registers: Registers;
+  readonly intents: MetIntents;
+  readonly epochs: InFlightEpochs;
+  readonly functions: readonly RegisterFunction<unknown>[];
+}
+
+type Values = readonly (Uint8Array | undefined)[];
+
+const GET: KeyOperation = { op: "get", condition: { match: undefined, noneMatch: undefined }, value: undefined };
+const NO_BYTES = new Uint8Array();
+/** Beside its value, what a read has found has a version, a content type and a writer. */
+const READ_BYTES_MAX = limits.transactionBytesMax + limits.transactionKeysMax * 1024;
+const TOO_MUCH_READ = fail("too-large", `the values are more than ${limits.transactionBytesMax} bytes`);
+
+export class FunctionCalls implements Functions {
+  readonly #options: FunctionCallsOptions;
+
+  constructor(options: FunctionCallsOptions) {
+    this.#options = options;
+    for (const each of options.functions) {
+      options.registers.define(each);
+      options.registers.define(claiming(each));
+    }
+  }
+
+  read(request: Request, reply: Reply<Seen>): void {
+    const { intake, registers } = this.#options;
+    intake.take(request, reply, (answer) => readCommitted(registers, request, answer));
+  }
+
+  run<Argument>(request: Request, operation: Operation<Argument>, ageMs: number | undefined, reply: Reply<Ran>): void {
+    const { intake, registers } = this.#options;
+    const { key, deadlineAtMs } = request;
+    request.operation = "put";
+    intake.takeWrite(request, 0, reply, (answer) => {
+      const errand = registers.errand(key, operation, ageMs, deadlineAtMs);
+      errand.calls = callsOf(request);
+      runPastIntents(registers, errand, (outcome) => {
+        if (!outcome.ok || outcome.value.result.length > 0 || !errand.isRetry) return answer(outcome);
+        registers.longResults.recall(key, outcome.value.ballot, (result) => answer(ok({ result })));
+      });
+    });
+  }
+
+  readTogether(ids: readonly Uint8Array[], { timeoutMs }: RequestOptions, reply: Reply<Values>): void {
+    const reads = ids.map((id) => ({ id, argument: GET }));
+    this.#options.intake.takeTimed(timeoutMs, reply, (leftMs, answer) =>
+      this.#readTogether(reads, SNAPSHOTS_MAX, this.#deadlineAfter(leftMs), (read) =>
+        read.ok ? answerWith(read.value, answer) : answer({ ok: false, failure: { ...read.failure, effect: "none" } }),
+      ),
+    );
+  }
+
+  /** Writers could come between the reads of a snapshot for ever, so after some tries intents keep them out. */
+  #readTogether(reads: readonly KeyRead[], snapshots: number, deadlineAtMs: number, reply: Reply<Findings>): void {
+    if (snapshots > 0) {
+      return readSnapshot(this.#options, reads, deadlineAtMs, (read) => {
+        if (!read.ok) reply(read);
+        else if (read.value !== undefined) reply(ok(read.value));
+        else this.#readTogether(reads, snapshots - 1, deadlineAtMs, reply);
+      });
+    }
+    const { intents } = this.#options;
+    const { environment } = intents;
+    let found: Findings = [];
+    const plan: Plan<KeyOperation> = {
+      name: recordNameOf(environment, undefined, "transaction"),
+      request: 0n,
+      steps: reads.map(({ id, argument }) => ({ id, function: CLAIM_OPERATION, argument })),
+      isReservation: false,
+      verdict: undefined,
+      resultBytesMax: READ_BYTES_MAX,
+      isRefusal: () => false,
+      answerOf(outcomes) {
+        found = outcomes.map((each) => (each?.ok ? decodeFound(environment.primitives.text, each.value) : undefined));
+        return { answer: NO_BYTES, commits: true };
+      },
+    };
+    new TwoPhaseCommit(intents, plan, deadlineAtMs, (outcome) => reply(outcome.ok ? ok(found) : outcome)).begin();
+  }
+
+  transact<Argument>(
+    transaction: FunctionTransaction<Argument>,
+    { timeoutMs }: RequestOptions,
+    reply: Reply<Uint8Array>,
+  ): void {
+    const { intake, intents } = this.#options;
+    const claim = claiming(transaction.function);
+    const plan: Plan<Argument> = {
+      name: recordNameOf(intents.environment, transaction.token, "functions"),
+      request: transaction.request,
+      steps: transaction.steps.map(({ id, argument }) => ({ id, function: claim, argument })),
+      isReservation: false,
+      verdict: undefined,
+      resultBytesMax: Infinity,
+      isRefusal: ({ code }) => code === "condition-failed" || code === "unpatchable",
+      answerOf: (outcomes) => ({ answer: transaction.answerOf(outcomes), commits: true }),
+    };
+    intake.takeWrites(0, timeoutMs, reply, (leftMs, answer) => {
+      const deadlineAtMs = this.#deadlineAfter(leftMs);
+      const commit = (): void =>
+        new TwoPhaseCommit(intents, plan, deadlineAtMs, (outcome) => {
+          if (!outcome.ok || !transaction.isOutdated(outcome.value)) return answer(outcome);
+          intents.records.reopen(plan.name, outcome.value, deadlineAtMs, (done) => (done.ok ? commit() : answer(done)));
+        }).begin();
+      commit();
+    });
+  }
+
+  #deadlineAfter(leftMs: number): number {
+    return this.#options.intents.environment.clock.monotonicMs() + leftMs;
+  }
+}
+
+/** Reading ends early only when the values are too large already. A read has no condition that could fail. */
+function answerWith(findings: Findings, answer: Reply<Values>): void {
+  const values = (findings as readonly Found[]).map((found) => found?.value?.bytes);
+  const bytes = values.reduce((sum, value) => sum + (value?.length ?? 0), 0);
+  answer(bytes > limits.transactionBytesMax ? TOO_MUCH_READ : ok(values));
+}
