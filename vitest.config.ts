@@ -20,6 +20,9 @@ export default defineConfig({
             "@kvorum/core": source("packages/core/src/index.ts"),
             // The longer names first: a name also matches what begins with it.
             "@kvorum/client/internal": source("packages/client/src/internal.ts"),
+            "@kvorum/client/keyv": source("packages/client/src/keyv.ts"),
+            "@kvorum/client/unstorage": source("packages/client/src/unstorage.ts"),
+            "@kvorum/client/express-session": source("packages/client/src/express-session.ts"),
             "@kvorum/client/tls": source("packages/client/src/tls.ts"),
             "@kvorum/client/testing": source("packages/client/src/testing.ts"),
             "@kvorum/client": source("packages/client/src/index.ts"),

@@ -44,7 +44,7 @@ function programOf(page: string): { readonly program: string; readonly printed: 
   return { program, printed: [...program.matchAll(/\/\/ → (.*)$/gm)].map(([, line = ""]) => line) };
 }
 
-const migrations = ["from-redis.md", "from-dynamodb.md"];
+const migrations = ["adapters.md", "from-redis.md", "from-dynamodb.md"];
 
 it.each(["conflicts.md", "consistency.md", "sessions.md", "transactions.md", "observability.md", ...migrations])(
   "docs/guide/%s",

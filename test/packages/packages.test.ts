@@ -145,6 +145,12 @@ describe("from a tarball", { timeout }, () => {
       await bucket.put("k", 7);
       console.log((await bucket.get("k")).siblings[0].value);`;
     expect(await run(project, process.execPath, "--input-type=module", "--eval", program)).toBe("7\n");
+    // The libraries of the adapters are not installed with it, and only the one for sessions loads its own.
+    const adapters = `await import("@kvorum/client/keyv"); await import("@kvorum/client/unstorage");
+      await import("@kvorum/client/express-session").catch(({ message }) => console.log(message));`;
+    expect(await run(project, process.execPath, "--input-type=module", "--eval", adapters)).toContain(
+      "Cannot find package 'express-session'",
+    );
   });
 
   it("both have their readme and licence, and no leftovers of the build", async () => {

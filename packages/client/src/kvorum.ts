@@ -8,6 +8,7 @@ import { taken, warnOfUnknown } from "./buckets/known-options.js";
 import { conflictsOf, type Conflict } from "./buckets/lists.js";
 import { checkOptions } from "./buckets/option-check.js";
 import type { BucketOptions, CallOptions, ClientDefaults, ListOptions } from "./buckets/options.js";
+import type { Codec } from "./codecs/codec.js";
 import { bytes } from "./codecs/codecs.js";
 import { ConsistentBucket } from "./consistent/consistent-bucket.js";
 import { ConsistentKinds } from "./consistent/kinds.js";
@@ -18,7 +19,7 @@ import { ValidationError } from "./errors.js";
 import { lockKeysIn, LOCKS_BUCKET, type LockKeys } from "./locks/lock-keys.js";
 import type { Lock } from "./locks/lock.js";
 import { tryLock, waitForLock, type LockOptions, type LockWaitOptions } from "./locks/take-lock.js";
-import { LwwAdvice } from "./resolvers/lww.js";
+import { lastWriteWins, LwwAdvice } from "./resolvers/lww.js";
 import type { AnyResolver, Resolver } from "./resolvers/resolver.js";
 import { RawClient } from "./raw-client.js";
 import type { TlsOptions } from "./tls/tls-options.js";
@@ -90,6 +91,12 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
       resolve: options.resolve ?? resolve,
     };
     return new Bucket<T, never>(name, this.#transport, complete, this.#lwwAdvice);
+  }
+
+  /** @internal For adapters. Each of their writes replaces all siblings, so none accumulate, and no warning says so. */
+  lastWriteBucket<T>(name: string, codec: Codec<T>): Bucket<T> {
+    this.#lwwAdvice.waive(name);
+    return this.bucket(name, { codec, resolve: lastWriteWins });
   }
 
   /**

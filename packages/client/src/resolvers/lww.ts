@@ -28,6 +28,11 @@ export class LwwAdvice {
   /** `transport` must not report its requests to the program, which did not make this one. */
   constructor(readonly transport: Pick<Transport, "bucketConfig">) {}
 
+  /** Gives no advice on this bucket. */
+  waive(bucket: string): void {
+    this.#asked.add(bucket);
+  }
+
   /** Returns at once. A question that fails is asked again at the next read. */
   check(bucket: string): void {
     if (this.#asked.has(bucket)) return;
