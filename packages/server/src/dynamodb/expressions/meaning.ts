@@ -1,0 +1,198 @@
+/** Turns what a parser has read into conditions and actions, and refuses what is wrong for every item. */
+import { type DynamoError, echo, invalid } from "../errors.js";
+import { IN_OPERANDS_MAX } from "../limits.js";
+import { compareValues } from "../values/compare.js";
+import { isKeyType, isSetType, scalarOf, typeOf, VALUE_TYPES } from "../values/value.js";
+import type { AttributeValue, ValueType } from "../values/value.js";
+import { sizeOf } from "./evaluate.js";
+import type { Action, Comparator, Condition, Operand, Path, Term, Test } from "./tree.js";
+
+/** A function or an operator with its operands. Keywords are in upper case. */
+export interface Call {
+  readonly name: string;
+  readonly args: readonly Syntax[];
+}
+
+export type Syntax = Call | { readonly path: Path } | { readonly value: AttributeValue };
+
+export const COMPARATORS: readonly Comparator[] = ["=", "<>", "<", "<=", ">", ">="];
+
+const OPERATORS: ReadonlySet<string> = new Set([...COMPARATORS, "BETWEEN", "IN", "AND", "OR", "NOT", "+", "-"]);
+
+/** With the number of their operands. */
+const CONDITION_FUNCTIONS = new Map([
+  ["attribute_exists", 1],
+  ["attribute_not_exists", 1],
+  ["attribute_type", 2],
+  ["begins_with", 2],
+  ["contains", 2],
+  ["size", 1],
+]);
+const UPDATE_FUNCTIONS = new Map([
+  ["if_not_exists", 2],
+  ["list_append", 2],
+]);
+
+const TYPE_WORDS: Partial<Record<ValueType, string>> = {
+  S: "STRING",
+  N: "NUMBER",
+  B: "BINARY",
+  BOOL: "BOOLEAN",
+  L: "LIST",
+  M: "MAP",
+};
+
+const WRONG_TYPE = "Incorrect operand type for operator or function";
+
+const wrongType = (name: string, type: string): DynamoError =>
+  invalid(`${WRONG_TYPE}; operator or function: ${name}, operand type: ${type}`);
+const needsPath = (name: string): DynamoError =>
+  invalid(`Operator or function requires a document path; operator or function: ${name}`);
+const misused = (name: string): DynamoError =>
+  invalid(`The function is not allowed to be used this way in an expression; function: ${name}`);
+
+const shownPath = (path: Path): string =>
+  `[${echo(path.map((step) => (typeof step === "number" ? `[${step}]` : step)).join(", "))}]`;
+const shownValue = (value: AttributeValue): string => `AttributeValue: {${typeOf(value)}:${echo(scalarOf(value))}}`;
+
+function checkCall({ name, args }: Call, kind: "a condition" | "an update"): void {
+  if (OPERATORS.has(name)) return;
+  const operands = (kind === "a condition" ? CONDITION_FUNCTIONS : UPDATE_FUNCTIONS).get(name);
+  if (operands === args.length) return;
+  if (operands !== undefined) {
+    const counted = `operator or function: ${name}, number of operands: ${args.length}`;
+    throw invalid(`Incorrect number of operands for operator or function; ${counted}`);
+  }
+  const isKnown = CONDITION_FUNCTIONS.has(name) || UPDATE_FUNCTIONS.has(name);
+  const problem = isKnown ? `The function is not allowed in ${kind} expression` : "Invalid function name";
+  throw invalid(`${problem}; function: ${name}`);
+}
+
+/** Checks the operands whose type is known without an item. */
+function checkTypes(name: string, operands: readonly (Operand | Term)[], fits: (type: ValueType) => boolean): void {
+  for (const operand of operands) {
+    const type = "value" in operand ? typeOf(operand.value) : "size" in operand ? "N" : undefined;
+    if (type !== undefined && !fits(type)) throw wrongType(name, type);
+  }
+}
+
+export function conditionOf(syntax: Syntax): Condition {
+  if (!("name" in syntax)) throw invalid("Syntax error; an operand stands where a condition is expected");
+  checkCall(syntax, "a condition");
+  const { name, args } = syntax;
+  if (name === "AND" || name === "OR" || name === "NOT") return { op: name, conditions: args.map(conditionOf) };
+  if (name === "size" || name === "+" || name === "-") throw misused(name);
+  const test: Test = { op: name as Test["op"], operands: args.map(operandOf) };
+  checkDistinct(test);
+  checkOperands(test);
+  return test;
+}
+
+function operandOf(syntax: Syntax): Operand {
+  if (!("name" in syntax)) return syntax;
+  checkCall(syntax, "a condition");
+  if (syntax.name !== "size") throw misused(syntax.name);
+  const measured = operandOf(syntax.args[0] as Syntax);
+  if ("path" in measured) return { size: measured.path };
+  const value = "value" in measured ? sizeOf(measured.value) : undefined;
+  if (value === undefined) throw wrongType("size", "value" in measured ? typeOf(measured.value) : "N");
+  return { value };
+}
+
+function checkDistinct({ op, operands }: Test): void {
+  const [first, second] = operands;
+  if (operands.length !== 2 || !first || !second || !("path" in first) || !("path" in second)) return;
+  if (first.path.length !== second.path.length || sharedSteps(first.path, second.path) < first.path.length) return;
+  throw invalid(
+    "The first operand must be distinct from the remaining operands for this operator or function; " +
+      `operator: ${op}, first operand: ${shownPath(first.path)}`,
+  );
+}
+
+function checkOperands({ op, operands }: Test): void {
+  const [first, second, third] = operands as [Operand, Operand, Operand];
+  switch (op) {
+    case "attribute_exists":
+    case "attribute_not_exists":
+      if (!("path" in first)) throw needsPath(op);
+      return;
+    case "attribute_type":
+      return checkTypeName(second);
+    case "begins_with":
+      return checkTypes(op, operands, (type) => type === "S" || type === "B");
+    case "IN":
+      if (operands.length - 1 <= IN_OPERANDS_MAX) return;
+      throw invalid(`The IN operator is provided with too many operands; number of operands: ${operands.length - 1}`);
+    case "BETWEEN":
+      checkTypes(op, operands, isKeyType);
+      if ("value" in second && "value" in third) checkBounds(second.value, third.value);
+      return;
+    case "<":
+    case "<=":
+    case ">":
+    case ">=":
+      return checkTypes(op, operands, isKeyType);
+  }
+}
+
+function checkTypeName(operand: Operand): void {
+  checkTypes("attribute_type", [operand], (type) => type === "S");
+  if (!("value" in operand)) throw wrongType("attribute_type", "{NS,SS,L,BS,N,M,B,BOOL,NULL,S}");
+  const name = scalarOf(operand.value);
+  if (VALUE_TYPES.includes(name as ValueType)) return;
+  throw invalid(`Invalid attribute type name found; type: ${echo(name)}, valid types: {${VALUE_TYPES.join(",")}}`);
+}
+
+function checkBounds(low: AttributeValue, high: AttributeValue): void {
+  const order = compareValues(low, high);
+  if (order <= 0) return;
+  const need =
+    order > 0 ? "upper bound to be greater than or equal to lower bound" : "same data type for lower and upper bounds";
+  const bounds = `lower bound operand: ${shownValue(low)}, upper bound operand: ${shownValue(high)}`;
+  throw invalid(`The BETWEEN operator requires ${need}; ${bounds}`);
+}
+
+/** @param operand The right side of a SET, the value of an ADD or a DELETE, or nothing for a REMOVE. */
+export function actionOf(op: Action["op"], path: Path, operand: Syntax | undefined): Action {
+  if (op === "REMOVE" || operand === undefined) return { op: "REMOVE", path };
+  if (op === "SET") return { op, path, term: termOf(operand) };
+  if (!("value" in operand)) throw invalid(`${WRONG_TYPE}; operator: ${op}, operand type: PATH`);
+  const type = typeOf(operand.value);
+  if (isSetType(type) || (op === "ADD" && type === "N")) return { op, path, value: operand.value };
+  const found = `operator: ${op}, operand type: ${TYPE_WORDS[type] ?? type}, typeSet: ALLOWED_FOR_${op}_OPERAND`;
+  throw invalid(`${WRONG_TYPE}; ${found}`);
+}
+
+function termOf(syntax: Syntax): Term {
+  if (!("name" in syntax)) return syntax;
+  checkCall(syntax, "an update");
+  const op = syntax.name;
+  if (op !== "+" && op !== "-" && op !== "if_not_exists" && op !== "list_append") throw misused(op);
+  const [left, right] = syntax.args.map(termOf) as [Term, Term];
+  if (op !== "if_not_exists") checkTypes(op, [left, right], (type) => type === (op === "list_append" ? "L" : "N"));
+  else if (!("path" in left)) throw needsPath(op);
+  return { op, left, right };
+}
+
+function sharedSteps(a: Path, b: Path): number {
+  let steps = 0;
+  while (steps < a.length && a[steps] === b[steps]) steps++;
+  return steps;
+}
+
+/** Refuses two paths of which one contains the other, or which take one value both for a list and for a map. */
+export function checkDisjoint(paths: readonly Path[]): void {
+  for (let later = 1; later < paths.length; later++) {
+    for (let earlier = 0; earlier < later; earlier++) {
+      const one = paths[earlier] as Path;
+      const two = paths[later] as Path;
+      const shared = sharedSteps(one, two);
+      const overlap = shared === one.length || shared === two.length;
+      if (!overlap && typeof one[shared] === typeof two[shared]) continue;
+      throw invalid(
+        `Two document paths ${overlap ? "overlap" : "conflict"} with each other; must remove or rewrite one of these ` +
+          `paths; path one: ${shownPath(one)}, path two: ${shownPath(two)}`,
+      );
+    }
+  }
+}

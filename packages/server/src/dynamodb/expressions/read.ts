@@ -1,0 +1,107 @@
+/** The one entrance to expressions: from the members of a request to its trees. All errors come before any table is read. */
+import { invalid, rewording } from "../errors.js";
+import type { ExpressionMembers } from "../members.js";
+import { keyConditionOf } from "./key-condition.js";
+import { olderCondition, olderFilter, olderKeyCondition, olderProjection, olderUpdate } from "./older-parameters.js";
+import { parseCondition, parseProjection, parseUpdate } from "./parser.js";
+import { Placeholders } from "./placeholders.js";
+import type { Condition, KeyCondition, Projection, Update } from "./tree.js";
+
+export interface Expressions {
+  readonly condition: Condition | undefined;
+  readonly update: Update | undefined;
+  readonly projection: Projection | undefined;
+  readonly filter: Condition | undefined;
+  /** A Query always has one. */
+  readonly keyCondition: KeyCondition | undefined;
+}
+
+type ExpressionName = keyof ExpressionMembers & `${string}Expression`;
+
+/** The members of each kind of request, in the order in which messages list them. */
+const KINDS = {
+  condition: { expressions: ["ConditionExpression"], older: ["Expected", "ConditionalOperator"] },
+  update: {
+    expressions: ["UpdateExpression", "ConditionExpression"],
+    older: ["AttributeUpdates", "Expected", "ConditionalOperator"],
+  },
+  projection: { expressions: ["ProjectionExpression"], older: ["AttributesToGet"] },
+  scan: {
+    expressions: ["ProjectionExpression", "FilterExpression"],
+    older: ["AttributesToGet", "ScanFilter", "ConditionalOperator"],
+  },
+  query: {
+    expressions: ["ProjectionExpression", "FilterExpression", "KeyConditionExpression"],
+    older: ["AttributesToGet", "QueryFilter", "ConditionalOperator", "KeyConditions"],
+  },
+} satisfies Record<string, { expressions: ExpressionName[]; older: (keyof ExpressionMembers)[] }>;
+
+/** Names the group of `members.ts` that the request was read with: "update" for `UPDATE_MEMBERS`. */
+export type RequestKind = keyof typeof KINDS;
+
+/** Parses and checks the request's expressions, or its older parameters. Throws a ValidationException. */
+export function readExpressions(request: ExpressionMembers, kind: RequestKind): Expressions {
+  const hasExpressions = checkCombination(request, kind);
+  const { KeyConditions, KeyConditionExpression } = request;
+  if (kind === "query" && KeyConditions === undefined && KeyConditionExpression === undefined) {
+    throw invalid("Either the KeyConditions or KeyConditionExpression parameter must be specified in the request.");
+  }
+  const olderKeys = KeyConditions && olderKeyCondition(KeyConditions);
+  if (hasExpressions) return parseAll(request, olderKeys);
+  const isRead = kind === "query" || kind === "scan";
+  return {
+    update: request.AttributeUpdates && olderUpdate(request.AttributeUpdates),
+    condition: isRead ? undefined : olderCondition(request),
+    filter: isRead ? olderFilter(request) : undefined,
+    projection: request.AttributesToGet && olderProjection(request.AttributesToGet),
+    keyCondition: olderKeys,
+  };
+}
+
+function parseAll(request: ExpressionMembers, olderKeys: KeyCondition | undefined): Expressions {
+  const placeholders = new Placeholders(request.ExpressionAttributeNames, request.ExpressionAttributeValues);
+  const parsed = <T>(name: ExpressionName, parse: (source: string, placeholders: Placeholders) => T): T | undefined => {
+    const source = request[name];
+    if (source === undefined) return undefined;
+    return rewording(
+      (problem) => `Invalid ${name}: ${problem}`,
+      () => parse(source, placeholders),
+    );
+  };
+  const update = parsed("UpdateExpression", parseUpdate);
+  const condition = parsed("ConditionExpression", parseCondition);
+  const keys = parsed("KeyConditionExpression", parseCondition);
+  const filter = parsed("FilterExpression", parseCondition);
+  const projection = parsed("ProjectionExpression", parseProjection);
+  placeholders.checkAllUsed();
+  return { update, condition, filter, projection, keyCondition: keys === undefined ? olderKeys : keyConditionOf(keys) };
+}
+
+/** Returns whether the request has an expression. */
+function checkCombination(request: ExpressionMembers, kind: RequestKind): boolean {
+  const { expressions, older } = KINDS[kind];
+  const isGiven = (name: keyof ExpressionMembers): boolean => request[name] !== undefined;
+  const given = expressions.filter(isGiven);
+  if (given.length > 0) {
+    // `KeyConditions` outlived the other older parameters, and may stand beside all expressions but its successor.
+    const mixed = older.filter(
+      (name) => isGiven(name) && (name !== "KeyConditions" || isGiven("KeyConditionExpression")),
+    );
+    if (mixed.length > 0) {
+      throw invalid(
+        "Can not use both expression and non-expression parameters in the same request: " +
+          `Non-expression parameters: {${mixed.join(", ")}} Expression parameters: {${given.join(", ")}}`,
+      );
+    }
+  } else if (isGiven("ExpressionAttributeNames")) {
+    throw invalid("ExpressionAttributeNames can only be specified when using expressions");
+  }
+  if (isGiven("ExpressionAttributeValues") && !given.some(takesValues)) {
+    const absent = expressions.filter(takesValues);
+    const reason = `${absent.join(" and ")} ${absent.length > 1 ? "are" : "is"} null`;
+    throw invalid(`ExpressionAttributeValues can only be specified when using expressions: ${reason}`);
+  }
+  return given.length > 0;
+}
+
+const takesValues = (name: ExpressionName): boolean => name !== "ProjectionExpression";

@@ -1,0 +1,79 @@
+/** Splits an expression or a statement into tokens, and hands them to a parser one by one. */
+import type { DynamoError } from "../errors.js";
+
+export interface Token {
+  /** Empty at the end of the source. */
+  readonly text: string;
+  readonly start: number;
+}
+
+/** Parsers call themselves for each parenthesis. A valid expression has at most two for each of its operators. */
+const DEPTH_MAX = 602;
+
+export abstract class Tokens {
+  protected readonly tokens: Token[] = [];
+  protected at = 0;
+  private depth = 0;
+
+  /** @param pattern A global expression that matches every character except blanks. */
+  constructor(
+    protected readonly source: string,
+    pattern: RegExp,
+  ) {
+    pattern.lastIndex = 0;
+    for (let match = pattern.exec(source); match !== null; match = pattern.exec(source)) {
+      this.tokens.push({ text: match[0], start: match.index });
+    }
+  }
+
+  /** The error for the next token. */
+  abstract unexpected(): DynamoError;
+
+  /** The text of the next token, or of a later one. Empty at the end. */
+  peek(ahead = 0): string {
+    return this.tokens[this.at + ahead]?.text ?? "";
+  }
+
+  next(): string {
+    return this.tokens[this.at++]?.text ?? "";
+  }
+
+  /** Whether the next token is this sign, or this keyword (given in upper case) in any case. */
+  sees(word: string): boolean {
+    const text = this.peek();
+    return text.length === word.length && (text === word || text.toUpperCase() === word);
+  }
+
+  take(word: string): boolean {
+    const seen = this.sees(word);
+    if (seen) this.at++;
+    return seen;
+  }
+
+  takeOneOf<Word extends string>(words: readonly Word[]): Word | undefined {
+    return words.find((word) => this.take(word));
+  }
+
+  expect(word: string): void {
+    if (!this.take(word)) throw this.unexpected();
+  }
+
+  expectEnd(): void {
+    if (this.peek() !== "") throw this.unexpected();
+  }
+
+  /** One or more, separated by a sign or a keyword. */
+  several<T>(separator: string, parse: () => T): [T, ...T[]] {
+    const parsed: [T, ...T[]] = [parse()];
+    while (this.take(separator)) parsed.push(parse());
+    return parsed;
+  }
+
+  /** Parses something that may contain itself, within a depth that the stack can bear. */
+  nested<T>(parse: () => T): T {
+    if (++this.depth > DEPTH_MAX) throw this.unexpected();
+    const parsed = parse();
+    this.depth--;
+    return parsed;
+  }
+}

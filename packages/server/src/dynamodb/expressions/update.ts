@@ -1,0 +1,116 @@
+/** Applies an update to an item. Every right side and every index of a list means the item as it was before. */
+import { type DynamoError, invalid } from "../errors.js";
+import { ITEM_BYTES_MAX, NESTING_LEVELS_MAX } from "../limits.js";
+import { ORDER } from "../values/compare.js";
+import { difference, sum } from "../values/number.js";
+import { nestedTooDeeply } from "../values/read.js";
+import { valueSize } from "../values/size.js";
+import { isSetType, MEMBER_TYPE, membersOf, setAttribute, typeOf } from "../values/value.js";
+import type { AttributeValue, Item } from "../values/value.js";
+import { type Action, byStep, childOf, type Path, type Term, type Update, valueAt } from "./tree.js";
+
+/** What a path holds afterwards. */
+interface Edit {
+  readonly path: Path;
+  readonly value: AttributeValue | undefined;
+}
+
+export const updateTooLarge = (): DynamoError => invalid("Item size to update has exceeded the maximum allowed size");
+const wrongType = (): DynamoError => invalid("An operand in the update expression has an incorrect data type");
+
+/** The paths that `UPDATED_OLD` and `UPDATED_NEW` project. */
+export const updatedPaths = (update: Update): Path[] => update.map((action) => action.path);
+
+/**
+ * Returns the new item, which shares its unchanged parts with `item`. For a missing item, pass its key.
+ * Throws a ValidationException if the update does not fit the item. The caller checks the size of the whole result.
+ */
+export function applyUpdate(update: Update, item: Item): Item {
+  let writtenBytes = 0;
+  const edits = update.map((action): Edit => {
+    const value = resultOf(action, item);
+    if (value !== undefined) {
+      // A short expression can copy a large attribute hundreds of times: stop at the first copy that cannot fit.
+      writtenBytes += valueSize(value);
+      if (writtenBytes > ITEM_BYTES_MAX) throw updateTooLarge();
+      if (action.path.length - 1 + levelsOf(value) > NESTING_LEVELS_MAX) throw nestedTooDeeply();
+    }
+    return { path: action.path, value };
+  });
+  return edited({ M: item }, edits, 0).M as Item;
+}
+
+function levelsOf(value: AttributeValue): number {
+  const children = value.M === undefined ? value.L : Object.values(value.M);
+  return 1 + (children?.reduce((deepest, child) => Math.max(deepest, levelsOf(child)), 0) ?? 0);
+}
+
+function resultOf(action: Action, item: Item): AttributeValue | undefined {
+  if (action.op === "REMOVE") return undefined;
+  if (action.op === "SET") return termValue(action.term, item);
+  const { op, value } = action;
+  const before = valueAt(item, action.path);
+  if (before === undefined) return op === "ADD" ? value : undefined;
+  const type = typeOf(value);
+  if (type !== typeOf(before)) throw action.older ? invalid("Type mismatch for attribute to update") : wrongType();
+  if (!isSetType(type)) return combined(type === "L" ? "list_append" : "+", before, value);
+  const members = new Set(membersOf(before));
+  for (const member of value[type] ?? []) {
+    if (op === "ADD") members.add(member);
+    else members.delete(member);
+  }
+  return members.size === 0 ? undefined : { [type]: [...members].sort(ORDER[MEMBER_TYPE[type]]) };
+}
+
+function termValue(term: Term, item: Item): AttributeValue {
+  if ("value" in term) return term.value;
+  if ("path" in term) {
+    const value = valueAt(item, term.path);
+    if (value !== undefined) return value;
+    throw invalid("The provided expression refers to an attribute that does not exist in the item");
+  }
+  if (term.op !== "if_not_exists") return combined(term.op, termValue(term.left, item), termValue(term.right, item));
+  return ("path" in term.left ? valueAt(item, term.left.path) : undefined) ?? termValue(term.right, item);
+}
+
+function combined(op: "+" | "-" | "list_append", a: AttributeValue, b: AttributeValue): AttributeValue {
+  if (op === "list_append") {
+    if (a.L === undefined || b.L === undefined) throw wrongType();
+    // Each element takes at least a byte. Nested calls must not build a list of millions before it is measured.
+    if (a.L.length + b.L.length > ITEM_BYTES_MAX) throw updateTooLarge();
+    return { L: a.L.concat(b.L) };
+  }
+  if (a.N === undefined || b.N === undefined) throw wrongType();
+  return { N: op === "+" ? sum(a.N, b.N) : difference(a.N, b.N) };
+}
+
+/** A copy of the list or map at `depth`, with the edits whose paths lead through it. */
+function edited(parent: AttributeValue | undefined, edits: readonly Edit[], depth: number): AttributeValue {
+  const children = new Map<string | number, AttributeValue | undefined>();
+  for (const [step, below] of byStep(edits, (edit) => edit.path, depth)) {
+    if (parent?.[typeof step === "number" ? "L" : "M"] === undefined) {
+      throw invalid("The document path provided in the update expression is invalid for update");
+    }
+    const last = below.find((edit) => edit.path.length === depth + 1);
+    children.set(step, last === undefined ? edited(childOf(parent, step), below, depth + 1) : last.value);
+  }
+  if (parent?.L !== undefined) return { L: editedList(parent.L, children) };
+  const map = { ...parent?.M };
+  for (const [name, child] of children) {
+    if (child === undefined) delete map[name];
+    else setAttribute(map, String(name), child);
+  }
+  return { M: map };
+}
+
+/** What is set past the end is appended, in the order of the indexes. */
+function editedList(
+  before: readonly AttributeValue[],
+  children: ReadonlyMap<string | number, AttributeValue | undefined>,
+): AttributeValue[] {
+  const elements: (AttributeValue | undefined)[] = [...before];
+  for (const index of [...children.keys()].map(Number).sort((a, b) => a - b)) {
+    elements[Math.min(index, elements.length)] = children.get(index);
+  }
+  return elements.filter((element) => element !== undefined);
+}

@@ -1,0 +1,23 @@
+/** Amazon's limits. Applications are written against them, so a request that Amazon refuses is refused here too. */
+
+/** Names and values of an item, its key included, as `itemSize` counts them. */
+export const ITEM_BYTES_MAX = 409_600;
+export const PARTITION_KEY_BYTES_MAX = 2048;
+export const SORT_KEY_BYTES_MAX = 1024;
+export const ATTRIBUTE_NAME_BYTES_MAX = 65_535;
+/** An attribute is on the first level, and each list or map adds one. */
+export const NESTING_LEVELS_MAX = 32;
+
+export const NUMBER_DIGITS_MAX = 38;
+/** Powers of ten of a number's first digit. */
+export const NUMBER_EXPONENT_MIN = -130;
+export const NUMBER_EXPONENT_MAX = 125;
+
+export const EXPRESSION_BYTES_MAX = 4096;
+/** Operators and functions in one expression. */
+export const EXPRESSION_OPERATORS_MAX = 300;
+export const IN_OPERANDS_MAX = 100;
+export const PLACEHOLDER_BYTES_MAX = 255;
+/** What the placeholders of a request stand for. Each use counts, since each use travels to the item's proposer. */
+export const SUBSTITUTIONS_BYTES_MAX = 2 * 1024 * 1024;
+export const LIST_INDEX_MAX = 2 ** 32 - 1;

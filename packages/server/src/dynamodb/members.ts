@@ -1,0 +1,81 @@
+/** The members that several operations share. Each enum has the order in which Amazon's messages list it. */
+import { asObject, asString, type JsonObject } from "./json.js";
+import { atLeast, atMost, boolean, list, map, matching, oneOf, required, structure, text } from "./shapes.js";
+import type { Read, Shape, Structure } from "./shapes.js";
+
+const NAME = { pattern: "[a-zA-Z0-9_.-]+", min: 3, max: 255 };
+const name = text(NAME);
+const arn = text({ max: 1024 });
+const notEmpty = text({ min: 1 });
+
+export const indexName = name;
+
+/** A table's name or its ARN. It also serves as `keys` of a map by table. */
+export const tableName: Shape<string> & { readonly constraints: readonly string[] } = {
+  read(json, reading) {
+    const value = asString(json);
+    if (value === "") return notEmpty.read(value, reading);
+    return (value.startsWith("arn:") ? arn : name).read(value, reading);
+  },
+  constraints: [atMost("length", NAME.max), atLeast("length", NAME.min), matching(NAME.pattern)],
+};
+
+/** An item or a key, still unchecked: Amazon looks at values after all bounds and enums. `readItem` checks it. */
+export const attributeMap: Shape<JsonObject> = { read: asObject };
+/** One value, still unchecked. `readValue` checks it. */
+export const attributeValue: Shape<JsonObject> = { read: asObject };
+
+export const returnConsumedCapacity = oneOf("INDEXES", "TOTAL", "NONE");
+export const returnItemCollectionMetrics = oneOf("SIZE", "NONE");
+export const returnValues = oneOf("ALL_NEW", "UPDATED_OLD", "ALL_OLD", "NONE", "UPDATED_NEW");
+export const returnValuesOnConditionCheckFailure = oneOf("ALL_OLD", "NONE");
+export const select = oneOf("SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES", "ALL_PROJECTED_ATTRIBUTES");
+
+// prettier-ignore
+const comparisonOperator = oneOf(
+  "IN", "NULL", "BETWEEN", "LT", "NOT_CONTAINS", "EQ", "GT", "NOT_NULL", "NE", "LE", "BEGINS_WITH", "GE", "CONTAINS",
+);
+export type ComparisonOperator = Read<typeof comparisonOperator>;
+
+const AttributeValueList = list(attributeValue);
+const comparisons = map(structure({ ComparisonOperator: required(comparisonOperator), AttributeValueList }));
+const ConditionalOperator = oneOf("OR", "AND");
+const ExpressionAttributeNames = map(text());
+
+/** For the actions of transactions, which do not know the older parameters. */
+export const PLACEHOLDER_MEMBERS = { ExpressionAttributeNames, ExpressionAttributeValues: attributeMap };
+
+export const CONDITION_MEMBERS = {
+  ConditionalOperator,
+  Expected: map(
+    structure({ AttributeValueList, ComparisonOperator: comparisonOperator, Exists: boolean, Value: attributeValue }),
+  ),
+  ConditionExpression: text(),
+  ...PLACEHOLDER_MEMBERS,
+};
+
+export const UPDATE_MEMBERS = {
+  ...CONDITION_MEMBERS,
+  AttributeUpdates: map(structure({ Action: oneOf("ADD", "PUT", "DELETE"), Value: attributeValue })),
+  UpdateExpression: text(),
+};
+
+export const PROJECTION_MEMBERS = {
+  AttributesToGet: list(text(), { min: 1 }),
+  ProjectionExpression: text(),
+  ExpressionAttributeNames,
+};
+
+const FILTER_MEMBERS = { ConditionalOperator, ...PROJECTION_MEMBERS, FilterExpression: text(), ...PLACEHOLDER_MEMBERS };
+
+export const SCAN_MEMBERS = { ScanFilter: comparisons, ...FILTER_MEMBERS };
+
+export const QUERY_MEMBERS = {
+  QueryFilter: comparisons,
+  ...FILTER_MEMBERS,
+  KeyConditions: comparisons,
+  KeyConditionExpression: text(),
+};
+
+/** A request with any of the members above that hold expressions, or their older equivalents. */
+export type ExpressionMembers = Structure<typeof UPDATE_MEMBERS & typeof SCAN_MEMBERS & typeof QUERY_MEMBERS>;

@@ -1,0 +1,194 @@
+/**
+ * Declares the members of a request with their types, bounds and enums, and reads a request by that declaration.
+ * Like Amazon, it reports all broken constraints in one message, in the order in which the members are declared.
+ */
+import { echo, invalid } from "./errors.js";
+import { asArray, asBoolean, asNumber, asObject, asString, setOwn } from "./json.js";
+
+export interface Shape<T> {
+  /** Throws for a wrong JSON type, and notes broken constraints in `reading`. */
+  read(json: unknown, reading: Reading): T;
+  readonly required?: boolean;
+}
+
+/** What a shape gives. */
+export type Read<S> = S extends Shape<infer T> ? T : never;
+
+export interface Bounds {
+  readonly min?: number;
+  readonly max?: number;
+}
+
+const VIOLATIONS_MAX = 10;
+
+/** Where in the request the reader is, and what it has found. Text is made only when a constraint is broken. */
+export class Reading {
+  readonly path: (string | number)[] = [];
+  readonly violations: string[] = [];
+
+  /** @param constraint Such as "Member must not be null". */
+  violated(json: unknown, constraint: string): void {
+    if (this.violations.length === VIOLATIONS_MAX) return;
+    const value = json === undefined || json === null ? "null" : `'${echo(shown(json, 0))}'`;
+    this.violations.push(
+      `Value ${value} at '${echo(this.path.join("."))}' failed to satisfy constraint: ${constraint}`,
+    );
+  }
+
+  bound(json: unknown, measure: "length" | "value", actual: number, { min, max }: Bounds): void {
+    if (min !== undefined && actual < min) this.violated(json, atLeast(measure, min));
+    if (max !== undefined && actual > max) this.violated(json, atMost(measure, max));
+  }
+
+  /** Reads an element of a list (counted from 1) or of a map. */
+  element<T>(shape: Shape<T>, json: unknown, place: string | number): T {
+    this.path.push(place, "member");
+    let value: T | undefined;
+    if (json === null) this.violated(json, NOT_NULL);
+    else value = shape.read(json, this);
+    this.path.length -= 2;
+    // After a violation, `readRequest` throws and the value is not used.
+    return value as T;
+  }
+}
+
+const NOT_NULL = "Member must not be null";
+export const atLeast = (measure: string, min: number): string =>
+  `Member must have ${measure} greater than or equal to ${min}`;
+export const atMost = (measure: string, max: number): string =>
+  `Member must have ${measure} less than or equal to ${max}`;
+export const matching = (pattern: string): string => `Member must satisfy regular expression pattern: ${pattern}`;
+
+/** A value as Java prints it. The request's depth is not checked yet, so deep parts are left out. */
+function shown(json: unknown, depth: number): string {
+  if (json === null || typeof json !== "object") return String(json);
+  if (depth === 6) return "...";
+  if (Array.isArray(json)) return `[${json.map((each) => shown(each, depth + 1)).join(", ")}]`;
+  const members = Object.entries(json).map(([name, each]) => `${name}=${shown(each, depth + 1)}`);
+  return `{${members.join(", ")}}`;
+}
+
+/** Returns the declared members that the request has. Throws a SerializationException or a ValidationException. */
+export function readRequest<T>(shape: Shape<T>, json: unknown): T {
+  const reading = new Reading();
+  const request = shape.read(json, reading);
+  if (reading.violations.length === 0) return request;
+  // Amazon looks at the table's name before all else.
+  const ofName = reading.violations.filter((violation) => violation.includes(" at 'tableName' failed "));
+  const found = ofName.length > 0 ? ofName : reading.violations;
+  throw invalid(`${found.length} validation error${found.length === 1 ? "" : "s"} detected: ${found.join("; ")}`);
+}
+
+export const required = <T>(shape: Shape<T>): Shape<T> & { readonly required: true } => ({
+  read: (json, reading) => shape.read(json, reading),
+  required: true,
+});
+
+export const boolean: Shape<boolean> = { read: asBoolean };
+
+export const double: Shape<number> = { read: (json) => asNumber(json, "Double") };
+
+export const integer = (bounds: Bounds = {}): Shape<number> => ({
+  read(json, reading) {
+    const value = Math.trunc(asNumber(json, "Integer"));
+    reading.bound(value, "value", value, bounds);
+    return value;
+  },
+});
+
+/** @param limits The pattern must match the whole text, and is shown in the message as it is written. */
+export function text(limits: Bounds & { readonly pattern?: string } = {}): Shape<string> {
+  const { pattern } = limits;
+  const expression = new RegExp(`^(?:${pattern})$`);
+  return {
+    read(json, reading) {
+      const value = asString(json);
+      if (pattern !== undefined && !expression.test(value)) reading.violated(value, matching(pattern));
+      reading.bound(value, "length", value.length, limits);
+      return value;
+    },
+  };
+}
+
+/** An enum. The message lists the values in this order. */
+export const oneOf = <const T extends string>(...values: readonly T[]): Shape<T> => ({
+  read(json, reading) {
+    const value = asString(json) as T;
+    if (!values.includes(value)) reading.violated(value, `Member must satisfy enum value set: [${values.join(", ")}]`);
+    return value;
+  },
+});
+
+export const list = <T>(element: Shape<T>, bounds: Bounds = {}): Shape<T[]> => ({
+  read(json, reading) {
+    const elements = asArray(json);
+    reading.bound(json, "length", elements.length, bounds);
+    return elements.map((each, index) => reading.element(element, each, index + 1));
+  },
+});
+
+export interface MapLimits extends Bounds {
+  /** A shape for the keys, with all its constraints: the message lists them, and not only the broken one. */
+  readonly keys?: Shape<string> & { readonly constraints: readonly string[] };
+  /** For a map of lists: the bounds of each list's length. */
+  readonly lengths?: Required<Bounds>;
+}
+
+export const map = <T>(element: Shape<T>, limits: MapLimits = {}): Shape<Record<string, T>> => ({
+  read(json, reading) {
+    const object = asObject(json);
+    const names = Object.keys(object);
+    const { keys, lengths } = limits;
+    reading.bound(json, "length", names.length, limits);
+    if (keys !== undefined && !names.every((name) => fits(keys, name))) {
+      reading.violated(json, `Map keys must satisfy constraint: [${keys.constraints.join(", ")}]`);
+    }
+    if (lengths !== undefined && !names.every((name) => isWithin(asArray(object[name] ?? []).length, lengths))) {
+      const constraints = `${atMost("length", lengths.max)}, ${atLeast("length", lengths.min)}`;
+      reading.violated(json, `Map value must satisfy constraint: [${constraints}]`);
+    }
+    const result: Record<string, T> = {};
+    for (const name of names) setOwn(result, name, reading.element(element, object[name], name));
+    return result;
+  },
+});
+
+const isWithin = (value: number, { min, max }: Required<Bounds>): boolean => value >= min && value <= max;
+
+function fits(shape: Shape<unknown>, json: unknown): boolean {
+  const reading = new Reading();
+  shape.read(json, reading);
+  return reading.violations.length === 0;
+}
+
+type Members = Readonly<Record<string, Shape<unknown>>>;
+type RequiredNames<M> = { [Name in keyof M]: M[Name] extends { required: true } ? Name : never }[keyof M];
+
+/** What `structure(members)` gives. */
+export type Structure<M> = { readonly [Name in RequiredNames<M>]: Read<M[Name]> } & {
+  readonly [Name in Exclude<keyof M, RequiredNames<M>>]?: Read<M[Name]>;
+};
+
+/** Unknown members are ignored, and `null` means absent. */
+export function structure<M extends Members>(members: M): Shape<Structure<M>> {
+  const declared = Object.entries(members).map(([name, shape]) => ({
+    name,
+    shape,
+    inMessages: name.charAt(0).toLowerCase() + name.slice(1),
+  }));
+  return {
+    read(json, reading) {
+      const object = asObject(json);
+      const result: Record<string, unknown> = {};
+      for (const { name, shape, inMessages } of declared) {
+        const member = object[name] ?? null;
+        if (member === null && shape.required !== true) continue;
+        reading.path.push(inMessages);
+        if (member === null) reading.violated(member, NOT_NULL);
+        else result[name] = shape.read(member, reading);
+        reading.path.pop();
+      }
+      return result as Structure<M>;
+    },
+  };
+}

@@ -1,0 +1,45 @@
+/** Order and equality of canonical values. */
+import { compareNumbers } from "./number.js";
+import { attributeOf, bytesOf, isKeyType, membersOf, scalarOf, typeOf } from "./value.js";
+import type { AttributeValue, Item, KeyType } from "./value.js";
+
+/** In UTF-8, the characters that JavaScript writes as two surrogates come after all others. */
+const rank = (unit: number): number => (unit >= 0xd800 && unit <= 0xdfff ? unit + 0x10000 : unit);
+
+function compareStrings(a: string, b: string): number {
+  const length = Math.min(a.length, b.length);
+  let at = 0;
+  while (at < length && a.charCodeAt(at) === b.charCodeAt(at)) at++;
+  return at === length ? a.length - b.length : rank(a.charCodeAt(at)) - rank(b.charCodeAt(at));
+}
+
+/** Strings by their UTF-8, numbers by value, binaries by unsigned bytes. */
+export const ORDER: Readonly<Record<KeyType, (a: string, b: string) => number>> = {
+  S: compareStrings,
+  N: compareNumbers,
+  B: (a, b) => Buffer.compare(bytesOf(a), bytesOf(b)),
+};
+
+/** Negative, zero or positive. NaN if the types differ or have no order, so that every comparison with it is false. */
+export function compareValues(a: AttributeValue, b: AttributeValue): number {
+  const type = typeOf(a);
+  return isKeyType(type) && type === typeOf(b) ? ORDER[type](scalarOf(a), scalarOf(b)) : Number.NaN;
+}
+
+export function equalValues(a: AttributeValue | undefined, b: AttributeValue | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  const type = typeOf(a);
+  if (type !== typeOf(b)) return false;
+  if (a.M !== undefined) return equalItems(a.M, b.M);
+  if (a.L !== undefined) return a.L.length === b.L?.length && a.L.every((each, at) => equalValues(each, b.L?.[at]));
+  const members = membersOf(a);
+  if (members === undefined) return a[type] === b[type];
+  const others = membersOf(b);
+  return members.length === others?.length && members.every((member, at) => member === others[at]);
+}
+
+export function equalItems(a: Item | undefined, b: Item | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  const names = Object.keys(a);
+  return names.length === Object.keys(b).length && names.every((name) => equalValues(a[name], attributeOf(b, name)));
+}

@@ -1,0 +1,56 @@
+/** The values of keys: which ones a key may have, and the texts under which they are stored in order. */
+import { invalid, invalidParameter } from "../errors.js";
+import { PARTITION_KEY_BYTES_MAX, SORT_KEY_BYTES_MAX } from "../limits.js";
+import { numberOfSortable, sortableNumber } from "./number.js";
+import { valueSize } from "./size.js";
+import { bytesOf, type KeyType, type KeyValue, scalarOf } from "./value.js";
+
+export interface KeyAttribute {
+  readonly name: string;
+  readonly type: KeyType;
+}
+
+/** A table has one HASH attribute and at most one RANGE attribute; a global index has up to four of each. */
+export interface KeySchema {
+  readonly hash: readonly KeyAttribute[];
+  readonly range: readonly KeyAttribute[];
+}
+
+/**
+ * A text whose UTF-8 sorts as the values of one type do. For strings and binaries, the text of a prefix is a prefix
+ * of the text. It has at most twice the value's bytes, or 43 for a number.
+ */
+export function keyText(value: KeyValue): string {
+  if (value.N !== undefined) return sortableNumber(value.N);
+  return value.S ?? bytesOf(scalarOf(value)).toString("hex");
+}
+
+export function keyValueOf(text: string, type: KeyType): KeyValue {
+  if (type === "S") return { S: text };
+  return type === "N" ? { N: numberOfSortable(text) } : { B: Buffer.from(text, "hex").toString("base64") };
+}
+
+const LONE_SURROGATE = /\p{Surrogate}/u;
+
+/** Throws unless a value of the right type may be the key attribute `name`: it is not empty, and not too long. */
+export function checkKeyValue(name: string, value: KeyValue, role: keyof KeySchema): void {
+  const bytes = valueSize(value);
+  if (bytes === 0) {
+    throw invalid(
+      "One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain an empty " +
+        `${value.S === undefined ? "binary" : "string"} value. Key: ${name}`,
+    );
+  }
+  if (role === "hash" && bytes > PARTITION_KEY_BYTES_MAX) {
+    throw invalidParameter(`Size of hashkey has exceeded the maximum size limit of${PARTITION_KEY_BYTES_MAX} bytes`);
+  }
+  if (role === "range" && bytes > SORT_KEY_BYTES_MAX) {
+    throw invalidParameter(
+      `Aggregated size of all range keys has exceeded the size limit of ${SORT_KEY_BYTES_MAX} bytes`,
+    );
+  }
+  // UTF-8 cannot tell lone surrogates apart, so two such keys would name one item.
+  if (value.S !== undefined && LONE_SURROGATE.test(value.S)) {
+    throw invalidParameter(`The value of a key attribute is not valid Unicode. Key: ${name}`);
+  }
+}

@@ -1,0 +1,81 @@
+/** DynamoDB's numbers: exact decimals of up to 38 digits, kept as plain text without needless zeros. */
+import Big from "big.js";
+import { echo, invalid } from "../errors.js";
+import { NUMBER_DIGITS_MAX, NUMBER_EXPONENT_MAX, NUMBER_EXPONENT_MIN } from "../limits.js";
+
+const CANONICAL_INTEGER = /^(?:0|-?[1-9]\d{0,37})$/;
+const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
+
+/** The canonical text of a number. Throws if it is none, or cannot be stored exactly. */
+export function readNumber(text: string): string {
+  if (CANONICAL_INTEGER.test(text)) return text;
+  if (!DECIMAL.test(text)) {
+    throw invalid(`The parameter cannot be converted to a numeric value${text === "" ? "" : `: ${echo(text)}`}`);
+  }
+  return canonical(new Big(text.startsWith("+") ? text.slice(1) : text));
+}
+
+/** The exponent is checked first: written out, `1e999999999` would fill the memory. */
+function canonical(number: Big): string {
+  if (number.e > NUMBER_EXPONENT_MAX) {
+    throw invalid("Number overflow. Attempting to store a number with magnitude larger than supported range");
+  }
+  if (number.e < NUMBER_EXPONENT_MIN) {
+    throw invalid("Number underflow. Attempting to store a number with magnitude smaller than supported range");
+  }
+  if (number.c.length > NUMBER_DIGITS_MAX) {
+    throw invalid(`Attempting to store more than ${NUMBER_DIGITS_MAX} significant digits in a Number`);
+  }
+  return number.c[0] === 0 ? "0" : number.toFixed();
+}
+
+/** Throws instead of rounding. */
+export const sum = (a: string, b: string): string => canonical(new Big(a).plus(b));
+
+export const difference = (a: string, b: string): string => canonical(new Big(a).minus(b));
+
+function pointOf(number: string): number {
+  const point = number.indexOf(".");
+  return point === -1 ? number.length : point;
+}
+
+/** Canonical numbers with the same sign and equally many digits before the point compare as text. */
+export function compareNumbers(a: string, b: string): number {
+  if (a === b) return 0;
+  const negative = a.startsWith("-");
+  if (negative !== b.startsWith("-")) return negative ? -1 : 1;
+  const byMagnitude = pointOf(a) - pointOf(b) || (a < b ? -1 : 1);
+  return negative ? -byMagnitude : byMagnitude;
+}
+
+/** Amazon stores a byte for the exponent, one for each pair of digits counted from the point, and one for a minus. */
+export function numberSize(number: string): number {
+  if (number === "0") return 1;
+  const point = pointOf(number);
+  const pairAt = (index: number): number => Math.floor((index < point ? point - index - 1 : point - index) / 2);
+  const first = number.search(/[1-9]/);
+  let last = number.length - 1;
+  while (number[last] === "0") last--;
+  return 2 + pairAt(first) - pairAt(last) + (number.startsWith("-") ? 1 : 0);
+}
+
+const complement = (digits: string): string => digits.replace(/\d/g, (digit) => String(9 - Number(digit)));
+
+/**
+ * A text that sorts as the number does: `1` for zero, and for a positive number `2`, the exponent + 130 in three
+ * digits, and the significant digits. A negative one has `0`, the complement of those, and `~`, since -1.2 > -1.23.
+ */
+export function sortableNumber(number: string): string {
+  if (number === "0") return "1";
+  const { s: sign, e: exponent, c: digits } = new Big(number);
+  const magnitude = String(exponent - NUMBER_EXPONENT_MIN).padStart(3, "0") + digits.join("");
+  return sign > 0 ? `2${magnitude}` : `0${complement(magnitude)}~`;
+}
+
+export function numberOfSortable(text: string): string {
+  if (text === "1") return "0";
+  const negative = text.startsWith("0");
+  const magnitude = negative ? complement(text.slice(1, -1)) : text.slice(1);
+  const exponent = Number(magnitude.slice(0, 3)) + NUMBER_EXPONENT_MIN;
+  return readNumber(`${negative ? "-" : ""}0.${magnitude.slice(3)}e${exponent + 1}`);
+}

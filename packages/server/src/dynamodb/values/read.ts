@@ -1,0 +1,99 @@
+/** Checks the values of a request, and returns them in their canonical form. */
+import { type DynamoError, echo, invalid, invalidParameter } from "../errors.js";
+import { asArray, asBoolean, asObject, asString, unreadable } from "../json.js";
+import { ATTRIBUTE_NAME_BYTES_MAX, NESTING_LEVELS_MAX } from "../limits.js";
+import { ORDER } from "./compare.js";
+import { readNumber } from "./number.js";
+import { bytesOf, MEMBER_TYPE, setAttribute, VALUE_TYPES } from "./value.js";
+import type { AttributeValue, Item, SetType, ValueType } from "./value.js";
+
+const TYPES: ReadonlySet<string> = new Set(VALUE_TYPES);
+const ONE_TYPE = "must contain exactly one of the supported datatypes";
+
+const EMPTY_SET = {
+  SS: "An string set  may not be empty",
+  NS: "An number set  may not be empty",
+  BS: "Binary sets should not be empty",
+};
+
+export const nestedTooDeeply = (): DynamoError =>
+  invalid(
+    "Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit",
+  );
+
+/** Reads an item or a key. It does not check the item's size, or the key against a schema. */
+export function readItem(json: unknown, level = 1): Item {
+  const attributes = asObject(json);
+  const item: Record<string, AttributeValue> = {};
+  for (const name of Object.keys(attributes)) {
+    checkAttributeName(name);
+    setAttribute(item, name, readValue(attributes[name], level));
+  }
+  return item;
+}
+
+export function checkAttributeName(name: string): void {
+  if (name === "") throw invalidParameter("Empty attribute name");
+  // A UTF-16 unit takes at most three bytes, so short names need not be measured.
+  if (name.length * 3 > ATTRIBUTE_NAME_BYTES_MAX && Buffer.byteLength(name) > ATTRIBUTE_NAME_BYTES_MAX) {
+    throw invalidParameter(`Attribute name is too large, must be less than ${ATTRIBUTE_NAME_BYTES_MAX + 1} bytes`);
+  }
+}
+
+export function readValue(json: unknown, level = 1): AttributeValue {
+  if (level > NESTING_LEVELS_MAX) throw nestedTooDeeply();
+  const members = asObject(json ?? {});
+  let value: AttributeValue | undefined;
+  for (const type in members) {
+    if (members[type] === null || !TYPES.has(type)) continue;
+    const another = readContent(type as ValueType, members[type], level);
+    if (value !== undefined) throw invalid(`Supplied AttributeValue has more than one datatypes set, ${ONE_TYPE}`);
+    value = another;
+  }
+  if (value === undefined) throw invalid(`Supplied AttributeValue is empty, ${ONE_TYPE}`);
+  return value;
+}
+
+function readContent(type: ValueType, json: unknown, level: number): AttributeValue {
+  switch (type) {
+    case "S":
+      return { S: asString(json) };
+    case "N":
+      return { N: readNumber(asString(json)) };
+    case "B":
+      return { B: readBinary(json) };
+    case "BOOL":
+      return { BOOL: asBoolean(json) };
+    case "NULL":
+      if (!asBoolean(json)) throw invalidParameter("Null attribute value types must have the value of true");
+      return { NULL: true };
+    case "SS":
+      return { SS: sortedSet(type, asArray(json).map(asString)) };
+    case "NS":
+      return { NS: sortedSet(type, asArray(json).map(asString).map(readNumber)) };
+    case "BS":
+      return { BS: sortedSet(type, asArray(json).map(readBinary)) };
+    case "L":
+      return { L: asArray(json).map((element) => readValue(element, level + 1)) };
+    case "M":
+      return { M: readItem(json, level + 1) };
+  }
+}
+
+function readBinary(json: unknown): string {
+  const text = asString(json);
+  if (text.length % 4 !== 0) {
+    throw unreadable(`Base64 encoded length is expected a multiple of 4 bytes but found: ${text.length}`);
+  }
+  // Node.js skips what is not base64, so only the way back shows it.
+  if (bytesOf(text).toString("base64") !== text) throw unreadable("Invalid Base64 character or padding");
+  return text;
+}
+
+function sortedSet(type: SetType, members: string[]): string[] {
+  if (members.length === 0) throw invalidParameter(EMPTY_SET[type]);
+  if (new Set(members).size === members.length) return members.sort(ORDER[MEMBER_TYPE[type]]);
+  if (type === "NS") throw invalid("Input collection contains duplicates");
+  const collection = `[${echo(members.join(", "))}]${type === "BS" ? "of type BS" : ""}`;
+  throw invalidParameter(`Input collection ${collection} contains duplicates.`);
+}

@@ -1,0 +1,60 @@
+/**
+ * DynamoDB's values, in the JSON of its wire. Values of these types are canonical (`read.ts` makes them so): numbers
+ * are plain and trimmed, binaries are padded base64, and sets are sorted. Attributes keep the order they came in.
+ */
+import { own, setOwn } from "../json.js";
+
+interface Contents {
+  S: string;
+  N: string;
+  B: string;
+  BOOL: boolean;
+  NULL: true;
+  SS: readonly string[];
+  NS: readonly string[];
+  BS: readonly string[];
+  L: readonly AttributeValue[];
+  M: Item;
+}
+
+export type ValueType = keyof Contents;
+/** The types that have an order. Keys and the members of sets have one of them. */
+export type KeyType = "S" | "N" | "B";
+export type SetType = "SS" | "NS" | "BS";
+
+/** Has exactly one member. */
+export interface AttributeValue extends Readonly<Partial<Contents>> {}
+
+/** An `S`, `N` or `B`. */
+export type KeyValue = AttributeValue;
+
+export interface Item {
+  readonly [name: string]: AttributeValue;
+}
+
+export const VALUE_TYPES: readonly ValueType[] = ["B", "NULL", "SS", "BOOL", "L", "BS", "N", "NS", "S", "M"];
+
+export const MEMBER_TYPE = { SS: "S", NS: "N", BS: "B" } as const;
+
+export function typeOf(value: AttributeValue): ValueType {
+  for (const type in value) return type as ValueType;
+  throw new TypeError("an attribute value has no type");
+}
+
+export const isKeyType = (type: ValueType): type is KeyType => type === "S" || type === "N" || type === "B";
+
+export const isSetType = (type: ValueType): type is SetType => type === "SS" || type === "NS" || type === "BS";
+
+/** The text of an `S`, `N` or `B`. */
+export const scalarOf = (value: KeyValue): string => value.S ?? value.N ?? value.B ?? "";
+
+/** The members of a set. */
+export const membersOf = (value: AttributeValue): readonly string[] | undefined => value.SS ?? value.NS ?? value.BS;
+
+export const bytesOf = (base64: string): Buffer => Buffer.from(base64, "base64");
+
+/** Use this and not `item[name]`: `constructor` is a legal name. */
+export const attributeOf: (item: Item, name: string) => AttributeValue | undefined = own;
+
+/** Use this and not an assignment: `__proto__` is a legal name. */
+export const setAttribute: (item: Record<string, AttributeValue>, name: string, value: AttributeValue) => void = setOwn;
