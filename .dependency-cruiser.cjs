@@ -164,6 +164,19 @@ module.exports = {
       to: { path: "^packages/server/src/(storage|transport|data-folder|migration|runtime|cli)" },
     },
     {
+      name: "http-knows-no-door",
+      comment: "the doors over HTTP share it, and pass in their routes and their format of errors",
+      severity: "error",
+      from: { path: "^packages/server/src/http/" },
+      to: { path: "^packages/server/src/", pathNot: "^packages/server/src/(http|observability)/" },
+    },
+    {
+      name: "doors-import-no-other-door",
+      severity: "error",
+      from: { path: "^packages/server/src/doors/([^/]+)/" },
+      to: { path: "^packages/server/src/doors/", pathNot: "^packages/server/src/doors/$1/" },
+    },
+    {
       name: "one-entry-for-each-package",
       comment:
         "what a package does not export is its own; the client has a second entry for our own packages and a third for users' tests, the core a small one for the command line",

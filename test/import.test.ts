@@ -20,7 +20,7 @@ const nodeModules = fileURLToPath(new URL("../node_modules", import.meta.url));
 const VALUE_BYTES_MAX = 1024 * 1024;
 /** With fewer files the run proves nothing. */
 const FILES_MIN = count(800, 20_000);
-const FOLDERS: readonly string[] = [".bin", "@types", "ajv", "fastify", "typescript", "vitest"];
+const FOLDERS: readonly string[] = [".bin", "@types", "typescript", "vitest", "zod"];
 const READS_AT_ONCE = 64;
 /** More than an import reads one by one before it lists what the bucket has. */
 const LINES = 2_000;

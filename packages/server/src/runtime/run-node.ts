@@ -30,7 +30,8 @@ import { DataFolderError } from "../data-folder/errors.js";
 import { goneText, watchFolder } from "../data-folder/gone.js";
 import { readMemberKey, writeMemberKey } from "../data-folder/member-key.js";
 import { markLeft } from "../data-folder/left.js";
-import { createHttpDoor, type HttpDoor } from "../doors/rest/door.js";
+import { createRestDoor, type RestDoor } from "../doors/rest/door.js";
+import { HttpServer, type HttpDoor } from "../http/server.js";
 import { addCertificateMetrics } from "../observability/metrics/certificate-metrics.js";
 import { addDiskMetrics } from "../observability/metrics/disk-metrics.js";
 import { NodeMetrics } from "../observability/metrics/node-metrics.js";
@@ -196,14 +197,25 @@ async function startOn(
     },
     onDeparted: () => void markLeft(folder.path, log).then(() => departed.send("departed")),
   });
-  let door: HttpDoor | undefined;
+  const server = new HttpServer({
+    ...{ clock: systemClock, metrics, log, faults, logsRequests: config.logLevel === "debug" },
+    secure: certificates && ((listener) => secureServer(listener, certificates, new Obstacles(log, systemClock))),
+    origins: {
+      hosts: hostsOf(config),
+      corsOrigins: config.corsOrigins,
+      isCertified: (host) => certificates?.isFor(host) === true,
+    },
+    limits: { valueBytesMax: config.valueBytesMax, requestTimeoutMs: config.requestTimeoutMs },
+  });
+  let rest: RestDoor | undefined;
   let node: Node | undefined;
   let isStarted = false;
   let httpAddress = "";
   const close = async (): Promise<void> => {
     for (const end of watches) end();
     if (isStarted) log("info", "stopping");
-    await door?.close();
+    rest?.close();
+    await server.close();
     await called((done) => (node === undefined ? done() : node.stop(done)));
     await called((done) => tcp.close(done));
     await called((done) => storage.close(done));
@@ -211,9 +223,9 @@ async function startOn(
     if (isStarted) log("info", "stopped");
   };
   const stop = async (): Promise<void> => {
-    if (config.drainMs > 0 && door !== undefined) {
+    if (config.drainMs > 0) {
       log("info", "stopping as soon as clients have gone to other nodes", {});
-      await door.leave(config.drainMs);
+      await server.leave(config.drainMs);
     }
     await close();
   };
@@ -235,21 +247,14 @@ async function startOn(
     } else if (config.newAdminToken) {
       log("warn", "--new-admin-token is ignored: this cluster asks for no tokens; --auth turns them on");
     }
-    door = createHttpDoor({
-      ...{ node, primitives, clock: systemClock, metrics, snapshots, log, faults, access, slowRequests },
-      logsRequests: config.logLevel === "debug",
-      secure: certificates && ((server) => secureServer(server, certificates, new Obstacles(log, systemClock))),
+    const doors = { node, primitives, access };
+    rest = createRestDoor(server.context, {
+      ...{ ...doors, snapshots, slowRequests, usage: usage.now },
       certificate: certificates && (() => certificates.report),
-      usage: usage.now,
-      origins: {
-        hosts: hostsOf(config),
-        corsOrigins: config.corsOrigins,
-        isCertified: (host) => certificates?.isFor(host) === true,
-      },
-      limits: { valueBytesMax: config.valueBytesMax, requestTimeoutMs: config.requestTimeoutMs },
     });
-    const http =
-      config.http && (await bound(config.http, "http", (host, port) => (door as HttpDoor).listen(host, port)));
+    const open = (door: HttpDoor, setting: "http"): Promise<Address> | undefined =>
+      config[setting] && bound(config[setting], setting, (host, port) => server.listen(door, host, port));
+    const http = await open(rest, "http");
     const whereabouts = {
       address: addressText(config.advertise ?? (peer && reachable(peer))),
       http: addressText(config.httpAdvertise ?? (http && reachable(http))),

@@ -16,8 +16,8 @@ import { EMPTY_CONTEXT } from "../../../core/src/versions/context.js";
 import { merge } from "../../../core/src/versions/merge.js";
 import { stampAt } from "../../../core/src/base/hlc.js";
 import { testPrimitives } from "../../../core/test/primitives.js";
-import { createHttpDoor } from "../../src/doors/rest/door.js";
-import type { HttpDoor, HttpDoorOptions } from "../../src/doors/rest/door.js";
+import { createRestDoor, type RestDoorOptions } from "../../src/doors/rest/door.js";
+import { HttpServer, type HttpServerOptions } from "../../src/http/server.js";
 import { NodeMetrics } from "../../src/observability/metrics/node-metrics.js";
 import { FakeNode, nothing } from "./fake-node.js";
 
@@ -35,7 +35,7 @@ export interface Ask {
 
 export interface Harness {
   readonly node: FakeNode;
-  readonly door: HttpDoor;
+  readonly door: Pick<HttpServer, "leave" | "close">;
   readonly port: number;
   ask(method: string, path: string, options?: Ask): Promise<Answer>;
   /** Sends the bytes, and returns everything that arrives until the server closes the connection. */
@@ -45,14 +45,22 @@ export interface Harness {
 }
 
 export async function openDoor(
-  limits: HttpDoorOptions["limits"] = {},
+  limits: HttpServerOptions["limits"] = {},
   at = 0,
-  more: Partial<HttpDoorOptions> = {},
+  more: Partial<HttpServerOptions & RestDoorOptions> = {},
 ): Promise<Harness> {
   const node = new FakeNode();
   const metrics = new NodeMetrics(() => node.stats(), false);
-  const door = createHttpDoor({ node, primitives: testPrimitives, clock: systemClock, metrics, limits, ...more });
-  const { port } = await door.listen("127.0.0.1", at);
+  const server = new HttpServer({ clock: systemClock, metrics, limits, ...more });
+  const rest = createRestDoor(server.context, { node, primitives: testPrimitives, ...more });
+  const { port } = await server.listen(rest, "127.0.0.1", at);
+  const door: Harness["door"] = {
+    leave: (quietMs) => server.leave(quietMs),
+    close() {
+      rest.close();
+      return server.close();
+    },
+  };
   const open = (): Socket => connect({ port, host: "127.0.0.1" });
   return {
     node,

@@ -1,9 +1,11 @@
 /**
- * The entry for all requests over HTTP. Here the requests of unknown web pages are refused (I120), and those of clients
+ * The entry for all requests of the REST API. Here the requests of unknown web pages are refused (I120), and those of clients
  * without the right that the route needs (I156).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { everyone, refusalOf, refusalTexts } from "@kvorum/core";
+import { begin } from "../../http/exchange.js";
+import type { CorsRules } from "../../http/origins.js";
 import { credentialOf } from "./credentials.js";
 import { Exchange, type DoorContext } from "./exchange.js";
 import { refuseChangedPath } from "./mangled-paths.js";
@@ -18,8 +20,15 @@ export type Entry = Pick<Route, "operation" | "needs" | "path">;
 /** Rights whose use is written to the log. */
 const AUDITED: readonly unknown[] = ["configure", "operate", "administer", "backup"];
 const TARGET_SHOWN = 200;
+const CORS: CorsRules = {
+  methods: "GET, HEAD, PUT, PATCH, POST, DELETE",
+  requestHeaders:
+    "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Kvorum-Attempt, Kvorum-Changes, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer",
+  answerHeaders:
+    "Accept-Patch, ETag, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Siblings, Retry-After, WWW-Authenticate",
+};
 
-/** Runs `step` like {@link Exchange.begin}, if the request is allowed. */
+/** Runs `step` like {@link begin}, if the request is allowed. */
 export function enter(
   door: DoorContext,
   entry: Entry,
@@ -27,17 +36,10 @@ export function enter(
   response: ServerResponse,
   step: (exchange: Exchange) => void,
 ): void {
-  Exchange.begin(door, entry.operation, request, response, (exchange) => {
-    const { method, headers } = request;
-    const forPage = door.origins.answerHeadersFor(headers.origin);
-    // These headers allow the page to read the answer. They are set on the response itself, so that they are also sent
-    // with errors.
-    if (forPage !== undefined)
-      for (const [name, value] of Object.entries(forPage)) response.setHeader(name, value as string);
-    const refusal = door.origins.refusalOf(headers, entry.path);
-    if (refusal !== undefined) throw new ProblemError("forbidden", refusal);
-    const preflight = door.origins.preflightHeadersFor(method, headers);
-    if (preflight !== undefined) return exchange.send(204, preflight, undefined);
+  const { operation } = entry;
+  const isGrouped = operation === "get" || operation === "put" || operation === "patch" || operation === "delete";
+  begin(Exchange, door, { request, response, operation, isGrouped }, (exchange) => {
+    if (!exchange.admitsPage(entry.path, CORS)) return;
     authorize(exchange, entry);
     refuseChangedPath(request);
     step(exchange);

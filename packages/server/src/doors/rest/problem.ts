@@ -3,6 +3,7 @@
  * never change.
  */
 import type { Failure, FailureCode } from "@kvorum/core";
+import type { Answer } from "../../http/refusal.js";
 
 /** Failures of the node have the same name here. The others occur only over HTTP. */
 export type ProblemName =
@@ -126,6 +127,15 @@ export function problemDocument(problem: Problem, method: string | undefined): R
   if (problem.paths !== undefined) document["paths"] = problem.paths;
   if (problem.trace !== undefined) document["trace"] = problem.trace;
   return document;
+}
+
+export function problemAnswer(problem: Problem, method?: string): Answer {
+  const headers: Answer["headers"] = { "Content-Type": PROBLEM_TYPE, "Cache-Control": "no-store" };
+  const retryAfter = retryAfterSeconds(problem);
+  if (retryAfter !== undefined) headers["Retry-After"] = retryAfter;
+  if (problem.code === "unauthorized") headers["WWW-Authenticate"] = 'Bearer realm="kvorum"';
+  const body = Buffer.from(JSON.stringify(problemDocument(problem, method)));
+  return { status: problemKinds[problem.code].status, headers, body };
 }
 
 /** The value of `Retry-After` in whole seconds; undefined if a retry would not help. */

@@ -1,4 +1,4 @@
-/** The type of a route: its method and path, its name in the metrics, and its handler. */
+/** A route (its method and path, its name in the metrics, and its handler), and how the route of a request is found. */
 import type { Needs } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 import type { Operation } from "../../observability/metrics/node-metrics.js";
@@ -18,17 +18,31 @@ export interface Route {
   handle(exchange: Exchange, target: Target): void;
 }
 
-/** The methods that are allowed for this path. Empty if no route matches it. */
-export function methodsAt(routes: readonly Route[], path: readonly string[]): readonly string[] {
-  const methods = new Set<string>();
-  for (const route of routes) {
-    if (!matches(route.path.split("/"), path)) continue;
-    methods.add(route.method);
-    if (route.method === "GET") methods.add("HEAD");
+export class Router {
+  /** By the number of segments. A fixed segment wins over a variable one, so routes with fewer variables come first. */
+  readonly #byLength = new Map<number, { readonly route: Route; readonly pattern: readonly string[] }[]>();
+
+  constructor(routes: readonly Route[]) {
+    const variablesOf = ({ path }: Route): number => path.split(":").length;
+    for (const route of routes.toSorted((a, b) => variablesOf(a) - variablesOf(b))) {
+      const pattern = route.path.split("/");
+      this.#byLength.set(pattern.length, [...(this.#byLength.get(pattern.length) ?? []), { route, pattern }]);
+    }
   }
-  return [...methods].sort();
+
+  find(method: string | undefined, path: readonly string[]): Route | undefined {
+    const wanted = method === "HEAD" ? "GET" : method;
+    for (const { route, pattern } of this.#byLength.get(path.length) ?? [])
+      if (route.method === wanted && matches(pattern, path)) return route;
+    return undefined;
+  }
+
+  /** The methods that are allowed for this path, sorted. Empty if no route matches it. */
+  methodsAt(path: readonly string[]): readonly string[] {
+    return ["DELETE", "GET", "HEAD", "PATCH", "POST", "PUT"].filter((method) => this.find(method, path) !== undefined);
+  }
 }
 
 function matches(pattern: readonly string[], path: readonly string[]): boolean {
-  return pattern.length === path.length && pattern.every((piece, at) => piece.startsWith(":") || piece === path[at]);
+  return pattern.every((piece, at) => piece === path[at] || piece.startsWith(":"));
 }

@@ -20,7 +20,6 @@ const PERCENT = 0x25;
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export function parseTarget(url: string): Target {
-  if (url.includes("#")) throw new ProblemError("bad-parameter", "a # in the request's target must be sent as %23");
   const at = url.startsWith("/") ? 0 : startOfPath(url);
   const mark = url.indexOf("?", at);
   const path = mark < 0 ? url.slice(at) : url.slice(at, mark);

@@ -2,7 +2,7 @@
  * `GET /v1/backup`: a snapshot of this node's data folder as a stream. `POST` names the files that the client has from an
  * earlier backup, which are left out. Neither changes anything.
  */
-import { readBody } from "../body.js";
+import { readBody } from "../../../http/body.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument } from "../json-body.js";
 import { ProblemError } from "../problem.js";

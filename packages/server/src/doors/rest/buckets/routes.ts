@@ -2,7 +2,7 @@
 import { mergeRulesProblem, type BucketChange, type BucketConfig, type BucketCount } from "@kvorum/core";
 import { parseLifetime } from "@kvorum/core/checks";
 import { emptyPage } from "../../../inbox/empty-bucket.js";
-import { readBody } from "../body.js";
+import { readBody } from "../../../http/body.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument } from "../json-body.js";
 import { order, SMALL } from "../keys/key-work.js";

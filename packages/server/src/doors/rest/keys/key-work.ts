@@ -5,7 +5,7 @@ import { NodeFailure, NodeKeys } from "../../../inbox/node-keys.js";
 import { UnknownVersion } from "../../../inbox/overwritten.js";
 import { Unmerged } from "../../../inbox/resolve.js";
 import { ChangedSince, UnknownResolution } from "../../../inbox/undo.js";
-import { readBody } from "../body.js";
+import { readBody } from "../../../http/body.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument } from "../json-body.js";
 import { timeoutOf } from "../parameters.js";

@@ -4,7 +4,7 @@ import { mergeText } from "@kvorum/client/internal";
 import { isRegister, mergeVersions, NO_VERSIONS, patchTypes, stampMs } from "@kvorum/core";
 import type { Got, Merge, PutCommand, PutDone, Sibling } from "@kvorum/core";
 import { lastExpiry } from "@kvorum/core/checks";
-import { readBody } from "../body.js";
+import { readBody } from "../../../http/body.js";
 import { conditionsOf, entityTag, statusOfRead, type Conditions } from "./conditions.js";
 import { ownKey } from "../credentials.js";
 import { ENVELOPE_TYPE, asBuffer, contextText, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";

@@ -4,7 +4,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, NO_CHANGES, patchTypes, writerProblem } from "@kvorum/core";
 import type { PatchType, PutCommand } from "@kvorum/core";
 import { parseLifetime } from "@kvorum/core/checks";
-import type { DoorLimits } from "../exchange.js";
+import type { HttpLimits } from "../../../http/context.js";
 import { ProblemError } from "../problem.js";
 
 export interface WriteHeaders {
@@ -38,7 +38,7 @@ const REFUSED: readonly (readonly [keyof IncomingHttpHeaders, string])[] = [
   ["content-encoding", "a value is kept as it comes, with its Content-Type and nothing else: name the coding there"],
 ];
 
-export function writeHeadersOf(headers: IncomingHttpHeaders, limits: DoorLimits): WriteHeaders {
+export function writeHeadersOf(headers: IncomingHttpHeaders, limits: HttpLimits): WriteHeaders {
   for (const [name, advice] of REFUSED) {
     if (headers[name] !== undefined)
       throw new ProblemError("bad-parameter", `the header ${name} is not taken: ${advice}`);
@@ -55,7 +55,7 @@ export function writeHeadersOf(headers: IncomingHttpHeaders, limits: DoorLimits)
  * The content type that is stored with the value and returned by reads. Undefined for the one that curl sends with `-d`
  * if its user gave none.
  */
-export function contentTypeOf(headers: IncomingHttpHeaders, limits: DoorLimits): string | undefined {
+export function contentTypeOf(headers: IncomingHttpHeaders, limits: HttpLimits): string | undefined {
   const type = headers["content-type"];
   if (type === "application/x-www-form-urlencoded" && headers["user-agent"]?.startsWith("curl/") === true)
     return undefined;
@@ -130,7 +130,7 @@ export function isContentType(type: string): boolean {
   return PRINTABLE.test(type);
 }
 
-function contextOf(text: string | readonly string[] | undefined, limits: DoorLimits): Uint8Array {
+function contextOf(text: string | readonly string[] | undefined, limits: HttpLimits): Uint8Array {
   if (text === undefined) return NO_CONTEXT;
   if (text === "current") return CURRENT_CONTEXT;
   if (typeof text === "string" && text !== "" && text.length <= limits.contextCharsMax) {
@@ -143,7 +143,7 @@ function contextOf(text: string | readonly string[] | undefined, limits: DoorLim
   throw new ProblemError("bad-context", detail);
 }
 
-export function idempotencyKeyOf(key: string | readonly string[] | undefined, limits: DoorLimits): string | undefined {
+export function idempotencyKeyOf(key: string | readonly string[] | undefined, limits: HttpLimits): string | undefined {
   if (key === undefined) return undefined;
   if (typeof key === "string" && PRINTABLE.test(key) && key.length <= limits.idempotencyKeyBytesMax) return key;
   const detail = `the Idempotency-Key is 1-${limits.idempotencyKeyBytesMax} printable ASCII characters, for example a UUID`;

@@ -10,7 +10,7 @@ import {
   type TokenRecord,
 } from "@kvorum/core";
 import type { z } from "zod";
-import { readBody } from "../body.js";
+import { readBody } from "../../../http/body.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument } from "../json-body.js";
 import type { Route } from "../routes.js";

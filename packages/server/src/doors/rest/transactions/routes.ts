@@ -2,7 +2,7 @@
 import { fail, refusalOfTransaction, refusalTexts } from "@kvorum/core";
 import type { Operation, OperationResult, Outcome, Transacted } from "@kvorum/core";
 import { z } from "zod";
-import { readBody } from "../body.js";
+import { readBody } from "../../../http/body.js";
 import { entityTag, versionIn } from "../keys/conditions.js";
 import { ownKey } from "../credentials.js";
 import { valueDocument } from "../keys/envelope.js";

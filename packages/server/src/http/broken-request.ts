@@ -1,36 +1,38 @@
 /**
  * Answers requests that Node's parser could not read as HTTP, or that did not arrive in time. Since there is no
- * response object for them, the problem document is written directly to the socket.
+ * response object for them, the answer is written directly to the socket.
  */
 import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
-import { PROBLEM_TYPE, problemDocument, problemKinds } from "./problem.js";
-import type { Problem, ProblemName } from "./problem.js";
+import type { LingerLimits } from "./linger.js";
+import type { Answer, HttpProblem } from "./refusal.js";
 
 /**
  * Handles the server's `clientError`. No part of the request was carried out. What the client still sends is thrown
- * away for `lingerMs`: closing a connection with unread bytes resets it, and the client may then miss the answer.
+ * away for a while: closing a connection with unread bytes resets it, and the client may then miss the answer.
  */
-export function answerBrokenRequest(error: NodeJS.ErrnoException, socket: Socket, lingerMs: number): void {
+export function answerBrokenRequest(
+  error: NodeJS.ErrnoException,
+  socket: Socket,
+  door: { answerTo(problem: HttpProblem): Answer },
+  limits: LingerLimits,
+): void {
   // The parser reports its error again for each further piece of the request.
   if (socket.writableEnded && error.code?.startsWith("HPE_")) return;
   if (error.code === "ECONNRESET" || !socket.writable) {
     socket.destroy();
     return;
   }
-  const problem = problemOf(error.code);
-  const { status } = problemKinds[problem.code];
-  const body = JSON.stringify(problemDocument(problem, undefined));
-  socket.end(
-    `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\nContent-Type: ${PROBLEM_TYPE}\r\n` +
-      `Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
-  );
-  const deadline = setTimeout(() => socket.destroy(), lingerMs).unref();
+  const { status, headers, body } = door.answerTo(problemOf(error.code));
+  const all = Object.entries({ Connection: "close", ...headers, "Content-Length": body.length });
+  const lines = [`HTTP/1.1 ${status} ${STATUS_CODES[status]}`, ...all.map(([name, value]) => `${name}: ${value}`)];
+  socket.end(Buffer.concat([Buffer.from(`${lines.join("\r\n")}\r\n\r\n`), body]));
+  const deadline = setTimeout(() => socket.destroy(), limits.httpLingerIdleMs).unref();
   socket.once("close", () => clearTimeout(deadline));
 }
 
-function problemOf(errorCode: string | undefined): Problem {
-  const describe = (code: ProblemName, detail: string): Problem => ({ code, detail, effect: "none" });
+function problemOf(errorCode: string | undefined): HttpProblem {
+  const describe = (code: HttpProblem["code"], detail: string): HttpProblem => ({ code, detail, effect: "none" });
   switch (errorCode) {
     case "HPE_HEADER_OVERFLOW":
       return describe(

@@ -19,11 +19,13 @@ export interface OriginOptions {
   readonly corsOrigins: readonly string[];
 }
 
-const METHODS = "GET, HEAD, PUT, PATCH, POST, DELETE";
-const REQUEST_HEADERS =
-  "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Kvorum-Attempt, Kvorum-Changes, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer";
-const ANSWER_HEADERS =
-  "Accept-Patch, ETag, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Siblings, Retry-After, WWW-Authenticate";
+/** What an allowed page may send to a door, and read of its answers. Each is a list with commas. */
+export interface CorsRules {
+  readonly methods: string;
+  readonly requestHeaders: string;
+  readonly answerHeaders: string;
+}
+
 const PREFLIGHT_SECONDS = "600";
 /** How many allowed values of `Host` are remembered, so that they need not be parsed for every request. */
 const JUDGED_MAX = 64;
@@ -70,11 +72,11 @@ export class Origins {
    * Headers that allow a page of another origin to read the answer; undefined if the request does not come from an
    * allowed one.
    */
-  answerHeadersFor(origin: string | undefined): OutgoingHttpHeaders | undefined {
+  answerHeadersFor(origin: string | undefined, cors: CorsRules): OutgoingHttpHeaders | undefined {
     if (origin === undefined || !this.#corsOrigins.has(origin.toLowerCase())) return undefined;
     return {
       "Access-Control-Allow-Origin": origin,
-      "Access-Control-Expose-Headers": ANSWER_HEADERS,
+      "Access-Control-Expose-Headers": cors.answerHeaders,
       Vary: "Origin",
     };
   }
@@ -83,12 +85,16 @@ export class Origins {
    * Before some requests a browser asks whether the page may send them (a "preflight" with OPTIONS). Returns the
    * headers of the answer; undefined for all other requests.
    */
-  preflightHeadersFor(method: string | undefined, headers: IncomingHttpHeaders): OutgoingHttpHeaders | undefined {
+  preflightHeadersFor(
+    method: string | undefined,
+    headers: IncomingHttpHeaders,
+    cors: CorsRules,
+  ): OutgoingHttpHeaders | undefined {
     if (method !== "OPTIONS" || headers["access-control-request-method"] === undefined) return undefined;
-    if (this.answerHeadersFor(headers.origin) === undefined) return undefined;
+    if (this.answerHeadersFor(headers.origin, cors) === undefined) return undefined;
     return {
-      "Access-Control-Allow-Methods": METHODS,
-      "Access-Control-Allow-Headers": REQUEST_HEADERS,
+      "Access-Control-Allow-Methods": cors.methods,
+      "Access-Control-Allow-Headers": cors.requestHeaders,
       "Access-Control-Max-Age": PREFLIGHT_SECONDS,
       // Browsers require this header when a page from the internet sends a request to a private address.
       ...(headers["access-control-request-private-network"] === "true" && {

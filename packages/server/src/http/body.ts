@@ -1,6 +1,6 @@
-/** Reads the body of a request into memory, if it is within the limit for values. */
-import type { Exchange } from "./exchange.js";
-import { ProblemError } from "./problem.js";
+/** Reads the body of a request into memory, if it is within a limit. */
+import type { HttpExchange } from "./exchange.js";
+import { Refusal } from "./refusal.js";
 
 const EMPTY = new Uint8Array(0);
 
@@ -9,7 +9,7 @@ const EMPTY = new Uint8Array(0);
  * if the headers announce the length, otherwise when the limit is exceeded. If the client disconnects, `done` is not
  * called.
  */
-export function readBody(exchange: Exchange, bytesMax: number, done: (body: Uint8Array) => void): void {
+export function readBody(exchange: HttpExchange, bytesMax: number, done: (body: Uint8Array) => void): void {
   const { request } = exchange;
   const { headers } = request;
   const isChunked = headers["transfer-encoding"] !== undefined;
@@ -28,7 +28,7 @@ export function readBody(exchange: Exchange, bytesMax: number, done: (body: Uint
   collect(exchange, bytesMax, done);
 }
 
-function collect(exchange: Exchange, bytesMax: number, done: (body: Uint8Array) => void): void {
+function collect(exchange: HttpExchange, bytesMax: number, done: (body: Uint8Array) => void): void {
   const { request } = exchange;
   const chunks: Buffer[] = [];
   let length = 0;
@@ -61,14 +61,6 @@ function collect(exchange: Exchange, bytesMax: number, done: (body: Uint8Array) 
   request.on("data", onData).on("end", onEnd).on("close", onClose);
 }
 
-function tooLarge({ operation }: Exchange, size: string, bytesMax: number): ProblemError {
-  if (operation === "transaction")
-    return new ProblemError(
-      "too-large",
-      `the limit for a transaction as JSON is ${bytesMax} bytes, and this one has ${size}`,
-    );
-  return new ProblemError(
-    "too-large",
-    `the limit for a value is ${bytesMax} bytes, and this one has ${size}; store less under one key`,
-  );
+function tooLarge(exchange: HttpExchange, size: string, bytesMax: number): Refusal {
+  return new Refusal("too-large", exchange.tooLarge(size, bytesMax));
 }

@@ -1,0 +1,22 @@
+/** What the requests of all doors over HTTP share. */
+import type { Clock, Faults, Log, limits } from "@kvorum/core";
+import type { NodeMetrics } from "../observability/metrics/node-metrics.js";
+import type { Connections } from "./connections.js";
+import type { Origins } from "./origins.js";
+import type { RequestGroups } from "./request-groups.js";
+
+/** The limits of the core's base/limits.ts. A node may have other values. */
+export type HttpLimits = { readonly [Name in keyof typeof limits]: number };
+
+export interface HttpContext {
+  readonly clock: Clock;
+  readonly metrics: NodeMetrics;
+  readonly limits: HttpLimits;
+  readonly connections: Connections;
+  readonly groups: RequestGroups;
+  readonly origins: Origins;
+  readonly log: Log;
+  readonly faults: Faults;
+  /** Whether each request gets a line in the log, at the level `debug`. */
+  readonly logsRequests: boolean;
+}

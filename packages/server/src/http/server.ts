@@ -1,0 +1,103 @@
+/**
+ * The HTTP server of a node. Each door listens on a port of its own, and all share one budget of connections and
+ * memory, the certificate, and the way in which the node stops.
+ */
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { AddressInfo, Socket } from "node:net";
+import { Faults, limits as defaultLimits, type Clock, type Log } from "@kvorum/core";
+import { addDoorMetrics } from "../observability/metrics/door-metrics.js";
+import type { NodeMetrics } from "../observability/metrics/node-metrics.js";
+import { answerBrokenRequest } from "./broken-request.js";
+import { Connections } from "./connections.js";
+import type { HttpContext, HttpLimits } from "./context.js";
+import { Origins, type OriginOptions } from "./origins.js";
+import type { Answer, HttpProblem } from "./refusal.js";
+import { RequestGroups } from "./request-groups.js";
+
+export interface HttpServerOptions {
+  readonly clock: Clock;
+  readonly metrics: NodeMetrics;
+  /** Limits that differ from those of the core. */
+  readonly limits?: Partial<HttpLimits>;
+  readonly log?: Log;
+  readonly faults?: Faults;
+  /** Writes a line to the log for each request. */
+  readonly logsRequests?: boolean;
+  /** Puts TLS before a listener; undefined for HTTP without it. */
+  readonly secure?: ((server: Server) => void) | undefined;
+  /**
+   * Which host names and web pages are allowed. By default only the node's own web pages, and clients that address it
+   * by an IP address or a name without a dot.
+   */
+  readonly origins?: OriginOptions;
+}
+
+/** A protocol on top of HTTP. */
+export interface HttpDoor {
+  /** Answers through an `HttpExchange`, which waits for the request's turn on its connection. */
+  serve(request: IncomingMessage, response: ServerResponse): void;
+  /** The answer to bytes that did not become a request. */
+  answerTo(problem: HttpProblem): Answer;
+}
+
+export class HttpServer {
+  readonly context: HttpContext;
+  readonly #secure: HttpServerOptions["secure"];
+  readonly #listeners: Server[] = [];
+
+  constructor(options: HttpServerOptions) {
+    const { clock, metrics, log = () => {}, faults = new Faults(log, clock, "http"), logsRequests = false } = options;
+    const limits = { ...defaultLimits, ...options.limits };
+    const connections = new Connections(limits, clock);
+    const origins = new Origins(options.origins ?? { hosts: [], corsOrigins: [] });
+    const groups = new RequestGroups();
+    this.context = { clock, metrics, limits, connections, groups, origins, log, faults, logsRequests };
+    this.#secure = options.secure;
+    addDoorMetrics(metrics.registry, "http", connections, limits.httpBytesMax);
+  }
+
+  /** With port 0, the system chooses a free one. @throws the system's error if the address is not available */
+  async listen(door: HttpDoor, host: string, port: number): Promise<AddressInfo> {
+    const { limits, connections, groups } = this.context;
+    const server = createServer({ maxHeaderSize: limits.httpHeaderBytesMax });
+    server.headersTimeout = limits.httpHeadTimeoutMs;
+    server.requestTimeout = limits.httpReceiveTimeoutMs;
+    server.keepAliveTimeout = limits.httpIdleTimeoutMs;
+    // Some clients ask before they send a body (`Expect: 100-continue`). Node would agree immediately. This way the
+    // request is checked first, and body.ts agrees.
+    for (const event of ["request", "checkContinue", "checkExpectation"])
+      server.on(event, (request: IncomingMessage, response: ServerResponse) => door.serve(request, response));
+    server.on("clientError", (error, socket) => answerBrokenRequest(error, socket as Socket, door, limits));
+    connections.watch(server);
+    // A client may close its side right after its request. Node discards the request then, so it must begin first.
+    server.on("connection", (socket) => socket.prependListener("end", groups.beginAll));
+    this.#secure?.(server);
+    server.listen({ host, port });
+    await once(server, "listening");
+    this.#listeners.push(server);
+    return server.address() as AddressInfo;
+  }
+
+  /**
+   * Announces that the node will stop soon: it is not ready any more, but still answers. Resolves when no client has sent
+   * a request for `quietMs`, or after a multiple of that time.
+   */
+  leave(quietMs: number): Promise<void> {
+    return this.context.connections.leave(quietMs);
+  }
+
+  /** Refuses new requests, waits for running ones, then closes all connections. */
+  async close(): Promise<void> {
+    const { limits, connections, groups } = this.context;
+    groups.beginAll();
+    await connections.drain(limits.httpStopGraceMs);
+    const closing = this.#listeners.splice(0).map((server) => {
+      const closed = new Promise((resolve) => server.close(resolve));
+      // Requests that have not ended within the grace period are cut off: a client could keep one open forever.
+      server.closeAllConnections();
+      return closed;
+    });
+    await Promise.all(closing);
+  }
+}
