@@ -21,3 +21,8 @@ export const PLACEHOLDER_BYTES_MAX = 255;
 /** What the placeholders of a request stand for. Each use counts, since each use travels to the item's proposer. */
 export const SUBSTITUTIONS_BYTES_MAX = 2 * 1024 * 1024;
 export const LIST_INDEX_MAX = 2 ** 32 - 1;
+
+/** Characters of a PartiQL statement. */
+export const STATEMENT_LENGTH_MAX = 8192;
+/** The keys or ranges of keys that the WHERE of one SELECT may name. */
+export const SELECT_RANGES_MAX = 1000;

@@ -15,7 +15,15 @@ export interface KeyRange {
 }
 
 /** The operators of key conditions, and what they become when the value stands on the left. */
-const MIRRORED = { "=": "=", "<": ">", "<=": ">=", ">": "<", ">=": "<=", BETWEEN: null, begins_with: null } as const;
+export const MIRRORED = {
+  "=": "=",
+  "<": ">",
+  "<=": ">=",
+  ">": "<",
+  ">=": "<=",
+  BETWEEN: null,
+  begins_with: null,
+} as const;
 
 export const isKeyOperator = (op: string): op is KeyTerm["operator"] => Object.hasOwn(MIRRORED, op);
 

@@ -5,6 +5,7 @@ import { compareValues } from "../values/compare.js";
 import { isKeyType, isSetType, scalarOf, typeOf, VALUE_TYPES } from "../values/value.js";
 import type { AttributeValue, ValueType } from "../values/value.js";
 import { sizeOf } from "./evaluate.js";
+import { isSamePath } from "./tree.js";
 import type { Action, Comparator, Condition, Operand, Path, Term, Test } from "./tree.js";
 
 /** A function or an operator with its operands. Keywords are in upper case. */
@@ -102,7 +103,7 @@ function operandOf(syntax: Syntax): Operand {
 function checkDistinct({ op, operands }: Test): void {
   const [first, second] = operands;
   if (operands.length !== 2 || !first || !second || !("path" in first) || !("path" in second)) return;
-  if (first.path.length !== second.path.length || sharedSteps(first.path, second.path) < first.path.length) return;
+  if (!isSamePath(first.path, second.path)) return;
   throw invalid(
     "The first operand must be distinct from the remaining operands for this operator or function; " +
       `operator: ${op}, first operand: ${shownPath(first.path)}`,

@@ -3,13 +3,13 @@
  * functions and operands. A syntax error anywhere comes before all other errors, as at Amazon.
  */
 import { type DynamoError, invalid } from "../errors.js";
-import { EXPRESSION_BYTES_MAX, EXPRESSION_OPERATORS_MAX, LIST_INDEX_MAX, NESTING_LEVELS_MAX } from "../limits.js";
+import { EXPRESSION_BYTES_MAX, EXPRESSION_OPERATORS_MAX } from "../limits.js";
 import { checkAttributeName } from "../values/read.js";
 import type { AttributeValue } from "../values/value.js";
-import { actionOf, type Call, checkDisjoint, COMPARATORS, conditionOf, type Syntax } from "./meaning.js";
+import { Grammar } from "./grammar.js";
+import { actionOf, checkDisjoint, conditionOf, type Syntax } from "./meaning.js";
 import type { Placeholders } from "./placeholders.js";
 import { isReserved } from "./reserved-words.js";
-import { Tokens } from "./tokens.js";
 import type { Condition, Path, Projection, Update } from "./tree.js";
 
 const TOKEN = /[A-Za-z]\w*|[#:]\w+|\d+|<[=>]|>=|[^ \t\r\n]/gu;
@@ -53,11 +53,10 @@ function withinBounds(source: string): string {
   throw invalid(`Expression size has exceeded the maximum allowed size; expression size: ${bytes}`);
 }
 
-class Parser extends Tokens {
+class Parser extends Grammar {
   private readonly problems: (string | undefined)[] = [];
-  private operators = 0;
   /** What the latest pair of parentheses enclosed. */
-  private enclosed: Syntax | undefined;
+  private lastEnclosed: Syntax | undefined;
 
   constructor(
     source: string,
@@ -75,7 +74,7 @@ class Parser extends Tokens {
 
   /** Returns what was parsed, if the source ends there and no problem was noted. */
   whole<T>(parsed: T): T {
-    this.expectEnd();
+    if (this.peek() !== "") throw this.unexpected();
     if (this.operators > EXPRESSION_OPERATORS_MAX) {
       this.note("limit", `The expression contains too many operators; operator count: ${this.operators}`);
     }
@@ -88,62 +87,31 @@ class Parser extends Tokens {
     this.problems[PROBLEMS.indexOf(kind)] ??= message;
   }
 
-  private call(name: string, args: readonly Syntax[]): Call {
-    this.operators += name === "AND" || name === "OR" ? args.length - 1 : 1;
-    return { name, args };
-  }
-
-  condition(): Syntax {
-    return this.joined("OR", () => this.joined("AND", () => this.negation()));
-  }
-
-  private joined(keyword: "AND" | "OR", parse: () => Syntax): Syntax {
-    const parts = this.several(keyword, parse);
-    return parts.length === 1 ? parts[0] : this.call(keyword, parts);
-  }
-
-  private negation(): Syntax {
-    if (!this.take("NOT")) return this.comparison();
-    return this.call("NOT", [this.nested(() => this.negation())]);
-  }
-
-  private comparison(): Syntax {
+  protected predicate(): Syntax {
     const followsParenthesis = this.peek(-1) === "(";
     // Parentheses at the start may enclose a condition, or only its first operand.
     const left = this.sees("(") ? this.parenthesized(() => this.condition()) : this.operand();
-    const comparator = this.takeOneOf(COMPARATORS);
-    if (comparator !== undefined) return this.call(comparator, [left, this.operand()]);
-    if (this.take("IN")) return this.call("IN", [left, ...this.arguments()]);
-    if (this.take("BETWEEN")) {
-      const low = this.operand();
-      this.expect("AND");
-      return this.call("BETWEEN", [left, low, this.operand()]);
-    }
-    if (!("name" in left) && !(followsParenthesis && this.sees(")"))) throw this.unexpected();
-    return left;
+    const parsed = this.comparison(left) ?? left;
+    if ("name" in parsed || (followsParenthesis && this.sees(")"))) return parsed;
+    throw this.unexpected();
   }
 
   private parenthesized(parse: () => Syntax): Syntax {
-    this.expect("(");
-    const inner = this.nested(parse);
-    this.expect(")");
-    if (inner === this.enclosed) this.note("parentheses", "The expression has redundant parentheses;");
-    this.enclosed = inner;
+    const inner = this.enclosed("(", ")", parse);
+    if (inner === this.lastEnclosed) this.note("parentheses", "The expression has redundant parentheses;");
+    this.lastEnclosed = inner;
     return inner;
   }
 
-  private operand(): Syntax {
+  protected operand(): Syntax {
     if (this.sees("(")) return this.parenthesized(() => this.operand());
     if (this.peek().startsWith(":")) return { value: this.value() };
-    if (this.peek(1) === "(" && this.seesWord()) return this.call(this.next(), this.arguments());
+    if (this.peek(1) === "(" && this.seesWord()) return this.call(this.next(), this.operands());
     return { path: this.path() };
   }
 
-  private arguments(): Syntax[] {
-    this.expect("(");
-    const args = this.nested(() => this.several(",", () => this.operand()));
-    this.expect(")");
-    return args;
+  protected choices(): Syntax[] {
+    return this.operands();
   }
 
   update(): ParsedAction[] {
@@ -174,31 +142,17 @@ class Parser extends Tokens {
     return sign === undefined ? left : this.call(sign, [left, this.operand()]);
   }
 
-  path(): Path {
-    const path: [string, ...(string | number)[]] = [this.name()];
-    while (this.sees(".") || this.sees("[")) path.push(this.next() === "." ? this.name() : this.index());
-    if (path.length > NESTING_LEVELS_MAX) {
-      this.note("limit", `The document path has too many nesting levels; nesting levels: ${path.length}`);
-    }
-    return path;
-  }
-
   private seesWord(): boolean {
     return WORD.test(this.peek()) && !KEYWORD.test(this.peek());
   }
 
-  private seesPlaceholder(sign: "#" | ":"): boolean {
-    return this.peek().length > 1 && this.peek().startsWith(sign);
-  }
-
-  private name(): string {
+  protected name(): string {
     if (this.seesWord()) {
       const word = this.next();
       if (isReserved(word)) this.note("reserved", `Attribute name is a reserved keyword; reserved keyword: ${word}`);
       return word;
     }
-    if (!this.seesPlaceholder("#")) throw this.unexpected();
-    const key = this.next();
+    const key = this.expectLike(/^#./);
     const name = this.placeholders.name(key);
     if (name !== undefined) checkAttributeName(name);
     else {
@@ -208,19 +162,8 @@ class Parser extends Tokens {
     return name ?? key;
   }
 
-  private index(): number {
-    if (!/^(?:0$|[1-9])/.test(this.peek())) throw this.unexpected();
-    const digits = this.next();
-    this.expect("]");
-    if (Number(digits) > LIST_INDEX_MAX) {
-      this.note("limit", `List index is not within the allowable range; index: [${digits}]`);
-    }
-    return Number(digits);
-  }
-
   private value(): AttributeValue {
-    if (!this.seesPlaceholder(":")) throw this.unexpected();
-    const key = this.next();
+    const key = this.expectLike(/^:./);
     const value = this.placeholders.value(key);
     if (value !== undefined) return value;
     this.note("undefined", `An expression attribute value used in expression is not defined; attribute value: ${key}`);

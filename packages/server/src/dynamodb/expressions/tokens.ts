@@ -1,5 +1,6 @@
 /** Splits an expression or a statement into tokens, and hands them to a parser one by one. */
 import type { DynamoError } from "../errors.js";
+import { EXPRESSION_OPERATORS_MAX } from "../limits.js";
 
 export interface Token {
   /** Empty at the end of the source. */
@@ -7,22 +8,22 @@ export interface Token {
   readonly start: number;
 }
 
-/** Parsers call themselves for each parenthesis. A valid expression has at most two for each of its operators. */
-const DEPTH_MAX = 602;
+/** Parsers call themselves for each parenthesis and each NOT, and this many fit on the stack. */
+const DEPTH_MAX = EXPRESSION_OPERATORS_MAX + 20;
 
 export abstract class Tokens {
   protected readonly tokens: Token[] = [];
   protected at = 0;
   private depth = 0;
 
-  /** @param pattern A global expression that matches every character except blanks. */
+  /** @param pattern A global expression for one token. What it passes over, or captures in its first group, is left out. */
   constructor(
     protected readonly source: string,
     pattern: RegExp,
   ) {
     pattern.lastIndex = 0;
     for (let match = pattern.exec(source); match !== null; match = pattern.exec(source)) {
-      this.tokens.push({ text: match[0], start: match.index });
+      if (match[1] === undefined) this.tokens.push({ text: match[0], start: match.index });
     }
   }
 
@@ -58,8 +59,16 @@ export abstract class Tokens {
     if (!this.take(word)) throw this.unexpected();
   }
 
-  expectEnd(): void {
-    if (this.peek() !== "") throw this.unexpected();
+  expectLike(form: RegExp): string {
+    if (!form.test(this.peek())) throw this.unexpected();
+    return this.next();
+  }
+
+  enclosed<T>(open: string, close: string, parse: () => T): T {
+    this.expect(open);
+    const parsed = this.nested(parse);
+    this.expect(close);
+    return parsed;
   }
 
   /** One or more, separated by a sign or a keyword. */

@@ -58,6 +58,8 @@ export interface KeyTerm {
 
 export type KeyCondition = readonly KeyTerm[];
 
+export const isSamePath = (a: Path, b: Path): boolean => a.length === b.length && a.every((step, at) => step === b[at]);
+
 export function childOf(value: AttributeValue, step: string | number): AttributeValue | undefined {
   if (typeof step === "number") return value.L?.[step];
   return value.M === undefined ? undefined : attributeOf(value.M, step);

@@ -1,0 +1,136 @@
+/** The statements of DynamoDB's subset of PartiQL. */
+import { invalid } from "../errors.js";
+import { actionOf, type Call, checkDisjoint, conditionOf } from "../expressions/meaning.js";
+import { type Action, type Condition, isSamePath, type Path } from "../expressions/tree.js";
+import { readItem, readValue } from "../values/read.js";
+import { isSetType, typeOf } from "../values/value.js";
+import { malformed, Operands, parametersDiffer } from "./operands.js";
+import type { Ordering, Returning, Select, Statement, Write } from "./statement.js";
+
+/**
+ * Throws a ValidationException for what is wrong whichever table the statement names.
+ * @param parameters One unchecked value for each `?`.
+ */
+export function parseStatement(source: string, parameters: readonly unknown[] = []): Statement {
+  if (parameters.length > source.length) throw parametersDiffer();
+  const values = parameters.map((json) => readValue(json));
+  return new Parser(source, values).whole();
+}
+
+const leftOver = (): Error => malformed("Unexpected token after expression");
+
+class Parser extends Operands {
+  whole(): Statement {
+    const statement = this.statement();
+    this.take(";");
+    if (this.peek() !== "") throw leftOver();
+    if (this.marks < this.parameters.length) throw parametersDiffer();
+    return statement;
+  }
+
+  private statement(): Statement {
+    if (this.sees("SELECT")) return this.select();
+    if (this.take("INSERT")) return this.insert();
+    if (this.take("UPDATE")) return this.update(this.table());
+    if (this.take("DELETE")) return this.delete();
+    if (this.take("EXISTS")) return this.exists();
+    if (!this.take("FROM")) throw malformed("Expected data manipulation");
+    // PartiQL's other way to write an update: FROM t WHERE … SET ….
+    return this.update(this.table(), this.where());
+  }
+
+  private select(): Select {
+    this.expect("SELECT");
+    const paths = this.take("*") ? undefined : this.several(",", () => this.path());
+    this.expect("FROM");
+    const [table, index] = this.tableOrIndex();
+    return { kind: "select", table, index, paths, where: this.where(), order: this.order() };
+  }
+
+  private order(): Ordering[] {
+    if (!this.take("ORDER")) return [];
+    this.expect("BY");
+    return this.several(",", () => ({ name: this.name(), isDescending: this.takeOneOf(["ASC", "DESC"]) === "DESC" }));
+  }
+
+  private exists(): Write {
+    const { table, index, where } = this.enclosed("(", ")", () => this.select());
+    if (index !== undefined) throw invalid("Reads on indices are not supported within transactions.");
+    return { kind: "exists", table, where, returning: undefined };
+  }
+
+  private insert(): Write {
+    this.expect("INTO");
+    const table = this.name();
+    if (this.sees(".")) throw invalid("FROM clause may only contain a single table name");
+    if (!this.take("VALUE")) throw leftOver();
+    const { M: attributes } = this.literal();
+    if (attributes === undefined) throw invalid("Unsupported operation: the value of an INSERT must be one map");
+    return { kind: "insert", table, item: readItem(attributes) };
+  }
+
+  private update(table: string, earlyWhere?: Condition): Write {
+    const update: Action[] = [];
+    do {
+      const section = this.takeOneOf(["SET", "REMOVE"]);
+      if (section === undefined) throw this.unexpected();
+      update.push(...this.several(",", () => this.action(section)));
+    } while (this.sees("SET") || this.sees("REMOVE"));
+    checkDisjoint(update.map((action) => action.path));
+    return { kind: "update", table, update, where: earlyWhere ?? this.where(), returning: this.returning() };
+  }
+
+  private action(section: "SET" | "REMOVE"): Action {
+    const path = this.path();
+    if (section === "REMOVE") return { op: section, path };
+    this.expect("=");
+    const operand = this.operand();
+    const changesSet = "name" in operand && (operand.name === "set_add" || operand.name === "set_delete");
+    return changesSet ? setAction(path, operand) : actionOf(section, path, operand);
+  }
+
+  private delete(): Write {
+    this.expect("FROM");
+    const [table, where, returning] = [this.table(), this.where(), this.returning()];
+    if (returning === undefined || returning === "ALL_OLD") return { kind: "delete", table, where, returning };
+    const clause = `RETURNING ${returning.replace("UPDATED", "MODIFIED").replace("_", " ")} *`;
+    throw invalid(`Invalid returning clause: ${clause}. Only RETURNING ALL OLD * is allowed in DELETE statements.`);
+  }
+
+  private tableOrIndex(): [table: string, index?: string] {
+    const [table, ...below] = this.several(".", () => this.name());
+    if (below.length > 1) throw invalid("A path may contain at most 2 components in the FROM clause");
+    if (this.sees("AS") || this.seesName()) throw invalid("Aliasing is not supported");
+    return below[0] === undefined ? [table] : [table, below[0]];
+  }
+
+  private table(): string {
+    const [table, index] = this.tableOrIndex();
+    if (index !== undefined) throw invalid("This operation is not supported on an index");
+    return table;
+  }
+
+  private where(): Condition | undefined {
+    return this.take("WHERE") ? conditionOf(this.condition()) : undefined;
+  }
+
+  private returning(): Returning | undefined {
+    if (!this.take("RETURNING")) return undefined;
+    const which = this.expectLike(/^(?:ALL|MODIFIED)$/i).toUpperCase();
+    const when = this.expectLike(/^(?:OLD|NEW)$/i).toUpperCase();
+    this.expect("*");
+    return `${which === "ALL" ? which : "UPDATED"}_${when}` as Returning;
+  }
+}
+
+/** `SET a = set_add(a, …)` is `ADD a …` of an update expression, and `set_delete` is `DELETE`. */
+function setAction(path: Path, { name, args }: Call): Action {
+  const [set, members, surplus] = args;
+  if (set === undefined || !("path" in set) || !isSamePath(set.path, path)) {
+    throw invalid(`The first argument to ${name.toUpperCase()} must equal the SET value`);
+  }
+  if (members === undefined || surplus !== undefined || !("value" in members) || !isSetType(typeOf(members.value))) {
+    throw invalid(`The second argument to ${name.toUpperCase()} must be a value with type SET`);
+  }
+  return { op: name === "set_add" ? "ADD" : "DELETE", path, value: members.value };
+}

@@ -1,0 +1,36 @@
+/** A PartiQL statement after parsing, with its parameters in place. Conditions and updates are those of expressions. */
+import type { Condition, Path, Update } from "../expressions/tree.js";
+import type { Item } from "../values/value.js";
+
+export interface Ordering {
+  readonly name: string;
+  readonly isDescending: boolean;
+}
+
+export interface Select {
+  readonly kind: "select";
+  readonly table: string;
+  readonly index: string | undefined;
+  /** Absent for `*`. */
+  readonly paths: readonly Path[] | undefined;
+  readonly where: Condition | undefined;
+  readonly order: readonly Ordering[];
+}
+
+/** RETURNING, in the words of `ReturnValues`. */
+export type Returning = "ALL_OLD" | "ALL_NEW" | "UPDATED_OLD" | "UPDATED_NEW";
+
+interface Aimed {
+  readonly table: string;
+  readonly where: Condition | undefined;
+  readonly returning: Returning | undefined;
+}
+
+export type Write =
+  | { readonly kind: "insert"; readonly table: string; readonly item: Item; readonly returning?: undefined }
+  | (Aimed & { readonly kind: "update"; readonly update: Update })
+  | (Aimed & { readonly kind: "delete" })
+  /** `EXISTS(SELECT …)`: a condition that a transaction checks on an item which it does not change. */
+  | (Aimed & { readonly kind: "exists" });
+
+export type Statement = Select | Write;
