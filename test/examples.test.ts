@@ -44,22 +44,27 @@ function programOf(page: string): { readonly program: string; readonly printed: 
   return { program, printed: [...program.matchAll(/\/\/ → (.*)$/gm)].map(([, line = ""]) => line) };
 }
 
-const migrations = ["adapters.md", "from-redis.md", "from-dynamodb.md"];
+const migrations = ["from-redis.md", "from-dynamodb.md"];
 
-it.each(["conflicts.md", "consistency.md", "sessions.md", "transactions.md", "observability.md", ...migrations])(
-  "docs/guide/%s",
-  async (name) => {
-    const { program, printed } = programOf(await readFile(join(root, "docs/guide", name), "utf8"));
-    expect(printed.length).toBeGreaterThan(0);
-    // The folder is inside the repository so that imports find the packages, as they do in a user's project.
-    const folder = await mkdtemp(join(root, "node_modules/.kvorum-guide-"));
-    onTestFinished(() => rm(folder, { recursive: true, force: true }));
-    const withSeeds = program.replaceAll(/\["127\.0\.0\.1:74[^\]]*\]/g, JSON.stringify(cluster.seeds));
-    await writeFile(join(folder, "guide.mjs"), withSeeds);
-    const { stdout } = await run(process.execPath, [join(folder, "guide.mjs")]);
-    expect(stdout.trimEnd().split("\n")).toEqual(printed);
-  },
-);
+it.each([
+  "conflicts.md",
+  "consistency.md",
+  "sessions.md",
+  "transactions.md",
+  "observability.md",
+  "adapters.md",
+  ...migrations,
+])("docs/guide/%s", async (name) => {
+  const { program, printed } = programOf(await readFile(join(root, "docs/guide", name), "utf8"));
+  expect(printed.length).toBeGreaterThan(0);
+  // The folder is inside the repository so that imports find the packages, as they do in a user's project.
+  const folder = await mkdtemp(join(root, "node_modules/.kvorum-guide-"));
+  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  const withSeeds = program.replaceAll(/\["127\.0\.0\.1:74[^\]]*\]/g, JSON.stringify(cluster.seeds));
+  await writeFile(join(folder, "guide.mjs"), withSeeds);
+  const { stdout } = await run(process.execPath, [join(folder, "guide.mjs")]);
+  expect(stdout.trimEnd().split("\n")).toEqual(printed);
+});
 
 /** The first node of the cluster has port 7400 in the pages, its peer port is 7401, and the other nodes follow by tens. */
 function addressOf(port: string): string {
