@@ -135,6 +135,8 @@ export class ConditionFailedError extends KvorumError {
 export interface KeyTrouble<T> {
   readonly bucket: string;
   readonly key: string;
+  /** Of an item in an ordered bucket. */
+  readonly sort?: string | undefined;
   /** All versions that were read. */
   readonly siblings: readonly Sibling<T>[];
   /** Covers those versions: a `put` with it replaces exactly them. */
@@ -145,18 +147,20 @@ export interface KeyTrouble<T> {
 abstract class SiblingsError<T> extends KvorumError implements KeyTrouble<T> {
   readonly bucket: string;
   readonly key: string;
+  declare readonly sort?: string;
   readonly siblings: readonly Sibling<T>[];
   readonly context: string;
 
   constructor(
     code: KvorumErrorCode,
     message: string,
-    { bucket, key, siblings, context }: KeyTrouble<T>,
+    { bucket, key, sort, siblings, context }: KeyTrouble<T>,
     details: KvorumErrorDetails,
   ) {
     super(code, message, details);
     this.bucket = bucket;
     this.key = key;
+    if (sort !== undefined) this.sort = sort;
     this.siblings = siblings;
     this.context = context;
   }

@@ -2,27 +2,34 @@
  * The Kvorum client: typed buckets, direct connections to a key's replicas, and resolvers for conflicts.
  * @packageDocumentation
  */
-export { Bucket, type Entry, type GetOutcome, type PutOutcome } from "./buckets/bucket.js";
+export { Bucket } from "./buckets/bucket.js";
+export { Collection } from "./buckets/collection.js";
 export type { Resolved, Siblings, Written } from "./buckets/found.js";
 export type { Conflict } from "./buckets/lists.js";
+export type { BatchOperation, BatchOutcomes, Entry, GetOutcome, Outcome, PutOutcome } from "./buckets/many.js";
 export type {
+  BatchOptions,
   BucketDefaults,
   BucketOptions,
   CallOptions,
   ClientDefaults,
+  EntriesOptions,
   KeysOptions,
   ListOptions,
   PatchOptions,
   PutOptions,
+  RangeOptions,
   ReadOptions,
   ResolveOptions,
   UpdateOptions,
   WriteOptions,
 } from "./buckets/options.js";
 export type { MergePatch, Operations } from "./buckets/patch.js";
+export type { Listed, Sorted } from "./buckets/value-lists.js";
 export type { Codec, StoredForm } from "./codecs/codec.js";
 export { bytes, json, msgpack, text, type NumberOptions } from "./codecs/codecs.js";
 export { SchemaIssues, type SchemaOptions } from "./codecs/schema.js";
+export { ConsistentCollection } from "./consistent/collection.js";
 export { ConsistentBucket } from "./consistent/consistent-bucket.js";
 export type * from "./consistent/options.js";
 export { Lock } from "./locks/lock.js";
@@ -45,6 +52,7 @@ export {
   type Unmerged,
   type UnmergedPath,
 } from "./errors.js";
+export type { ItemKey, Key } from "./key.js";
 export { connect, Kvorum, type ConnectOptions } from "./kvorum.js";
 export type { QuorumReport, Sibling } from "./read-result.js";
 export { counter, type Counter } from "./resolvers/counter.js";

@@ -106,8 +106,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   consistentBucket<T>(name: string, options: ConsistentBucketOptions<T>): ConsistentBucket<T> {
     checkCodec(name, options);
     checkOptions(taken("consistentBucket", options));
-    const { codec, ttl, timeout = this.#defaults.timeout, hedge = this.#defaults.hedge } = options;
-    const registers = new Registers(name, this.#transport, { codec, ttl, timeout, hedge }, this.#kinds);
+    const { codec, ttl, ordered, timeout = this.#defaults.timeout, hedge = this.#defaults.hedge } = options;
+    const registers = new Registers(name, this.#transport, { codec, ttl, ordered, timeout, hedge }, this.#kinds);
     return new ConsistentBucket(registers, this.#lines);
   }
 

@@ -1,6 +1,7 @@
 /** A typed bucket: its codec converts values to bytes, and its resolver merges conflicting versions in the client (Dynamo §4.4). */
 import { sharedLimits } from "@kvorum/core";
 import { contextText } from "../context-text.js";
+import { nameOf, shownKey, type Key } from "../key.js";
 import type { PutGroup } from "../request-options.js";
 import type { LwwAdvice } from "../resolvers/lww.js";
 import type { Resolver } from "../resolvers/resolver.js";
@@ -8,20 +9,25 @@ import { PacedTransport } from "../transports/paced.js";
 import type { Transport } from "../transports/transport.js";
 import { Deadline } from "../waits/deadline.js";
 import { NO_OPTIONS } from "./asked.js";
+import { Collection } from "./collection.js";
 import { errorAt } from "./error-at.js";
 import { tell, writtenOf, type Resolved, type Siblings, type Written } from "./found.js";
 import { keeping } from "./kept.js";
 import { taken } from "./known-options.js";
-import { inLanes } from "./lanes.js";
 import { conflictsOf, keysOf, type Conflict } from "./lists.js";
+import { forEachInOrder, forEachKey, optionsOfEntry, unknownOperation } from "./many.js";
+import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "./many.js";
 import { checkOptions } from "./option-check.js";
 import type {
+  BatchOptions,
   BucketOptions,
   CallOptions,
+  EntriesOptions,
   KeysOptions,
   ListOptions,
   PatchOptions,
   PutOptions,
+  RangeOptions,
   ReadOptions,
   ResolveOptions,
   UpdateOptions,
@@ -29,28 +35,8 @@ import type {
 } from "./options.js";
 import { patched, type MergePatch, type Operations } from "./patch.js";
 import { Updates } from "./updates.js";
+import { entriesOf, rangeOf, type Listed, type Sorted, type ValueSource } from "./value-lists.js";
 import { Versions } from "./versions.js";
-
-/** The result for one key of `getMany`. */
-export type GetOutcome<Found> =
-  | { readonly key: string; readonly ok: true; readonly found: Found | undefined }
-  | { readonly key: string; readonly ok: false; readonly error: unknown };
-
-/** One key to write with `putMany`. */
-export interface Entry<T> {
-  readonly key: string;
-  readonly value: T;
-  /** As for `put`. */
-  readonly context?: string | null | undefined;
-  /** As for `put`. They replace those of the call. */
-  readonly ttl?: number | undefined;
-  readonly expires?: number | undefined;
-}
-
-/** The result for one entry of `putMany`. */
-export type PutOutcome =
-  | ({ readonly key: string; readonly ok: true } & Written)
-  | { readonly key: string; readonly ok: false; readonly error: unknown };
 
 /** Fewer values gain nothing by sharing messages. */
 const GROUP_MIN = 16;
@@ -86,9 +72,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * @throws ConflictError if the key has several versions and the resolver leaves the choice to a person; also QuorumNotMetError,
    * TimeoutError, …
    */
-  get(key: string, options: ResolveOptions<T> & { readonly resolve: Resolver<T> }): Promise<Resolved<T> | undefined>;
-  get(key: string, options?: ResolveOptions<T>): Promise<Found | undefined>;
-  async get(key: string, options: ResolveOptions<T> = NO_OPTIONS): Promise<Resolved<T> | Siblings<T> | undefined> {
+  get(key: Key, options: ResolveOptions<T> & { readonly resolve: Resolver<T> }): Promise<Resolved<T> | undefined>;
+  get(key: Key, options?: ResolveOptions<T>): Promise<Found | undefined>;
+  async get(key: Key, options: ResolveOptions<T> = NO_OPTIONS): Promise<Resolved<T> | Siblings<T> | undefined> {
     if (options !== NO_OPTIONS) options = taken("get", options);
     const deadline = this.#deadline(options);
     try {
@@ -105,12 +91,12 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
       const { context } = await this.#versions.writeBack(key, basis, current, writing, deadline);
       return { ...current.found, context: contextText(context) };
     } catch (error) {
-      throw errorAt(`${this.name}/${key}`, error, deadline.timeoutMs);
+      throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }
   }
 
   /** Returns all current versions without calling the resolver; undefined if the key has no value. */
-  async getSiblings(key: string, options: ReadOptions = NO_OPTIONS): Promise<Siblings<T> | undefined> {
+  async getSiblings(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Siblings<T> | undefined> {
     if (options !== NO_OPTIONS) options = taken("getSiblings", options);
     const deadline = this.#deadline(options);
     try {
@@ -119,7 +105,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
       this.#versions.remember(this.#versions.basisOf(read));
       return await this.#versions.siblingsOf(key, read, deadline);
     } catch (error) {
-      throw errorAt(`${this.name}/${key}`, error, deadline.timeoutMs);
+      throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }
   }
 
@@ -127,28 +113,22 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * Reads many keys. The result has one entry for each key, in the order of `keys`; a key that fails does not reject the whole call. The
    * number of parallel reads depends on the size of the values. `timeout` applies to each key, from the moment when its read is sent.
    */
-  getMany(keys: Iterable<string>, options: ReadOptions = NO_OPTIONS): Promise<GetOutcome<Found>[]> {
+  getMany(keys: Iterable<Key>, options: ReadOptions = NO_OPTIONS): Promise<GetOutcome<Found>[]> {
     const paced = this.#paced();
-    return inLanes([...keys], sharedLimits.clientBatchInFlightMax, async (key) => {
-      try {
-        return { key, ok: true, found: await paced.get(key, options) };
-      } catch (error) {
-        return { key, ok: false, error };
-      }
-    });
+    return forEachKey([...keys], async (key) => ({ found: await paced.get(key, options) }));
   }
 
   /**
    * Writes a value. It replaces the versions that `context` covers. Without a context it replaces this client's own earlier writes of the key, and nothing that
    * others wrote; with `context: null` nothing at all. To change a value that depends on the old one, use `update`.
    */
-  async put(key: string, value: T, options: PutOptions = NO_OPTIONS): Promise<Written> {
+  async put(key: Key, value: T, options: PutOptions = NO_OPTIONS): Promise<Written> {
     if (options !== NO_OPTIONS) options = taken("put", options);
     const deadline = this.#deadline(options);
     try {
       return writtenOf(options, await this.#versions.write(key, value, options, deadline));
     } catch (error) {
-      throw errorAt(`${this.name}/${key}`, error, deadline.timeoutMs);
+      throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }
   }
 
@@ -164,38 +144,50 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     const all = [...entries];
     // Two writes of one key must keep their order, which only single puts do.
     const paced = this.#paced({
-      isWorthwhile: all.length >= GROUP_MIN && new Set(all.map(({ key }) => key)).size === all.length,
+      isWorthwhile: all.length >= GROUP_MIN && new Set(all.map((entry) => (entry.sort === undefined ? entry.key : nameOf("", entry)))).size === all.length,
     });
-    return inLanes(all, sharedLimits.clientBatchInFlightMax, async (entry) => {
-      const { key, value, context, ttl, expires } = entry;
-      try {
-        return {
-          key,
-          ok: true,
-          ...(await paced.put(key, value, {
-            ...options,
-            context,
-            // So that `put` refuses it.
-            ...("ifVersion" in entry && { ifVersion: entry.ifVersion }),
-            ...((ttl ?? expires) !== undefined && { ttl, expires }),
-          })),
-        };
-      } catch (error) {
-        return { key, ok: false, error };
-      }
+    return forEachKey(all, (entry) => {
+      const { key, sort, value, context, ttl, expires } = entry;
+      return paced.put(sort === undefined ? key : { key, sort }, value, {
+        ...options,
+        context,
+        // So that `put` refuses it.
+        ...("ifVersion" in entry && { ifVersion: entry.ifVersion }),
+        ...((ttl ?? expires) !== undefined && { ttl, expires }),
+      });
     });
+  }
+
+  /**
+   * Reads, writes and deletes many keys, each on its own. The result has one entry for each operation, in their order; one that fails does not reject the whole
+   * call. Operations on one key run in their order, all others at the same time.
+   */
+  async batch<const O extends readonly BatchOperation<T>[]>(
+    operations: O,
+    options: BatchOptions = {},
+  ): Promise<BatchOutcomes<O, { get: { readonly found: Found | undefined }; put: Written; delete: Written }>> {
+    checkOptions(taken("batch", options));
+    const { r, w, signal, timeout, sloppy } = options;
+    const paced = this.#paced();
+    return (await forEachInOrder<BatchOperation<T>, object>([...operations], async (each) => {
+      if (each.op === "get") return { found: await paced.get(each, { signal, timeout, sloppy, r }) };
+      const writing = optionsOfEntry({ signal, timeout, sloppy, w }, each);
+      if (each.op === "put") return paced.put(each, each.value, writing);
+      if (each.op === "delete") return paced.delete(each, writing);
+      throw unknownOperation(each);
+    })) as never;
   }
 
   /**
    * Deletes the versions that `context` covers; without a context, those that a quorum read sees now. A value that another client writes
    * at the same time remains. It also takes the options that a `put` had.
    */
-  async delete(key: string, options: WriteOptions | PutOptions = NO_OPTIONS): Promise<Written> {
+  async delete(key: Key, options: WriteOptions | PutOptions = NO_OPTIONS): Promise<Written> {
     if (options !== NO_OPTIONS) options = taken("delete", options);
     try {
       return writtenOf(options, await this.#transport.delete(this.name, key, this.#versions.writing(options)));
     } catch (error) {
-      throw errorAt(`${this.name}/${key}`, error);
+      throw errorAt(shownKey(this.name, key), error);
     }
   }
 
@@ -206,7 +198,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * key has several versions and no resolver merges them.
    */
   async update(
-    key: string,
+    key: Key,
     change: (current: T | undefined) => T | Promise<T>,
     options: UpdateOptions<T> = NO_OPTIONS,
   ): Promise<Resolved<T>> {
@@ -216,7 +208,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
       checkOptions(options);
       return await this.#updates.update(key, change, options, deadline);
     } catch (error) {
-      throw errorAt(`${this.name}/${key}`, error, deadline.timeoutMs);
+      throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }
   }
 
@@ -227,7 +219,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * @throws ConflictError if the siblings cannot be merged, ValidationError if the patch does not fit the rules or the value.
    */
   async patch(
-    key: string,
+    key: Key,
     patch: Operations | MergePatch<T>,
     options: PatchOptions = NO_OPTIONS,
   ): Promise<Resolved<T>> {
@@ -237,7 +229,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
       checkOptions(options);
       return await patched(this.#versions, key, patch, options, deadline);
     } catch (error) {
-      throw errorAt(`${this.name}/${key}`, error, deadline.timeoutMs);
+      throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }
   }
 
@@ -246,7 +238,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * A delete at the same time wins over it. Returns undefined if the key has no value.
    */
   async touch(
-    key: string,
+    key: Key,
     ttl: number,
     options: Omit<UpdateOptions<T>, "ttl"> = NO_OPTIONS,
   ): Promise<Written | undefined> {
@@ -256,21 +248,54 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
       checkOptions({ ...options, ttl });
       return await this.#updates.touch(key, ttl, options, deadline);
     } catch (error) {
-      throw errorAt(`${this.name}/${key}`, error, deadline.timeoutMs);
+      throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }
   }
 
   /**
    * Lists all keys of the bucket in the cluster, in no particular order. A key that exists during the whole listing appears exactly
-   * once.
+   * once, also if it has many items.
    */
   keys(options: KeysOptions = {}): AsyncGenerator<string, void, undefined> {
     return keysOf(this.#transport, this.name, { timeout: this.#options.timeout, ...options });
   }
 
+  /**
+   * Lists the keys like {@link keys}, each with what `get` would give; in an ordered bucket, every item. An error of the codec or the resolver ends the list,
+   * and names its key.
+   */
+  entries(options: EntriesOptions<T> & { readonly resolve: Resolver<T> }): AsyncGenerator<Listed<Resolved<T>>, void>;
+  entries(options?: EntriesOptions<T>): AsyncGenerator<Listed<Found>, void>;
+  async *entries(options: EntriesOptions<T> = {}): AsyncGenerator<Listed<Resolved<T> | Siblings<T>>, void> {
+    checkOptions(taken("entries", options));
+    yield* entriesOf(this.#sourceFor(options), { timeout: this.#options.timeout, ...options });
+  }
+
+  /** The items of one key, by their sort keys. The bucket must be ordered: `kv.configure(name, { ordered: true })`. */
+  collection(key: string): Collection<T, Found> {
+    return new Collection(this, key);
+  }
+
+  /** @internal */
+  async *rangeOf(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Resolved<T> | Siblings<T>>, void> {
+    checkOptions(taken("range", options));
+    const { timeout = this.#options.timeout, r = this.#options.r } = options;
+    yield* rangeOf(this.#sourceFor(options), key, { ...options, timeout, r });
+  }
+
   /** Lists the keys of this bucket that have several versions, which a person or a program should resolve. */
   conflicts(options: ListOptions = {}): AsyncGenerator<Conflict, void, undefined> {
     return conflictsOf(this.#transport, this.name, { timeout: this.#options.timeout, ...options });
+  }
+
+  #sourceFor(options: EntriesOptions<T>): ValueSource<Resolved<T> | Siblings<T>> {
+    const resolve = options.resolve ?? this.#options.resolve;
+    return {
+      bucket: this.name,
+      transport: this.#transport,
+      consistent: false,
+      foundOf: (key, read) => this.#versions.foundOf(key, read, resolve, this.#deadline(options)),
+    };
   }
 
   /** The same bucket over a transport that limits how many calls of one batch run at once. */

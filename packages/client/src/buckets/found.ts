@@ -5,6 +5,7 @@
 import type { Trace } from "@kvorum/core";
 import { contextText } from "../context-text.js";
 import { KvorumError } from "../errors.js";
+import { shownKey } from "../key.js";
 import { listed, type Conflicted } from "../merging/conflicted.js";
 import type { Sibling } from "../read-result.js";
 import type { WriteResult } from "../request-options.js";
@@ -50,12 +51,13 @@ export function foundValue<T>(found: Resolved<T>, expires: number | undefined, t
 const warnedBuckets = new Set<string>();
 
 /** Adds `guessed`, and warns once for each bucket. */
-export function withGuesses<T>(found: Resolved<T>, { guessed, trouble: { bucket, key } }: Conflicted<T>): Resolved<T> {
+export function withGuesses<T>(found: Resolved<T>, { guessed, trouble }: Conflicted<T>): Resolved<T> {
+  const { bucket } = trouble;
   if (guessed.length === 0) return found;
   if (warnedBuckets.size < warnedBuckets.add(bucket).size) {
     warn(
       "KVORUM_MERGE_GUESSED",
-      `resolvers.fields() has guessed at ${listed(guessed)} of ${bucket}/${key}, because the versions do not say who changed it. A change may be lost: see the result's \`guessed\`, or use resolvers.threeWay(), which never guesses. (This warning comes once for each bucket.)`,
+      `resolvers.fields() has guessed at ${listed(guessed)} of ${shownKey(bucket, trouble)}, because the versions do not say who changed it. A change may be lost: see the result's \`guessed\`, or use resolvers.threeWay(), which never guesses. (This warning comes once for each bucket.)`,
     );
   }
   return { ...found, guessed: guessed.map(({ path }) => path) };

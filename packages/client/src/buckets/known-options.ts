@@ -10,6 +10,7 @@ const CALL = "signal timeout";
 const READ = `${CALL} explain r sloppy hedge`;
 const WRITE = `${CALL} explain w sloppy context idempotencyKey ifAbsent ttl expires expireIn`;
 const CONDITIONAL = `${CALL} explain idempotencyKey ifVersion`;
+const LIST = `${CALL} prefix pageSize limit`;
 const DEFAULTS = "timeout hedge resolve";
 
 const names = {
@@ -20,16 +21,22 @@ const names = {
   update: `${READ} resolve w ttl expireIn`,
   touch: `${READ} resolve w`,
   patch: `${CALL} explain r w sloppy idempotencyKey ttl expires expireIn mergePatch`,
-  keys: `${CALL} prefix pageSize limit`,
+  keys: LIST,
+  entries: `${LIST} resolve`,
+  range: `${LIST} start end reverse r resolve`,
+  batch: `${CALL} r w sloppy`,
   conflicts: `${CALL} limit`,
   bucket: `${DEFAULTS} codec r w sloppy ttl`,
-  consistentBucket: "timeout hedge codec ttl",
+  consistentBucket: "timeout hedge codec ttl ordered",
   "consistent get": `${CALL} explain hedge`,
   "consistent put": `${CONDITIONAL} ifAbsent ttl expires expireIn`,
   "consistent delete": CONDITIONAL,
   "consistent update": `${CALL} explain ttl expireIn`,
   "consistent touch": `${CALL} explain`,
   "consistent patch": `${CONDITIONAL} ttl expires expireIn mergePatch`,
+  "consistent entries": LIST,
+  "consistent range": `${LIST} start end reverse`,
+  "consistent batch": CALL,
   transaction: CALL,
   "tx.put": "ttl expireIn",
   lock: `${CALL} ttl bucket`,
@@ -49,6 +56,9 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
   [/^abort/i, "signal"],
   [/^(nx|ifn|onlyif)/i, "ifAbsent"],
   [/^(max|count|take)/i, "limit"],
+  [/^(desc|backward)/i, "reverse"],
+  [/^(from|gte)$/i, "start"],
+  [/^(to|lt|before)$/i, "end"],
   [/^batch/i, "pageSize"],
   [/^(startswith|match)/i, "prefix"],
   [/^(consisten|quorum)/i, "w"],
@@ -110,6 +120,9 @@ function refuseConditions(call: string, options: object, list: readonly string[]
 export function taken<T extends object>(call: keyof typeof names, options: T): T {
   const list = known.get(call) as string[];
   refuseConditions(call, options, list);
+  // Ignored, it would make the call read or replace another item.
+  if (typeof (options as { sort?: unknown }).sort === "string" && !list.includes("prefix") && !list.includes("codec"))
+    throw new ValidationError("bad-parameter", `${call}() has no option sort: use collection(key), or pass { key, sort } as the key`);
   warnOfUnknown(`${call}()`, options, list);
   const { expireIn, ttl, expires } = options as Record<string, unknown>;
   if (expireIn === undefined || !list.includes("expireIn")) return options;

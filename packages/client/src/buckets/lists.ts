@@ -1,9 +1,7 @@
-/**
- * Lists over the whole cluster, page by page. The next page is requested when the program has consumed the last one, so memory holds one
- * page.
- */
+/** Lists, page by page. The next page is requested when the program has consumed the last one, so memory holds one page. */
 import { sharedLimits } from "@kvorum/core";
-import type { Transport } from "../transports/transport.js";
+import type { CallOptions as RawCallOptions } from "../request-options.js";
+import type { PageQuery, Transport } from "../transports/transport.js";
 import { at } from "./error-at.js";
 import { limitOf, taken } from "./known-options.js";
 import { checkOptions } from "./option-check.js";
@@ -13,36 +11,51 @@ import type { KeysOptions, ListOptions } from "./options.js";
 export interface Conflict {
   readonly bucket: string;
   readonly key: string;
+  /** In an ordered bucket. */
+  readonly sort?: string;
   readonly siblings: number;
   /** When the second version was written: milliseconds since the epoch. */
   readonly since: number;
 }
 
+type AskPage<T> = (page: PageQuery, options: RawCallOptions) => Promise<readonly [readonly T[], cursor: string | null]>;
+
 /**
- * `timeout` applies to each page. The list ends with an error if some partition of a page could not be read: it never silently omits
- * keys.
+ * `timeout` applies to each page. The list ends with an error if a page could not be read: it never silently omits
+ * anything. `place` names the list in errors.
  */
+export async function* paged<T>(
+  place: string,
+  { limit, pageSize = sharedLimits.listLimitDefault, timeout, signal }: KeysOptions,
+  ask: AskPage<T>,
+): AsyncGenerator<T, void, undefined> {
+  let left = limitOf(limit);
+  let cursor: string | undefined;
+  while (left > 0) {
+    signal?.throwIfAborted();
+    const asking = ask({ limit: Math.min(left, pageSize), cursor }, { timeoutMs: timeout, signal });
+    const [items, next] = await at(place, asking);
+    for (const item of items.slice(0, left)) {
+      signal?.throwIfAborted();
+      yield item;
+    }
+    if (next === null) return;
+    cursor = next;
+    left -= items.length;
+  }
+}
+
 export async function* keysOf(
   transport: Transport,
   bucket: string,
   options: KeysOptions,
 ): AsyncGenerator<string, void, undefined> {
   checkOptions(taken("keys", options));
-  const { prefix = "", pageSize = sharedLimits.listLimitDefault, timeout, signal } = options;
-  let left = limitOf(options.limit);
-  let cursor: string | undefined;
-  while (left > 0) {
-    signal?.throwIfAborted();
-    const query = { prefix, limit: Math.min(left, pageSize), cursor };
-    const page = await at(bucket, transport.listKeys(bucket, query, { timeoutMs: timeout, signal }));
-    for (const key of page.keys.slice(0, left)) {
-      signal?.throwIfAborted();
-      yield key;
-    }
-    if (page.cursor === null) return;
-    cursor = page.cursor;
-    left -= page.keys.length;
-  }
+  const { prefix = "" } = options;
+  yield* paged(bucket, options, async (page, each) => {
+    const { keys, cursor } = await transport.listKeys(bucket, { prefix, ...page }, each);
+    return [keys, cursor];
+  });
 }
 
 /**
@@ -55,16 +68,8 @@ export async function* conflictsOf(
   options: ListOptions,
 ): AsyncGenerator<Conflict, void, undefined> {
   checkOptions(taken("conflicts", options));
-  const { timeout, signal } = options;
-  let left = limitOf(options.limit);
-  let cursor: string | undefined;
-  while (left > 0) {
-    signal?.throwIfAborted();
-    const query = { bucket, limit: Math.min(left, sharedLimits.listLimitDefault), cursor };
-    const page = await at(bucket ?? "conflicts", transport.listConflicts(query, { timeoutMs: timeout, signal }));
-    yield* page.conflicts.slice(0, left);
-    if (page.cursor === null) return;
-    cursor = page.cursor;
-    left -= page.conflicts.length;
-  }
+  yield* paged(bucket ?? "conflicts", options, async (page, each) => {
+    const { conflicts, cursor } = await transport.listConflicts({ bucket, ...page }, each);
+    return [conflicts, cursor];
+  });
 }

@@ -106,6 +106,27 @@ export interface KeysOptions extends ListOptions {
   readonly pageSize?: number | undefined;
 }
 
+export interface EntriesOptions<T> extends KeysOptions, Pick<ResolveOptions<T>, "resolve"> {}
+
+/** Sort keys are compared by their UTF-8 bytes. An item is listed if it meets all of `prefix`, `start` and `end`. */
+export interface RangeOptions<T> extends CallOptions, Pick<ResolveOptions<T>, "r" | "resolve"> {
+  /** Only sort keys that begin with this text. */
+  readonly prefix?: string | undefined;
+  /** The least sort key, which is included. */
+  readonly start?: string | undefined;
+  /** All sort keys are less than this one. */
+  readonly end?: string | undefined;
+  /** `true`: the greatest sort key comes first. `start` and `end` keep their meaning. */
+  readonly reverse?: boolean | undefined;
+  /** The list ends after this many items. */
+  readonly limit?: number | undefined;
+  /** Items of one page (default 1,000). The client requests the next page when the program has consumed this one. */
+  readonly pageSize?: number | undefined;
+}
+
+/** Options of `batch`. `timeout` applies to each operation, from the moment when it is sent. */
+export interface BatchOptions extends CallOptions, Pick<ReadOptions, "r">, Pick<PutOptions, "w" | "sloppy"> {}
+
 /** Defaults for all calls of a bucket. */
 export interface BucketDefaults {
   /** Milliseconds for each call including its retries (default 5,000). */

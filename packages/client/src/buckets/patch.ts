@@ -5,6 +5,7 @@ import { JSON_TYPE, jsonCodec } from "../codecs/json-codec.js";
 import { strictText } from "../codecs/utf8.js";
 import { contextText } from "../context-text.js";
 import { KvorumError, ValidationError } from "../errors.js";
+import type { Key } from "../key.js";
 import { threeWayResolver } from "../resolvers/three-way.js";
 import type { Deadline } from "../waits/deadline.js";
 import { writingOf } from "./asked.js";
@@ -32,7 +33,7 @@ export type MergePatch<T> = unknown extends T
 
 export async function patched<T>(
   versions: Versions<T>,
-  key: string,
+  key: Key,
   patch: unknown,
   options: PatchOptions,
   deadline: Deadline,

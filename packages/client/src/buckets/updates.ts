@@ -1,6 +1,7 @@
 /** The calls that read a key and write it again. Those of one key take turns (turns.ts). */
 import { contextText } from "../context-text.js";
 import { ValidationError } from "../errors.js";
+import { nameOf, type Key } from "../key.js";
 import type { Basis } from "../merging/recent-reads.js";
 import { Undecided } from "../resolvers/resolver.js";
 import type { Deadline } from "../waits/deadline.js";
@@ -34,7 +35,7 @@ export class Updates<T> {
   }
 
   update(
-    key: string,
+    key: Key,
     change: (current: T | undefined) => T | Promise<T>,
     options: UpdateOptions<T>,
     deadline: Deadline,
@@ -43,16 +44,16 @@ export class Updates<T> {
     return turns.take(this.#lineOf(key), deadline, this.#sharing(options), update);
   }
 
-  touch(key: string, ttl: number, options: UpdateOptions<T>, deadline: Deadline): Promise<Written | undefined> {
+  touch(key: Key, ttl: number, options: UpdateOptions<T>, deadline: Deadline): Promise<Written | undefined> {
     return turns.take(this.#lineOf(key), deadline, undefined, () => this.#touchNow(key, ttl, options, deadline));
   }
 
-  #lineOf(key: string): string {
-    return `${this.#versions.transport.cluster}/${this.#versions.name}/${key}`;
+  #lineOf(key: Key): string {
+    return `${this.#versions.transport.cluster}/${nameOf(this.#versions.name, key)}`;
   }
 
   async #updateNow(
-    key: string,
+    key: Key,
     change: (current: T | undefined) => T | Promise<T>,
     options: UpdateOptions<T>,
     deadline: Deadline,
@@ -88,7 +89,7 @@ export class Updates<T> {
     return guessed === undefined ? found : { ...found, guessed };
   }
 
-  async #readBase(key: string, options: UpdateOptions<T>, deadline: Deadline): Promise<Base<T>> {
+  async #readBase(key: Key, options: UpdateOptions<T>, deadline: Deadline): Promise<Base<T>> {
     const { basis, current } = await this.#readNow(key, options, deadline);
     const { read } = basis;
     return {
@@ -119,7 +120,7 @@ export class Updates<T> {
   }
 
   async #touchNow(
-    key: string,
+    key: Key,
     ttl: number,
     options: UpdateOptions<T>,
     deadline: Deadline,
@@ -135,7 +136,7 @@ export class Updates<T> {
 
   /** The read of an update. `current` is undefined if the key has no value. */
   async #readNow(
-    key: string,
+    key: Key,
     options: UpdateOptions<T>,
     deadline: Deadline,
   ): Promise<{ readonly basis: Basis; readonly current: Current<T> | undefined }> {

@@ -2,6 +2,7 @@
 import { isJsonOrText, touchOf, valueStamp } from "@kvorum/core";
 import { lastExpiry } from "@kvorum/core/checks";
 import type { Codec } from "../codecs/codec.js";
+import { itemKeyOf, type Key } from "../key.js";
 import { Conflicted } from "../merging/conflicted.js";
 import { recentRead, recordOf, rememberRead, type Basis } from "../merging/recent-reads.js";
 import { NO_RULES, resolverRules } from "../merging/rules.js";
@@ -45,7 +46,7 @@ export class Versions<T> {
     this.#isRecorded = isJsonOrText(this.codec.contentType);
   }
 
-  read(key: string, each: ReadOptions): Promise<ReadResult> {
+  read(key: Key, each: ReadOptions): Promise<ReadResult> {
     return this.transport.get(
       this.name,
       key,
@@ -62,8 +63,21 @@ export class Versions<T> {
     if (this.#isRecorded) rememberRead(basis);
   }
 
+  /** What `get` gives for a read that a list or a watch has brought. */
+  async foundOf(
+    key: Key,
+    read: ReadResult,
+    resolve: Resolver<T> | undefined,
+    deadline: Deadline,
+  ): Promise<Resolved<T> | Siblings<T> | undefined> {
+    this.remember(this.basisOf(read, resolve));
+    if (resolve === undefined) return this.siblingsOf(key, read, deadline);
+    const given = this.resolvedOf(key, read, resolve);
+    return (given instanceof Promise ? await deadline.within("codec", given) : given)?.found;
+  }
+
   /** Undefined if the key has no value. Synchronous if the codec decodes synchronously, as nearly all do. */
-  resolvedOf(key: string, read: ReadResult, resolve: Resolver<T>): Current<T> | Promise<Current<T>> | undefined {
+  resolvedOf(key: Key, read: ReadResult, resolve: Resolver<T>): Current<T> | Promise<Current<T>> | undefined {
     const { siblings } = read;
     if (siblings.length === 0) return undefined;
     if (resolve === lastWriteWins) {
@@ -75,7 +89,7 @@ export class Versions<T> {
     return siblings.length === 1 ? this.#chosen(read, siblings[0] as RawSibling) : this.#merged(key, read, resolve);
   }
 
-  async siblingsOf(key: string, read: ReadResult, deadline: Deadline): Promise<Siblings<T> | undefined> {
+  async siblingsOf(key: Key, read: ReadResult, deadline: Deadline): Promise<Siblings<T> | undefined> {
     if (read.siblings.length === 0) return undefined;
     const given = this.#conflicted(key, read);
     const { siblings, context } = (given instanceof Promise ? await deadline.within("codec", given) : given).trouble;
@@ -83,7 +97,7 @@ export class Versions<T> {
   }
 
   /** Not `async`, because that would create one more promise for each write. */
-  write(key: string, value: T, options: PutOptions, deadline: Deadline): Promise<WriteResult> {
+  write(key: Key, value: T, options: PutOptions, deadline: Deadline): Promise<WriteResult> {
     const given = encoded(this.codec, value, options.context);
     const basis = this.#isRecorded ? recentRead(options.context) : undefined;
     const writing = this.writing(options);
@@ -98,7 +112,7 @@ export class Versions<T> {
    * codec drops, unless the resolver has made another value.
    */
   async writeBack(
-    key: string,
+    key: Key,
     basis: Basis,
     current: Current<T>,
     options: PutOptions,
@@ -118,7 +132,7 @@ export class Versions<T> {
   }
 
   /** `basis`: the read whose context `writing` has. Without one, the coordinator makes the change record if it can. */
-  send(key: string, value: Uint8Array, writing: RawPutOptions, basis: Basis | undefined): Promise<WriteResult> {
+  send(key: Key, value: Uint8Array, writing: RawPutOptions, basis: Basis | undefined): Promise<WriteResult> {
     const { contentType = "" } = writing;
     const changes =
       basis !== undefined && isJsonOrText(contentType) ? recordOf(basis, { value, contentType }) : undefined;
@@ -138,7 +152,7 @@ export class Versions<T> {
     }));
   }
 
-  #merged(key: string, read: ReadResult, resolve: Resolver<T>): Current<T> | Promise<Current<T>> {
+  #merged(key: Key, read: ReadResult, resolve: Resolver<T>): Current<T> | Promise<Current<T>> {
     return after(this.#conflicted(key, read), (conflicted) =>
       after(
         conflicted.run(() => resolved(resolve, conflicted)),
@@ -153,13 +167,13 @@ export class Versions<T> {
     );
   }
 
-  #conflicted(key: string, read: ReadResult): Conflicted<T> | Promise<Conflicted<T>> {
+  #conflicted(key: Key, read: ReadResult): Conflicted<T> | Promise<Conflicted<T>> {
     const context = read.contextText;
     const given = decodedSiblings(this.codec, read.siblings, context);
     const { merge = NO_RULES } = read.merging;
     return after(given, (siblings) => {
       return new Conflicted(
-        { bucket: this.name, key, siblings, context },
+        { bucket: this.name, ...itemKeyOf(key), siblings, context },
         read.versions,
         merge,
         this.codec,

@@ -1,21 +1,23 @@
 /** A typed bucket whose keys are registers: reads and writes are linearizable, and a write can have a condition. */
-import { sharedLimits } from "@kvorum/core";
 import { NO_OPTIONS } from "../buckets/asked.js";
-import type { GetOutcome } from "../buckets/bucket.js";
 import { errorAt } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
 import { taken } from "../buckets/known-options.js";
-import { inLanes } from "../buckets/lanes.js";
 import { keysOf } from "../buckets/lists.js";
+import { forEachInOrder, forEachKey, optionsOfEntry, unknownOperation } from "../buckets/many.js";
+import type { BatchOutcomes, GetOutcome } from "../buckets/many.js";
 import { checkOptions } from "../buckets/option-check.js";
 import type { CallOptions, KeysOptions } from "../buckets/options.js";
 import { afterPatch, patchBody, type MergePatch, type Operations } from "../buckets/patch.js";
+import { entriesOf, type Listed } from "../buckets/value-lists.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { KvorumError } from "../errors.js";
+import { shownKey, type Key } from "../key.js";
 import { PacedTransport } from "../transports/paced.js";
-import { after } from "../waits/after.js";
 import type { Deadline } from "../waits/deadline.js";
+import { ConsistentCollection } from "./collection.js";
 import type {
+  ConsistentBatchOperation,
   ConsistentDeleteOptions,
   ConsistentEntry,
   ConsistentPatchOptions,
@@ -26,7 +28,7 @@ import type {
   Versioned,
   VersionWritten,
 } from "./options.js";
-import { heldIn, Registers, versioned, versionWritten } from "./registers.js";
+import { Registers, versioned, versionWritten } from "./registers.js";
 import { Update } from "./update.js";
 import type { UpdateLines } from "./update-line.js";
 
@@ -50,12 +52,11 @@ export class ConsistentBucket<T> {
   }
 
   /** Reads a key, and sees every write that was answered before. Returns undefined if it has no value. */
-  get(key: string, options: ConsistentReadOptions = NO_OPTIONS): Promise<Versioned<T> | undefined> {
+  get(key: Key, options: ConsistentReadOptions = NO_OPTIONS): Promise<Versioned<T> | undefined> {
     return this.#call("get", key, options, async (each, deadline) => {
       const read = await this.registers.read(key, each, deadline);
       tell(each, read.trace);
-      const held = heldIn(read);
-      return held && after(this.registers.decoded(held, deadline), (value) => versioned(value, held, read.trace));
+      return this.registers.foundOf(read, deadline);
     });
   }
 
@@ -63,21 +64,16 @@ export class ConsistentBucket<T> {
    * Reads many keys, each at a moment of its own: to read them at one moment, use a transaction. The result has one entry for each key, in the
    * order of `keys`; a key that fails does not reject the whole call. `timeout` applies to each key.
    */
-  getMany(keys: Iterable<string>, options: ConsistentReadOptions = NO_OPTIONS): Promise<GetOutcome<Versioned<T>>[]> {
+  getMany(keys: Iterable<Key>, options: ConsistentReadOptions = NO_OPTIONS): Promise<GetOutcome<Versioned<T>>[]> {
     const paced = this.#paced();
-    return inLanes([...keys], sharedLimits.clientBatchInFlightMax, (key) =>
-      paced.get(key, options).then(
-        (found) => ({ key, ok: true, found }),
-        (error: unknown) => ({ key, ok: false, error }),
-      ),
-    );
+    return forEachKey([...keys], async (key) => ({ found: await paced.get(key, options) }));
   }
 
   /**
    * Replaces the value. To change a value that depends on the old one, use `update`.
    * @throws ConditionFailedError if `ifVersion` or `ifAbsent` does not hold; then nothing was written.
    */
-  put(key: string, value: T, options: ConsistentPutOptions = NO_OPTIONS): Promise<VersionWritten> {
+  put(key: Key, value: T, options: ConsistentPutOptions = NO_OPTIONS): Promise<VersionWritten> {
     const { registers } = this;
     return this.#call("put", key, options, async (each, deadline) => {
       const given = registers.encoded(value, each.ifVersion, deadline);
@@ -95,23 +91,31 @@ export class ConsistentBucket<T> {
     options: Omit<ConsistentPutOptions, "ifVersion" | "idempotencyKey"> = NO_OPTIONS,
   ): Promise<ConsistentPutOutcome[]> {
     const paced = this.#paced();
-    const last = new Map<string, Promise<ConsistentPutOutcome>>();
-    return inLanes([...entries], sharedLimits.clientBatchInFlightMax, ({ key, value, ...own }) => {
-      const hasExpiry = (own.ttl ?? own.expires) !== undefined;
-      const each = { ...options, ...(hasExpiry && { ttl: undefined, expires: undefined }), ...own };
-      const put = (): Promise<ConsistentPutOutcome> =>
-        paced.put(key, value, each).then(
-          (written) => ({ key, ok: true, ...written }),
-          (error: unknown) => ({ key, ok: false, error }),
-        );
-      const outcome = last.get(key)?.then(put) ?? put();
-      last.set(key, outcome);
-      return outcome;
-    });
+    return forEachInOrder([...entries], (entry) => paced.put(entry, entry.value, optionsOfEntry(options, entry)));
+  }
+
+  /**
+   * Reads, writes and deletes many keys, each on its own: for all or nothing, use a transaction. The result has one entry for each operation, in their order;
+   * one that fails does not reject the whole call. Operations on one key run in their order, all others at the same time.
+   */
+  async batch<const O extends readonly ConsistentBatchOperation<T>[]>(
+    operations: O,
+    options: CallOptions = {},
+  ): Promise<BatchOutcomes<O, { get: { readonly found: Versioned<T> | undefined }; put: VersionWritten; delete: unknown }>> {
+    checkOptions(taken("consistent batch", options));
+    const { signal, timeout } = options;
+    const paced = this.#paced();
+    return (await forEachInOrder<ConsistentBatchOperation<T>, object>([...operations], async (each) => {
+      const own = optionsOfEntry({ signal, timeout }, each);
+      if (each.op === "get") return { found: await paced.get(each, own) };
+      if (each.op === "put") return paced.put(each, each.value, own);
+      if (each.op === "delete") return paced.delete(each, own).then(() => ({}));
+      throw unknownOperation(each);
+    })) as never;
   }
 
   /** Deletes the value, if there is one. @throws ConditionFailedError if `ifVersion` does not hold, also if the key has no value. */
-  delete(key: string, options: ConsistentDeleteOptions = NO_OPTIONS): Promise<void> {
+  delete(key: Key, options: ConsistentDeleteOptions = NO_OPTIONS): Promise<void> {
     return this.#call("delete", key, options, async (each, deadline) => {
       tell(each, (await this.registers.write(key, undefined, "", each, deadline)).trace);
     });
@@ -123,7 +127,7 @@ export class ConsistentBucket<T> {
    * The value keeps its expiry, unless `ttl` is given. Updates of one key that wait in this client share one read and one write.
    */
   update(
-    key: string,
+    key: Key,
     change: (current: T | undefined) => T | Promise<T>,
     options: ConsistentUpdateOptions = NO_OPTIONS,
   ): Promise<Versioned<T>> {
@@ -138,7 +142,7 @@ export class ConsistentBucket<T> {
    * @throws ConditionFailedError if `ifVersion` does not hold, ValidationError if the patch does not fit the value.
    */
   patch(
-    key: string,
+    key: Key,
     patch: Operations | MergePatch<T>,
     options: ConsistentPatchOptions = NO_OPTIONS,
   ): Promise<Versioned<T>> {
@@ -154,7 +158,7 @@ export class ConsistentBucket<T> {
 
   /** Sets how long the value stays from now on, in seconds (0: it never expires). The value gets a new version. Returns undefined if the key has no value. */
   touch(
-    key: string,
+    key: Key,
     ttl: number,
     options: Omit<ConsistentUpdateOptions, "ttl"> = NO_OPTIONS,
   ): Promise<VersionWritten | undefined> {
@@ -170,20 +174,26 @@ export class ConsistentBucket<T> {
     });
   }
 
-  /** Lists all keys of the bucket, in no particular order. A key that exists during the whole listing appears exactly once. */
+  /** Lists all keys of the bucket, in no particular order. A key that exists during the whole listing appears exactly once, also if it has many items. */
   async *keys(options: KeysOptions = {}): AsyncGenerator<string, void, undefined> {
-    const { name, transport, kinds } = this.registers;
-    checkOptions(options);
-    await kinds.ensure(name, this.registers.deadline(options)).catch((error: unknown) => {
-      throw errorAt(name, error);
-    });
-    yield* keysOf(transport, name, { timeout: this.registers.options.timeout, ...options });
+    yield* keysOf(this.registers.transport, this.name, await this.registers.listing("keys", options));
+  }
+
+  /** Lists the keys like {@link keys}, each with what `get` would give; in an ordered bucket, every item. Each is read at a moment of its own. */
+  async *entries(options: KeysOptions = {}): AsyncGenerator<Listed<Versioned<T>>, void> {
+    const each = await this.registers.listing("consistent entries", options);
+    yield* entriesOf(this.registers.sourceFor(each), each);
+  }
+
+  /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered` of `kv.consistentBucket`. */
+  collection(key: string): ConsistentCollection<T> {
+    return new ConsistentCollection(this, key);
   }
 
   /** Checks the options, starts the call's time, and names the key in errors. */
   async #call<O extends CallOptions, R>(
     call: "get" | "put" | "delete" | "update" | "patch" | "touch",
-    key: string,
+    key: Key,
     options: O,
     work: (options: O, deadline: Deadline) => Promise<R>,
   ): Promise<R> {
@@ -193,7 +203,7 @@ export class ConsistentBucket<T> {
       deadline = this.registers.deadline(options);
       return await work(options, deadline);
     } catch (error) {
-      throw errorAt(`${this.name}/${key}`, error, deadline?.timeoutMs);
+      throw errorAt(shownKey(this.name, key), error, deadline?.timeoutMs);
     }
   }
 

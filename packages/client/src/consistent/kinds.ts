@@ -14,23 +14,26 @@ export class ConsistentKinds {
     this.#transport = transport;
   }
 
-  /** Runs `work` once the bucket is consistent. If the bucket was deleted since, it is created again, and `work` is repeated. */
-  using<T>(bucket: string, deadline: Deadline, work: () => Promise<T>): Promise<T> {
-    if (!this.#known.has(bucket)) return this.ensure(bucket, deadline).then(work);
+  /**
+   * Runs `work` once the bucket is consistent. If the bucket was deleted since, it is created again, and `work` is repeated. `isOrdered`: whether a bucket
+   * that this call creates is ordered too.
+   */
+  using<T>(bucket: string, isOrdered: boolean, deadline: Deadline, work: () => Promise<T>): Promise<T> {
+    if (!this.#known.has(bucket)) return this.ensure(bucket, isOrdered, deadline).then(work);
     return work().catch(async (error: unknown) => {
       if (!isOtherKind(error)) throw error;
       this.#known.delete(bucket);
-      await this.ensure(bucket, deadline);
+      await this.ensure(bucket, isOrdered, deadline);
       return work();
     });
   }
 
   /** @throws KvorumError `kind-fixed` if the bucket is available and has keys, `forbidden` if the token may not create it. */
-  async ensure(bucket: string, deadline: Deadline): Promise<void> {
+  async ensure(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (this.#known.has(bucket)) return;
     let asking = this.#asking.get(bucket);
     if (asking === undefined) {
-      asking = this.#create(bucket, deadline.shared()).finally(() => this.#asking.delete(bucket));
+      asking = this.#create(bucket, isOrdered, deadline.shared()).finally(() => this.#asking.delete(bucket));
       this.#asking.set(bucket, asking);
     }
     await deadline.within("read", asking).catch((error: unknown) => {
@@ -40,7 +43,7 @@ export class ConsistentKinds {
     });
   }
 
-  async #create(bucket: string, deadline: Deadline): Promise<void> {
+  async #create(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     // A token that may only write cannot read settings. It tries to create the bucket, and else leaves the check to the members.
     const config = await this.#transport
       .bucketConfig(bucket, { timeoutMs: deadline.left("read") })
@@ -51,11 +54,11 @@ export class ConsistentKinds {
       if (config?.consistency !== "consistent")
         await this.#transport.setBucketConfig(
           bucket,
-          { consistency: "consistent" },
+          { consistency: "consistent", ...(isOrdered && { ordered: true }) },
           { timeoutMs: deadline.left("read") },
         );
     } catch (error) {
-      if (!isForbidden(error) || config !== undefined) throw notCreated(bucket, error);
+      if (!isForbidden(error) || config !== undefined) throw notCreated(bucket, isOrdered, error);
     }
     this.#known.add(bucket);
   }
@@ -70,10 +73,10 @@ function isForbidden(error: unknown): boolean {
 }
 
 /** The call that needed the bucket has written nothing, even if the bucket was created. */
-function notCreated(bucket: string, error: unknown): unknown {
+function notCreated(bucket: string, isOrdered: boolean, error: unknown): unknown {
   if (!(error instanceof KvorumError)) return error;
   const why = isForbidden(error)
-    ? `the token lacks the right to configure; an operator can run \`kvorum bucket ${bucket} --consistent\``
+    ? `the token lacks the right to configure; an operator can run \`kvorum bucket ${bucket} --consistent${isOrdered ? " --ordered" : ""}\``
     : error.message;
   error.message = `consistentBucket cannot make this bucket consistent: ${why}`;
   return Object.defineProperty(error, "effect", { value: "none" });

@@ -1,7 +1,9 @@
 /** The options and results of a consistent bucket's calls. They have no quorums and no contexts: a majority decides, and a key has one version. */
 import type { Trace } from "@kvorum/core";
-import type { BucketDefaults, PatchOptions, PutOptions, ReadOptions, UpdateOptions } from "../buckets/options.js";
+import type { Outcome } from "../buckets/many.js";
+import type { BucketDefaults, PatchOptions, PutOptions, RangeOptions, ReadOptions, UpdateOptions } from "../buckets/options.js";
 import type { Codec } from "../codecs/codec.js";
+import type { ItemKey } from "../key.js";
 
 /** The result of a write. */
 export interface VersionWritten {
@@ -21,6 +23,8 @@ export interface Versioned<T> extends VersionWritten {
 export interface ConsistentBucketOptions<T> extends Pick<BucketDefaults, "timeout" | "hedge" | "ttl"> {
   /** Converts values to bytes and back, and so determines `T`. */
   readonly codec: Codec<T>;
+  /** `true`: if this object creates the bucket, it makes it ordered too. A first call with a sort key does so anyway. */
+  readonly ordered?: boolean | undefined;
 }
 
 export interface ConsistentReadOptions extends Omit<ReadOptions, "r" | "sloppy"> {}
@@ -45,13 +49,18 @@ export interface ConsistentPatchOptions
 /** The timeout covers all attempts together. */
 export interface ConsistentUpdateOptions extends Pick<UpdateOptions<never>, "signal" | "timeout" | "explain" | "ttl"> {}
 
+export interface ConsistentRangeOptions extends Omit<RangeOptions<never>, "r" | "resolve"> {}
+
 /** One key to write with `putMany`. `ttl` and `expires` replace those of the call. */
-export interface ConsistentEntry<T> extends Pick<ConsistentPutOptions, "ifVersion" | "ifAbsent" | "ttl" | "expires"> {
-  readonly key: string;
+export interface ConsistentEntry<T> extends ItemKey, Pick<ConsistentPutOptions, "ifVersion" | "ifAbsent" | "ttl" | "expires"> {
   readonly value: T;
 }
 
 /** The result for one entry of `putMany`. */
-export type ConsistentPutOutcome =
-  | ({ readonly key: string; readonly ok: true } & VersionWritten)
-  | { readonly key: string; readonly ok: false; readonly error: unknown };
+export type ConsistentPutOutcome = Outcome<VersionWritten>;
+
+/** One operation of a consistent bucket's `batch`. */
+export type ConsistentBatchOperation<T> =
+  | ({ readonly op: "get" } & ItemKey)
+  | ({ readonly op: "put" } & ConsistentEntry<T>)
+  | ({ readonly op: "delete" } & ItemKey & Pick<ConsistentDeleteOptions, "ifVersion">);

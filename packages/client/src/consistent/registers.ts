@@ -1,14 +1,20 @@
 /** The steps of which a consistent bucket's calls consist: requests for its registers, and values through its codec. */
 import { sharedLimits, type Trace } from "@kvorum/core";
 import { readingOf, writingOf } from "../buckets/asked.js";
+import { at } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
+import { taken } from "../buckets/known-options.js";
+import { checkOptions } from "../buckets/option-check.js";
 import type { CallOptions } from "../buckets/options.js";
+import type { ValueSource } from "../buckets/value-lists.js";
 import { decoded, encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import { ConditionFailedError, KvorumError, ValidationError } from "../errors.js";
+import { itemKeyOf, type Key } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type { PutOptions as RawPutOptions, WriteResult } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
+import { after } from "../waits/after.js";
 import { Deadline } from "../waits/deadline.js";
 import type { ConsistentKinds } from "./kinds.js";
 import type {
@@ -44,14 +50,41 @@ export class Registers<T> {
     return new Deadline(timeoutMs, { signal, closed: this.transport.closed });
   }
 
+  /** Whether the bucket shall be ordered, if a call for this key creates it. */
+  wantsOrder(key: Key): boolean {
+    return this.options.ordered === true || (typeof key !== "string" && itemKeyOf(key).sort !== undefined);
+  }
+
+  /** Checks the options of a list, waits until the bucket is consistent, and returns them with the bucket's timeout. */
+  async listing<O extends CallOptions>(
+    call: "keys" | "consistent entries" | "consistent range",
+    options: O,
+    isOrdered = this.options.ordered === true,
+  ): Promise<O> {
+    checkOptions(taken(call, options));
+    await at(this.name, this.kinds.ensure(this.name, isOrdered, this.deadline(options)));
+    return { ...options, timeout: options.timeout ?? this.options.timeout };
+  }
+
+  sourceFor(options: CallOptions): ValueSource<Versioned<T>> {
+    const { name: bucket, transport } = this;
+    return { bucket, transport, consistent: true, foundOf: (_, read) => this.foundOf(read, this.deadline(options)) };
+  }
+
+  /** What `get` gives for a read. */
+  foundOf(read: ReadResult, deadline: Deadline): Versioned<T> | Promise<Versioned<T>> | undefined {
+    const held = heldIn(read);
+    return held && after(this.decoded(held, deadline), (value) => versioned(value, held, read.trace));
+  }
+
   /** `lostForMs`: only for the read of an update. That waits for its turn at one member, so it is not hedged. */
   read(
-    key: string,
+    key: Key,
     { signal, hedge, explain }: ConsistentReadOptions,
     deadline: Deadline,
     lostForMs?: number,
   ): Promise<ReadResult> {
-    return this.kinds.using(this.name, deadline, () => {
+    return this.kinds.using(this.name, this.wantsOrder(key), deadline, () => {
       const reading = readingOf({ signal, hedge, explain, timeout: deadline.left("read") }, this.options, true);
       return this.transport.get(
         this.name,
@@ -63,7 +96,7 @@ export class Registers<T> {
 
   /** Deletes the key if `bytes` is undefined. */
   write(
-    key: string,
+    key: Key,
     bytes: Uint8Array | undefined,
     contentType: string,
     options: ConsistentPutOptions & Pick<RawPutOptions, "patch" | "keepsValue">,
@@ -72,7 +105,7 @@ export class Registers<T> {
     const { signal, explain, idempotencyKey, ifVersion, ifAbsent, ttl, expires, patch, keepsValue } = options;
     if (ifVersion !== undefined && ifAbsent === true)
       throw new ValidationError("bad-parameter", "ifVersion and ifAbsent cannot both hold: pass one");
-    return this.kinds.using(this.name, deadline, () => {
+    return this.kinds.using(this.name, this.wantsOrder(key), deadline, () => {
       const each = { signal, explain, idempotencyKey, ifAbsent, ttl, expires, timeout: deadline.left("write") };
       const writing = writingOf(each, this.options, contentType, { ifVersion, patch, keepsValue });
       const { name, transport } = this;

@@ -1,5 +1,6 @@
 /** Updates of one key whose changes are made from each other, so that one conditional write serves them all (SPEC, I384). */
 import { keeping } from "../buckets/kept.js";
+import type { Key } from "../key.js";
 import type { ConsistentPutOptions } from "./options.js";
 import type { Held } from "./registers.js";
 import { sharedBy, type Tried, type Update } from "./update.js";
@@ -21,7 +22,7 @@ export class UpdateBatch {
 
   /** `base`: what the key is known to have held after the calls of these updates began. */
   constructor(
-    readonly key: string,
+    readonly key: Key,
     readonly base: Held | undefined,
   ) {
     this.held = base && { ...base, expiry: keeping(base.expires) };

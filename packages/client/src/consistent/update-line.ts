@@ -5,6 +5,7 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ConditionFailedError } from "../errors.js";
+import { nameOf, type Key } from "../key.js";
 import type { Versioned } from "./options.js";
 import { heldIn } from "./registers.js";
 import { UpdateBatch } from "./update-batch.js";
@@ -15,11 +16,11 @@ type Line = Update<unknown>[];
 
 /** The lines of one client. */
 export class UpdateLines {
-  /** By `bucket/key`, in the order of the calls. */
+  /** By the key's name, in the order of the calls. */
   readonly #lines = new Map<string, Line>();
 
-  update<T>(key: string, update: Update<T>): Promise<Versioned<T>> {
-    const name = `${update.registers.name}/${key}`;
+  update<T>(key: Key, update: Update<T>): Promise<Versioned<T>> {
+    const name = nameOf(update.registers.name, key);
     const line = this.#lines.get(name);
     if (line === undefined) void this.#run(name, key, [update as Update<unknown>]);
     else line.push(update as Update<unknown>);
@@ -27,7 +28,7 @@ export class UpdateLines {
   }
 
   /** Never rejects. */
-  async #run(name: string, key: string, line: Line): Promise<void> {
+  async #run(name: string, key: Key, line: Line): Promise<void> {
     for (let first = line[0]; first !== undefined; first = line[0]) {
       this.#lines.set(name, line);
       try {
@@ -42,7 +43,7 @@ export class UpdateLines {
   }
 }
 
-async function round(key: string, { registers, losses, begunMs }: Update<unknown>, updates: Line): Promise<void> {
+async function round(key: Key, { registers, losses, begunMs }: Update<unknown>, updates: Line): Promise<void> {
   for (const update of updates) update.waitsFor = "read";
   const lostForMs = losses === 0 ? 0 : Math.ceil(performance.now() - begunMs);
   let batch = new UpdateBatch(key, heldIn(await registers.read(key, {}, sharedBy(updates), lostForMs)));

@@ -6,6 +6,7 @@ import type { Resolved, Siblings } from "../buckets/found.js";
 import { taken } from "../buckets/known-options.js";
 import { checkOptions } from "../buckets/option-check.js";
 import type { ClientDefaults } from "../buckets/options.js";
+import type { Key } from "../key.js";
 import { Kvorum, stackOver } from "../kvorum.js";
 import type { AnyResolver } from "../resolvers/resolver.js";
 import { keptAlive } from "../waits/keep-alive.js";
@@ -28,7 +29,7 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
    */
   async injectConflict<T, Found extends Resolved<T> | Siblings<T>>(
     bucket: Bucket<T, Found>,
-    key: string,
+    key: Key,
     values: readonly T[],
     { ancestor }: { readonly ancestor?: T } = {},
   ): Promise<void> {

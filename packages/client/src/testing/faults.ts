@@ -1,27 +1,30 @@
 /** A transport whose requests fail when a test demands it, before or after they have taken effect. */
 import { isWrite, type ConflictPage, type KeyPage, type Operation, type Transacted } from "@kvorum/core";
 import { errorOf, TimeoutError, UnreachableError, type KvorumError, type KvorumErrorCode } from "../errors.js";
+import { itemKeyOf, type Key } from "../key.js";
 import type {
   CallOptions,
   DeleteOptions,
   GetOptions,
+  ListingOptions,
   PutOptions,
   TransactOptions,
   WriteResult,
 } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 import { TransportAround } from "../transports/around.js";
-import type { ConflictQuery, KeyQuery } from "../transports/transport.js";
+import type { ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery } from "../transports/transport.js";
 import { pause } from "../waits/aborts.js";
 
 export type FaultyOperation = "get" | "put" | "delete" | "list" | "commit";
 
 /** Selects the requests that fail, how many, and how. A field that is not set matches every request. */
 export interface Fault {
-  /** The requests of `kv.transaction` are each a `get`, and at the end a `commit`. They match if one of their keys does. */
+  /** The requests of `kv.transaction` are each a `get`, and at the end a `commit`. They match if one of their keys does. A page of a range is a `list`. */
   readonly operation?: FaultyOperation;
   readonly bucket?: string;
   readonly key?: string;
+  readonly sort?: string;
   /** Number of requests that fail (default 1). Retries of the client count. */
   readonly times?: number;
   /**
@@ -36,6 +39,7 @@ export interface Fault {
 interface Named {
   readonly bucket: string | undefined;
   readonly key?: string;
+  readonly sort?: string | undefined;
 }
 
 interface Pending {
@@ -54,16 +58,16 @@ export class FaultyTransport extends TransportAround {
     this.#faults = [];
   }
 
-  override get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
-    return this.#run("get", [{ bucket, key }], options, () => this.inner.get(bucket, key, options));
+  override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
+    return this.#run("get", [{ bucket, ...itemKeyOf(key) }], options, () => this.inner.get(bucket, key, options));
   }
 
-  override put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
-    return this.#run("put", [{ bucket, key }], options, () => this.inner.put(bucket, key, value, options));
+  override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
+    return this.#run("put", [{ bucket, ...itemKeyOf(key) }], options, () => this.inner.put(bucket, key, value, options));
   }
 
-  override delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
-    return this.#run("delete", [{ bucket, key }], options, () => this.inner.delete(bucket, key, options));
+  override delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult> {
+    return this.#run("delete", [{ bucket, ...itemKeyOf(key) }], options, () => this.inner.delete(bucket, key, options));
   }
 
   override transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
@@ -74,6 +78,14 @@ export class FaultyTransport extends TransportAround {
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {
     return this.#run("list", [{ bucket }], options, () => this.inner.listKeys(bucket, query, options));
+  }
+
+  override listEntries(bucket: string, query: KeyQuery, options: ListingOptions): Promise<EntryPage> {
+    return this.#run("list", [{ bucket }], options, () => this.inner.listEntries(bucket, query, options));
+  }
+
+  override range(bucket: string, key: string, query: RangeQuery, options: ListingOptions): Promise<RangePage> {
+    return this.#run("list", [{ bucket, key }], options, () => this.inner.range(bucket, key, query, options));
   }
 
   override listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage> {
@@ -98,9 +110,9 @@ export class FaultyTransport extends TransportAround {
   }
 }
 
-function matches(fault: Fault, operation: FaultyOperation, { bucket, key }: Named): boolean {
+function matches(fault: Fault, operation: FaultyOperation, { bucket, key, sort }: Named): boolean {
   const isOne = <A>(wanted: A | undefined, given: A): boolean => wanted === undefined || wanted === given;
-  return isOne(fault.operation, operation) && isOne(fault.bucket, bucket) && isOne(fault.key, key);
+  return isOne(fault.operation, operation) && isOne(fault.bucket, bucket) && isOne(fault.key, key) && isOne(fault.sort, sort);
 }
 
 function errorFor(how: Fault["how"], effect: "none" | "unknown", timeoutMs = 0): KvorumError {

@@ -2,16 +2,19 @@
  * One run of a transaction's function. It notes the version of each key that it reads, and keeps the writes for the commit. Each request for
  * further keys also checks those that were read before, so the function never sees values of different moments (SPEC, I379).
  */
-import { keyProblem, sharedLimits, ttlProblem, valueBytesOf } from "@kvorum/core";
+import { keyNamesProblem, sharedLimits, ttlProblem, valueBytesOf } from "@kvorum/core";
 import type { Operation, OperationResult, Transacted } from "@kvorum/core";
 import { taken } from "../buckets/known-options.js";
+import { ConsistentCollection } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import type { Registers } from "../consistent/registers.js";
 import { KvorumError, ValidationError } from "../errors.js";
+import { itemKeyOf, itemOf, nameOf as nameOfKey, shownKey, type Key } from "../key.js";
 import type { Deadline } from "../waits/deadline.js";
 import type { Transaction, TransactionPutOptions } from "./transaction.js";
 
-export type Names = Pick<Operation, "bucket" | "key">;
+export type Names = Pick<Operation, "bucket" | "key" | "sort">;
+type Place<T> = ConsistentBucket<T> | ConsistentCollection<T>;
 /** A key, and what a read has found. */
 type Found = Names & OperationResult;
 
@@ -22,10 +25,16 @@ export interface RunOptions {
   /** Identifies the client: each of its buckets has this signal. */
   readonly closed: AbortSignal;
   readonly send: Send;
+  /** The run adds the buckets that shall be ordered if it creates them. */
+  readonly ordered: Set<string>;
 }
 
-export function nameOf({ bucket, key }: Names): string {
-  return `${bucket}/${key}`;
+function nameOf(names: Names): string {
+  return nameOfKey(names.bucket, names);
+}
+
+function namesIn({ bucket, key, sort }: Names): Names {
+  return sort === undefined ? { bucket, key } : { bucket, key, sort };
 }
 
 export class Run implements Transaction {
@@ -52,20 +61,19 @@ export class Run implements Transaction {
   async preload(earlier: Run, send: Send): Promise<void> {
     const keys = [...earlier.#reads.values(), ...earlier.#wanted.values()];
     if (keys.length === 0 || valueBytesOf([...earlier.#reads.values()]) > sharedLimits.transactionBytesMax / 2) return;
-    const { results } = await send(keys.map(({ bucket, key }) => ({ op: "get", bucket, key })));
-    for (const [at, { bucket, key }] of keys.entries())
-      this.#spare.set(nameOf({ bucket, key }), { bucket, key, ...results[at] });
+    const { results } = await send(keys.map((each) => ({ op: "get", ...namesIn(each) })));
+    for (const [at, each] of keys.entries()) this.#spare.set(nameOf(each), { ...namesIn(each), ...results[at] });
   }
 
-  async get<T>(bucket: ConsistentBucket<T>, key: string): Promise<T | undefined> {
-    const { registers, names } = this.#name(bucket, key);
+  async get<T>(place: Place<T>, key: Key): Promise<T | undefined> {
+    const { registers, names } = this.#name(place, key);
     const found: OperationResult = await (this.#writes.get(nameOf(names)) ?? this.#read(names));
     const { value: bytes, contentType = "", version = "" } = found;
     return bytes && registers.decoded({ bytes, contentType, version }, this.#options.deadline);
   }
 
-  put<T>(bucket: ConsistentBucket<T>, key: string, value: T, options: TransactionPutOptions = {}): void {
-    const { registers, names } = this.#name(bucket, key);
+  put<T>(place: Place<T>, key: Key, value: T, options: TransactionPutOptions = {}): void {
+    const { registers, names } = this.#name(place, key);
     const { ttl: ttlSeconds = registers.options.ttl } = taken("tx.put", options);
     refuse(ttlSeconds === undefined ? undefined : ttlProblem(ttlSeconds));
     const { contentType } = registers.codec;
@@ -82,8 +90,8 @@ export class Run implements Transaction {
     this.#writes.set(nameOf(names), write);
   }
 
-  delete<T>(bucket: ConsistentBucket<T>, key: string): void {
-    const { names } = this.#name(bucket, key);
+  delete<T>(place: Place<T>, key: Key): void {
+    const { names } = this.#name(place, key);
     this.#writes.set(nameOf(names), Promise.resolve({ op: "delete", ...names }));
   }
 
@@ -107,20 +115,21 @@ export class Run implements Transaction {
     return [...guarded, ...checks];
   }
 
-  #name<T>(bucket: ConsistentBucket<T>, key: string): { registers: Registers<T>; names: Names } {
-    const registers = (bucket as Partial<ConsistentBucket<T>> | undefined)?.registers;
+  #name<T>(place: Place<T>, key: Key): { registers: Registers<T>; names: Names } {
+    if (place instanceof ConsistentCollection) return this.#name(place.bucket, itemOf(place.key, key as string));
+    const registers = (place as Partial<ConsistentBucket<T>> | undefined)?.registers;
     if (registers?.transport.closed !== this.#options.closed)
       throw new ValidationError(
         "bad-parameter",
         "a transaction takes buckets that its client's consistentBucket() gave",
       );
-    refuse(
-      this.#hasEnded ? "the transaction has ended; await all that uses `tx` inside its function" : keyProblem(key),
-    );
-    const names = { bucket: registers.name, key };
+    if (this.#hasEnded) refuse("the transaction has ended; await all that uses `tx` inside its function");
+    const names = { bucket: registers.name, ...itemKeyOf(key) };
+    refuse(keyNamesProblem(names));
+    if (registers.wantsOrder(key)) this.#options.ordered.add(names.bucket);
     const { transactionKeysMax } = sharedLimits;
     if (this.named.size === transactionKeysMax && !this.named.has(nameOf(names)))
-      refuse(`a transaction has at most ${transactionKeysMax} keys, and ${nameOf(names)} is one more`);
+      refuse(`a transaction has at most ${transactionKeysMax} keys, and ${shownKey(names.bucket, key)} is one more`);
     this.named.set(nameOf(names), names);
     return { registers, names };
   }
@@ -159,8 +168,9 @@ export class Run implements Transaction {
   }
 }
 
-function checkOf({ bucket, key, version }: Found): Operation {
-  return { op: "check", bucket, key, ...(version === undefined ? { ifAbsent: true } : { ifVersion: version }) };
+function checkOf(found: Found): Operation {
+  const { version } = found;
+  return { op: "check", ...namesIn(found), ...(version === undefined ? { ifAbsent: true } : { ifVersion: version }) };
 }
 
 function refuse(problem: string | undefined): void {

@@ -1,18 +1,23 @@
 /** What the function of `kv.transaction` works with. */
 import type { CallOptions } from "../buckets/options.js";
+import type { ConsistentCollection } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
+import type { Key } from "../key.js";
 
-/** Reads and writes of up to 100 keys in consistent buckets. It is valid until the function has ended. */
+/** Reads and writes of up to 100 keys in consistent buckets, or of items in their collections. It is valid until the function has ended. */
 export interface Transaction {
   /**
    * The key's value, or undefined. All reads of one run show the same moment, and the transaction's own writes. Reads that begin together,
    * as in `Promise.all`, share one request.
    */
-  get<T>(bucket: ConsistentBucket<T>, key: string): Promise<T | undefined>;
+  get<T>(bucket: ConsistentBucket<T>, key: Key): Promise<T | undefined>;
+  get<T>(collection: ConsistentCollection<T>, sort: string): Promise<T | undefined>;
   /** Writes the value when the function has ended. `ttl`: seconds until it expires, as in a bucket's `put`. */
-  put<T>(bucket: ConsistentBucket<T>, key: string, value: NoInfer<T>, options?: TransactionPutOptions): void;
+  put<T>(bucket: ConsistentBucket<T>, key: Key, value: NoInfer<T>, options?: TransactionPutOptions): void;
+  put<T>(collection: ConsistentCollection<T>, sort: string, value: NoInfer<T>, options?: TransactionPutOptions): void;
   /** Deletes the key when the function has ended. */
-  delete<T>(bucket: ConsistentBucket<T>, key: string): void;
+  delete<T>(bucket: ConsistentBucket<T>, key: Key): void;
+  delete<T>(collection: ConsistentCollection<T>, sort: string): void;
 }
 
 export interface TransactionPutOptions {

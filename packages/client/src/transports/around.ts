@@ -1,15 +1,17 @@
 /** A transport that passes all calls to another one. Subclasses override only the calls that they change. */
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core";
+import type { Key } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type {
   CallOptions,
   DeleteOptions,
   GetOptions,
+  ListingOptions,
   PutOptions,
   TransactOptions,
   WriteResult,
 } from "../request-options.js";
-import type { ConflictQuery, KeyQuery, Transport } from "./transport.js";
+import type { ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
 
 export class TransportAround implements Transport {
   constructor(readonly inner: Transport) {}
@@ -22,15 +24,15 @@ export class TransportAround implements Transport {
     return this.inner.closed;
   }
 
-  get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
+  get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     return this.inner.get(bucket, key, options);
   }
 
-  put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
+  put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     return this.inner.put(bucket, key, value, options);
   }
 
-  delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
+  delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult> {
     return this.inner.delete(bucket, key, options);
   }
 
@@ -40,6 +42,14 @@ export class TransportAround implements Transport {
 
   listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {
     return this.inner.listKeys(bucket, query, options);
+  }
+
+  listEntries(bucket: string, query: KeyQuery, options: ListingOptions): Promise<EntryPage> {
+    return this.inner.listEntries(bucket, query, options);
+  }
+
+  range(bucket: string, key: string, query: RangeQuery, options: ListingOptions): Promise<RangePage> {
+    return this.inner.range(bucket, key, query, options);
   }
 
   listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage> {

@@ -2,26 +2,33 @@
  * The keys that a program has read last. Every read is noted, so this must cost next to nothing: a key has one of a fixed
  * number of places, and a later key may take it.
  */
+import { nameOf, type Key } from "../key.js";
+
 const PLACES = 1_024;
 
 export class LastReads {
   readonly #buckets = new Array<string>(PLACES);
   readonly #keys = new Array<string | undefined>(PLACES);
 
-  add(bucket: string, key: string): void {
+  add(bucket: string, named: Key): void {
+    const key = textOf(named);
     const place = placeOf(key);
     this.#buckets[place] = bucket;
     this.#keys[place] = key;
   }
 
   /** Returns whether the key was here. */
-  delete(bucket: string, key: string): boolean {
-    // A write asks before its key has been checked.
-    const place = placeOf(typeof key === "string" ? key : "");
+  delete(bucket: string, named: Key): boolean {
+    const key = textOf(named);
+    const place = placeOf(key);
     const isHere = this.#keys[place] === key && this.#buckets[place] === bucket;
     if (isHere) this.#keys[place] = undefined;
     return isHere;
   }
+}
+
+function textOf(key: Key): string {
+  return typeof key === "string" ? key : nameOf("", key);
 }
 
 function placeOf(key: string): number {

@@ -3,6 +3,7 @@
  * others wrote (SPEC, I110). So a program that writes a key repeatedly leaves one version. Registers need none of this.
  */
 import { sharedLimits } from "@kvorum/core";
+import { nameOf, shownKey, type Key } from "../key.js";
 import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 import { warn } from "../warnings.js";
@@ -24,7 +25,7 @@ interface OwnWrite {
 const NO_CONTEXT = new Uint8Array(0);
 
 export class OwnWritesTransport extends TransportAround {
-  /** By `bucket/key`. */
+  /** By the key's name. */
   readonly #writes: Recent<OwnWrite>;
   /** Keys that the program has read, and not written since. Undefined after the warning was given. */
   #read: LastReads | undefined = new LastReads();
@@ -38,36 +39,36 @@ export class OwnWritesTransport extends TransportAround {
     this.#writes = new Recent(keysMax);
   }
 
-  override get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
+  override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     const reading = this.inner.get(bucket, key, options);
     return this.#read === undefined || options.consistent === true
       ? reading
       : reading.then((read) => this.#noteRead(bucket, key, read));
   }
 
-  override put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
+  override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     if (options.consistent === true) return this.inner.put(bucket, key, value, options);
-    const name = `${bucket}/${key}`;
+    const name = nameOf(bucket, key);
     if (options.patch !== undefined) return this.#patch(bucket, key, value, options);
     const isAlone = options.context === undefined && options.ifAbsent !== true;
-    if (this.#read?.delete(bucket, key) === true && isAlone) this.#warn(name);
+    if (this.#read?.delete(bucket, key) === true && isAlone) this.#warn(shownKey(bucket, key));
     const each = isAlone ? { ...options, own: this.#writes.get(name)?.context ?? NO_CONTEXT } : options;
     return this.#noteWrite(name, this.inner.put(bucket, key, value, each));
   }
 
-  override delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
+  override delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult> {
     if (options.consistent === true) return this.inner.delete(bucket, key, options);
-    const name = `${bucket}/${key}`;
+    const name = nameOf(bucket, key);
     this.#read?.delete(bucket, key);
     return this.#noteWrite(name, this.inner.delete(bucket, key, options));
   }
 
   /** A patch that was sent before is answered with the key as it is now. That context may cover later writes of others, so it is not noted. */
-  #patch(bucket: string, key: string, patch: Uint8Array, options: PutOptions): Promise<WriteResult> {
+  #patch(bucket: string, key: Key, patch: Uint8Array, options: PutOptions): Promise<WriteResult> {
     const { trace = { target: undefined, retries: 0, hedged: false }, idempotencyKey } = options;
     this.#read?.delete(bucket, key);
     const writing = this.inner.put(bucket, key, patch, { ...options, trace });
-    return this.#noteWrite(`${bucket}/${key}`, writing, () => idempotencyKey === undefined && trace.retries === 0);
+    return this.#noteWrite(nameOf(bucket, key), writing, () => idempotencyKey === undefined && trace.retries === 0);
   }
 
   #noteWrite(name: string, writing: Promise<WriteResult>, isOwn?: () => boolean): Promise<WriteResult> {
@@ -81,7 +82,7 @@ export class OwnWritesTransport extends TransportAround {
     });
   }
 
-  #noteRead(bucket: string, key: string, read: ReadResult): ReadResult {
+  #noteRead(bucket: string, key: Key, read: ReadResult): ReadResult {
     // Also a key without a value: "there is none yet" is what the next put may be made from.
     this.#read?.add(bucket, key);
     return read;

@@ -3,6 +3,7 @@
  * only when it is sent, so calls at the end of a long batch do not time out while they wait.
  */
 import { sharedLimits } from "@kvorum/core";
+import type { Key } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type { GetOptions, PutGroup, PutOptions, WriteResult } from "../request-options.js";
 import { ByteWindow } from "../waits/byte-window.js";
@@ -29,7 +30,7 @@ export class PacedTransport extends TransportAround {
     this.#window = new ByteWindow(bytesMax);
   }
 
-  override get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
+  override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     return this.#paced(this.#expected, async () => {
       const read = await this.inner.get(bucket, key, options);
       this.#reads++;
@@ -38,7 +39,7 @@ export class PacedTransport extends TransportAround {
     });
   }
 
-  override put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
+  override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     return this.#paced(
       () => value.length,
       () => this.inner.put(bucket, key, value, { ...options, group: this.group }),

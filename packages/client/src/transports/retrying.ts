@@ -6,11 +6,13 @@ import { sharedLimits, type BucketChange, type BucketConfig, type ConflictPage, 
 import { isWrite, type Operation, type Transacted } from "@kvorum/core";
 import { checkTimeout } from "../client-session.js";
 import { KvorumError, OverloadedError, TimeoutError, type Wait } from "../errors.js";
+import type { Key } from "../key.js";
 import { isPassing } from "../passing.js";
 import type {
   CallOptions,
   DeleteOptions,
   GetOptions,
+  ListingOptions,
   PutOptions,
   TransactOptions,
   WriteResult,
@@ -20,7 +22,7 @@ import { pause } from "../waits/aborts.js";
 import { CallWindow } from "../waits/call-window.js";
 import { TransportAround } from "./around.js";
 import { operationIds } from "./operation-ids.js";
-import type { ConflictQuery, KeyQuery, Transport } from "./transport.js";
+import type { ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
 
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 1_000;
@@ -61,15 +63,15 @@ export class RetryingTransport extends TransportAround {
     checkTimeout(timeoutMs);
   }
 
-  override get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
+  override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     return this.#run("read", options, (each) => this.inner.get(bucket, key, each));
   }
 
-  override put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
+  override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     return this.#write(options, (each) => this.inner.put(bucket, key, value, each));
   }
 
-  override delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
+  override delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult> {
     return this.#write(options, (each) => this.inner.delete(bucket, key, each));
   }
 
@@ -82,6 +84,14 @@ export class RetryingTransport extends TransportAround {
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {
     return this.#run("read", options, (each) => this.inner.listKeys(bucket, query, each));
+  }
+
+  override listEntries(bucket: string, query: KeyQuery, options: ListingOptions): Promise<EntryPage> {
+    return this.#run("read", options, (each) => this.inner.listEntries(bucket, query, each));
+  }
+
+  override range(bucket: string, key: string, query: RangeQuery, options: ListingOptions): Promise<RangePage> {
+    return this.#run("read", options, (each) => this.inner.range(bucket, key, query, each));
   }
 
   override listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage> {

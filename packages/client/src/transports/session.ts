@@ -5,6 +5,7 @@
  */
 import { sharedLimits, peekContext, SessionMemory, type Knowledge } from "@kvorum/core";
 import { KvorumError } from "../errors.js";
+import { nameOf, shownKey, type Key } from "../key.js";
 import { nodeText } from "../primitives.js";
 import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
@@ -23,10 +24,10 @@ export class SessionTransport extends TransportAround {
     this.#memory = new SessionMemory(keysMax);
   }
 
-  override async get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
+  override async get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     // A register is linearizable, which is more than a session promises.
     if (options.consistent === true) return this.inner.get(bucket, key, options);
-    const name = `${bucket}/${key}`;
+    const name = nameOf(bucket, key);
     // Taken when the read begins. A write that ends during the read may be too late for it, so the read need not
     // contain it.
     const known = this.#memory.known(name);
@@ -38,12 +39,12 @@ export class SessionTransport extends TransportAround {
     return enough;
   }
 
-  override async put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
-    return this.#wrote(`${bucket}/${key}`, await this.inner.put(bucket, key, value, options));
+  override async put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
+    return this.#wrote(nameOf(bucket, key), await this.inner.put(bucket, key, value, options));
   }
 
-  override async delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
-    return this.#wrote(`${bucket}/${key}`, await this.inner.delete(bucket, key, options));
+  override async delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult> {
+    return this.#wrote(nameOf(bucket, key), await this.inner.delete(bucket, key, options));
   }
 
   /** Closing a session does nothing: the underlying transport belongs to the client. */
@@ -61,7 +62,7 @@ export class SessionTransport extends TransportAround {
    */
   async #askAll(
     bucket: string,
-    key: string,
+    key: Key,
     known: Knowledge,
     options: GetOptions,
     endMs: number,
@@ -78,7 +79,7 @@ export class SessionTransport extends TransportAround {
         timeoutMs: leftMs - pauseMs,
       });
       const verdict = this.#memory.judge(known, knowledgeOf(read), true);
-      if (verdict === "was-reaped") this.#memory.forget(`${bucket}/${key}`);
+      if (verdict === "was-reaped") this.#memory.forget(nameOf(bucket, key));
       if (verdict !== "knows-less") return read;
     }
   }
@@ -95,7 +96,7 @@ function knowledgeOf({ vector, quorum }: ReadResult): Knowledge {
   return { vector, byFallbacks: quorum.fallbacks > 0 };
 }
 
-function notMet(bucket: string, key: string): KvorumError {
-  const detail = `in the time of this call no replica of ${bucket}/${key} knew all that this session has seen of it`;
+function notMet(bucket: string, key: Key): KvorumError {
+  const detail = `in the time of this call no replica of ${shownKey(bucket, key)} knew all that this session has seen of it`;
   return new KvorumError("session-not-met", detail);
 }

@@ -4,17 +4,19 @@
  */
 import { tracingChannel } from "node:diagnostics_channel";
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core";
+import { itemKeyOf, type Key } from "../key.js";
 import type {
   CallOptions,
   DeleteOptions,
   GetOptions,
+  ListingOptions,
   PutOptions,
   TransactOptions,
   WriteResult,
 } from "../request-options.js";
 import type { QuorumReport, ReadResult } from "../read-result.js";
 import { TransportAround } from "./around.js";
-import type { ConflictQuery, KeyQuery } from "./transport.js";
+import type { ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery } from "./transport.js";
 
 /**
  * Name of the tracing channel. Node's `tracingChannel` derives the names of its events: `tracing:kvorum.request:start`, `…:asyncEnd`,
@@ -30,12 +32,16 @@ export interface RequestTrace {
     | "delete"
     | "transaction"
     | "list-keys"
+    | "list-entries"
+    | "range"
     | "list-conflicts"
     | "bucket-config"
     | "set-bucket-config"
     | "delete-bucket";
   readonly bucket: string | undefined;
   readonly key: string | undefined;
+  /** Only if the request has a sort key. */
+  readonly sort?: string | undefined;
   /** `host:port` of the member that was asked last, or `embedded`. */
   target: string | undefined;
   /** Number of attempts after the first, by the retry policy or after a lost connection. */
@@ -65,7 +71,7 @@ const isWatched = (): boolean =>
 type Traced<T> = (trace: RequestTrace | undefined) => Promise<T>;
 
 export class TracedTransport extends TransportAround {
-  override get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
+  override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     if (!isWatched()) return this.inner.get(bucket, key, options);
     return traced("get", bucket, key, async (trace) => {
       const result = await this.inner.get(bucket, key, { ...options, trace });
@@ -75,11 +81,11 @@ export class TracedTransport extends TransportAround {
     });
   }
 
-  override put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
+  override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     return written("put", bucket, key, (trace) => this.inner.put(bucket, key, value, withTrace(options, trace)));
   }
 
-  override delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
+  override delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult> {
     return written("delete", bucket, key, (trace) => this.inner.delete(bucket, key, withTrace(options, trace)));
   }
 
@@ -89,6 +95,14 @@ export class TracedTransport extends TransportAround {
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {
     return watched("list-keys", bucket, (trace) => this.inner.listKeys(bucket, query, withTrace(options, trace)));
+  }
+
+  override listEntries(bucket: string, query: KeyQuery, options: ListingOptions): Promise<EntryPage> {
+    return watched("list-entries", bucket, (trace) => this.inner.listEntries(bucket, query, withTrace(options, trace)));
+  }
+
+  override range(bucket: string, key: string, query: RangeQuery, options: ListingOptions): Promise<RangePage> {
+    return watched("range", bucket, (trace) => this.inner.range(bucket, key, query, withTrace(options, trace)), key);
   }
 
   override listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage> {
@@ -117,7 +131,7 @@ function withTrace<O extends CallOptions>(options: O, trace: RequestTrace | unde
 function written(
   operation: RequestTrace["operation"],
   bucket: string,
-  key: string,
+  key: Key,
   run: Traced<WriteResult>,
 ): Promise<WriteResult> {
   if (!isWatched()) return run(undefined);
@@ -128,17 +142,18 @@ function written(
   });
 }
 
-function watched<T>(operation: RequestTrace["operation"], bucket: string | undefined, run: Traced<T>): Promise<T> {
-  return isWatched() ? traced(operation, bucket, undefined, run) : run(undefined);
+function watched<T>(operation: RequestTrace["operation"], bucket: string | undefined, run: Traced<T>, key?: string): Promise<T> {
+  return isWatched() ? traced(operation, bucket, key, run) : run(undefined);
 }
 
 function traced<T>(
   operation: RequestTrace["operation"],
   bucket: string | undefined,
-  key: string | undefined,
+  key: Key | undefined,
   run: (trace: RequestTrace) => Promise<T>,
 ): Promise<T> {
-  const trace: RequestTrace = { operation, bucket, key, target: undefined, retries: 0, hedged: false, durationMs: 0 };
+  const names = key === undefined ? { key } : itemKeyOf(key);
+  const trace: RequestTrace = { operation, bucket, ...names, target: undefined, retries: 0, hedged: false, durationMs: 0 };
   const startedMs = performance.now();
   return channel.tracePromise(async () => {
     try {

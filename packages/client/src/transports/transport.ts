@@ -3,28 +3,44 @@
  * call a node in the same process (node-transport.ts), or wrap another transport.
  */
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core";
+import type { RangeOptions } from "../buckets/options.js";
+import type { ItemKey, Key } from "../key.js";
 import type {
   CallOptions,
   DeleteOptions,
   GetOptions,
+  ListingOptions,
   PutOptions,
   TransactOptions,
   WriteResult,
 } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 
-export interface KeyQuery {
-  readonly prefix: string;
-  /** Maximum number of keys of a page. */
+export interface PageQuery {
+  /** Maximum number of entries of a page. */
   readonly limit: number;
   readonly cursor: string | undefined;
 }
 
-export interface ConflictQuery {
+export interface KeyQuery extends PageQuery {
+  readonly prefix: string;
+}
+
+export interface ConflictQuery extends PageQuery {
   /** Undefined: all buckets. */
   readonly bucket: string | undefined;
-  readonly limit: number;
-  readonly cursor: string | undefined;
+}
+
+export interface RangeQuery extends PageQuery, Pick<RangeOptions<never>, "prefix" | "start" | "end" | "reverse" | "r"> {}
+
+export interface EntryPage {
+  readonly entries: readonly (ItemKey & { readonly read: ReadResult })[];
+  readonly cursor: string | null;
+}
+
+export interface RangePage {
+  readonly items: readonly { readonly sort: string; readonly read: ReadResult }[];
+  readonly cursor: string | null;
 }
 
 /**
@@ -36,11 +52,13 @@ export interface Transport {
   readonly cluster: string;
   /** Aborted when the transport is closed; then all waiting calls end. */
   readonly closed: AbortSignal;
-  get(bucket: string, key: string, options: GetOptions): Promise<ReadResult>;
-  put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult>;
-  delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult>;
+  get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult>;
+  put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult>;
+  delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult>;
   transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted>;
   listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage>;
+  listEntries(bucket: string, query: KeyQuery, options: ListingOptions): Promise<EntryPage>;
+  range(bucket: string, key: string, query: RangeQuery, options: ListingOptions): Promise<RangePage>;
   listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage>;
   bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig>;
   setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig>;

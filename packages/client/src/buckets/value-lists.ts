@@ -1,0 +1,68 @@
+/** The lists that have values: the entries of a bucket, and a range of a key's items. They are the same for both kinds of bucket. */
+import { itemKeyOf, shownKey, type ItemKey } from "../key.js";
+import type { ReadResult } from "../read-result.js";
+import type { Transport } from "../transports/transport.js";
+import { errorAt } from "./error-at.js";
+import { paged } from "./lists.js";
+import type { KeysOptions, RangeOptions } from "./options.js";
+
+/** What `entries` gives for each key, or in an ordered bucket for each item: its names, and what `get` would give. */
+export type Listed<Found> = Found & { readonly key: string; readonly sort?: string };
+
+/** What `range` gives for each item: its sort key, and what `get` would give. */
+export type Sorted<Found> = Found & { readonly sort: string };
+
+export interface ValueSource<Found extends object> {
+  readonly bucket: string;
+  readonly transport: Transport;
+  readonly consistent: boolean;
+  /** Applies codec and resolver, as `get` does. */
+  foundOf(key: ItemKey, read: ReadResult): Found | undefined | Promise<Found | undefined>;
+}
+
+export async function* entriesOf<Found extends object>(
+  source: ValueSource<Found>,
+  options: KeysOptions,
+): AsyncGenerator<Listed<Found>, void, undefined> {
+  const { bucket, transport, consistent } = source;
+  const { prefix = "" } = options;
+  const listed = paged(bucket, options, async (page, each) => {
+    const { entries, cursor } = await transport.listEntries(bucket, { prefix, ...page }, { ...each, consistent });
+    return [entries, cursor];
+  });
+  for await (const entry of listed) {
+    const names = itemKeyOf(entry);
+    const found = await foundOf(source, names, entry.read);
+    if (found !== undefined) yield Object.assign(found, names);
+  }
+}
+
+export async function* rangeOf<Found extends object>(
+  source: ValueSource<Found>,
+  key: string,
+  options: Omit<RangeOptions<never>, "resolve">,
+): AsyncGenerator<Sorted<Found>, void, undefined> {
+  const { bucket, transport, consistent } = source;
+  const { prefix, start, end, reverse, r } = options;
+  const listed = paged(shownKey(bucket, key), options, async (page, each) => {
+    const query = { prefix, start, end, reverse, r, ...page };
+    const { items, cursor } = await transport.range(bucket, key, query, { ...each, consistent });
+    return [items, cursor];
+  });
+  for await (const { sort, read } of listed) {
+    const found = await foundOf(source, { key, sort }, read);
+    if (found !== undefined) yield Object.assign(found, { sort });
+  }
+}
+
+async function foundOf<Found extends object>(
+  source: ValueSource<Found>,
+  key: ItemKey,
+  read: ReadResult,
+): Promise<Found | undefined> {
+  try {
+    return await source.foundOf(key, read);
+  } catch (error) {
+    throw errorAt(shownKey(source.bucket, key), error);
+  }
+}

@@ -1,0 +1,36 @@
+/** What a call is about: a key, or in an ordered bucket one item of a key. */
+import { sortProblem } from "@kvorum/core";
+import { ValidationError } from "./errors.js";
+
+/** An item of an ordered bucket. Without a sort key it is the same as the key alone, which there means the empty sort key. */
+export interface ItemKey {
+  readonly key: string;
+  readonly sort?: string | undefined;
+}
+
+export type Key = string | ItemKey;
+
+/** Has no `sort` field unless there is a sort key. What plain JavaScript passes instead of a key stays as it is, for the check that refuses it. */
+export function itemKeyOf(key: Key): ItemKey {
+  if (typeof key !== "object" || key === null || !("key" in key)) return { key };
+  return key.sort === undefined ? { key: key.key } : { key: key.key, sort: key.sort };
+}
+
+/** For a call that must have a sort key. @throws ValidationError, because a missing one would name another item. */
+export function itemOf(key: string, sort: string): ItemKey {
+  if (sort === undefined) throw new ValidationError("bad-parameter", sortProblem(sort) as string);
+  return { key, sort };
+}
+
+/** A text that no other key or item has, for maps. */
+export function nameOf(bucket: string, named: Key): string {
+  if (typeof named === "string") return `${bucket}/${named}`;
+  const { key, sort = "" } = itemKeyOf(named);
+  return sort === "" ? `${bucket}/${key}` : `${bucket} ${JSON.stringify(String(key))}${sort}`;
+}
+
+/** For messages. */
+export function shownKey(bucket: string, named: Key): string {
+  const { key, sort } = itemKeyOf(named);
+  return sort === undefined ? `${bucket}/${key}` : `${bucket}/${key} at ${JSON.stringify(String(sort))}`;
+}
