@@ -88,7 +88,9 @@ describe("over HTTP", () => {
       for (const method of Object.keys(methods).map((name) => name.toUpperCase())) {
         const statuses = await Promise.all([undefined, WRONG, foreign].map((token) => as(token, method, target)));
         // Lists over several buckets show the buckets of the token, and these need a body that says which.
-        const isList = ["/v1/buckets", "/v1/conflicts", "/v1/resolutions", "/v1/transactions"].includes(path);
+        const isList = ["/v1/buckets", "/v1/conflicts", "/v1/resolutions", "/v1/transactions", "/v1/batch"].includes(
+          path,
+        );
         expect([method, path, statuses.slice(0, 2)]).toEqual([method, path, [401, 401]]);
         if (!isList) expect([method, path, statuses[2]]).toEqual([method, path, 403]);
         tried.push(path);

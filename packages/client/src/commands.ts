@@ -1,14 +1,38 @@
-/** Turns the options of a write into its command, and the answer into its result. The same for a member over TCP and a node in this process. */
+/** Turns calls into commands, and answers into results. The same for a member over TCP and a node in this process. */
 import { expiresProblem, operationTag, operationTagOf, sharedLimits, ttlProblem, utf8Length } from "@kvorum/core";
-import type { KeyKind, OperationTag, Primitives, PutCommand, PutDone } from "@kvorum/core";
+import { bucketProblem, keyNamesProblem } from "@kvorum/core";
+import type { Got, KeyKind, OperationTag, Primitives, PutCommand, PutDone } from "@kvorum/core";
 import { ValidationError } from "./errors.js";
+import { itemKeyOf, type ItemKey, type Key } from "./key.js";
+import { nodeText } from "./primitives.js";
+import { ReadResult } from "./read-result.js";
 import type { DeleteOptions, KindOptions, PutOptions, WriteResult } from "./request-options.js";
+import type { EntryPage, RangePage } from "./transports/transport.js";
 
 /** The content of a write, without its options. */
 export type Write = Pick<PutCommand, "value" | "contentType" | "ttlSeconds" | "expiresAtMs" | "context">;
 
 export const DEFAULT_CONTENT_TYPE = "application/octet-stream";
 export const NO_CONTEXT = new Uint8Array(0);
+
+/** @throws ValidationError for an invalid bucket, key or sort key. */
+export function checkedKey(bucket: string, named: Key): ItemKey {
+  const names = itemKeyOf(named);
+  const problem = bucketProblem(bucket) ?? keyNamesProblem(names);
+  if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
+  return names;
+}
+
+export function entryPageOf(items: readonly (ItemKey & { readonly got: Got })[], cursor: string | null): EntryPage {
+  return { entries: items.map(({ key, sort, got }) => ({ key, sort, read: new ReadResult(nodeText, got) })), cursor };
+}
+
+export function rangePageOf(
+  items: readonly { readonly sort?: string | undefined; readonly got: Got }[],
+  cursor: string | null,
+): RangePage {
+  return { items: items.map(({ sort = "", got }) => ({ sort, read: new ReadResult(nodeText, got) })), cursor };
+}
 
 export function kindOf(options: KindOptions | undefined): KeyKind {
   return options?.consistent === true ? "consistent" : "plain";

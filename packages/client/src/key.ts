@@ -1,5 +1,5 @@
 /** What a call is about: a key, or in an ordered bucket one item of a key. */
-import { sortProblem } from "@kvorum/core";
+import { shownNames, sortProblem } from "@kvorum/core";
 import { ValidationError } from "./errors.js";
 
 /** An item of an ordered bucket. Without a sort key it is the same as the key alone, which there means the empty sort key. */
@@ -31,6 +31,5 @@ export function nameOf(bucket: string, named: Key): string {
 
 /** For messages. */
 export function shownKey(bucket: string, named: Key): string {
-  const { key, sort } = itemKeyOf(named);
-  return sort === undefined ? `${bucket}/${key}` : `${bucket}/${key} at ${JSON.stringify(String(sort))}`;
+  return shownNames({ bucket, ...itemKeyOf(named) });
 }

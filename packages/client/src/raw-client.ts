@@ -7,7 +7,6 @@ import {
   bucketProblem,
   clusterIdText,
   keyIdOf,
-  keyProblem,
   sharedLimits,
   isWrite,
   low32,
@@ -16,7 +15,6 @@ import {
   type BucketChange,
   type BucketConfig,
   type ClientBucketSaid,
-  type ClientRequest,
   type ConflictPage,
   type KeyId,
   type KeyPage,
@@ -27,21 +25,25 @@ import {
 import { parseAddress } from "./address.js";
 import { GatheredPuts } from "./bulk/gathered-puts.js";
 import {
+  checkedKey,
   DEFAULT_CONTENT_TYPE,
+  entryPageOf,
   expiryOf,
   kindOf,
   NO_CONTEXT,
   putCommandOf,
+  rangePageOf,
   writeResult,
   type Write,
 } from "./commands.js";
 import { errorOf, KvorumError, ValidationError } from "./errors.js";
 import { firstRing } from "./first-ring.js";
+import type { Key } from "./key.js";
 import { createPrimitives, nodeText } from "./primitives.js";
 import { ReadResult } from "./read-result.js";
 import type { RingCache } from "./ring-cache.js";
 import { ANY_PARTITION } from "./router.js";
-import type { ConflictQuery, KeyQuery, Transport } from "./transports/transport.js";
+import type { ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transports/transport.js";
 import { ClientSession, type ClientOptions } from "./client-session.js";
 import type {
   CallOptions,
@@ -86,7 +88,7 @@ export class RawClient implements Transport {
     return new RawClient(session);
   }
 
-  get(bucket: string, key: string, options: GetOptions = {}): Promise<ReadResult> {
+  get(bucket: string, key: Key, options: GetOptions = {}): Promise<ReadResult> {
     return promising(() => {
       const { id, partition } = this.keyOf(bucket, key, options);
       const { r, sloppy = true, explain, lostForMs } = options;
@@ -97,7 +99,7 @@ export class RawClient implements Transport {
   }
 
   /** Without a context it replaces nothing. Do not modify `value` until the promise settles: the client may send it again. */
-  put(bucket: string, key: string, value: Uint8Array, options: PutOptions = {}): Promise<WriteResult> {
+  put(bucket: string, key: Key, value: Uint8Array, options: PutOptions = {}): Promise<WriteResult> {
     return promising(() => {
       const { context = NO_CONTEXT, contentType = DEFAULT_CONTENT_TYPE } = options;
       const { ttlSeconds, expiresAtMs } = expiryOf(options);
@@ -124,7 +126,7 @@ export class RawClient implements Transport {
    * Deletes the versions that `context` covers; without a context, those that a quorum read sees now. A value that another client writes
    * at the same time remains.
    */
-  async delete(bucket: string, key: string, options: DeleteOptions = {}): Promise<WriteResult> {
+  async delete(bucket: string, key: Key, options: DeleteOptions = {}): Promise<WriteResult> {
     const address = this.keyOf(bucket, key, options);
     return this.#write(address, { value: undefined, contentType: "", context: options.context ?? NO_CONTEXT }, options);
   }
@@ -143,6 +145,23 @@ export class RawClient implements Transport {
   async listKeys(bucket: string, query: KeyQuery, options: CallOptions = {}): Promise<KeyPage> {
     const { prefix, limit, cursor = "" } = query;
     return this.#askAnyone({ kind: "client-list", bucket: checked(bucket), prefix, limit, cursor }, keyPageOf, options);
+  }
+
+  async listEntries(bucket: string, query: KeyQuery, options: CallOptions = {}): Promise<EntryPage> {
+    const { prefix, limit, cursor = "" } = query;
+    const message = { kind: "client-entries", bucket: checked(bucket), prefix, limit, cursor } as const;
+    const accept = (answer: Message): EntryPage | undefined =>
+      answer.kind === "client-entries-said" ? entryPageOf(answer.entries, answer.cursor || null) : undefined;
+    return this.#askAnyone(message, accept, options);
+  }
+
+  async range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
+    const { prefix = "", start = "", end, reverse = false, limit, r, cursor = "" } = query;
+    const { partition } = this.keyOf(bucket, { key, sort: "" }, options);
+    const message = { kind: "client-range", bucket, key, prefix, start, end, reverse, limit, r, cursor } as const;
+    const accept = (answer: Message): RangePage | undefined =>
+      answer.kind === "client-range-said" ? rangePageOf(answer.items, answer.cursor || null) : undefined;
+    return this.session.ask({ message, partition, isRepeatable: true, accept }, options);
   }
 
   async listConflicts({ bucket, limit, cursor = "" }: ConflictQuery, options: CallOptions = {}): Promise<ConflictPage> {
@@ -239,15 +258,14 @@ export class RawClient implements Transport {
     throw new ValidationError("too-large", `the value is ${length} bytes, and the limit is ${valueBytesMax}`);
   }
 
-  #askAnyone<T>(message: ClientRequest, accept: (answer: Message) => T | undefined, options: CallOptions): Promise<T> {
+  #askAnyone<T>(message: Message, accept: (answer: Message) => T | undefined, options: CallOptions): Promise<T> {
     return this.session.ask({ message, partition: ANY_PARTITION, isRepeatable: true, accept }, options);
   }
 
   /** @throws ValidationError for an invalid bucket or key. */
-  keyOf(bucket: string, key: string, options?: KindOptions): KeyId {
-    const problem = bucketProblem(bucket) ?? keyProblem(key);
-    if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    return keyIdOf(this.session.primitives, this.ring.partitions, bucket, key, kindOf(options));
+  keyOf(bucket: string, named: Key, options?: KindOptions): KeyId {
+    const { key, sort } = checkedKey(bucket, named);
+    return keyIdOf(this.session.primitives, this.ring.partitions, bucket, key, kindOf(options), sort);
   }
 }
 

@@ -26,9 +26,6 @@ export interface KindOptions {
   readonly consistent?: boolean | undefined;
 }
 
-/** Options of lists that have values. */
-export interface ListingOptions extends CallOptions, KindOptions {}
-
 export interface TransactOptions extends CallOptions {
   /** A transaction that writes is only repeated if it has one. */
   readonly idempotencyKey?: string | undefined;

@@ -144,7 +144,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     const all = [...entries];
     // Two writes of one key must keep their order, which only single puts do.
     const paced = this.#paced({
-      isWorthwhile: all.length >= GROUP_MIN && new Set(all.map((entry) => (entry.sort === undefined ? entry.key : nameOf("", entry)))).size === all.length,
+      isWorthwhile:
+        all.length >= GROUP_MIN &&
+        new Set(all.map((entry) => (entry.sort === undefined ? entry.key : nameOf("", entry)))).size === all.length,
     });
     return forEachKey(all, (entry) => {
       const { key, sort, value, context, ttl, expires } = entry;
@@ -218,11 +220,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * A schema checks the new value only when it has been written.
    * @throws ConflictError if the siblings cannot be merged, ValidationError if the patch does not fit the rules or the value.
    */
-  async patch(
-    key: Key,
-    patch: Operations | MergePatch<T>,
-    options: PatchOptions = NO_OPTIONS,
-  ): Promise<Resolved<T>> {
+  async patch(key: Key, patch: Operations | MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Resolved<T>> {
     if (options !== NO_OPTIONS) options = taken("patch", options);
     const deadline = this.#deadline(options);
     try {
@@ -266,7 +264,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    */
   entries(options: EntriesOptions<T> & { readonly resolve: Resolver<T> }): AsyncGenerator<Listed<Resolved<T>>, void>;
   entries(options?: EntriesOptions<T>): AsyncGenerator<Listed<Found>, void>;
-  async *entries(options: EntriesOptions<T> = {}): AsyncGenerator<Listed<Resolved<T> | Siblings<T>>, void> {
+  async *entries(options: EntriesOptions<T> = {}): AsyncGenerator<unknown, void> {
     checkOptions(taken("entries", options));
     yield* entriesOf(this.#sourceFor(options), { timeout: this.#options.timeout, ...options });
   }

@@ -74,7 +74,7 @@ export class Collection<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>
    */
   range(options: RangeOptions<T> & { readonly resolve: Resolver<T> }): AsyncGenerator<Sorted<Resolved<T>>, void>;
   range(options?: RangeOptions<T>): AsyncGenerator<Sorted<Found>, void>;
-  range(options: RangeOptions<T> = {}): AsyncGenerator<Sorted<Resolved<T> | Siblings<T>>, void> {
+  range(options: RangeOptions<T> = {}): AsyncGenerator<unknown, void> {
     return this.#bucket.rangeOf(this.key, options);
   }
 }

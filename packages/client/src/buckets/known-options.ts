@@ -122,7 +122,10 @@ export function taken<T extends object>(call: keyof typeof names, options: T): T
   refuseConditions(call, options, list);
   // Ignored, it would make the call read or replace another item.
   if (typeof (options as { sort?: unknown }).sort === "string" && !list.includes("prefix") && !list.includes("codec"))
-    throw new ValidationError("bad-parameter", `${call}() has no option sort: use collection(key), or pass { key, sort } as the key`);
+    throw new ValidationError(
+      "bad-parameter",
+      `${call}() has no option sort: use collection(key), or pass { key, sort } as the key`,
+    );
   warnOfUnknown(`${call}()`, options, list);
   const { expireIn, ttl, expires } = options as Record<string, unknown>;
   if (expireIn === undefined || !list.includes("expireIn")) return options;

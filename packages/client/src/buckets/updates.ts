@@ -119,12 +119,7 @@ export class Updates<T> {
     return explain === false ? { transport: this.#versions.transport, quorums } : undefined;
   }
 
-  async #touchNow(
-    key: Key,
-    ttl: number,
-    options: UpdateOptions<T>,
-    deadline: Deadline,
-  ): Promise<Written | undefined> {
+  async #touchNow(key: Key, ttl: number, options: UpdateOptions<T>, deadline: Deadline): Promise<Written | undefined> {
     const { basis, current } = await this.#readNow(key, options, deadline);
     if (current === undefined) return undefined;
     const { w, sloppy, signal, explain } = options;

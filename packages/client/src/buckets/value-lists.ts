@@ -1,4 +1,6 @@
 /** The lists that have values: the entries of a bucket, and a range of a key's items. They are the same for both kinds of bucket. */
+import { sortProblem } from "@kvorum/core";
+import { ValidationError } from "../errors.js";
 import { itemKeyOf, shownKey, type ItemKey } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type { Transport } from "../transports/transport.js";
@@ -7,7 +9,7 @@ import { paged } from "./lists.js";
 import type { KeysOptions, RangeOptions } from "./options.js";
 
 /** What `entries` gives for each key, or in an ordered bucket for each item: its names, and what `get` would give. */
-export type Listed<Found> = Found & { readonly key: string; readonly sort?: string };
+export type Listed<Found> = Found & ItemKey;
 
 /** What `range` gives for each item: its sort key, and what `get` would give. */
 export type Sorted<Found> = Found & { readonly sort: string };
@@ -15,6 +17,7 @@ export type Sorted<Found> = Found & { readonly sort: string };
 export interface ValueSource<Found extends object> {
   readonly bucket: string;
   readonly transport: Transport;
+  /** The owners of a key depend on its kind. */
   readonly consistent: boolean;
   /** Applies codec and resolver, as `get` does. */
   foundOf(key: ItemKey, read: ReadResult): Found | undefined | Promise<Found | undefined>;
@@ -24,10 +27,10 @@ export async function* entriesOf<Found extends object>(
   source: ValueSource<Found>,
   options: KeysOptions,
 ): AsyncGenerator<Listed<Found>, void, undefined> {
-  const { bucket, transport, consistent } = source;
+  const { bucket, transport } = source;
   const { prefix = "" } = options;
   const listed = paged(bucket, options, async (page, each) => {
-    const { entries, cursor } = await transport.listEntries(bucket, { prefix, ...page }, { ...each, consistent });
+    const { entries, cursor } = await transport.listEntries(bucket, { prefix, ...page }, each);
     return [entries, cursor];
   });
   for await (const entry of listed) {
@@ -44,6 +47,10 @@ export async function* rangeOf<Found extends object>(
 ): AsyncGenerator<Sorted<Found>, void, undefined> {
   const { bucket, transport, consistent } = source;
   const { prefix, start, end, reverse, r } = options;
+  // Checked here, because the wire would change half a surrogate pair, and has no room for huge texts.
+  const problem = [prefix, start, end].map((bound = "") => sortProblem(bound.replace(/\0$/, ""))).find(Boolean);
+  if (problem !== undefined)
+    throw new ValidationError("bad-parameter", `a bound of the range is no sort key: ${problem}`);
   const listed = paged(shownKey(bucket, key), options, async (page, each) => {
     const query = { prefix, start, end, reverse, r, ...page };
     const { items, cursor } = await transport.range(bucket, key, query, { ...each, consistent });

@@ -101,7 +101,9 @@ export class ConsistentBucket<T> {
   async batch<const O extends readonly ConsistentBatchOperation<T>[]>(
     operations: O,
     options: CallOptions = {},
-  ): Promise<BatchOutcomes<O, { get: { readonly found: Versioned<T> | undefined }; put: VersionWritten; delete: unknown }>> {
+  ): Promise<
+    BatchOutcomes<O, { get: { readonly found: Versioned<T> | undefined }; put: VersionWritten; delete: unknown }>
+  > {
     checkOptions(taken("consistent batch", options));
     const { signal, timeout } = options;
     const paced = this.#paced();

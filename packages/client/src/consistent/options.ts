@@ -1,7 +1,14 @@
 /** The options and results of a consistent bucket's calls. They have no quorums and no contexts: a majority decides, and a key has one version. */
 import type { Trace } from "@kvorum/core";
 import type { Outcome } from "../buckets/many.js";
-import type { BucketDefaults, PatchOptions, PutOptions, RangeOptions, ReadOptions, UpdateOptions } from "../buckets/options.js";
+import type {
+  BucketDefaults,
+  PatchOptions,
+  PutOptions,
+  RangeOptions,
+  ReadOptions,
+  UpdateOptions,
+} from "../buckets/options.js";
 import type { Codec } from "../codecs/codec.js";
 import type { ItemKey } from "../key.js";
 
@@ -52,7 +59,8 @@ export interface ConsistentUpdateOptions extends Pick<UpdateOptions<never>, "sig
 export interface ConsistentRangeOptions extends Omit<RangeOptions<never>, "r" | "resolve"> {}
 
 /** One key to write with `putMany`. `ttl` and `expires` replace those of the call. */
-export interface ConsistentEntry<T> extends ItemKey, Pick<ConsistentPutOptions, "ifVersion" | "ifAbsent" | "ttl" | "expires"> {
+export interface ConsistentEntry<T>
+  extends ItemKey, Pick<ConsistentPutOptions, "ifVersion" | "ifAbsent" | "ttl" | "expires"> {
   readonly value: T;
 }
 

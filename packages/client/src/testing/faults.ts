@@ -6,7 +6,6 @@ import type {
   CallOptions,
   DeleteOptions,
   GetOptions,
-  ListingOptions,
   PutOptions,
   TransactOptions,
   WriteResult,
@@ -63,7 +62,9 @@ export class FaultyTransport extends TransportAround {
   }
 
   override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
-    return this.#run("put", [{ bucket, ...itemKeyOf(key) }], options, () => this.inner.put(bucket, key, value, options));
+    return this.#run("put", [{ bucket, ...itemKeyOf(key) }], options, () =>
+      this.inner.put(bucket, key, value, options),
+    );
   }
 
   override delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult> {
@@ -80,11 +81,11 @@ export class FaultyTransport extends TransportAround {
     return this.#run("list", [{ bucket }], options, () => this.inner.listKeys(bucket, query, options));
   }
 
-  override listEntries(bucket: string, query: KeyQuery, options: ListingOptions): Promise<EntryPage> {
+  override listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage> {
     return this.#run("list", [{ bucket }], options, () => this.inner.listEntries(bucket, query, options));
   }
 
-  override range(bucket: string, key: string, query: RangeQuery, options: ListingOptions): Promise<RangePage> {
+  override range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
     return this.#run("list", [{ bucket, key }], options, () => this.inner.range(bucket, key, query, options));
   }
 
@@ -112,7 +113,9 @@ export class FaultyTransport extends TransportAround {
 
 function matches(fault: Fault, operation: FaultyOperation, { bucket, key, sort }: Named): boolean {
   const isOne = <A>(wanted: A | undefined, given: A): boolean => wanted === undefined || wanted === given;
-  return isOne(fault.operation, operation) && isOne(fault.bucket, bucket) && isOne(fault.key, key) && isOne(fault.sort, sort);
+  return (
+    isOne(fault.operation, operation) && isOne(fault.bucket, bucket) && isOne(fault.key, key) && isOne(fault.sort, sort)
+  );
 }
 
 function errorFor(how: Fault["how"], effect: "none" | "unknown", timeoutMs = 0): KvorumError {

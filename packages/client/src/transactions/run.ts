@@ -18,7 +18,7 @@ type Place<T> = ConsistentBucket<T> | ConsistentCollection<T>;
 /** A key, and what a read has found. */
 type Found = Names & OperationResult;
 
-type Send = (operations: readonly Operation[]) => Promise<Transacted>;
+export type Send = (operations: readonly Operation[]) => Promise<Transacted>;
 
 export interface RunOptions {
   readonly deadline: Deadline;

@@ -9,7 +9,7 @@ import type { Transport } from "../transports/transport.js";
 import { pause } from "../waits/aborts.js";
 import { Deadline } from "../waits/deadline.js";
 import { KeyTurns, type KeyTurn } from "./key-turns.js";
-import { Run } from "./run.js";
+import { Run, type Send } from "./run.js";
 import type { Transaction, TransactionOptions } from "./transaction.js";
 
 type Work<R> = (tx: Transaction) => R | Promise<R>;
@@ -37,18 +37,22 @@ export class Transactions {
     let earlier: Run | undefined;
     let turn: KeyTurn | undefined;
     let isWriter = false;
+    const ordered = new Set<string>();
+    const sender =
+      (naming: Naming): Send =>
+      (operations) =>
+        this.#send(operations, deadline, naming, ordered);
     try {
       for (let losses = 0; ; losses++) {
         const runBegunMs = performance.now();
-        const run = new Run({ deadline, closed, send: (operations) => this.#send(operations, deadline, {}) });
+        const run = new Run({ deadline, closed, ordered, send: sender({}) });
         // Quicker writers could come between its reads and its commit for ever. A reservation makes them wait.
         const reserves = isWriter && losses >= LOSSES_TO_RESERVE;
         const idempotencyKey = randomUUID();
         const reading = reserves ? ({ idempotencyKey, reservation: "make" } as const) : {};
-        if (earlier !== undefined)
-          await run.preload(earlier, (operations) => this.#send(operations, deadline, reading));
+        if (earlier !== undefined) await run.preload(earlier, sender(reading));
         const committing = { idempotencyKey, reservation: reserves ? "use" : undefined } as const;
-        const ended = await this.#attempt(run, work, deadline, earlier === undefined, committing);
+        const ended = await this.#attempt(run, work, deadline, earlier === undefined, sender(committing));
         if (ended !== undefined) return ended.result;
         earlier = run;
         isWriter ||= run.hasWrites;
@@ -74,7 +78,7 @@ export class Transactions {
     work: Work<R>,
     deadline: Deadline,
     isFirst: boolean,
-    committing: Naming,
+    commit: Send,
   ): Promise<{ result: R } | undefined> {
     let result: R;
     try {
@@ -90,11 +94,16 @@ export class Transactions {
     if (operations.length === 0) return { result };
     // It would overtake transactions of this client that have lost already.
     if (isFirst && this.#turns.isTaken([...run.named.keys()])) return undefined;
-    const { failed } = await this.#send(operations, deadline, committing);
+    const { failed } = await commit(operations);
     return failed.length === 0 ? { result } : undefined;
   }
 
-  #send(operations: readonly Operation[], deadline: Deadline, naming: Naming): Promise<Transacted> {
+  #send(
+    operations: readonly Operation[],
+    deadline: Deadline,
+    naming: Naming,
+    ordered: ReadonlySet<string>,
+  ): Promise<Transacted> {
     const writes = operations.some(isWrite);
     let send = (): Promise<Transacted> => {
       const timeoutMs = Math.min(deadline.left(writes ? "write" : "read"), this.requestTimeoutMs);
@@ -102,7 +111,7 @@ export class Transactions {
     };
     for (const name of new Set(operations.map(({ bucket }) => bucket))) {
       const inner = send;
-      send = () => this.kinds.using(name, deadline, inner);
+      send = () => this.kinds.using(name, ordered.has(name), deadline, inner);
     }
     return send();
   }

@@ -6,7 +6,6 @@ import type {
   CallOptions,
   DeleteOptions,
   GetOptions,
-  ListingOptions,
   PutOptions,
   TransactOptions,
   WriteResult,
@@ -44,11 +43,11 @@ export class TransportAround implements Transport {
     return this.inner.listKeys(bucket, query, options);
   }
 
-  listEntries(bucket: string, query: KeyQuery, options: ListingOptions): Promise<EntryPage> {
+  listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage> {
     return this.inner.listEntries(bucket, query, options);
   }
 
-  range(bucket: string, key: string, query: RangeQuery, options: ListingOptions): Promise<RangePage> {
+  range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
     return this.inner.range(bucket, key, query, options);
   }
 

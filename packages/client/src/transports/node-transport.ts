@@ -2,7 +2,7 @@
 import {
   bucketChangeProblem,
   bucketProblem,
-  keyProblem,
+  type ItemPage,
   type BucketChange,
   type BucketConfig,
   type ConflictPage,
@@ -15,8 +15,19 @@ import {
   type Primitives,
 } from "@kvorum/core";
 import { checkTimeout } from "../client-session.js";
-import { DEFAULT_CONTENT_TYPE, expiryOf, kindOf, NO_CONTEXT, putCommandOf, writeResult } from "../commands.js";
+import {
+  checkedKey,
+  DEFAULT_CONTENT_TYPE,
+  entryPageOf,
+  expiryOf,
+  kindOf,
+  NO_CONTEXT,
+  putCommandOf,
+  rangePageOf,
+  writeResult,
+} from "../commands.js";
 import { ClosedError, errorOf, ValidationError } from "../errors.js";
+import type { Key } from "../key.js";
 import type {
   CallOptions,
   DeleteOptions,
@@ -29,7 +40,7 @@ import type {
 import { ReadResult } from "../read-result.js";
 import { onAbort } from "../waits/aborts.js";
 import { KeepAlive, keptAlive } from "../waits/keep-alive.js";
-import type { ConflictQuery, KeyQuery, Transport } from "./transport.js";
+import type { ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
 
 /** The functions of an embedded node that a transport uses. */
 export type EmbeddedApi = Pick<
@@ -41,6 +52,7 @@ export type EmbeddedApi = Pick<
   | "put"
   | "transact"
   | "listKeys"
+  | "ranges"
   | "listConflicts"
   | "bucketConfig"
   | "setBucketConfig"
@@ -75,7 +87,7 @@ export class NodeTransport implements Transport {
     return this.#end.signal;
   }
 
-  async get(bucket: string, key: string, options: GetOptions): Promise<ReadResult> {
+  async get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     const { api, primitives } = this.#options;
     const id = this.#idOf(bucket, key, options);
     const { r, sloppy = true, explain = false, lostForMs } = options;
@@ -86,11 +98,11 @@ export class NodeTransport implements Transport {
     return new ReadResult(primitives.text, got);
   }
 
-  async put(bucket: string, key: string, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
+  async put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     return this.#write(bucket, key, value, options.contentType ?? DEFAULT_CONTENT_TYPE, options);
   }
 
-  async delete(bucket: string, key: string, options: DeleteOptions): Promise<WriteResult> {
+  async delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult> {
     return this.#write(bucket, key, undefined, "", options);
   }
 
@@ -107,6 +119,22 @@ export class NodeTransport implements Transport {
     const { prefix, limit, cursor } = query;
     const asked = { bucket, prefix, limit, ...(cursor !== undefined && { cursor }) };
     return this.#ask(options, (timeoutMs, reply) => this.#options.api.listKeys(asked, timeoutMs, reply));
+  }
+
+  async listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage> {
+    checkBucket(bucket);
+    const { items, cursor } = await this.#ask<ItemPage>(options, (timeoutMs, reply) =>
+      this.#options.api.ranges.scan({ bucket, ...query }, { door: "embedded", timeoutMs }, reply),
+    );
+    return entryPageOf(items, cursor);
+  }
+
+  async range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
+    checkedKey(bucket, { key, sort: "" });
+    const { items, cursor } = await this.#ask<ItemPage>(options, (timeoutMs, reply) =>
+      this.#options.api.ranges.range({ bucket, key, ...query }, { door: "embedded", timeoutMs }, reply),
+    );
+    return rangePageOf(items, cursor);
   }
 
   async listConflicts({ bucket, limit, cursor }: ConflictQuery, options: CallOptions): Promise<ConflictPage> {
@@ -155,7 +183,7 @@ export class NodeTransport implements Transport {
 
   #write(
     bucket: string,
-    key: string,
+    key: Key,
     value: Uint8Array | undefined,
     contentType: string,
     options: PutOptions,
@@ -201,10 +229,10 @@ export class NodeTransport implements Transport {
     });
   }
 
-  #idOf(bucket: string, key: string, options: KindOptions): Uint8Array {
-    const problem = bucketProblem(bucket) ?? keyProblem(key);
-    if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    return this.#options.api.keyOf(bucket, key, kindOf(options)).id;
+  #idOf(bucket: string, named: Key, options: KindOptions): Uint8Array {
+    const { api } = this.#options;
+    const { key, sort = api.bucketConfig(bucket).ordered === true ? "" : undefined } = checkedKey(bucket, named);
+    return api.keyOf(bucket, key, kindOf(options), sort).id;
   }
 }
 

@@ -12,7 +12,6 @@ import type {
   CallOptions,
   DeleteOptions,
   GetOptions,
-  ListingOptions,
   PutOptions,
   TransactOptions,
   WriteResult,
@@ -86,11 +85,11 @@ export class RetryingTransport extends TransportAround {
     return this.#run("read", options, (each) => this.inner.listKeys(bucket, query, each));
   }
 
-  override listEntries(bucket: string, query: KeyQuery, options: ListingOptions): Promise<EntryPage> {
+  override listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage> {
     return this.#run("read", options, (each) => this.inner.listEntries(bucket, query, each));
   }
 
-  override range(bucket: string, key: string, query: RangeQuery, options: ListingOptions): Promise<RangePage> {
+  override range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
     return this.#run("read", options, (each) => this.inner.range(bucket, key, query, each));
   }
 

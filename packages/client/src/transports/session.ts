@@ -60,13 +60,7 @@ export class SessionTransport extends TransportAround {
   /**
    * Asks all primaries until their answers contain everything that the session has seen, or until all have answered.
    */
-  async #askAll(
-    bucket: string,
-    key: Key,
-    known: Knowledge,
-    options: GetOptions,
-    endMs: number,
-  ): Promise<ReadResult> {
+  async #askAll(bucket: string, key: Key, known: Knowledge, options: GetOptions, endMs: number): Promise<ReadResult> {
     for (let attempt = 0; ; attempt++) {
       const leftMs = endMs - performance.now();
       const pauseMs = attempt === 0 ? 0 : Math.min(PAUSE_MAX_MS, PAUSE_FIRST_MS * 2 ** attempt);

@@ -9,7 +9,6 @@ import type {
   CallOptions,
   DeleteOptions,
   GetOptions,
-  ListingOptions,
   PutOptions,
   TransactOptions,
   WriteResult,
@@ -97,11 +96,11 @@ export class TracedTransport extends TransportAround {
     return watched("list-keys", bucket, (trace) => this.inner.listKeys(bucket, query, withTrace(options, trace)));
   }
 
-  override listEntries(bucket: string, query: KeyQuery, options: ListingOptions): Promise<EntryPage> {
+  override listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage> {
     return watched("list-entries", bucket, (trace) => this.inner.listEntries(bucket, query, withTrace(options, trace)));
   }
 
-  override range(bucket: string, key: string, query: RangeQuery, options: ListingOptions): Promise<RangePage> {
+  override range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
     return watched("range", bucket, (trace) => this.inner.range(bucket, key, query, withTrace(options, trace)), key);
   }
 
@@ -142,7 +141,12 @@ function written(
   });
 }
 
-function watched<T>(operation: RequestTrace["operation"], bucket: string | undefined, run: Traced<T>, key?: string): Promise<T> {
+function watched<T>(
+  operation: RequestTrace["operation"],
+  bucket: string | undefined,
+  run: Traced<T>,
+  key?: string,
+): Promise<T> {
   return isWatched() ? traced(operation, bucket, key, run) : run(undefined);
 }
 
@@ -153,7 +157,15 @@ function traced<T>(
   run: (trace: RequestTrace) => Promise<T>,
 ): Promise<T> {
   const names = key === undefined ? { key } : itemKeyOf(key);
-  const trace: RequestTrace = { operation, bucket, ...names, target: undefined, retries: 0, hedged: false, durationMs: 0 };
+  const trace: RequestTrace = {
+    operation,
+    bucket,
+    ...names,
+    target: undefined,
+    retries: 0,
+    hedged: false,
+    durationMs: 0,
+  };
   const startedMs = performance.now();
   return channel.tracePromise(async () => {
     try {

@@ -9,7 +9,6 @@ import type {
   CallOptions,
   DeleteOptions,
   GetOptions,
-  ListingOptions,
   PutOptions,
   TransactOptions,
   WriteResult,
@@ -31,7 +30,8 @@ export interface ConflictQuery extends PageQuery {
   readonly bucket: string | undefined;
 }
 
-export interface RangeQuery extends PageQuery, Pick<RangeOptions<never>, "prefix" | "start" | "end" | "reverse" | "r"> {}
+export interface RangeQuery
+  extends PageQuery, Pick<RangeOptions<never>, "prefix" | "start" | "end" | "reverse" | "r"> {}
 
 export interface EntryPage {
   readonly entries: readonly (ItemKey & { readonly read: ReadResult })[];
@@ -57,8 +57,8 @@ export interface Transport {
   delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult>;
   transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted>;
   listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage>;
-  listEntries(bucket: string, query: KeyQuery, options: ListingOptions): Promise<EntryPage>;
-  range(bucket: string, key: string, query: RangeQuery, options: ListingOptions): Promise<RangePage>;
+  listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage>;
+  range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage>;
   listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage>;
   bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig>;
   setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig>;

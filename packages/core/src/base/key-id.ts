@@ -89,6 +89,12 @@ export function idOf({ text }: Primitives, bucket: string, key: string, kind: Ke
   return room.slice(0, sort === undefined ? at : at + text.encodeInto(sort, room, at));
 }
 
+/** Given the id of a key that is no item: that of its item with the empty sort key. */
+export function firstItemOf(primitives: Primitives, id: Uint8Array): Uint8Array {
+  const { bucket, key } = namesOf(primitives, id);
+  return idOf(primitives, bucket, key, kindOfId(id), "");
+}
+
 /** What the ids of all keys that begin with `prefix` begin with. */
 export function idPrefixOf(primitives: Primitives, bucket: string, prefix: string, kind: KeyKind): Uint8Array {
   const id = idOf(primitives, bucket, prefix, kind);

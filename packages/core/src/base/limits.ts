@@ -175,6 +175,11 @@ export const limits = /* @__PURE__ */ (() =>
     /** How many operations on one register share a round, and after how many bytes of values no further one joins them. */
     roundOperationsMax: 128,
     roundBytesMax: 4 * 1024 * 1024,
+    /** How many operations a batch over HTTP may have, and how many of them run at once. */
+    batchOperationsMax: 1_000,
+    batchOperationsAtOnce: 128,
+    /** The size of a batch as JSON, and of the values in its answer. */
+    batchBytesMax: 16 * 1024 * 1024,
     /** How many versions a condition may list. */
     conditionVersionsMax: 64,
     operationsRememberedMax: 512 * 1024,

@@ -40,6 +40,29 @@ export function sortProblem(sort: string): string | undefined {
   return textProblem("sort key", sort, sharedLimits.sortKeyBytesMax);
 }
 
+/** For a key with or without a sort key. `isOrdered`: its bucket is known to be ordered. */
+export function keyNamesProblem(
+  { key, sort }: { readonly key: string; readonly sort?: string | undefined },
+  isOrdered = false,
+): string | undefined {
+  return sort === undefined ? keyProblem(key, isOrdered) : (keyProblem(key, true) ?? sortProblem(sort));
+}
+
+/** How messages name a key or an item. */
+export function shownNames(names: {
+  readonly bucket: string;
+  readonly key: string;
+  readonly sort?: string | undefined;
+}): string {
+  const { bucket, key, sort } = names;
+  return sort === undefined ? `${bucket}/${key}` : `${bucket}/${key} at ${JSON.stringify(String(sort))}`;
+}
+
+/** Why a bucket refuses a sort key. */
+export function notOrderedText(bucket: string): string {
+  return `the bucket ${bucket} is not ordered, so its keys have no sort keys; \`kvorum bucket ${bucket} --ordered\` makes an empty one so`;
+}
+
 function textProblem(what: string, text: string, bytesMax: number): string | undefined {
   if (typeof text !== "string") return `a ${what} is a string, not ${String(text)}`;
   const bytes = utf8Length(text);

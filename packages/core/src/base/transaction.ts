@@ -1,7 +1,7 @@
 /** What a transaction consists of, and the checks that are the same at every entrance (decision 70). */
 import { fail, type FailureCode, type Outcome } from "./failure.js";
 import { sharedLimits } from "./limits.js";
-import { bucketProblem, keyProblem, utf8Length } from "./names.js";
+import { bucketProblem, keyNamesProblem, utf8Length } from "./names.js";
 import { ttlProblem } from "./ttl.js";
 
 /** Append only: the wire encodes them by position. */
@@ -12,6 +12,8 @@ export interface Operation {
   readonly op: (typeof operationKinds)[number];
   readonly bucket: string;
   readonly key: string;
+  /** In an ordered bucket; left out, it is the empty one. */
+  readonly sort?: string | undefined;
   /** The version that the key's value must have, as text; `*` for any. */
   readonly ifVersion?: string | undefined;
   /** The key must have no value. */
@@ -52,8 +54,8 @@ export function transactionRefusal(
     return fail("bad-parameter", `a transaction has 1-${transactionKeysMax} operations, not ${operations.length}`);
   const named = new Map<string, number>();
   for (const [index, operation] of operations.entries()) {
-    const { bucket, key, value } = operation;
-    const problem = bucketProblem(bucket) ?? keyProblem(key) ?? conditionProblem(operation) ?? valueProblem(operation);
+    const { bucket, key, sort = "", value } = operation;
+    const problem = bucketProblem(bucket) ?? keyNamesProblem(operation) ?? operationProblem(operation);
     if (problem !== undefined) return operationFailure(index, problem);
     if (value !== undefined && value.length > valueBytesMax)
       return operationFailure(
@@ -61,23 +63,31 @@ export function transactionRefusal(
         `the value is ${value.length} bytes, and the limit is ${valueBytesMax}`,
         "too-large",
       );
-    const earlier = named.get(`${bucket}/${key}`);
+    const name = JSON.stringify([bucket, key, sort]);
+    const earlier = named.get(name);
     if (earlier !== undefined)
       return operationFailure(index, `operation ${earlier} has the same key; a transaction names each key once`);
-    named.set(`${bucket}/${key}`, index);
+    named.set(name, index);
   }
   const bytes = valueBytesOf(operations);
   if (bytes <= transactionBytesMax) return undefined;
   return fail("too-large", `the values of the transaction are ${bytes} bytes, and the limit is ${transactionBytesMax}`);
 }
 
-function conditionProblem({ op, ifVersion, ifAbsent = false }: Operation): string | undefined {
+type Unnamed = Omit<Operation, "bucket" | "key">;
+
+/** What is wrong with an operation, apart from its names. */
+export function operationProblem(operation: Unnamed): string | undefined {
+  return conditionProblem(operation) ?? valueProblem(operation);
+}
+
+function conditionProblem({ op, ifVersion, ifAbsent = false }: Unnamed): string | undefined {
   if (ifVersion !== undefined && ifAbsent) return "a key cannot both have a version and be absent; give one condition";
   if (op === "check" && ifVersion === undefined && !ifAbsent) return "a check needs a condition: a version, or absence";
   return undefined;
 }
 
-function valueProblem({ op, value, contentType, ttlSeconds }: Operation): string | undefined {
+function valueProblem({ op, value, contentType, ttlSeconds }: Unnamed): string | undefined {
   if (op !== "put") {
     const hasMore = value !== undefined || contentType !== undefined || ttlSeconds !== undefined;
     return hasMore ? `a ${op} takes no value, content type or TTL` : undefined;

@@ -5,7 +5,7 @@ import { limits } from "../base/limits.js";
 import { bucketProblem } from "../base/names.js";
 import type { Hangup } from "../ports/hangup.js";
 import type { ClientBucketSaid, ClientRequest } from "../wire/client-messages.js";
-import type { ClientRange, Message } from "../wire/messages.js";
+import type { ClientEntries, ClientRange, Message } from "../wire/messages.js";
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, NodeApi } from "./api/api.js";
 import { bucketChangeProblem } from "./api/bucket-change.js";
 import type { ItemPage } from "./api/ranges.js";
@@ -34,6 +34,8 @@ export function serveClient(
     }
     case "client-states": {
       const { bucket, prefix, limit, cursor } = request;
+      if (api.bucketConfig(bucket).ordered === true)
+        return reply(fail("bad-parameter", `the bucket ${bucket} is ordered, and this list has no sort keys`));
       const query = { bucket, prefix, limit, withStates: true, ...whileOpen, ...(cursor !== "" && { cursor }) };
       return api.listKeys(query, timeoutMs, answered(reply, statesListed));
     }
@@ -68,10 +70,29 @@ export function serveClient(
   }
 }
 
-export function serveRange(api: NodeApi, request: ClientRange, options: RequestOptions, reply: Reply): void {
+/** The lists that have values. They check their input themselves. */
+export function serveItems(
+  api: NodeApi,
+  request: ClientRange | ClientEntries,
+  options: RequestOptions,
+  reply: Reply,
+): void {
+  if (request.kind === "client-entries") {
+    const { bucket, prefix, limit, cursor } = request;
+    return api.ranges.scan(
+      { bucket, prefix, limit, cursor: cursor || undefined },
+      options,
+      answered(reply, entriesSaid),
+    );
+  }
   const { bucket, key, prefix, start, end, reverse, limit, r } = request;
   const query = { bucket, key, prefix, start, end, reverse, limit, r, cursor: request.cursor || undefined };
   api.ranges.range(query, options, answered(reply, rangeSaid));
+}
+
+function entriesSaid({ items, cursor }: ItemPage): Message {
+  const entries = items.map(({ key, sort, got }) => ({ key, sort, got }));
+  return { kind: "client-entries-said", entries, cursor: cursor ?? "" };
 }
 
 function rangeSaid({ items, cursor }: ItemPage): Message {

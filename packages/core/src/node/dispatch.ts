@@ -1,6 +1,7 @@
 /** Gives each message from the network to the part that handles it. Client requests are authorized, and member messages validated, first. */
 import { MalformedError } from "../base/bytes.js";
 import { fail, type Outcome } from "../base/failure.js";
+import { firstItemOf, isItem } from "../base/key-id.js";
 import type { Link } from "../ports/network.js";
 import {
   descriptors,
@@ -21,7 +22,7 @@ import type { RiskReport } from "./admin/risk-report.js";
 import { ringTable } from "./admin/views.js";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.js";
 import type { NodeApi } from "./api/api.js";
-import { serveClient, serveRange } from "./client-service.js";
+import { serveClient, serveItems } from "./client-service.js";
 import type { Outbidding } from "./consensus/outbidding.js";
 import type { Registers } from "./consensus/registers.js";
 import type { Environment } from "./environment.js";
@@ -178,7 +179,8 @@ export class Dispatcher {
           answer(messageOf(outcome)),
         );
       case "client-range":
-        return serveRange(api, message, { door: "client", timeoutMs: deadlineMs, hangup: link.hangup }, (outcome) =>
+      case "client-entries":
+        return serveItems(api, message, { door: "client", timeoutMs: deadlineMs, hangup: link.hangup }, (outcome) =>
           answer(messageOf(outcome)),
         );
       case "gossip":
@@ -221,12 +223,15 @@ export class Dispatcher {
     deadlineMs: number,
     answer: Answer,
   ): void {
-    const { environment, api, fence } = this.#options;
+    const { environment, api, fence, buckets } = this.#options;
     const door = from.role === "member" ? "member" : "client";
     const problem = commandProblem(environment.primitives, command);
     // A member has checked the command before it forwarded it.
     if (problem !== undefined && door === "member") throw invalid(command, problem);
     if (problem !== undefined) return answer(messageOf(fail("bad-parameter", problem)));
+    // A client does not know whether a bucket is ordered. There, a key alone means the empty sort key.
+    if (door === "client" && buckets.configOf(command.id).ordered === true && !isItem(command.id))
+      command = { ...command, id: firstItemOf(environment.primitives, command.id) };
     const request = api.request(command.id, {
       door,
       timeoutMs: deadlineMs,

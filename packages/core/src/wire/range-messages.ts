@@ -25,11 +25,67 @@ export interface ClientRangeSaid {
   readonly cursor: string;
 }
 
+/** Asks for a page of a bucket's keys, or of its items, with their values. An empty cursor means the first page. */
+export interface ClientEntries {
+  readonly kind: "client-entries";
+  readonly bucket: string;
+  readonly prefix: string;
+  readonly limit: number;
+  readonly cursor: string;
+}
+
+export interface ClientEntriesSaid {
+  readonly kind: "client-entries-said";
+  readonly entries: readonly { readonly key: string; readonly sort: string | undefined; readonly got: Got }[];
+  /** The cursor of the next page; empty if this was the last one. */
+  readonly cursor: string;
+}
+
 export const rangeMessages = {
+  "client-entries": clientRequest<ClientEntries>({
+    number: 150,
+    size: "small",
+    needs: ["list", "read"],
+    write(writer, message) {
+      writer.string(message.bucket);
+      writer.string(message.prefix);
+      writer.uvarint(message.limit);
+      writer.string(message.cursor);
+    },
+    read: (reader) => ({
+      kind: "client-entries",
+      bucket: reader.string(),
+      prefix: reader.string(),
+      limit: reader.uvarint(),
+      cursor: reader.string(),
+    }),
+  }),
+  "client-entries-said": unserved<ClientEntriesSaid>({
+    number: 151,
+    size: "any",
+    write(writer, message) {
+      writeList(writer, message.entries, ({ key, sort, got }) => {
+        writer.string(key);
+        writeFlags(writer, sort !== undefined);
+        if (sort !== undefined) writer.string(sort);
+        commandMessages.got.write(writer, got);
+      });
+      writer.string(message.cursor);
+    },
+    read: (reader) => ({
+      kind: "client-entries-said",
+      entries: readList(reader, () => ({
+        key: reader.string(),
+        sort: readFlags(reader, 1)(0) ? reader.string() : undefined,
+        got: commandMessages.got.read(reader, 2),
+      })),
+      cursor: reader.string(),
+    }),
+  }),
   "client-range": clientRequest<ClientRange>({
     number: 160,
     size: "small",
-    needs: ["list", "read"],
+    needs: "read",
     write(writer, message) {
       for (const text of [message.bucket, message.key, message.prefix, message.start]) writer.string(text);
       writeFlags(writer, message.reverse, message.end !== undefined);

@@ -30,21 +30,22 @@ export interface Transacted {
 }
 
 function writeOperation(writer: Writer, operation: Operation): void {
-  const { op, bucket, key, ifVersion, ifAbsent, value, contentType, ttlSeconds } = operation;
+  const { op, bucket, key, sort, ifVersion, ifAbsent, value, contentType, ttlSeconds } = operation;
   writeOneOf(writer, operationKinds, op);
   writer.string(bucket);
   writer.string(key);
   const has = [ifVersion, value, contentType, ttlSeconds].map((field) => field !== undefined);
-  writeFlags(writer, ...has, ifAbsent === true);
+  writeFlags(writer, ...has, ifAbsent === true, sort !== undefined);
   if (ifVersion !== undefined) writer.string(ifVersion);
   if (value !== undefined) writer.blob(value);
   if (contentType !== undefined) writer.string(contentType);
   if (ttlSeconds !== undefined) writer.uvarint(ttlSeconds);
+  if (sort !== undefined) writer.string(sort);
 }
 
 function readOperation(reader: Reader): Operation {
   const names = { op: readOneOf(reader, operationKinds), bucket: reader.string(), key: reader.string() };
-  const has = readFlags(reader, 5);
+  const has = readFlags(reader, 6);
   return {
     ...names,
     ...(has(0) && { ifVersion: reader.string() }),
@@ -52,6 +53,7 @@ function readOperation(reader: Reader): Operation {
     ...(has(2) && { contentType: reader.string() }),
     ...(has(3) && { ttlSeconds: reader.uvarint() }),
     ...(has(4) && { ifAbsent: true }),
+    ...(has(5) && { sort: reader.string() }),
   };
 }
 

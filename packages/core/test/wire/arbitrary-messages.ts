@@ -396,7 +396,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
       operations: list(
         fc.record(
           {
-            ...{ op: fc.constantFrom(...operationKinds), bucket: text, key: text },
+            ...{ op: fc.constantFrom(...operationKinds), bucket: text, key: text, sort: text },
             ...{ ifVersion: text, ifAbsent: fc.constant(true), value: bytes(), contentType: text, ttlSeconds: natural },
           },
           { requiredKeys: ["op", "bucket", "key"] },
@@ -417,6 +417,17 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     kind: kind("client-puts-said"),
     results: list(fc.constantFrom(...putResults)),
     receipts: list(fc.record({ context: bytes(), needed: byte })),
+  }),
+  "client-entries": fc.record({
+    kind: kind("client-entries"),
+    bucket: text,
+    prefix: text,
+    limit: natural,
+    cursor: text,
+  }),
+  "client-entries-said": fc.record({
+    ...{ kind: kind("client-entries-said"), cursor: text },
+    entries: list(fc.record({ key: text, sort: optional(text), got: fc.constant(0).chain(() => messagesByKind.got) })),
   }),
   "client-range": fc.record({
     ...{ kind: kind("client-range"), bucket: text, key: text, prefix: text, start: text, end: optional(text) },

@@ -202,7 +202,7 @@ export interface BucketCount {
 export interface KeyPage {
   readonly keys: readonly string[];
   /** If the page lists the items of an ordered bucket: the sort key of each. A key then appears once for each item. */
-  readonly sorts?: readonly string[];
+  readonly sorts?: readonly string[] | undefined;
   /** The state of each key, if the query asks for states. Empty for a key that must be read alone. */
   readonly states?: readonly Uint8Array[];
   readonly cursor: string | null;

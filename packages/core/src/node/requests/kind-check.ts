@@ -1,7 +1,7 @@
 /** Refuses a request whose id is of another kind than the keys of its bucket (I356). */
 import { fail, type Outcome } from "../../base/failure.js";
 import { isItem, isRegister } from "../../base/key-id.js";
-import { SYSTEM_BUCKET } from "../../base/names.js";
+import { notOrderedText, SYSTEM_BUCKET } from "../../base/names.js";
 import type { Request } from "../api/request.js";
 import type { Buckets } from "../membership/buckets.js";
 
@@ -16,8 +16,7 @@ export function kindRefusal(
   if (door === "member" && !buckets.isStray(id)) return undefined;
   const bucket = buckets.nameOf(id);
   if (isItem(id) && !ordered && door !== "member" && door !== "dynamodb") {
-    const detail = `the bucket ${bucket} is not ordered, so its keys have no sort keys; only an empty bucket can become ordered`;
-    return fail(door === "http" ? "bad-parameter" : "kind-fixed", detail);
+    return fail(door === "http" ? "bad-parameter" : "kind-fixed", notOrderedText(bucket));
   }
   // No program has chosen this id, but a member that had not heard of the bucket's creation or deletion yet.
   if (door === "http" || door === "dynamodb" || door === "member")

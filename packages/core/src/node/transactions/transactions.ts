@@ -3,7 +3,7 @@ import { Reader, Writer } from "../../base/bytes.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { idOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { SYSTEM_BUCKET, writerProblem } from "../../base/names.js";
+import { notOrderedText, SYSTEM_BUCKET, writerProblem } from "../../base/names.js";
 import { isWrite, operationFailure, transactionRefusal, valueBytesOf } from "../../base/transaction.js";
 import type { OperationResult } from "../../base/transaction.js";
 import type { VersionTexts } from "../../consensus/ballot.js";
@@ -32,7 +32,7 @@ export interface TransactionsOptions {
   readonly environment: Environment;
   readonly registers: RegisterAccess & { readonly versions: VersionTexts };
   readonly membership: Pick<Membership, "clockDoubt" | "memberTable">;
-  readonly buckets: Pick<Buckets, "config">;
+  readonly buckets: Pick<Buckets, "config" | "kindOf">;
   readonly epochs: InFlightEpochs;
 }
 
@@ -103,11 +103,18 @@ export class Transactions {
     if (refusal !== undefined) return refusal;
     const index = operations.findIndex(({ bucket }) => buckets.config(bucket).consistency !== "consistent");
     const bucket = operations[index]?.bucket;
-    if (bucket === undefined) return undefined;
+    if (bucket === undefined) return this.#sortRefusal(operations);
     if (bucket === SYSTEM_BUCKET)
       return operationFailure(index, `${bucket} belongs to the cluster itself`, "forbidden");
     const advice = `\`kvorum bucket ${bucket} --consistent\` makes an empty one so`;
     return operationFailure(index, `the bucket ${bucket} is not consistent; ${advice}`, "kind-fixed");
+  }
+
+  #sortRefusal(operations: Transact["operations"]): Outcome<never> | undefined {
+    const { buckets } = this.#options;
+    const index = operations.findIndex(({ bucket, sort }) => sort !== undefined && !buckets.config(bucket).ordered);
+    const bucket = operations[index]?.bucket;
+    return bucket === undefined ? undefined : operationFailure(index, notOrderedText(bucket), "kind-fixed");
   }
 
   #stepsOf({ operations, writer }: Transact): Outcome<KeyStep<KeyOperation>[]> {
@@ -115,7 +122,7 @@ export class Transactions {
     const copies = Math.min(environment.identity.replicas, membership.memberTable.members().length);
     const steps: KeyStep<KeyOperation>[] = [];
     for (const operation of operations) {
-      const { op, bucket, key, ifVersion, value: bytes, contentType = "application/octet-stream" } = operation;
+      const { op, bucket, key, sort, ifVersion, value: bytes, contentType = "application/octet-stream" } = operation;
       const ttlSeconds = bytes && (operation.ttlSeconds ?? buckets.config(bucket).ttl);
       const expiry = agreedExpiry(environment.clock.wallMs(), membership.clockDoubt, ttlSeconds, majority(copies));
       if (!expiry.ok) return expiry;
@@ -126,7 +133,7 @@ export class Transactions {
         match: ifVersion === "*" ? "any" : versions,
         noneMatch: operation.ifAbsent === true ? "any" : undefined,
       };
-      const id = idOf(environment.primitives, bucket, key, "consistent");
+      const id = idOf(environment.primitives, bucket, key, buckets.kindOf(bucket), sort);
       steps.push({ id, function: CLAIM_OPERATION, argument: { op, condition, value } });
     }
     return ok(steps);

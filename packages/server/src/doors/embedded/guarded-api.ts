@@ -51,6 +51,14 @@ export function guardedApi(
     listKeys: (query, timeoutMs, reply) => {
       guard("list", query.bucket, reply, () => api.listKeys(query, timeoutMs, reply));
     },
+    ranges: {
+      range: (query, options, reply) => {
+        guard("read", query.bucket, reply, () => api.ranges.range(query, options, reply));
+      },
+      scan: (query, options, reply) => {
+        guard(["list", "read"], query.bucket, reply, () => api.ranges.scan(query, options, reply));
+      },
+    },
     listConflicts: (query, timeoutMs, reply) => {
       guard("list", query.bucket ?? ALL_BUCKETS, reply, () => api.listConflicts(query, timeoutMs, reply));
     },

@@ -7,6 +7,7 @@ import type { HttpDoor } from "../../http/server.js";
 import { forgetBucket } from "../../inbox/deleted-bucket.js";
 import { NodeKeys } from "../../inbox/node-keys.js";
 import { backupRoutes } from "./backups/routes.js";
+import { batchRoutes } from "./batches/routes.js";
 import { bucketRoutes } from "./buckets/routes.js";
 import { clusterRoutes } from "./cluster/routes.js";
 import { conflictRoutes } from "./conflicts/routes.js";
@@ -52,6 +53,7 @@ export interface RestDoor extends HttpDoor {
 /** All routes of the HTTP API. */
 export const routes: readonly Route[] = [
   ...kvRoutes,
+  ...batchRoutes,
   ...transactionRoutes,
   ...historyRoutes,
   ...listRoutes,

@@ -47,8 +47,8 @@ export class Exchange extends HttpExchange<DoorContext> {
   }
 
   tooLarge(size: string, bytesMax: number): string {
-    return this.operation === "transaction"
-      ? `the limit for a transaction as JSON is ${bytesMax} bytes, and this one has ${size}`
+    return this.operation === "transaction" || this.operation === "batch"
+      ? `the limit for a ${this.operation} as JSON is ${bytesMax} bytes, and this one has ${size}`
       : `the limit for a value is ${bytesMax} bytes, and this one has ${size}; store less under one key`;
   }
 

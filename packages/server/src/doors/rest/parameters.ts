@@ -1,16 +1,10 @@
 /** Reads and checks the parameters of requests: names, quorums, timeouts and page sizes. */
-import { bucketProblem, keyProblem, parseQuorumArg } from "@kvorum/core";
-import type { QuorumArg } from "@kvorum/core";
+import { bucketProblem, keyNamesProblem, keyProblem, notOrderedText, parseQuorumArg } from "@kvorum/core";
+import type { KeyNames, QuorumArg } from "@kvorum/core";
 import type { DoorContext } from "./exchange.js";
 import { ProblemError } from "./problem.js";
-import { decodeSegment, parseQuery } from "./target.js";
+import { decodeSegment, parameterOf, parseQuery } from "./target.js";
 import type { Query, Target } from "./target.js";
-
-/** Bucket and key in a path `/v1/kv/:bucket/:key…`. */
-export interface KeyNames {
-  readonly bucket: string;
-  readonly key: string;
-}
 
 /** How a request on a key is carried out. For undefined values the bucket's settings apply. */
 export interface QuorumParameters {
@@ -27,7 +21,7 @@ export interface QuorumParameters {
 }
 
 const PLACE_OF_BUCKET = 3;
-const WRITE_PARAMETERS = ["r", "w", "sloppy", "timeout", "explain"] as const;
+const WRITE_PARAMETERS = ["sort", "r", "w", "sloppy", "timeout", "explain"] as const;
 const READ_PARAMETERS = [...WRITE_PARAMETERS, "local", "siblings"] as const;
 export const siblingsAnswers = ["all", "merge", "newest", "refuse"] as const;
 export type SiblingsAnswer = (typeof siblingsAnswers)[number];
@@ -42,9 +36,29 @@ export function checkedBucket(bucket: string): string {
   return bucket;
 }
 
-export function keyNamesOf(target: Target): KeyNames {
+/** Of a path `/v1/…/:bucket/:key…` with its parameter `sort`. */
+export function keyNamesOf(door: DoorContext, target: Target): KeyNames {
   const bucket = bucketOf(target);
-  return { bucket, key: checkedKey(decodeSegment(target.path[PLACE_OF_BUCKET + 1] ?? "", "the key")) };
+  const key = decodeSegment(target.path[PLACE_OF_BUCKET + 1] ?? "", "the key");
+  return checkedNames(door, { bucket, key, sort: parameterOf(target.query, "sort") });
+}
+
+/** The result has a sort key exactly if the bucket is ordered. */
+export function checkedNames(
+  { node }: DoorContext,
+  names: { readonly bucket: string; readonly key: string; readonly sort?: string | undefined },
+): KeyNames {
+  const { bucket, key, sort } = names;
+  const isOrdered = node.bucketConfig(checkedBucket(bucket)).ordered === true;
+  const problem = sort !== undefined && !isOrdered ? notOrderedText(bucket) : keyNamesProblem(names, isOrdered);
+  if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
+  return isOrdered ? { bucket, key, sort: sort ?? "" } : { bucket, key };
+}
+
+/** For a route whose only parameter is `timeout`, and `sort` if it is about a key. */
+export function onlyTimeoutOf(door: DoorContext, { path, query }: Target): number {
+  const isOfKey = path.length > PLACE_OF_BUCKET + 1 && (path[2] === "kv" || path[2] === "conflicts");
+  return timeoutOf(door, parseQuery(query, isOfKey ? ["sort", "timeout"] : ["timeout"]));
 }
 
 export function checkedKey(key: string): string {
@@ -66,6 +80,11 @@ export function quorumParametersOf(
   const query = parseQuery(target.query, isRead ? READ_PARAMETERS : WRITE_PARAMETERS);
   if (query.get("sloppy") === "true" && door.node.bucketConfig(bucket).consistency === "consistent")
     throw new ProblemError("bad-parameter", "a consistent bucket has no fallbacks: leave out sloppy=true");
+  return quorumsOf(door, query, bucket);
+}
+
+/** `bucket` is empty if the request is about several. */
+export function quorumsOf(door: DoorContext, query: Query, bucket: string): QuorumParameters {
   return {
     r: quorumParameter(door, bucket, query, "r"),
     w: quorumParameter(door, bucket, query, "w"),

@@ -70,6 +70,13 @@ export function parseQuery(query: string, known: readonly string[]): Query {
   return parameters;
 }
 
+/** One parameter of a query that is checked as a whole elsewhere. */
+export function parameterOf(query: string, name: string): string | undefined {
+  if (query === "") return undefined;
+  const isIt = (pair: string): boolean => decodeParameter(pair.split("=", 1)[0] ?? "", "a parameter's name") === name;
+  return parseQuery(query.split("&").filter(isIt).join("&"), [name]).get(name);
+}
+
 function unknownParameter(name: string, known: readonly string[]): string {
   const shown = JSON.stringify(name.length > 80 ? `${name.slice(0, 80)}…` : name);
   const taken = known.length === 0 ? "none is taken here" : `taken here: ${known.join(", ")}`;

@@ -77,6 +77,10 @@ export class RequestMeter {
       },
       transact: (command, options, reply) => api.transact(command, options, counted("transaction", reply)),
       listKeys: (query, timeoutMs, reply) => api.listKeys(query, timeoutMs, counted("list", reply)),
+      ranges: {
+        range: (query, options, reply) => api.ranges.range(query, options, counted("range", reply)),
+        scan: (query, options, reply) => api.ranges.scan(query, options, counted("list", reply)),
+      },
       listConflicts: (query, timeoutMs, reply) => api.listConflicts(query, timeoutMs, counted("conflicts", reply)),
       setBucketConfig: (bucket, change, reply) => api.setBucketConfig(bucket, change, counted("set-bucket", reply)),
       deleteBucket: (bucket, reply) => api.deleteBucket(bucket, counted("set-bucket", reply)),
@@ -106,6 +110,9 @@ function operationOf(request: Message): Operation | undefined {
       return "put";
     case "transact":
       return "transaction";
+    case "client-range":
+      return "range";
+    case "client-entries":
     case "client-list":
     case "client-states":
       return "list";

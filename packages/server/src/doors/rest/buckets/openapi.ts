@@ -1,6 +1,6 @@
 /** The operations on buckets, as OpenAPI describes them. */
 import * as parameters from "../openapi/parameters.js";
-import { json, jsonContent, problems, read, write, type OperationDescription } from "../openapi/responses.js";
+import { json, jsonContent, oneOf, problems, read, write, type OperationDescription } from "../openapi/responses.js";
 
 export const bucketOperations: readonly OperationDescription[] = [
   {
@@ -14,10 +14,16 @@ export const bucketOperations: readonly OperationDescription[] = [
       parameters.prefix,
       parameters.limit,
       parameters.cursor,
+      parameters.values,
+      parameters.items,
+      parameters.r,
       parameters.within,
       parameters.timeout,
     ],
-    responses: { "200": json("KeyPage", "A page of keys"), ...problems(...read) },
+    responses: {
+      "200": { description: "A page of keys, or with values=true of entries", content: oneOf("KeyPage", "EntryPage") },
+      ...problems(...read),
+    },
   },
   {
     method: "get",

@@ -86,4 +86,11 @@ export const bucketList = z.object({
   ),
 });
 
-export const keyPage = z.object({ keys: z.array(z.string()), cursor }) satisfies z.ZodType<KeyPage>;
+export const keyPage = z.object({
+  keys: z.array(z.string()),
+  sorts: z
+    .array(z.string())
+    .optional()
+    .meta({ description: "With items=true, in an ordered bucket: the sort key beside each key" }),
+  cursor,
+}) satisfies z.ZodType<KeyPage>;

@@ -4,7 +4,7 @@
  */
 import type { Explanation, RepairView, RiskView } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
-import { checkedBucket, checkedKey, keyNamesOf, timeoutOf } from "../parameters.js";
+import { checkedNames, keyNamesOf, onlyTimeoutOf, timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { cancelLeave, leave, plan, remove } from "./member-changes.js";
@@ -45,7 +45,7 @@ function cluster(exchange: Exchange, { query }: Target): void {
 /** With a bucket and a key, returns the owners of that key. Without both, the whole ring. */
 function ring(exchange: Exchange, target: Target): void {
   const { node } = exchange.door;
-  const query = parseQuery(target.query, ["bucket", "key"]);
+  const query = parseQuery(target.query, ["bucket", "key", "sort"]);
   const bucket = query.get("bucket") ?? "";
   const key = query.get("key") ?? "";
   if (bucket === "" && key === "") return exchange.json(200, node.ringView());
@@ -55,7 +55,8 @@ function ring(exchange: Exchange, target: Target): void {
       "give both bucket and key for the place of one key, or neither for the ring",
     );
   }
-  exchange.json(200, node.place(node.keyOf(checkedBucket(bucket), checkedKey(key)).id));
+  const { sort } = checkedNames(exchange.door, { bucket, key, sort: query.get("sort") });
+  exchange.json(200, node.place(node.keyOf(bucket, key, undefined, sort).id));
 }
 
 function digests(exchange: Exchange, { query }: Target): void {
@@ -91,9 +92,9 @@ function startRepair(exchange: Exchange, { query }: Target): void {
 
 function explain(exchange: Exchange, target: Target): void {
   const { door } = exchange;
-  const { bucket, key } = keyNamesOf(target);
-  const timeoutMs = timeoutOf(door, parseQuery(target.query, ["timeout"]));
-  const { id } = door.node.keyOf(bucket, key);
+  const { bucket, key, sort } = keyNamesOf(door, target);
+  const timeoutMs = onlyTimeoutOf(door, target);
+  const { id } = door.node.keyOf(bucket, key, undefined, sort);
   exchange.ask<Explanation>(
     (reply) => door.node.explain(id, timeoutMs, reply),
     (explanation) => exchange.json(200, explanation),

@@ -9,7 +9,7 @@ import type { DocumentName } from "./schemas.js";
 
 const KEY = "/v1/conflicts/{bucket}/{key}";
 const tags = ["conflicts"];
-const keyInPath = [parameters.bucketInPath, parameters.keyInPath];
+const keyInPath = [parameters.bucketInPath, parameters.keyInPath, parameters.sort];
 
 function inQuery(name: string, description: string, schema: Parameter["schema"]): Parameter {
   return { name, in: "query", description, schema };

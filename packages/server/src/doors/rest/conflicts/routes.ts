@@ -16,7 +16,17 @@ import { bulkOrder, bulkUndoOrder, noteChange, resolveOrder, undoOrder } from ".
 import { valueDocument } from "../keys/envelope.js";
 import type { Exchange } from "../exchange.js";
 import { keysOf, order, SMALL, work } from "../keys/key-work.js";
-import { checkedBucket, checkedKey, flag, keyNamesOf, oneOf, pageOf, timeoutOf, wholeNumber } from "../parameters.js";
+import {
+  checkedBucket,
+  checkedKey,
+  flag,
+  keyNamesOf,
+  oneOf,
+  onlyTimeoutOf,
+  pageOf,
+  timeoutOf,
+  wholeNumber,
+} from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { decodeSegment, parseQuery, type Query, type Target } from "../target.js";
@@ -75,8 +85,8 @@ function list(exchange: Exchange, target: Target): void {
 
 function show(exchange: Exchange, target: Target): void {
   const { door } = exchange;
-  const name = keyNamesOf(target);
-  const timeoutMs = timeoutOf(door, parseQuery(target.query, ["timeout"]));
+  const name = keyNamesOf(door, target);
+  const timeoutMs = onlyTimeoutOf(door, target);
   work(exchange, showConflict(keysOf(exchange, timeoutMs), name), (shown) =>
     documents.conflictDocument(door.primitives, name, shown),
   );
@@ -84,7 +94,7 @@ function show(exchange: Exchange, target: Target): void {
 
 function decide(exchange: Exchange, target: Target): void {
   const { limits } = exchange.door;
-  const name = keyNamesOf(target);
+  const name = keyNamesOf(exchange.door, target);
   // The JSON of a value may be larger than the value: base64 adds a third, and a control character takes six letters.
   order(exchange, target, resolveOrder, SMALL + 6 * limits.valueBytesMax, async (keys, asked, by) => {
     const { context, how = "" } = asked;
@@ -109,14 +119,14 @@ function resultOf(asked: z.infer<typeof resolveOrder>): Decision["result"] {
 }
 
 function takeBack(exchange: Exchange, target: Target): void {
-  const name = keyNamesOf(target);
+  const name = keyNamesOf(exchange.door, target);
   order(exchange, target, undoOrder, SMALL, async (keys, { resolution }, by) => ({
     siblings: await undo(keys, name, resolution, by),
   }));
 }
 
 function note(exchange: Exchange, target: Target): void {
-  const name = keyNamesOf(target);
+  const name = keyNamesOf(exchange.door, target);
   order(exchange, target, noteChange, SMALL, async (keys, { postponed, assigned }, by) => {
     const taken = { postponed, assigned, by: by ?? null, at: keys.nowMs() };
     if (await setNote(keys, name, taken)) return documents.noteDocument(taken);

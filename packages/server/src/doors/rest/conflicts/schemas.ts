@@ -3,6 +3,7 @@ import { conflictReasons, contentKinds, limits, writerProblem } from "@kvorum/co
 import { partStates } from "@kvorum/core/checks";
 import { z } from "zod";
 import { rules } from "../../../inbox/history.js";
+import type { batchDocuments } from "../batches/schemas.js";
 import { envelope } from "../keys/schemas.js";
 import type { SchemaName } from "../openapi/schemas.js";
 import type { overviewDocuments } from "../console/overview-schemas.js";
@@ -270,5 +271,6 @@ export type DocumentName =
   | keyof typeof conflictDocuments
   | keyof typeof overviewDocuments
   | keyof typeof tokenDocuments
+  | keyof typeof batchDocuments
   | keyof typeof transactionDocuments
   | keyof typeof trafficDocuments;

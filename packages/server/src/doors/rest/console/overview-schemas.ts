@@ -23,7 +23,10 @@ export const clusterUsage = z.object({
   unreached: z.array(z.string()).meta({ description: "Members that did not answer, or whose release does not tell" }),
 });
 
-export const previewOrder = z.strictObject({ keys: z.array(z.string()).max(limits.previewKeysMax) });
+export const previewOrder = z.strictObject({
+  keys: z.array(z.string()).max(limits.previewKeysMax),
+  sorts: z.array(z.string()).optional().meta({ description: "In an ordered bucket: the sort key beside each key" }),
+});
 
 const newest = z.object({
   kind: z.enum(contentKinds),
@@ -36,6 +39,7 @@ const newest = z.object({
 
 const preview = z.object({
   key: z.string(),
+  sort: z.string().optional(),
   siblings: count.meta({ description: "Versions with a value; 0 if the key has none, or could not be read" }),
   newest: newest.optional().meta({ description: "The version that was written last" }),
   problem: z.string().optional().meta({ description: "Why the key could not be read" }),

@@ -5,8 +5,8 @@
 import { isUtf8 } from "node:buffer";
 import { contextText as textOf } from "@kvorum/client/internal";
 import { Reader, clockJson, compareAge, decodeState, formatDot, stampMs, valued } from "@kvorum/core";
-import type { Got, Origin, Primitives, Sibling, Trace } from "@kvorum/core";
-import type { KeyNames } from "../parameters.js";
+import type { Got, KeyNames, Origin, Primitives, Sibling, Trace } from "@kvorum/core";
+import { entityTag } from "./conditions.js";
 
 export const ENVELOPE_TYPE = "application/vnd.kvorum+json";
 
@@ -30,6 +30,8 @@ export interface SiblingDocument {
 export interface EnvelopeDocument {
   readonly bucket: string;
   readonly key: string;
+  /** In an ordered bucket. */
+  readonly sort?: string | undefined;
   /** Null if the key was never written, and in a consistent bucket. */
   readonly context: string | null;
   /** Of the value in a consistent bucket: the ETag without its quotes. */
@@ -49,17 +51,32 @@ export function siblingsOf(primitives: Primitives, { body }: Got): readonly Sibl
   return siblings.length < 2 ? siblings : siblings.toSorted(compareAge);
 }
 
-export function envelopeOf({ bucket, key }: KeyNames, got: Got, siblings: readonly Sibling[]): EnvelopeDocument {
+export function envelopeOf({ bucket, key, sort }: KeyNames, got: Got, siblings: readonly Sibling[]): EnvelopeDocument {
   const { needed, received, fallbacks, version, trace } = got;
   return {
     bucket,
     key,
+    sort,
     context: contextText(got.context) ?? null,
     ...(version !== undefined && { version }),
     siblings: siblings.map(siblingDocument),
     quorum: { needed, received, fallbacks },
     ...(trace !== undefined && { trace }),
   };
+}
+
+/** What lists, batches and watches say of a key's state. */
+export interface ItemDocument {
+  /** In an available bucket, if the key was ever written. */
+  readonly context?: string | undefined;
+  /** In a consistent bucket, if the key has a value. */
+  readonly etag?: string | undefined;
+  readonly siblings: readonly SiblingDocument[];
+}
+
+export function itemDocument(primitives: Primitives, got: Got): ItemDocument {
+  const siblings = siblingsOf(primitives, got).map(siblingDocument);
+  return { context: contextText(got.context), etag: got.version && entityTag(got.version), siblings };
 }
 
 /** The context as text for headers and envelopes; undefined if it is empty. */

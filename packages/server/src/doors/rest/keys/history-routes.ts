@@ -5,9 +5,9 @@ import { restoreOrder } from "../conflicts/schemas.js";
 import { siblingDocument } from "./envelope.js";
 import type { Exchange } from "../exchange.js";
 import { keysOf, order, SMALL, work } from "./key-work.js";
-import { keyNamesOf, timeoutOf } from "../parameters.js";
+import { keyNamesOf, onlyTimeoutOf } from "../parameters.js";
 import type { Route } from "../routes.js";
-import { parseQuery, type Target } from "../target.js";
+import type { Target } from "../target.js";
 
 const KEY = "/v1/kv/:bucket/:key";
 
@@ -17,8 +17,8 @@ export const historyRoutes: readonly Route[] = [
 ];
 
 function show(exchange: Exchange, target: Target): void {
-  const name = keyNamesOf(target);
-  const timeoutMs = timeoutOf(exchange.door, parseQuery(target.query, ["timeout"]));
+  const name = keyNamesOf(exchange.door, target);
+  const timeoutMs = onlyTimeoutOf(exchange.door, target);
   work(exchange, listOverwritten(keysOf(exchange, timeoutMs), name), (versions) => ({
     ...name,
     versions: versions.map((version) => ({ ...siblingDocument(version), bytes: version.value.length })),
@@ -26,7 +26,7 @@ function show(exchange: Exchange, target: Target): void {
 }
 
 function restore(exchange: Exchange, target: Target): void {
-  const name = keyNamesOf(target);
+  const name = keyNamesOf(exchange.door, target);
   order(exchange, target, restoreOrder, SMALL, async (keys, { dot, context: shown }, by) => {
     const context = shown === undefined ? undefined : Buffer.from(shown ?? "", "base64url");
     return resolvedDocument(await restoreVersion(keys, name, { dot, context, by }));

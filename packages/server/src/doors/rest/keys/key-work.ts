@@ -8,9 +8,9 @@ import { ChangedSince, UnknownResolution } from "../../../inbox/undo.js";
 import { readBody } from "../../../http/body.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument } from "../json-body.js";
-import { timeoutOf } from "../parameters.js";
+import { onlyTimeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
-import { parseQuery, type Target } from "../target.js";
+import type { Target } from "../target.js";
 import { writerOf } from "./write-headers.js";
 
 /** For a body without a value. */
@@ -24,7 +24,7 @@ export function order<S extends z.ZodType>(
   bytesMax: number,
   run: (keys: NodeKeys, asked: z.infer<S>, by: string | undefined) => Promise<object>,
 ): void {
-  const timeoutMs = timeoutOf(exchange.door, parseQuery(target.query, ["timeout"]));
+  const timeoutMs = onlyTimeoutOf(exchange.door, target);
   const by = writerOf(exchange.request.headers["kvorum-writer"]);
   readBody(exchange, bytesMax, (body) => {
     const asked = readDocument(schema, body);

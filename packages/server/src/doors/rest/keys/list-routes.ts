@@ -1,10 +1,11 @@
-/** The keys of a bucket over the whole cluster, a page at a time, and previews of their values. */
-import { keyProblem } from "@kvorum/core";
-import type { KeyPage } from "@kvorum/core";
+/** The keys of a bucket over the whole cluster, its entries, and ranges of a key's items, a page at a time; and previews of values. */
+import { keyProblem, notOrderedText, refusalOf, refusalTexts } from "@kvorum/core";
+import type { ItemPage, KeyPage, RequestOptions } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
 import { order, SMALL } from "./key-work.js";
 import { previewOrder } from "../console/overview-schemas.js";
-import { bucketOf, checkedKey, pageOf, timeoutOf, wholeNumber } from "../parameters.js";
+import { itemDocument } from "./envelope.js";
+import { bucketOf, checkedNames, flag, keyNamesOf, pageOf, quorumsOf, timeoutOf, wholeNumber } from "../parameters.js";
 import { previewsOf } from "./previews.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
@@ -13,35 +14,82 @@ import type { Query, Target } from "../target.js";
 
 export const listRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/kv/:bucket", needs: "list", operation: "list", handle: keys },
+  { method: "GET", path: "/v1/ranges/:bucket/:key", needs: "read", operation: "range", handle: range },
   { method: "POST", path: "/v1/buckets/:bucket/previews", needs: "read", operation: "list", handle: previews },
 ];
 
 function keys(exchange: Exchange, target: Target): void {
   const { door } = exchange;
   const bucket = bucketOf(target);
-  const query = parseQuery(target.query, ["prefix", "limit", "cursor", "timeout", "within"]);
+  const query = parseQuery(target.query, ["prefix", "limit", "cursor", "timeout", "within", "values", "items", "r"]);
+  if (flag(query, "values", false)) return entries(exchange, bucket, query);
   const isWanted = (): boolean => !exchange.request.socket.destroyed;
   const timeoutMs = timeoutOf(door, query);
   const withinMs = wholeNumber(query, "within", { least: 1, most: door.limits.requestTimeoutMaxMs, unless: timeoutMs });
-  const page = { bucket, prefix: prefixOf(query), ...pageOf(door, query), isWanted, withinMs };
+  const page = {
+    bucket,
+    prefix: prefixOf(query),
+    ...pageOf(door, query),
+    items: flag(query, "items", false),
+    isWanted,
+    withinMs,
+  };
   exchange.ask<KeyPage>(
     (reply) => door.node.listKeys(page, timeoutMs, reply),
-    ({ keys, cursor }) => exchange.json(200, { keys, cursor }),
+    ({ keys, sorts, cursor }) => exchange.json(200, { keys, sorts, cursor }),
   );
+}
+
+function entries(exchange: Exchange, bucket: string, query: Query): void {
+  const { door, caller } = exchange;
+  const refusal = refusalOf(caller, "read", bucket);
+  if (refusal !== undefined) throw new ProblemError(refusal, refusalTexts[refusal]);
+  const { r, timeoutMs } = quorumsOf(door, query, bucket);
+  const page = { bucket, prefix: prefixOf(query), r, ...pageOf(door, query) };
+  exchange.ask<ItemPage>(
+    (reply) => door.node.ranges.scan(page, optionsOf(exchange, timeoutMs), reply),
+    ({ items, cursor }) => {
+      const listed = items.map(({ key, sort, got }) => ({ key, sort, ...itemDocument(door.primitives, got) }));
+      exchange.json(200, { entries: listed, cursor });
+    },
+  );
+}
+
+function range(exchange: Exchange, target: Target): void {
+  const { door } = exchange;
+  const query = parseQuery(target.query, ["prefix", "start", "end", "reverse", "limit", "cursor", "r", "timeout"]);
+  const { bucket, key, sort } = keyNamesOf(door, target);
+  if (sort === undefined) throw new ProblemError("bad-parameter", notOrderedText(bucket));
+  const { r, timeoutMs } = quorumsOf(door, query, bucket);
+  // An empty parameter is one that a form has left out. No sort key is below an empty end.
+  const [prefix, start, end] = ["prefix", "start", "end"].map((name) => query.get(name) || undefined);
+  const reverse = query.get("reverse") !== "" && flag(query, "reverse", false);
+  const page = { bucket, key, prefix, start, end, reverse, r, ...pageOf(door, query) };
+  exchange.ask<ItemPage>(
+    (reply) => door.node.ranges.range(page, optionsOf(exchange, timeoutMs), reply),
+    ({ items, cursor }) => {
+      const listed = items.map((item) => ({ sort: item.sort, ...itemDocument(door.primitives, item.got) }));
+      exchange.json(200, { items: listed, cursor });
+    },
+  );
+}
+
+function optionsOf({ id, caller, connection }: Exchange, timeoutMs: number): RequestOptions {
+  return { door: "http", timeoutMs, requestId: id, caller: caller.name, hangup: connection.hangup };
 }
 
 /** A POST, because the names of many keys do not fit into an address. */
 function previews(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);
   order(exchange, target, previewOrder, 4 * SMALL, (reader, asked) => {
-    const names = asked.keys.map(checkedKey);
-    return previewsOf(reader, bucket, names).then((found) => ({ previews: found }));
+    const names = asked.keys.map((key, at) => checkedNames(exchange.door, { bucket, key, sort: asked.sorts?.[at] }));
+    return previewsOf(reader, names).then((found) => ({ previews: found }));
   });
 }
 
 function prefixOf(query: Query): string {
   const prefix = query.get("prefix") ?? "";
-  const problem = prefix === "" ? undefined : keyProblem(prefix);
+  const problem = prefix === "" ? undefined : keyProblem(prefix, true);
   if (problem !== undefined) throw new ProblemError("bad-parameter", `the prefix starts no key: as a key, ${problem}`);
   return prefix;
 }

@@ -15,7 +15,7 @@ import { PROBLEM_TYPE } from "../problem.js";
 
 const KEY = "/v1/kv/{bucket}/{key}";
 const anyBytes = { "*/*": { schema: {} } };
-const keyInPath = [parameters.bucketInPath, parameters.keyInPath, parameters.sentPath];
+const keyInPath = [parameters.bucketInPath, parameters.keyInPath, parameters.sort, parameters.sentPath];
 const causal = { "Kvorum-Context": parameters.contextHeader, "Kvorum-Fallbacks": parameters.fallbacksHeader };
 const tagged = { ...causal, ETag: parameters.entityTagHeader };
 const written = { ...tagged, "Kvorum-Siblings": parameters.writtenSiblingsHeader };
@@ -101,6 +101,22 @@ export const keyOperations: readonly OperationDescription[] = [
       "204": { description: "Removed, or nothing was there", headers: written },
       ...problems(...write, ...conditional),
     },
+  },
+  {
+    method: "get",
+    path: "/v1/ranges/{bucket}/{key}",
+    operationId: "readRange",
+    tags: ["keys"],
+    summary: "The items of a key in an ordered bucket, by the UTF-8 bytes of their sort keys",
+    parameters: [
+      ...keyInPath.filter((each) => each !== parameters.sort),
+      ...parameters.bounds,
+      parameters.limit,
+      parameters.cursor,
+      parameters.r,
+      parameters.timeout,
+    ],
+    responses: { "200": json("RangePage", "A page of items; the last one has no cursor"), ...problems(...read) },
   },
   {
     method: "get",

@@ -1,19 +1,29 @@
 /** A line about each of some keys, for a table of them. The values stay in the cluster: only their beginnings are sent. */
-import { compareAge, contentKindOf, limits, stampMs, valued, type Primitives, type Sibling } from "@kvorum/core";
+import {
+  compareAge,
+  contentKindOf,
+  limits,
+  stampMs,
+  valued,
+  type KeyNames,
+  type Primitives,
+  type Sibling,
+} from "@kvorum/core";
 import { eachOf } from "../../../inbox/at-once.js";
 import { NodeFailure, type NodeKeys } from "../../../inbox/node-keys.js";
 import type { Preview } from "../console/overview-schemas.js";
 
 /** A key that can't be read says so itself, and the others are shown. */
-export function previewsOf(keys: NodeKeys, bucket: string, names: readonly string[]): Promise<Preview[]> {
-  return eachOf(names, async (key) => {
+export function previewsOf(keys: NodeKeys, names: readonly KeyNames[]): Promise<Preview[]> {
+  return eachOf(names, async (name) => {
+    const { bucket: _bucket, ...named } = name;
     try {
-      const versions = valued((await keys.read({ bucket, key })).state).toSorted(compareAge);
+      const versions = valued((await keys.read(name)).state).toSorted(compareAge);
       const newest = versions.at(-1);
-      return { key, siblings: versions.length, ...(newest && { newest: described(newest, keys.primitives) }) };
+      return { ...named, siblings: versions.length, ...(newest && { newest: described(newest, keys.primitives) }) };
     } catch (error) {
       if (!(error instanceof NodeFailure)) throw error;
-      return { key, siblings: 0, problem: error.message };
+      return { ...named, siblings: 0, problem: error.message };
     }
   });
 }

@@ -1,17 +1,17 @@
 /** One key over HTTP: GET, HEAD, PUT, PATCH and DELETE on `/v1/kv/:bucket/:key` (Dynamo §4.3). */
 import type { OutgoingHttpHeaders } from "node:http";
 import { mergeText } from "@kvorum/client/internal";
-import { isRegister, mergeVersions, NO_VERSIONS, patchTypes, stampMs } from "@kvorum/core";
-import type { Got, Merge, PutCommand, PutDone, Sibling } from "@kvorum/core";
+import { isRegister, mergeVersions, NO_VERSIONS, patchTypes, shownNames, stampMs } from "@kvorum/core";
+import type { Got, KeyNames, Merge, PutDone, Sibling } from "@kvorum/core";
 import { lastExpiry } from "@kvorum/core/checks";
 import { readBody } from "../../../http/body.js";
 import { conditionsOf, entityTag, statusOfRead, type Conditions } from "./conditions.js";
-import { ownKey } from "../credentials.js";
 import { ENVELOPE_TYPE, asBuffer, contextText, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
 import type { Exchange } from "../exchange.js";
+import { reading, writing, type Write, type Written } from "./key-calls.js";
 import { mergedEnvelope } from "./merge-document.js";
 import { keyNamesOf, quorumParametersOf } from "../parameters.js";
-import type { KeyNames, QuorumParameters, SiblingsAnswer } from "../parameters.js";
+import type { SiblingsAnswer } from "../parameters.js";
 import { PROBLEM_TYPE, ProblemError, problemDocument } from "../problem.js";
 import type { Route } from "../routes.js";
 import type { Target } from "../target.js";
@@ -27,7 +27,6 @@ import {
   refuseExpiry,
   writeHeadersOf,
 } from "./write-headers.js";
-import type { WriteHeaders } from "./write-headers.js";
 
 const PATH = "/v1/kv/:bucket/:key";
 
@@ -42,26 +41,13 @@ export const kvRoutes: readonly Route[] = [
 function get(exchange: Exchange, target: Target): void {
   const { door, request } = exchange;
   const names = namesOf(exchange, target);
-  const { r, sloppy, local, explain, siblings, timeoutMs } = quorumParametersOf(door, target, names.bucket, true);
-  const asEnvelope = explain || wantsEnvelope(request.headers.accept);
-  const { id } = door.node.keyOf(names.bucket, names.key);
+  const quorum = quorumParametersOf(door, target, names.bucket, true);
+  const asEnvelope = quorum.explain || wantsEnvelope(request.headers.accept);
+  const { id } = door.node.keyOf(names.bucket, names.key, undefined, names.sort);
   const conditions = conditionsOf(request.headers);
   if (conditions.ifMatch !== undefined && !isRegister(id)) throw new ProblemError("bad-parameter", NO_VERSIONS);
-  door.metrics.hotKeys.saw(id, false);
-  exchange.ask<Got>(
-    (reply) => {
-      const { hangup } = exchange.connection;
-      const asked = door.node.request(id, {
-        door: "http",
-        timeoutMs,
-        explain,
-        requestId: exchange.id,
-        caller: exchange.caller.name,
-        hangup,
-      });
-      door.node.get(asked, { kind: "get", id, r, sloppy, local, hops: 0, explain }, reply);
-    },
-    (got) => answerRead(exchange, names, got, { form: siblings, asEnvelope, conditions }),
+  exchange.ask<Got>(reading(exchange, id, quorum), (got) =>
+    answerRead(exchange, names, got, { form: quorum.siblings, asEnvelope, conditions }),
   );
 }
 
@@ -101,73 +87,23 @@ function remove(exchange: Exchange, target: Target): void {
 }
 
 function namesOf(exchange: Exchange, target: Target): KeyNames {
-  const names = keyNamesOf(target);
-  exchange.subject = `${names.bucket}/${names.key}`;
+  const names = keyNamesOf(exchange.door, target);
+  exchange.subject = shownNames(names);
   return names;
-}
-
-interface Write {
-  readonly id: Uint8Array;
-  readonly headers: WriteHeaders;
-  readonly conditions: Conditions;
-  readonly quorum: QuorumParameters;
 }
 
 /** Reads and checks everything except the body. */
 function writeOf(exchange: Exchange, target: Target): Write {
   const { door, request } = exchange;
-  const { bucket, key } = namesOf(exchange, target);
+  const { bucket, key, sort } = namesOf(exchange, target);
   const quorum = quorumParametersOf(door, target, bucket, false);
   const headers = writeHeadersOf(request.headers, door.limits);
-  return { id: door.node.keyOf(bucket, key).id, headers, conditions: conditionsOf(request.headers), quorum };
+  const { id } = door.node.keyOf(bucket, key, undefined, sort);
+  return { id, headers, conditions: conditionsOf(request.headers), quorum };
 }
 
-function submit(
-  exchange: Exchange,
-  { id, headers, conditions, quorum }: Write,
-  what: Pick<PutCommand, "value" | "contentType" | "changes" | "patch" | "ttlSeconds" | "expiresAtMs">,
-): void {
-  const { value, contentType, ttlSeconds, expiresAtMs } = what;
-  const { ifAbsent, ifMatch, ifNoneMatch } = conditions;
-  const { node, metrics } = exchange.door;
-  metrics.hotKeys.saw(id, true);
-  const { context, idempotencyKey, attempt, writer } = headers;
-  const { w, sloppy, timeoutMs, explain } = quorum;
-  const write: PutCommand = {
-    kind: "put",
-    id,
-    value,
-    contentType,
-    ifAbsent,
-    ifMatch,
-    ifNoneMatch,
-    ttlSeconds,
-    expiresAtMs,
-    context,
-    changes: what.changes,
-    patch: what.patch,
-    writer,
-    w,
-    sloppy,
-    hops: 0,
-    explain,
-    operation: undefined,
-  };
-  const operation =
-    idempotencyKey === undefined ? undefined : node.operationOf(ownKey(exchange, idempotencyKey), write, attempt);
-  exchange.ask<PutDone>(
-    (reply) => {
-      const asked = node.request(id, {
-        door: "http",
-        timeoutMs,
-        explain,
-        requestId: exchange.id,
-        caller: exchange.caller.name,
-      });
-      node.put(asked, operation === undefined ? write : { ...write, operation }, reply);
-    },
-    (done) => answerWrite(exchange, done),
-  );
+function submit(exchange: Exchange, write: Write, what: Written): void {
+  exchange.ask<PutDone>(writing(exchange, write, what), (done) => answerWrite(exchange, done));
 }
 
 function answerWrite(exchange: Exchange, done: PutDone): void {
@@ -214,7 +150,7 @@ function answerRead(exchange: Exchange, names: KeyNames, got: Got, { form, asEnv
   }
   if (!asEnvelope && siblings.length === 1) return answerValue(exchange, siblings[0] as Sibling, headers);
   if (!asEnvelope && form === "refuse") {
-    const detail = `${names.bucket}/${names.key} has ${siblings.length} versions, and one was asked for; resolve them, or ask with siblings=merge or siblings=newest`;
+    const detail = `${shownNames(names)} has ${siblings.length} versions, and one was asked for; resolve them, or ask with siblings=merge or siblings=newest`;
     throw new ProblemError("siblings", detail);
   }
   if (!asEnvelope && form === "newest") return answerValue(exchange, newestOf(siblings), headers);
@@ -253,7 +189,7 @@ function answerNothing(
   { headers, asEnvelope }: { readonly headers: OutgoingHttpHeaders; readonly asEnvelope: boolean },
 ): void {
   headers["Content-Type"] = asEnvelope ? ENVELOPE_TYPE : PROBLEM_TYPE;
-  const detail = `${names.bucket}/${names.key} has no value`;
+  const detail = `${shownNames(names)} has no value${names.sort === "" ? "; the bucket is ordered, so give the sort key of an item" : ""}`;
   const document = asEnvelope
     ? envelopeOf(names, got, [])
     : problemDocument({ code: "not-found", detail, effect: "none" }, exchange.request.method);

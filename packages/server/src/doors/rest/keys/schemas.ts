@@ -1,8 +1,8 @@
 /** The JSON documents about one key: the envelope, patches, and the path of a request. */
 import { limits, tracedAnswers, tracedQuestions, type Trace } from "@kvorum/core";
 import { z } from "zod";
-import type { EnvelopeDocument } from "./envelope.js";
-import { count, dot, name, timestamp } from "../openapi/schema-parts.js";
+import type { EnvelopeDocument, ItemDocument } from "./envelope.js";
+import { count, cursor, dot, name, timestamp } from "../openapi/schema-parts.js";
 
 const version = z.string().optional().meta({ description: "In a consistent bucket: the ETag without its quotes" });
 const quorum = z.object({ needed: count, received: count, fallbacks: count });
@@ -48,46 +48,58 @@ const openPath = z.object({
   candidates: z.array(held.extend({ siblings: z.array(count).meta({ description: "Their indexes, from 0" }) })),
 });
 
+const sibling = z.object({
+  value: z.string(),
+  encoding: z.enum(["utf8", "base64"]).meta({ description: "How `value` holds the bytes" }),
+  contentType: z.string(),
+  dot,
+  timestamp,
+  expires: timestamp.optional().meta({
+    description: "Milliseconds since the epoch from which on no read shows it; left out for a value that stays",
+  }),
+  clock: z.record(z.string(), count).meta({
+    description:
+      "The version vector that the write was made with, its own dot included: by it any two versions can be compared",
+  }),
+  origin: z.object({
+    node: name.meta({ description: "Where the write was coordinated" }),
+    fallback: z.boolean().meta({ description: "Whether that node wrote it as a fallback" }),
+    context: z.boolean().meta({ description: "Whether the write followed a read; false for a blind one" }),
+    writer: z
+      .string()
+      .max(2 * limits.writerCharsMax)
+      .optional()
+      .meta({
+        description: "Who wrote, as the writer said: a program's or a person's name",
+      }),
+  }),
+  changed: z
+    .array(z.string())
+    .optional()
+    .meta({ description: "With siblings=merge: the paths that this version is known to have changed" }),
+});
+
+const sort = z.string().optional().meta({ description: "In an ordered bucket" });
+
+export const item = z.object({
+  context: z.string().optional().meta({ description: "In an available bucket: for the write that follows" }),
+  etag: z.string().optional().meta({ description: "In a consistent bucket: for If-Match" }),
+  siblings: z.array(sibling),
+}) satisfies z.ZodType<ItemDocument>;
+
+export const entryPage = z.object({ entries: z.array(z.object({ key: z.string(), sort, ...item.shape })), cursor });
+export const rangePage = z.object({ items: z.array(z.object({ sort: z.string(), ...item.shape })), cursor });
+
 export const envelope = z.object({
   bucket: name,
   key: z.string(),
+  sort,
   context: z.string().max(limits.contextCharsMax).nullable().meta({
     description:
       "Send it back as Kvorum-Context with the write that follows this read; null when the key was never seen, and in a consistent bucket",
   }),
   version,
-  siblings: z.array(
-    z.object({
-      value: z.string(),
-      encoding: z.enum(["utf8", "base64"]).meta({ description: "How `value` holds the bytes" }),
-      contentType: z.string(),
-      dot,
-      timestamp,
-      expires: timestamp.optional().meta({
-        description: "Milliseconds since the epoch from which on no read shows it; left out for a value that stays",
-      }),
-      clock: z.record(z.string(), count).meta({
-        description:
-          "The version vector that the write was made with, its own dot included: by it any two versions can be compared",
-      }),
-      origin: z.object({
-        node: name.meta({ description: "Where the write was coordinated" }),
-        fallback: z.boolean().meta({ description: "Whether that node wrote it as a fallback" }),
-        context: z.boolean().meta({ description: "Whether the write followed a read; false for a blind one" }),
-        writer: z
-          .string()
-          .max(2 * limits.writerCharsMax)
-          .optional()
-          .meta({
-            description: "Who wrote, as the writer said: a program's or a person's name",
-          }),
-      }),
-      changed: z
-        .array(z.string())
-        .optional()
-        .meta({ description: "With siblings=merge: the paths that this version is known to have changed" }),
-    }),
-  ),
+  siblings: z.array(sibling),
   merged: z.unknown().optional().meta({
     description: "With siblings=merge: the merged value without its open paths; null if the whole value is open",
   }),

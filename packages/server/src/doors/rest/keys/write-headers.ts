@@ -130,7 +130,7 @@ export function isContentType(type: string): boolean {
   return PRINTABLE.test(type);
 }
 
-function contextOf(text: string | readonly string[] | undefined, limits: HttpLimits): Uint8Array {
+export function contextOf(text: string | readonly string[] | undefined, limits: HttpLimits): Uint8Array {
   if (text === undefined) return NO_CONTEXT;
   if (text === "current") return CURRENT_CONTEXT;
   if (typeof text === "string" && text !== "" && text.length <= limits.contextCharsMax) {

@@ -3,6 +3,8 @@
  * schemas that check the requests.
  */
 import { z } from "zod";
+import { batchOperations } from "../batches/openapi.js";
+import { batchDocuments } from "../batches/schemas.js";
 import { conflictOperations } from "../conflicts/openapi.js";
 import { bucketOperations } from "../buckets/openapi.js";
 import { clusterOperations } from "../cluster/openapi.js";
@@ -61,6 +63,7 @@ function pathsOf(): Json {
   const paths: Record<string, Record<string, unknown>> = {};
   const all = [
     ...keyOperations,
+    ...batchOperations,
     ...transactionOperations,
     ...bucketOperations,
     ...clusterOperations,
@@ -82,6 +85,7 @@ function componentSchemas(): Json {
     ...trafficDocuments,
     ...tokenDocuments,
     ...transactionDocuments,
+    ...batchDocuments,
   };
   for (const [id, schema] of Object.entries(all)) registry.add(schema, { id });
   const made = z.toJSONSchema(registry, { uri: (id) => `#/components/schemas/${id}`, io: "input" }).schemas;

@@ -31,8 +31,8 @@ export const keyInPath: Parameter = {
   name: "key",
   in: "path",
   required: true,
-  description: `1-${limits.keyBytesMax} bytes of UTF-8, percent-encoded; a / inside a key is %2F`,
-  schema: { ...text, minLength: 1, maxLength: limits.keyBytesMax },
+  description: `1-${limits.keyBytesMax} bytes of UTF-8, in an ordered bucket up to ${limits.orderedKeyBytesMax}; percent-encoded, and a / inside a key is %2F`,
+  schema: { ...text, minLength: 1, maxLength: limits.orderedKeyBytesMax },
 };
 
 export const sentPath: Parameter = {
@@ -146,6 +146,27 @@ export const siblings = query(
 );
 
 export const prefix = query("prefix", "Only keys that start so", { ...text, maxLength: limits.keyBytesMax });
+const sortKey = { ...text, maxLength: limits.sortKeyBytesMax } as const;
+export const sort = query(
+  "sort",
+  "In an ordered bucket: the item's sort key, by default the empty one; a + is a space here, as in forms. Other buckets refuse it",
+  sortKey,
+);
+export const bounds: readonly Parameter[] = [
+  query("prefix", "Only sort keys that start so", sortKey),
+  query("start", "The least sort key, which is included", sortKey),
+  query("end", "All sort keys are less than this one", sortKey),
+  query("reverse", "The greatest sort key comes first", { type: "boolean", default: false }),
+];
+export const r = quorumParameters[0] as Parameter;
+export const values = query("values", "List entries with their values. It needs the right to read too", {
+  type: "boolean",
+  default: false,
+});
+export const items = query("items", "In an ordered bucket: list each item, and not each key once", {
+  type: "boolean",
+  default: false,
+});
 export const within = query(
   "within",
   "Milliseconds after which the page ends with the keys that were found: a rare prefix is looked for in all partitions",

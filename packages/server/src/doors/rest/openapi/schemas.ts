@@ -5,7 +5,7 @@
 import { z } from "zod";
 import { bucketChange, bucketConfig, bucketList, emptied, emptyOrder, keyPage } from "../buckets/schemas.js";
 import { change, cluster, digests, explanation, place, removal, repair, ring, risk, stay } from "../cluster/schemas.js";
-import { envelope, explainedWrite, kvorumPatch, trace } from "../keys/schemas.js";
+import { entryPage, envelope, explainedWrite, kvorumPatch, rangePage, trace } from "../keys/schemas.js";
 import { count } from "./schema-parts.js";
 
 export const backupOrder = z.strictObject({
@@ -52,6 +52,7 @@ export const documents = {
   Cluster: cluster,
   Emptied: emptied,
   EmptyOrder: emptyOrder,
+  EntryPage: entryPage,
   Envelope: envelope,
   ExplainedWrite: explainedWrite,
   Explanation: explanation,
@@ -61,6 +62,7 @@ export const documents = {
   Digests: digests,
   Place: place,
   Problem: problem,
+  RangePage: rangePage,
   Removal: removal,
   Stay: stay,
   Repair: repair,

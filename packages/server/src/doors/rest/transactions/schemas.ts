@@ -8,6 +8,7 @@ export const transactionOperation = z.strictObject({
   op: z.enum(operationKinds).meta({ description: "A `check` only has a condition" }),
   bucket: z.string().meta({ description: "A consistent bucket" }),
   key: z.string().meta({ description: "Each key may be named once" }),
+  sort: z.string().optional().meta({ description: "In an ordered bucket; left out: the empty sort key" }),
   ifMatch: z.string().optional().meta({ description: "The ETag that the key must have, or `*` for any" }),
   ifAbsent: z.boolean().optional().meta({ description: "The key must have no value" }),
   value: z.string().optional().meta({ description: "For a `put`" }),

@@ -1,0 +1,132 @@
+/** Carries out the operations of one batch. A problem of an operation is its result, and concerns no other. */
+import { expiresProblem, operationProblem, refusalOf, refusalTexts } from "@kvorum/core";
+import type { Got, Outcome, PutDone } from "@kvorum/core";
+import type { z } from "zod";
+import type { Exchange } from "../exchange.js";
+import { checkDocument } from "../json-body.js";
+import { entityTag, versionIn } from "../keys/conditions.js";
+import { contextText, itemDocument } from "../keys/envelope.js";
+import { reading, writing, type Question, type Write, type Written } from "../keys/key-calls.js";
+import { valueIn } from "../keys/operation-body.js";
+import { contextOf, type WriteHeaders } from "../keys/write-headers.js";
+import { checkedNames, type QuorumParameters } from "../parameters.js";
+import { problemDocument, ProblemError, type Problem } from "../problem.js";
+import { batchOperation } from "./schemas.js";
+
+export const BATCH_PATH = "/v1/batch";
+
+type Fields = z.infer<typeof batchOperation>;
+
+const NOT_BEGUN: Problem = {
+  code: "overloaded",
+  detail: "the batch's time was over before this operation began; send it again, or give a longer timeout",
+  effect: "none",
+};
+
+export class Batch {
+  readonly #deadlineAtMs: number;
+  /** By id: the last operation on each key, for which the next one waits. */
+  readonly #last = new Map<string, Promise<object>>();
+  #readBytes = 0;
+  #wasRefused = false;
+
+  constructor(
+    readonly exchange: Exchange,
+    readonly quorum: QuorumParameters,
+    readonly headers: WriteHeaders,
+  ) {
+    this.#deadlineAtMs = exchange.door.clock.monotonicMs() + quorum.timeoutMs;
+  }
+
+  /** Call it in the order of the operations. */
+  async run(document: unknown, index: number): Promise<object> {
+    try {
+      const fields = checkDocument(batchOperation, document);
+      this.#authorize(fields);
+      const { door } = this.exchange;
+      const { bucket, key, sort } = checkedNames(door, fields);
+      const { id } = door.node.keyOf(bucket, key, undefined, sort);
+      const work = fields.op === "get" ? this.#reading(id, fields) : this.#writing(id, fields, index);
+      const name = Buffer.from(id).toString("latin1");
+      const result = this.#last.get(name)?.then(work) ?? work();
+      this.#last.set(name, result);
+      return await result;
+    } catch (error) {
+      if (error instanceof ProblemError) return problemDocument(error.problem, "POST");
+      throw error;
+    }
+  }
+
+  #authorize({ op, bucket }: Fields): void {
+    const { caller, door, request } = this.exchange;
+    const why = refusalOf(caller, op === "get" ? "read" : "write", bucket);
+    if (why === undefined) return;
+    const from = request.socket.remoteAddress;
+    if (!this.#wasRefused)
+      door.access.denied({ door: "http", by: caller.name, from, method: request.method, path: BATCH_PATH, why });
+    this.#wasRefused = true;
+    throw new ProblemError(why, refusalTexts[why]);
+  }
+
+  #reading(
+    id: Uint8Array,
+    { op: _op, bucket: _bucket, key: _key, sort: _sort, ...others }: Fields,
+  ): () => Promise<object> {
+    const [other] = Object.keys(others);
+    if (other !== undefined) throw new ProblemError("bad-parameter", `a get takes no ${other}`);
+    const { primitives, limits } = this.exchange.door;
+    const resultOf = (got: Got): object => {
+      const isFull = this.#readBytes >= limits.batchBytesMax;
+      if (isFull && got.body.length > 0) {
+        const detail = `the answer has ${limits.batchBytesMax} bytes of values already; read this key in another request`;
+        return problemDocument({ code: "too-large", detail, effect: "none" }, "POST");
+      }
+      this.#readBytes += got.body.length;
+      const item = itemDocument(primitives, got);
+      return { status: [404, 200][item.siblings.length] ?? 300, ...item };
+    };
+    return () => this.#ask((quorum) => reading(this.exchange, id, quorum), resultOf);
+  }
+
+  #writing(id: Uint8Array, fields: Fields, index: number): () => Promise<object> {
+    const { limits } = this.exchange.door;
+    const { op, ifMatch, ifAbsent = false, ttl: ttlSeconds, expires: expiresAtMs } = fields;
+    const { value, contentType } = valueIn(fields);
+    const problem = operationProblem({ op, ifVersion: ifMatch, ifAbsent, value, contentType, ttlSeconds });
+    refuse(problem ?? expiryProblem(fields));
+    if (value !== undefined && value.length > limits.valueBytesMax)
+      throw new ProblemError(
+        "too-large",
+        `the value is ${value.length} bytes, and the limit is ${limits.valueBytesMax}`,
+      );
+    const { idempotencyKey: ofBatch, attempt, writer } = this.headers;
+    // No key that a client sends has a line break.
+    const idempotencyKey = ofBatch && `${ofBatch}\n${index}`;
+    const headers = { context: contextOf(fields.context ?? undefined, limits), idempotencyKey, attempt, writer };
+    const versions = ifMatch === undefined ? undefined : ifMatch === "*" ? "any" : [versionIn(ifMatch)];
+    const conditions: Write["conditions"] = { ifAbsent, ifMatch: versions, ifNoneMatch: undefined };
+    const what: Written = { value, contentType: contentType ?? "", ttlSeconds, expiresAtMs };
+    return () => this.#ask((quorum) => writing(this.exchange, { id, headers, conditions, quorum }, what), written);
+  }
+
+  async #ask<T>(question: (quorum: QuorumParameters) => Question<T>, resultOf: (value: T) => object): Promise<object> {
+    const timeoutMs = this.#deadlineAtMs - this.exchange.door.clock.monotonicMs();
+    if (timeoutMs < 1) return problemDocument(NOT_BEGUN, "POST");
+    const outcome = await new Promise<Outcome<T>>(question({ ...this.quorum, timeoutMs }));
+    return outcome.ok ? resultOf(outcome.value) : problemDocument(outcome.failure, "POST");
+  }
+}
+
+function written({ context, version, siblings }: PutDone): object {
+  return { status: 204, context: contextText(context), etag: version && entityTag(version), siblingCount: siblings };
+}
+
+function expiryProblem({ op, ttl, expires }: Fields): string | undefined {
+  if (expires === undefined) return undefined;
+  if (op === "delete") return "a delete takes no expires";
+  return ttl === undefined ? expiresProblem(expires) : "ttl and expires both say when the value ends: give one";
+}
+
+function refuse(problem: string | undefined): void {
+  if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
+}

@@ -1,0 +1,21 @@
+/** Batches, as OpenAPI describes them. */
+import { quorumParameters, writeHeaders } from "../openapi/parameters.js";
+import { json, jsonContent, problems, type OperationDescription } from "../openapi/responses.js";
+
+export const batchOperations: readonly OperationDescription[] = [
+  {
+    method: "post",
+    path: "/v1/batch",
+    operationId: "batch",
+    tags: ["keys"],
+    summary: "Read, write and delete many keys of any buckets, each on its own",
+    parameters: [...quorumParameters, ...writeHeaders].filter(
+      ({ name }) => name !== "explain" && name !== "Kvorum-Context",
+    ),
+    requestBody: { required: true, content: jsonContent("Batch") },
+    responses: {
+      "200": json("BatchResults", "A result for each operation; some may have failed"),
+      ...problems("bad-parameter", "too-large", "overloaded", "stopping"),
+    },
+  },
+];

@@ -1,0 +1,78 @@
+/** Prepares a read or a write of one key, from a request of its own or from a batch. */
+import type { Got, PutCommand, PutDone, Reply } from "@kvorum/core";
+import { ownKey } from "../credentials.js";
+import type { Exchange } from "../exchange.js";
+import type { QuorumParameters } from "../parameters.js";
+import type { Conditions } from "./conditions.js";
+import type { WriteHeaders } from "./write-headers.js";
+
+/** A write without its value. */
+export interface Write {
+  readonly id: Uint8Array;
+  readonly headers: WriteHeaders;
+  readonly conditions: Conditions;
+  readonly quorum: QuorumParameters;
+}
+
+export type Written = Pick<PutCommand, "value" | "contentType" | "changes" | "patch" | "ttlSeconds" | "expiresAtMs">;
+
+/** Gives the request to the node. */
+export type Question<T> = (reply: Reply<T>) => void;
+
+export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParameters): Question<Got> {
+  const { node, metrics } = exchange.door;
+  const { r, sloppy, local, explain, timeoutMs } = quorum;
+  metrics.hotKeys.saw(id, false);
+  const asked = node.request(id, {
+    door: "http",
+    timeoutMs,
+    explain,
+    requestId: exchange.id,
+    caller: exchange.caller.name,
+    hangup: exchange.connection.hangup,
+  });
+  return (reply) => node.get(asked, { kind: "get", id, r, sloppy, local, hops: 0, explain }, reply);
+}
+
+export function writing(
+  exchange: Exchange,
+  { id, headers, conditions, quorum }: Write,
+  what: Written,
+): Question<PutDone> {
+  const { value, contentType, ttlSeconds, expiresAtMs } = what;
+  const { ifAbsent, ifMatch, ifNoneMatch } = conditions;
+  const { node, metrics } = exchange.door;
+  metrics.hotKeys.saw(id, true);
+  const { context, idempotencyKey, attempt, writer } = headers;
+  const { w, sloppy, timeoutMs, explain } = quorum;
+  const write: PutCommand = {
+    kind: "put",
+    id,
+    value,
+    contentType,
+    ifAbsent,
+    ifMatch,
+    ifNoneMatch,
+    ttlSeconds,
+    expiresAtMs,
+    context,
+    changes: what.changes,
+    patch: what.patch,
+    writer,
+    w,
+    sloppy,
+    hops: 0,
+    explain,
+    operation: undefined,
+  };
+  const operation =
+    idempotencyKey === undefined ? undefined : node.operationOf(ownKey(exchange, idempotencyKey), write, attempt);
+  const asked = node.request(id, {
+    door: "http",
+    timeoutMs,
+    explain,
+    requestId: exchange.id,
+    caller: exchange.caller.name,
+  });
+  return (reply) => node.put(asked, operation === undefined ? write : { ...write, operation }, reply);
+}
