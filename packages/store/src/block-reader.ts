@@ -61,7 +61,7 @@ export class BlockReader {
       const isWhole = head?.kind === kinds.put && at + length <= bytes.length;
       if (isWhole) {
         const id = { high: head.hashHigh, low: head.hashLow, segment, offset: offset / UNIT_BYTES };
-        const isLive = index.tableOf(head.partition)?.pointsTo(id.high, id.low, slot, id.offset) === true;
+        const isLive = index.tableOf(head.partition, id.high)?.pointsTo(id.high, id.low, slot, id.offset) === true;
         const value = !isLive || cache.has(id) ? undefined : valueOf(hash64, bytes, view, at, head);
         if (value !== undefined) cache.add(id, keyOf(bytes, at, head), value);
       }

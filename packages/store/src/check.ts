@@ -12,7 +12,7 @@ import {
   SEGMENT_HEADER_BYTES,
   segmentFile,
 } from "./format/segment-header.js";
-import { ENTRY_WORDS, FLAG_DAMAGED, word } from "./index/partition-table.js";
+import { ENTRY_WORDS, FLAG_DAMAGED, word } from "./index/entry-table.js";
 import { RecordCache } from "./record-cache.js";
 import { RecordReader, type ReadRecord } from "./record-reader.js";
 import { readWhole, recover, type Recovered } from "./recovery/recover.js";

@@ -2,7 +2,7 @@
 import { assert } from "@kvorum/core";
 import { LISTED_WORDS, listed } from "./format/entry-list.js";
 import { kinds, UNIT_BYTES } from "./format/record.js";
-import { FLAG_DAMAGED, SIZE_MAX } from "./index/partition-table.js";
+import { FLAG_DAMAGED, SIZE_MAX } from "./index/entry-table.js";
 import type { Segment } from "./segment.js";
 
 /** The fields of a record's head that the index needs. */

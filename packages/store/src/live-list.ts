@@ -3,7 +3,7 @@
  * walks an object for each would stall the writes that go on during the merge.
  */
 import { assert } from "@kvorum/core";
-import { ENTRY_WORDS, word } from "./index/partition-table.js";
+import { ENTRY_WORDS, word } from "./index/entry-table.js";
 
 /** The entry's words, then its partition. */
 const WORDS = ENTRY_WORDS + 1;

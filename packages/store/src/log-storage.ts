@@ -22,7 +22,7 @@ import { SEGMENT_HEADER_BYTES } from "./format/segment-header.js";
 import type { Settle } from "./group.js";
 import type { Compactor } from "./compactor.js";
 import { nameAt, type KeyIndex, type Name } from "./index/key-index.js";
-import { ENTRY_WORDS, isDamaged, word, type IsWanted } from "./index/partition-table.js";
+import { ENTRY_WORDS, isDamaged, word, type IsWanted } from "./index/entry-table.js";
 import type { LogWriter } from "./log-writer.js";
 import { ABSENT, DAMAGED, outcomeOf, type ReadFor, type ReadRecord, type RecordReader } from "./record-reader.js";
 import { placeIn, type RecordPlace } from "./record-place.js";
@@ -58,6 +58,7 @@ export interface LogParts {
 
 /** How many records a scan reads at once: enough to keep the disk busy, few enough to hold in memory. */
 const READS_AT_ONCE = 32;
+const NO_ENTRIES = new Uint32Array(0);
 
 export class LogStorage implements Storage {
   readonly #parts: LogParts;
@@ -124,26 +125,38 @@ export class LogStorage implements Storage {
     done: (result: Scanned) => void,
     only?: ScanFilter,
   ): void {
-    const entries = this.#parts.index.range(partition, fromHash, toHash, only && this.#isWantedBy(only));
+    const parts = this.#parts.index.range(partition, fromHash, toHash, only && (() => this.#isWantedBy(only)));
     const hashes = this.#doubtfulHashes(partition, fromHash, toHash);
-    const isLong = entries.length > READS_AT_ONCE * ENTRY_WORDS;
-    const purpose = !isLong ? "key" : only === undefined ? "background" : "list";
     const end = (): void => done(scanned(hashes));
-    const more = (from: number): void => {
-      let at = from;
-      for (; at < entries.length; at += ENTRY_WORDS) {
+    let entries: Uint32Array = NO_ENTRIES;
+    let at = 0;
+    let wordsSeen = 0;
+    const more = (): void => {
+      for (;;) {
+        if (at >= entries.length) {
+          const part = parts.next();
+          if (part.done === true) return end();
+          [entries, at] = [part.value, 0];
+          wordsSeen += entries.length;
+          continue;
+        }
         const record = this.#cachedAt(partition, entries, at);
-        if (record === undefined) break;
+        if (record === undefined) return readPage();
         if (!visit(record)) return end();
+        at += ENTRY_WORDS;
       }
-      if (at >= entries.length) return end();
-      const until = endOfPage(entries, at);
-      this.#readPage(partition, entries, at, until, hashes, purpose, (page) => {
+    };
+    const readPage = (): void => {
+      const isLong = wordsSeen > READS_AT_ONCE * ENTRY_WORDS;
+      const purpose = !isLong ? "key" : only === undefined ? "background" : "list";
+      const from = at;
+      at = endOfPage(entries, from);
+      this.#readPage(partition, entries, from, at, hashes, purpose, (page) => {
         for (const record of page) if (!visit(record)) return end();
-        more(until);
+        more();
       });
     };
-    more(0);
+    more();
   }
 
   scanIndex(
@@ -153,13 +166,14 @@ export class LogStorage implements Storage {
     visit: (entry: IndexEntry) => boolean,
     done: (result: Scanned) => void,
   ): void {
-    const entries = this.#parts.index.range(partition, fromHash, toHash);
     const hashes = this.#doubtfulHashes(partition, fromHash, toHash);
-    for (let at = 0; at < entries.length; at += ENTRY_WORDS) {
-      if (this.#isInDoubt(partition, nameAt(entries, at))) continue;
-      const entry = entryAt(entries, at);
-      if (isDamaged(entries, at)) hashes.push(entry.hash);
-      else if (!visit(entry)) break;
+    for (const entries of this.#parts.index.range(partition, fromHash, toHash)) {
+      for (let at = 0; at < entries.length; at += ENTRY_WORDS) {
+        if (this.#isInDoubt(partition, nameAt(entries, at))) continue;
+        const entry = entryAt(entries, at);
+        if (isDamaged(entries, at)) hashes.push(entry.hash);
+        else if (!visit(entry)) return done(scanned(hashes));
+      }
     }
     done(scanned(hashes));
   }
@@ -266,7 +280,7 @@ export class LogStorage implements Storage {
     const next = at + ENTRY_WORDS;
     // Two keys with one hash are ordered by name.
     if (entries[next] === high && entries[next + word.hashLow] === low) return undefined;
-    const table = index.tableOf(partition);
+    const table = index.tableOf(partition, high);
     const now = table?.find(high, low, entries[at + word.fingerprint] as number) ?? -1;
     if (table === undefined || now < 0 || isDamaged(table.words, now) || writer.doubtful.length > 0) return undefined;
     const record = reader.cachedCopy(table.words, now);

@@ -15,7 +15,7 @@ import {
   type Head,
 } from "./format/record.js";
 import type { KeyIndex } from "./index/key-index.js";
-import { word } from "./index/partition-table.js";
+import { word } from "./index/entry-table.js";
 import { listRecord } from "./list-record.js";
 import type { Segment } from "./segment.js";
 import type { SegmentFiles } from "./segment-files.js";

@@ -8,7 +8,7 @@ import type { Hash64 } from "./format/hash.js";
 import { decodeHead, emptyHead, keyOf, kinds, recordBytes, UNIT_BYTES } from "./format/record.js";
 import { nameAt, type KeyIndex } from "./index/key-index.js";
 import { headFromWords, NOTHING, type MergeOutput } from "./merge-output.js";
-import { word } from "./index/partition-table.js";
+import { word } from "./index/entry-table.js";
 import type { Segment, SegmentSet } from "./segment.js";
 import type { SegmentFiles } from "./segment-files.js";
 import type { Task } from "./task.js";

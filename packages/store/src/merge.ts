@@ -17,7 +17,7 @@ import {
   type Head,
   type Place,
 } from "./format/record.js";
-import { ENTRY_WORDS, FLAG_DAMAGED, isDamaged, SIZE_MAX, word } from "./index/partition-table.js";
+import { ENTRY_WORDS, FLAG_DAMAGED, isDamaged, SIZE_MAX, word } from "./index/entry-table.js";
 import { LiveList } from "./live-list.js";
 import { headFromWords, MergeOutput, NOTHING, type OutputOptions } from "./merge-output.js";
 import { PinnedCopier } from "./merge-pinned.js";
@@ -48,8 +48,6 @@ interface FactCopy {
   readonly offset: number;
   readonly units: number;
 }
-
-const NO_WORDS = new Uint32Array(0);
 
 export class Merge {
   readonly #options: MergeOptions;
@@ -110,9 +108,10 @@ export class Merge {
     const bySlot = new Map<number, LiveList>(this.#inputs.map(({ slot }) => [slot, new LiveList()]));
     let lookedAtBytes = 0;
     for (const partition of [...index.partitions]) {
-      const entries = index.tableOf(partition)?.words ?? NO_WORDS;
-      addBySlot(bySlot, partition, entries);
-      lookedAtBytes += entries.byteLength;
+      for (const { words } of index.tablesOf(partition)) {
+        addBySlot(bySlot, partition, words);
+        lookedAtBytes += words.byteLength;
+      }
       if (lookedAtBytes < this.#output.sliceBytes) continue;
       lookedAtBytes = 0;
       yield* this.#output.breathe(0);

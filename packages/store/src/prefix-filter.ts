@@ -6,7 +6,7 @@
  */
 import { equalBytes } from "@kvorum/core";
 import { UNIT_BYTES } from "./format/record.js";
-import { word, type IsWanted } from "./index/partition-table.js";
+import { word, type IsWanted } from "./index/entry-table.js";
 import { idAt, type RecordCache } from "./record-cache.js";
 import type { SegmentSet } from "./segment.js";
 

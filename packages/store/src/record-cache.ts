@@ -9,7 +9,7 @@
  * The cache also remembers that the index has named a record as the current one of its key, until the index changes that
  * entry. So most reads need not look into the index.
  */
-import { word } from "./index/partition-table.js";
+import { word } from "./index/entry-table.js";
 import { PlaceTable } from "./place-table.js";
 import type { SegmentSet } from "./segment.js";
 

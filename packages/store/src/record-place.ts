@@ -6,7 +6,7 @@ import { high32, low32 } from "./format/hash.js";
 import { HEAD_BYTES, UNIT_BYTES } from "./format/record.js";
 import { indexFile, segmentFile } from "./format/segment-header.js";
 import type { KeyIndex, Name } from "./index/key-index.js";
-import { word } from "./index/partition-table.js";
+import { word } from "./index/entry-table.js";
 import { recover } from "./recovery/recover.js";
 import type { Task } from "./task.js";
 

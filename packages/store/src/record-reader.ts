@@ -7,7 +7,7 @@ import { BlockReader } from "./block-reader.js";
 import { high32, low32, type Hash64 } from "./format/hash.js";
 import { decodeHead, HEAD_BYTES, keyOf, kinds, recordBytes, UNIT_BYTES, valueOf } from "./format/record.js";
 import type { KeyIndex } from "./index/key-index.js";
-import { isDamaged, SIZE_MAX, word } from "./index/partition-table.js";
+import { isDamaged, SIZE_MAX, word } from "./index/entry-table.js";
 import { PrefixFilter } from "./prefix-filter.js";
 import { idAt, type RecordCache, type RecordId } from "./record-cache.js";
 import type { Segment, SegmentSet } from "./segment.js";
@@ -61,7 +61,7 @@ export class RecordReader {
     const low = low32(hash);
     const current = cache.current(partition, high, low, key);
     if (current !== undefined) return current;
-    const table = index.tableOf(partition);
+    const table = index.tableOf(partition, high);
     // The fingerprint is not needed, because the cache compares the whole key.
     const at = table?.find(high, low) ?? -1;
     if (table === undefined || at < 0) return "absent";

@@ -4,8 +4,8 @@
  */
 import { assert } from "@kvorum/core";
 import type { Fact, KeyIndex, Name } from "./index/key-index.js";
-import { ENTRY_WORDS } from "./index/partition-table.js";
-import type { PartitionTable } from "./index/partition-table.js";
+import { ENTRY_WORDS } from "./index/entry-table.js";
+import type { PartitionIndex } from "./index/partition-index.js";
 
 /** A code, the partition, the three words that identify the key, and the previous entry. */
 const WORDS = 5 + ENTRY_WORDS;
@@ -17,7 +17,7 @@ const codes = { wasAbsent: 0, wasThere: 1, other: 2 } as const;
 
 /** Changes other than to single keys. They are rare, so objects are cheap enough. */
 type Other =
-  | { readonly kind: "table"; readonly partition: number; readonly before: PartitionTable }
+  | { readonly kind: "table"; readonly partition: number; readonly before: PartitionIndex }
   | { readonly kind: "fact"; readonly name: string; readonly before: Fact | undefined };
 
 export class UndoLog {

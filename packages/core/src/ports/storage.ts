@@ -109,7 +109,7 @@ export interface Storage {
   peek?(key: RecordKey): Uint8Array | "absent" | undefined;
   /**
    * Visits the partition's records with `fromHash <= hash <= toHash`, ordered by (hash, key), until `visit` returns
-   * false. Records written during the scan may or may not be visited. Damaged records are not visited, but counted in
+   * false. (Keys of over 1,900 bytes that have one hash may come in another order.) Records written during the scan may or may not be visited. Damaged records are not visited, but counted in
    * the result.
    */
   scan(

@@ -2,7 +2,8 @@
  * The keys under which records and facts are stored in LMDB. Their byte order is the order that the storage port
  * promises. See docs/formats/data-folder.md.
  */
-import { assert, marksOf, type IndexEntry, type RecordKey, type RecordWrite } from "@kvorum/core";
+import { createHash } from "node:crypto";
+import { assert, marksOf, type IndexEntry, type RecordKey, type RecordWrite, type StoredRecord } from "@kvorum/core";
 
 /** The first byte of a key says whether it belongs to a record or to a fact. */
 export const RECORD_SPACE = 1;
@@ -11,16 +12,21 @@ export const META_SPACE = 2;
 /** The longest key that LMDB accepts with pages of 4,096 bytes. */
 const KEY_BYTES_MAX = 1978;
 const RECORD_PREFIX_BYTES = 11;
+/** A record's key of this length or more is cut to fit, and stored whole in front of the value. */
+const LONG_KEY_BYTES = KEY_BYTES_MAX - RECORD_PREFIX_BYTES;
+const SHA256_BYTES = 32;
 
 /**
  * `[1][partition u16][hash u64][key]`, big-endian, so that the order of the bytes is that of partition, hash and key.
+ * The end of a long key is replaced by the key's SHA-256.
  */
 export function recordKey(record: RecordKey): Buffer {
-  const size = RECORD_PREFIX_BYTES + record.key.length;
-  assert(size <= KEY_BYTES_MAX, `a record's key fits into a key of LMDB (${size} bytes)`);
-  const bytes = Buffer.allocUnsafe(size);
+  const { key } = record;
+  const bytes = Buffer.allocUnsafe(RECORD_PREFIX_BYTES + Math.min(key.length, LONG_KEY_BYTES));
   writePrefix(bytes, record.partition, record.hash);
-  bytes.set(record.key, RECORD_PREFIX_BYTES);
+  bytes.set(key.length < LONG_KEY_BYTES ? key : key.subarray(0, LONG_KEY_BYTES), RECORD_PREFIX_BYTES);
+  if (bytes.length === KEY_BYTES_MAX)
+    bytes.set(createHash("sha256").update(key).digest(), KEY_BYTES_MAX - SHA256_BYTES);
   return bytes;
 }
 
@@ -31,35 +37,45 @@ export function recordBound(partition: number, hash: bigint): Buffer {
   return bytes;
 }
 
-/** The reverse of {@link recordKey}. The returned key shares its memory with `bytes`. */
-export function parseRecordKey(bytes: Buffer): RecordKey {
-  return { partition: bytes.readUInt16BE(1), hash: bytes.readBigUInt64BE(3), key: bytes.subarray(RECORD_PREFIX_BYTES) };
+export function hashIn(key: Buffer): bigint {
+  return key.readBigUInt64BE(3);
 }
 
 /** The bytes before a record's value: digest u64, mark u8, tag u16. */
 const MARKS_BYTES = 11;
 
-/** The stored value, which begins with the marks; undefined to remove the record. */
+/** The stored value, which begins with the marks, and for a long key with its length u16 and its bytes; undefined to remove the record. */
 export function recordValue(write: RecordWrite): Buffer | undefined {
   if (write.value === undefined) return undefined;
   const { digest, mark, tag } = marksOf(write);
-  const bytes = Buffer.allocUnsafe(MARKS_BYTES + write.value.length);
+  const isLong = write.key.length >= LONG_KEY_BYTES;
+  const valueAt = MARKS_BYTES + (isLong ? 2 + write.key.length : 0);
+  const bytes = Buffer.allocUnsafe(valueAt + write.value.length);
   bytes.writeBigUInt64BE(digest, 0);
   bytes.writeUInt8(mark, 8);
   bytes.writeUInt16BE(tag, 9);
-  bytes.set(write.value, MARKS_BYTES);
+  if (isLong) bytes.set(write.key, bytes.writeUInt16BE(write.key.length, MARKS_BYTES));
+  bytes.set(write.value, valueAt);
   return bytes;
 }
 
-/** The reverse of {@link recordValue}. Returns undefined if `stored` is too short, which means that it is damaged. */
-export function parseRecordValue(stored: Uint8Array): Uint8Array | undefined {
-  return stored.length < MARKS_BYTES ? undefined : stored.subarray(MARKS_BYTES);
+/**
+ * The reverse of {@link recordKey} and {@link recordValue}; the result shares its memory with them. Returns undefined if
+ * `stored` is too short, which means that it is damaged.
+ */
+export function parseRecord(bytes: Buffer, stored: Uint8Array): StoredRecord | undefined {
+  const isLong = bytes.length === KEY_BYTES_MAX;
+  const keyAt = MARKS_BYTES + 2;
+  const valueAt = isLong ? keyAt + (((stored[keyAt - 2] ?? 0) << 8) | (stored[keyAt - 1] ?? 0)) : MARKS_BYTES;
+  if (stored.length < valueAt) return undefined;
+  const key = isLong ? stored.subarray(keyAt, valueAt) : bytes.subarray(RECORD_PREFIX_BYTES);
+  return { partition: bytes.readUInt16BE(1), hash: hashIn(bytes), key, value: stored.subarray(valueAt) };
 }
 
 export function parseEntry(key: Buffer, stored: Uint8Array): IndexEntry | undefined {
   if (stored.length < MARKS_BYTES) return undefined;
   const view = new DataView(stored.buffer, stored.byteOffset, MARKS_BYTES);
-  return { hash: key.readBigUInt64BE(3), digest: view.getBigUint64(0), mark: view.getUint8(8), tag: view.getUint16(9) };
+  return { hash: hashIn(key), digest: view.getBigUint64(0), mark: view.getUint8(8), tag: view.getUint16(9) };
 }
 
 /** `[2][name as UTF-8]`. */

@@ -26,11 +26,11 @@ import { syncFolder } from "../data-folder/sync-folder.js";
 import { causeOf, lacksSpace } from "./disk-errors.js";
 import {
   after,
+  hashIn,
   metaKey,
   parseEntry,
   parseMetaKey,
-  parseRecordKey,
-  parseRecordValue,
+  parseRecord,
   recordBound,
   recordKey,
   recordValue,
@@ -96,8 +96,9 @@ class LmdbStorage implements Storage {
   }
 
   get(key: RecordKey, done: (outcome: ReadOutcome) => void): void {
-    const stored = this.#read(recordKey(key));
-    const value = stored.kind === "found" ? parseRecordValue(stored.value) : undefined;
+    const bytes = recordKey(key);
+    const stored = this.#read(bytes);
+    const value = stored.kind === "found" ? parseRecord(bytes, stored.value)?.value : undefined;
     if (stored.kind !== "found") done(stored);
     else done(value === undefined ? DAMAGED : { kind: "found", value });
   }
@@ -114,8 +115,8 @@ class LmdbStorage implements Storage {
     done: (result: Scanned) => void,
   ): void {
     this.#scanRange(partition, fromHash, toHash, done, (key, stored) => {
-      const value = parseRecordValue(stored);
-      return value === undefined ? "damaged" : visit({ ...parseRecordKey(key), value });
+      const record = parseRecord(key, stored);
+      return record === undefined ? "damaged" : visit(record);
     });
   }
 
@@ -178,7 +179,7 @@ class LmdbStorage implements Storage {
     const hashes: bigint[] = [];
     const unreadable = this.#walk(recordBound(partition, fromHash), end, (key, stored) => {
       const verdict = visit(key, stored);
-      if (verdict === "damaged") hashes.push(parseRecordKey(key).hash);
+      if (verdict === "damaged") hashes.push(hashIn(key));
       return verdict !== false;
     });
     done({ damaged: unreadable + hashes.length, hashes });

@@ -32,6 +32,17 @@ export function scans(held: Held): void {
       expect(await scan(held.storage, 5)).toEqual([]);
     });
 
+    it("keeps keys of any length that an item's id can have, also if only their ends differ (I403)", async () => {
+      const keys = [1_966, 1_967, 1_968, 6_211].flatMap((length) => ["a", "b"].map((end) => end.padStart(length, "k")));
+      const records = keys.map((key, at) => record(6, BigInt(at >> 1), key, `${at}`));
+      await settled(held.storage, { records });
+      const all = records.map(({ hash }, at) => `${hash}/${keys[at]}=${at}`);
+      expect((await scan(held.storage, 6)).toSorted()).toEqual(all);
+      await settled(held.storage, { records: [{ ...(records[6] as RecordWrite), value: undefined }] });
+      expect((await scan(held.storage, 6)).toSorted()).toEqual(all.toSpliced(6, 1));
+      expect(await read(held.storage, 6, 3n, keys[7] as string)).toBe("=7");
+    });
+
     it("includes both ends of a range of hashes", async () => {
       expect(await scan(held.storage, 3, 0n, 0n)).toEqual(shown.slice(0, 1));
       expect(await scan(held.storage, 3, 1n, 1n)).toEqual(shown.slice(1, 4));

@@ -2,7 +2,7 @@
  * The records of one segment as its index file lists them, in the order of the segment. Kept as words in one typed array, so that the garbage
  * collector has nothing to walk.
  */
-import { word } from "../index/partition-table.js";
+import { word } from "../index/entry-table.js";
 
 /** The eight words of an index entry, then `partition << 16 | kind`, then the record's size in units of 16 bytes. */
 export const LISTED_WORDS = 10;

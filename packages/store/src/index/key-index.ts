@@ -1,15 +1,17 @@
-/** The index in memory: one table of entries for each partition, and all facts with their values. Also keeps each segment's count of live records. */
+/** The index in memory: the entries of each partition, and all facts with their values. Also keeps each segment's count of live records. */
+import { high32, low32 } from "../format/hash.js";
 import type { SegmentSet } from "../segment.js";
 import {
   ENTRY_WORDS,
   FLAG_DAMAGED,
   isDamaged,
-  PartitionTable,
   SIZE_MAX,
   word,
+  type EntryTable,
   type Expected,
   type IsWanted,
-} from "./partition-table.js";
+} from "./entry-table.js";
+import { PartitionIndex } from "./partition-index.js";
 
 /** A fact about the node. `value` is undefined when the fact is damaged. */
 export interface Fact {
@@ -29,7 +31,7 @@ export interface Name {
 const NOWHERE = { words: new Uint32Array(0), at: -1 };
 
 export class KeyIndex {
-  readonly #tables = new Map<number, PartitionTable>();
+  readonly #partitions = new Map<number, PartitionIndex>();
   readonly #facts = new Map<string, Fact>();
   /** While a store is opened, tables grow in larger steps, until {@link fit}. */
   isLoading = false;
@@ -41,29 +43,34 @@ export class KeyIndex {
   constructor(readonly segments: SegmentSet) {}
 
   get partitions(): Iterable<number> {
-    return this.#tables.keys();
+    return this.#partitions.keys();
   }
 
   get keys(): number {
     let keys = 0;
-    for (const table of this.#tables.values()) keys += table.count;
+    for (const { tables } of this.#partitions.values()) for (const table of tables) keys += table.count;
     return keys;
   }
 
   get bytes(): number {
     let bytes = 0;
-    for (const table of this.#tables.values()) bytes += table.bytes;
+    for (const { tables } of this.#partitions.values()) for (const table of tables) bytes += table.bytes;
     return bytes;
   }
 
-  /** The table of a partition. Valid only until the index changes. */
-  tableOf(partition: number): PartitionTable | undefined {
-    return this.#tables.get(partition);
+  /** The table for the hashes with this upper half. Valid only until the index changes. */
+  tableOf(partition: number, high: number): EntryTable | undefined {
+    return this.#partitions.get(partition)?.tableOf(high);
+  }
+
+  /** Valid only until the index changes. */
+  tablesOf(partition: number): readonly EntryTable[] {
+    return this.#partitions.get(partition)?.tables ?? [];
   }
 
   /** Returns a copy of the entry's eight words. */
   find(partition: number, { high, low, fingerprint }: Name): Uint32Array | undefined {
-    const table = this.#tables.get(partition);
+    const table = this.tableOf(partition, high);
     const at = table?.find(high, low, fingerprint) ?? -1;
     return at < 0 ? undefined : table?.words.slice(at, at + ENTRY_WORDS);
   }
@@ -83,7 +90,8 @@ export class KeyIndex {
 
   /** Adds or replaces an entry whose words begin at `from`. Returns true if it replaced one, which is copied into `before` at `beforeAt`. */
   put(partition: number, entry: Uint32Array, from = 0, before?: Uint32Array, beforeAt = 0): boolean {
-    const table = this.#tables.get(partition) ?? this.#addTable(partition);
+    const entries = this.#partitions.get(partition) ?? this.#addPartition(partition);
+    const table = entries.tableOf(entry[from] as number);
     const { hashHigh, hashLow, fingerprint } = word;
     const at = table.find(
       entry[from + hashHigh] as number,
@@ -92,7 +100,7 @@ export class KeyIndex {
     );
     this.#gain(entry, from);
     if (at < 0) {
-      table.insert(entry, from, this.isLoading);
+      entries.insert(entry, from, this.isLoading);
       return false;
     }
     const { words } = table;
@@ -104,33 +112,35 @@ export class KeyIndex {
 
   /** Returns true if there was an entry, which is copied into `before` at `beforeAt`. */
   remove(partition: number, { high, low, fingerprint }: Name, before?: Uint32Array, beforeAt = 0): boolean {
-    const table = this.#tables.get(partition);
-    const at = table?.find(high, low, fingerprint) ?? -1;
-    if (table === undefined || at < 0) return false;
+    const entries = this.#partitions.get(partition);
+    if (entries === undefined) return false;
+    const table = entries.tableOf(high);
+    const at = table.find(high, low, fingerprint);
+    if (at < 0) return false;
     this.#lose(table.words, at);
     if (before !== undefined) copyEntry(table.words, at, before, beforeAt);
-    table.removeAt(at);
-    if (table.count === 0) this.#tables.delete(partition);
+    entries.removeAt(high, at);
+    if (entries.isEmpty) this.#partitions.delete(partition);
     return true;
   }
 
-  /** Removes a partition and returns its table, for {@link undrop}. */
-  drop(partition: number): PartitionTable | undefined {
-    const table = this.#tables.get(partition);
-    this.#tables.delete(partition);
-    const entries = table?.all() ?? [];
+  /** Removes a partition and returns its index, for {@link undrop}. */
+  drop(partition: number): PartitionIndex | undefined {
+    const dropped = this.#partitions.get(partition);
+    this.#partitions.delete(partition);
+    const entries = dropped?.all() ?? [];
     for (let at = 0; at < entries.length; at += ENTRY_WORDS) this.#lose(entries as Uint32Array, at);
-    return table;
+    return dropped;
   }
 
-  undrop(partition: number, table: PartitionTable): void {
-    const entries = table.all();
+  undrop(partition: number, dropped: PartitionIndex): void {
+    const entries = dropped.all();
     for (let at = 0; at < entries.length; at += ENTRY_WORDS) this.put(partition, entries, at);
   }
 
   /** Removes only entries written before this position. After a merge, a drop record may lie behind records that are newer than the drop. */
   dropBefore(partition: number, segment: number, offset: number): void {
-    const entries = this.#tables.get(partition)?.all() ?? new Uint32Array(0);
+    const entries = this.#partitions.get(partition)?.all() ?? new Uint32Array(0);
     for (let at = 0; at < entries.length; at += ENTRY_WORDS) {
       const { id } = this.segments.at((entries[at + word.slotAndSize] as number) >>> 16);
       const isBefore = id < segment || (id === segment && (entries[at + word.offset] as number) < offset);
@@ -138,17 +148,25 @@ export class KeyIndex {
     }
   }
 
-  /** Returns a copy of the entries with `from <= hash <= to`, eight words each, in order. */
-  range(partition: number, from: bigint, to: bigint, isWanted?: IsWanted): Uint32Array {
-    const table = this.#tables.get(partition);
-    if (table === undefined || from > to) return new Uint32Array(0);
-    const half = (hash: bigint): [number, number] => [Number(hash >> 32n), Number(hash & 0xffff_ffffn)];
-    return table.range(...half(from), ...half(to), isWanted);
+  /**
+   * Gives copies of the entries with `from <= hash <= to`, eight words each, in order, some thousands at a time: most scans
+   * end early. The index may change between two copies. `filter` is called for each.
+   */
+  *range(partition: number, from: bigint, to: bigint, filter?: () => IsWanted): Generator<Uint32Array, undefined> {
+    const [toHigh, toLow] = [high32(to), low32(to)];
+    let [high, low] = [high32(from), low32(from)];
+    while (from <= to && high <= toHigh) {
+      const entries = this.#partitions.get(partition);
+      if (entries === undefined) return;
+      const lastHigh = Math.min(toHigh, entries.pauseAfter(high));
+      yield entries.tableOf(high).range(high, low, lastHigh, lastHigh === toHigh ? toLow : 0xffff_ffff, filter?.());
+      [high, low] = [lastHigh + 1, 0];
+    }
   }
 
   /** Returns a copy of all entries of a partition, in order. */
   all(partition: number): Uint32Array {
-    return this.#tables.get(partition)?.all() ?? new Uint32Array(0);
+    return this.#partitions.get(partition)?.all() ?? new Uint32Array(0);
   }
 
   /** Points an entry to the copy that a merge made. Returns false if the key was written since. */
@@ -164,7 +182,7 @@ export class KeyIndex {
 
   /** Returns true if the damage was not known yet. */
   markDamaged(partition: number, name: Name, seen: Uint32Array): boolean {
-    const table = this.#tables.get(partition);
+    const table = this.tableOf(partition, name.high);
     const at = table?.find(name.high, name.low, name.fingerprint) ?? -1;
     if (table === undefined || at < 0) return false;
     const { words } = table;
@@ -196,19 +214,19 @@ export class KeyIndex {
   fit(): void {
     this.isLoading = false;
     this.expected.clear();
-    for (const table of this.#tables.values()) table.fit();
+    for (const entries of this.#partitions.values()) entries.fit();
   }
 
-  #addTable(partition: number): PartitionTable {
-    const table = new PartitionTable(this.expected.get(partition));
+  #addPartition(partition: number): PartitionIndex {
+    const entries = new PartitionIndex(this.expected.get(partition));
     this.expected.delete(partition);
-    this.#tables.set(partition, table);
-    return table;
+    this.#partitions.set(partition, entries);
+    return entries;
   }
 
   /** Returns the table's words and where the key's entry begins in them. */
   #lookup(partition: number, entry: Uint32Array, from: number): { readonly words: Uint32Array; readonly at: number } {
-    const table = this.#tables.get(partition);
+    const table = this.tableOf(partition, entry[from] as number);
     if (table === undefined) return NOWHERE;
     const { hashHigh, hashLow, fingerprint } = word;
     const at = table.find(

@@ -1,7 +1,7 @@
 /** Builds the list for a segment's index file from its scanned records. */
 import { EntryList, listed, type ListedFact } from "../format/entry-list.js";
 import { isFact, kinds, UNIT_BYTES } from "../format/record.js";
-import { FLAG_DAMAGED, SIZE_MAX } from "../index/partition-table.js";
+import { FLAG_DAMAGED, SIZE_MAX } from "../index/entry-table.js";
 import type { Segment } from "../segment.js";
 import type { ScannedRecord } from "./scan-segment.js";
 

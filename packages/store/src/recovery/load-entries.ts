@@ -1,7 +1,7 @@
 /** Replays the list of an index file into the index, in the order of the segment's records. */
 import { LISTED_WORDS, listed, type EntryList } from "../format/entry-list.js";
 import { kinds } from "../format/record.js";
-import { FLAG_DAMAGED, SIZE_MAX } from "../index/partition-table.js";
+import { FLAG_DAMAGED, SIZE_MAX } from "../index/entry-table.js";
 import { nameAt, type KeyIndex } from "../index/key-index.js";
 import type { Segment } from "../segment.js";
 

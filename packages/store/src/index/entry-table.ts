@@ -1,5 +1,5 @@
 /**
- * The index of one partition: hash, digest, marks and position of each key, in a table ordered by hash, so that a range of hashes is contiguous and a
+ * A part of a partition's index: hash, digest, marks and position of each key, in a table ordered by hash, so that a range of hashes is contiguous and a
  * key is found within a few slots.
  *
  * This is linear probing in hash order (Amble and Knuth, 1974): an entry's home slot is its hash, scaled to the table; it lies there or behind, and
@@ -37,6 +37,10 @@ const LOAD_MAX = 0.92;
 const GROWTH = 1.12;
 const GROWTH_LOADING = 1.6;
 const GROWTH_FITTED = 1.08;
+/** Evenly spread hashes lie so far from their home once in billions. The items of a key, whose hashes are close together, do so soon. */
+const DISTANCE_MAX = 128;
+/** A table of this size is split instead of grown, so that no write waits long for a rebuild. */
+const GROWN_ENTRIES_MAX = 65_536;
 const SLOTS_MIN = 4;
 const TWO_32 = 0x1_0000_0000;
 
@@ -50,7 +54,7 @@ export interface Expected {
   lastHigh: number;
 }
 
-export class PartitionTable {
+export class EntryTable {
   #words = new Uint32Array(0);
   /** The number of home slots. Spare slots behind them take the overflow of the last ones. */
   #slots = 0;
@@ -58,6 +62,7 @@ export class PartitionTable {
   #base = 0;
   #scale = 0;
   #count = 0;
+  #wantsSplit = false;
 
   /** With `expected`, the table has its size from the beginning. Growing step by step took half of a node's start. */
   constructor(expected?: Expected) {
@@ -69,6 +74,11 @@ export class PartitionTable {
 
   get count(): number {
     return this.#count;
+  }
+
+  /** Whether the table has become slow, because it is very large or its hashes are unevenly spread. */
+  get wantsSplit(): boolean {
+    return this.#wantsSplit;
   }
 
   get bytes(): number {
@@ -97,6 +107,11 @@ export class PartitionTable {
     return -1;
   }
 
+  /** How many slots a search for this hash passes. */
+  distanceOf(hashHigh: number, hashLow: number): number {
+    return this.find(hashHigh, hashLow) / ENTRY_WORDS - this.#home(hashHigh, hashLow);
+  }
+
   /** Whether an entry with this hash has its record at this position. */
   pointsTo(hashHigh: number, hashLow: number, slot: number, offset: number): boolean {
     const words = this.#words;
@@ -110,9 +125,36 @@ export class PartitionTable {
 
   /** Adds an entry, with its words at `from`. The key must not be in the table. */
   insert(entry: Uint32Array, from: number, isLoading = false): void {
-    if (this.#count + 1 > this.#slots * LOAD_MAX) this.#rebuild(this.#grown(isLoading), entry, from);
-    else if (!this.#place(entry, from)) this.#rebuild(this.#slots, entry, from);
+    const isFull = this.#count + 1 > this.#slots * LOAD_MAX;
+    if (isFull || !this.#place(entry, from))
+      this.#fill(isFull ? this.#grown(isLoading) : this.#slots, withEntry(this.all(), entry, from));
+    this.#wantsSplit ||= isFull && this.#count >= GROWN_ENTRIES_MAX;
     this.#count++;
+  }
+
+  /**
+   * Moves the entries whose hash has a 1 in the first bit in which hashes differ to a new table. Returns that, and the
+   * upper half of the lowest hash that belongs there. Undefined if the upper halves of all hashes are equal.
+   */
+  split(): { readonly table: EntryTable; readonly firstHigh: number } | undefined {
+    const entries = this.all();
+    const lastHigh = entries[entries.length - ENTRY_WORDS] as number;
+    this.#wantsSplit = false;
+    if (entries[0] === lastHigh) return undefined;
+    const shift = 31 - Math.clz32((entries[0] as number) ^ lastHigh);
+    const firstHigh = ((lastHigh >>> shift) << shift) >>> 0;
+    let at = 0;
+    while ((entries[at] as number) < firstHigh) at += ENTRY_WORDS;
+    const table = new EntryTable();
+    table.#take(entries.subarray(at));
+    this.#take(entries.subarray(0, at));
+    return { table, firstHigh };
+  }
+
+  /** The upper half of a hash whose home is about `slots` behind that of `high`; Infinity if the table ends before. */
+  highAfter(high: number, slots: number): number {
+    const home = this.#home(high, 0) + slots;
+    return home >= this.#slots ? Infinity : Math.max(high, Math.floor((this.#base + home / this.#scale) / TWO_32));
   }
 
   /** Removes the entry at `at` and moves the following ones closer to their home slots. */
@@ -148,7 +190,12 @@ export class PartitionTable {
   /** Shrinks the table to fit its entries, once a store is loaded. */
   fit(): void {
     const slots = fittedSlots(this.#count);
-    if (slots < this.#slots) this.#rebuild(slots);
+    if (slots < this.#slots) this.#fill(slots, this.all());
+  }
+
+  #take(entries: Uint32Array): void {
+    this.#count = entries.length / ENTRY_WORDS;
+    this.#fill(fittedSlots(this.#count), entries);
   }
 
   #endOf(toHigh: number, toLow: number, from: number): number {
@@ -176,7 +223,8 @@ export class PartitionTable {
     const words = this.#words;
     const high = entry[from] as number;
     const low = entry[from + 1] as number;
-    let at = this.#home(high, low) * ENTRY_WORDS;
+    const home = this.#home(high, low) * ENTRY_WORDS;
+    let at = home;
     for (; at < words.length && words[at + word.slotAndSize] !== 0; at += ENTRY_WORDS) {
       const other = words[at] as number;
       if (other > high || (other === high && (words[at + 1] as number) > low)) break;
@@ -184,6 +232,7 @@ export class PartitionTable {
     let end = at;
     while (end < words.length && words[end + word.slotAndSize] !== 0) end += ENTRY_WORDS;
     if (end >= words.length) return false;
+    if (at - home > DISTANCE_MAX * ENTRY_WORDS) this.#wantsSplit = true;
     if (end > at) words.copyWithin(at + ENTRY_WORDS, at, end);
     for (let i = 0; i < ENTRY_WORDS; i++) words[at + i] = entry[from + i] as number;
     return true;
@@ -197,15 +246,16 @@ export class PartitionTable {
   /**
    * Rebuilds the table over the smallest aligned power-of-two range that contains its hashes, since a partition has only a part of the hash space.
    */
-  #rebuild(slots: number, entry?: Uint32Array, from = 0): void {
-    const entries = entry === undefined ? this.all() : withEntry(this.all(), entry, from);
+  #fill(slots: number, entries: Uint32Array): void {
     this.#slots = slots;
     const last = entries.length - ENTRY_WORDS;
     this.#cover(entries[0] ?? 0, entries[1] ?? 0, entries[last] ?? 0, entries[last + 1] ?? 0);
     const places = new Uint32Array(entries.length / ENTRY_WORDS);
     let next = 0;
     for (let i = 0; i < places.length; i++) {
-      next = Math.max(next, this.#homeOf(entries, i * ENTRY_WORDS));
+      const home = this.#homeOf(entries, i * ENTRY_WORDS);
+      if (next - home > DISTANCE_MAX) this.#wantsSplit = true;
+      next = Math.max(next, home);
       places[i] = next++;
     }
     const room = Math.max(slots, next) + spareSlots(slots);

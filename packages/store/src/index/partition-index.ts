@@ -1,0 +1,97 @@
+/**
+ * The index of one partition: tables of entries for consecutive ranges of hashes. A table is fast only while its hashes
+ * are evenly spread, and those of an ordered key's items share their first 16 bits. So a table that has become slow is
+ * split, until each part is even or small (I401). A partition of plain keys usually has one table.
+ */
+import { ENTRY_WORDS, EntryTable, type Expected } from "./entry-table.js";
+
+/** A scan copies about so many entries at a time. */
+const SLOTS_AT_ONCE = 2_048;
+
+export class PartitionIndex {
+  readonly #tables: EntryTable[];
+  /** For each table, the upper half of the lowest hash that belongs to it. */
+  readonly #firstHighs = [0];
+
+  constructor(expected?: Expected) {
+    this.#tables = [new EntryTable(expected)];
+  }
+
+  /** In the order of their hashes. Valid until the next change. */
+  get tables(): readonly EntryTable[] {
+    return this.#tables;
+  }
+
+  get isEmpty(): boolean {
+    return this.#tables.length === 1 && this.#tables[0]?.count === 0;
+  }
+
+  /** The table for the hashes with this upper half. Valid until the next change. */
+  tableOf(high: number): EntryTable {
+    return this.#tables[this.#placeOf(high)] as EntryTable;
+  }
+
+  /** Adds an entry, with its words at `from`. The key must not be in the index. */
+  insert(entry: Uint32Array, from: number, isLoading = false): void {
+    const place = this.#placeOf(entry[from] as number);
+    (this.#tables[place] as EntryTable).insert(entry, from, isLoading);
+    this.#split(place);
+  }
+
+  /** Removes the entry at `at` of the table for `high`. */
+  removeAt(high: number, at: number): void {
+    const place = this.#placeOf(high);
+    const table = this.#tables[place] as EntryTable;
+    table.removeAt(at);
+    if (table.count > 0 || this.#tables.length === 1) return;
+    this.#tables.splice(place, 1);
+    this.#firstHighs.splice(Math.max(1, place), 1);
+  }
+
+  /** Where a scan that has come to `high` pauses next: the upper half of a hash in the same table, or Infinity. */
+  pauseAfter(high: number): number {
+    const place = this.#placeOf(high);
+    const lastHigh = (this.#firstHighs[place + 1] ?? Infinity) - 1;
+    return Math.min(lastHigh, (this.#tables[place] as EntryTable).highAfter(high, SLOTS_AT_ONCE));
+  }
+
+  /** Returns a copy of all entries, in order. */
+  all(): Uint32Array {
+    const entries = new Uint32Array(this.#tables.reduce((sum, { count }) => sum + count, 0) * ENTRY_WORDS);
+    let at = 0;
+    for (const table of this.#tables) {
+      entries.set(table.all(), at);
+      at += table.count * ENTRY_WORDS;
+    }
+    return entries;
+  }
+
+  /** Shrinks the tables to fit their entries, once a store is loaded. */
+  fit(): void {
+    for (let place = this.#tables.length - 1; place >= 0; place--) {
+      this.#tables[place]?.fit();
+      this.#split(place);
+    }
+  }
+
+  #split(place: number): void {
+    const table = this.#tables[place] as EntryTable;
+    const upper = table.wantsSplit ? table.split() : undefined;
+    if (upper === undefined) return;
+    this.#tables.splice(place + 1, 0, upper.table);
+    this.#firstHighs.splice(place + 1, 0, upper.firstHigh);
+    this.#split(place + 1);
+    this.#split(place);
+  }
+
+  #placeOf(high: number): number {
+    const firstHighs = this.#firstHighs;
+    let first = 0;
+    for (let last = firstHighs.length - 1; first < last;) {
+      const middle = (first + last + 1) >>> 1;
+      if ((firstHighs[middle] as number) <= high) first = middle;
+      else last = middle - 1;
+    }
+    return first;
+  }
+}
