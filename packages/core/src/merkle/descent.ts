@@ -3,10 +3,10 @@
  * keys that differ (Dynamo §4.7). With d differing keys this costs O(d · depth), however many keys there are. It goes
  * depth first, which keeps the list of open nodes short.
  */
-import { assert } from "../base/assert.js";
 import type { Forest } from "./forest.js";
+import type { HashTree } from "./hash-tree.js";
 import type { PartitionSet } from "./partition-set.js";
-import { childOf, FANOUT, partitionsUnder, ROOT, topLevel, type Prefix } from "./prefix.js";
+import { childOf, FANOUT, LEVEL_MAX, partitionsUnder, ROOT, topLevel, type Prefix } from "./prefix.js";
 import { NO_DIGEST } from "./sum.js";
 
 /** Asks the other side about a node that differs: for the sums of its children, or for the keys below it. */
@@ -41,6 +41,9 @@ export const QUESTIONS_AT_ONCE = 64;
 /** The most keys that one answer lists. The keys that a longer list would have are left to a later exchange. */
 export const LISTED_KEYS_MAX = 16_384;
 
+/** With more keys below a node of a tree with subtrees, the answer is the node's children, so that all answers fit into one message. */
+const ITEMS_LISTED_MAX = 2_048;
+
 export class Descent {
   readonly #waiting: Prefix[] = [ROOT];
   #asked: readonly Question[] = [];
@@ -74,7 +77,7 @@ export class Descent {
     for (const [index, prefix] of this.#asked.entries()) {
       const node = nodes[index];
       if (node?.kind === "keys") leaves.push({ prefix, theirs: node.keys });
-      else if (node === undefined || prefix.keys) return undefined;
+      else if (node === undefined || prefix.level === LEVEL_MAX) return undefined;
       else this.#compare(prefix, node.sums);
     }
     return leaves;
@@ -88,9 +91,11 @@ export class Descent {
 
   #compare(prefix: Prefix, theirs: readonly bigint[]): void {
     if (!this.#canDescend(prefix)) return;
+    // Below its leaves, this side has no sums to compare.
+    const isUnknown = isLeaf(this.forest, prefix);
     for (const [index, sum] of theirs.entries()) {
       const child = childOf(prefix, index);
-      if (this.forest.sum(this.partitions, child) !== sum) this.#waiting.push(child);
+      if (isUnknown || this.forest.sum(this.partitions, child) !== sum) this.#waiting.push(child);
     }
   }
 }
@@ -105,8 +110,15 @@ export function answerTo(
   question: Question,
 ): NodeAnswer | "list" | undefined {
   if (!hasTrees(forest, partitions, question)) return undefined;
-  if (isLeaf(forest, question)) return "list";
-  if (question.keys) return question.level < topLevel(forest.partitionBits) ? undefined : "list";
+  const tree = treeAt(forest, question);
+  const isLong =
+    tree !== undefined &&
+    question.level < LEVEL_MAX &&
+    (tree.hasSubtrees || tree.hasFullLeaves) &&
+    tree.keysAt(question) > ITEMS_LISTED_MAX;
+  // A leaf with so many keys gets its subtree in a moment.
+  if (isLeaf(forest, question)) return isLong ? undefined : "list";
+  if (question.keys && !isLong) return tree === undefined ? undefined : "list";
   const sums = Array.from({ length: FANOUT }, (_, index) => forest.sum(partitions, childOf(question, index)));
   return { kind: "children", sums };
 }
@@ -141,8 +153,11 @@ function hasTrees(forest: Forest, partitions: PartitionSet, prefix: Prefix): boo
 
 /** Whether the prefix is a leaf of this side's tree, or below one. */
 function isLeaf(forest: Forest, prefix: Prefix): boolean {
-  if (prefix.level < topLevel(forest.partitionBits)) return false;
-  const { from } = partitionsUnder(prefix, forest.partitionBits);
-  assert(forest.has(from), "the partition has a hash tree");
-  return prefix.level >= forest.levelOf(from);
+  return prefix.level >= (treeAt(forest, prefix)?.levelAt(prefix) ?? Infinity);
+}
+
+/** The tree of the partition in which the prefix lies; undefined if it spans several. */
+function treeAt(forest: Forest, prefix: Prefix): HashTree | undefined {
+  if (prefix.level < topLevel(forest.partitionBits)) return undefined;
+  return forest.treeOf(partitionsUnder(prefix, forest.partitionBits).from);
 }

@@ -6,21 +6,50 @@
 import { assert } from "../base/assert.js";
 import { HashTree } from "./hash-tree.js";
 import type { PartitionSet } from "./partition-set.js";
-import { partitionsUnder, type Prefix } from "./prefix.js";
+import { BITS_PER_LEVEL, hashesUnder, partitionsUnder, ROOT, type Prefix } from "./prefix.js";
 import { NO_DIGEST, Sum } from "./sum.js";
 
-/** A tree that is being built: what the index scan found, and what was written since the scan began. */
+/**
+ * A tree that is being built from pages of an index scan, for a partition or for the keys below one node. Keys of
+ * earlier pages are in the tree, and writes change them there.
+ */
 class Build {
-  readonly scanned: { readonly hash: bigint; readonly digest: bigint }[] = [];
-  /** By key hash, the digest after the latest write. */
-  readonly written = new Map<bigint, bigint>();
+  #tree: HashTree | undefined;
+  #scanned: { readonly hash: bigint; readonly digest: bigint }[] = [];
+  /** By key hash, the digest after the latest write since this page began. */
+  readonly #written = new Map<bigint, bigint>();
+  readonly #range: { from: bigint; to: bigint };
+  #pageFrom: bigint;
 
-  tree(partitionBits: number): HashTree {
-    const tree = new HashTree(partitionBits, HashTree.levelFor(this.scanned.length + this.written.size, partitionBits));
-    for (const { hash, digest } of this.scanned) {
-      if (!this.written.has(hash)) tree.changed(hash, NO_DIGEST, digest);
-    }
-    for (const [hash, digest] of this.written) tree.changed(hash, NO_DIGEST, digest);
+  /** `sharedBits`: as `partitionBits` of the tree. `expected`: the number of keys, for a scan of several pages. */
+  constructor(
+    readonly sharedBits: number,
+    readonly expected: number,
+    readonly node: Prefix | undefined,
+  ) {
+    this.#range = hashesUnder(node ?? ROOT);
+    this.#pageFrom = this.#range.from;
+  }
+
+  found(hash: bigint, digest: bigint): void {
+    this.#scanned.push({ hash, digest });
+  }
+
+  changed(hash: bigint, before: bigint, after: bigint): void {
+    if (hash < this.#range.from || hash > this.#range.to) return;
+    if (hash < this.#pageFrom) this.#tree?.changed(hash, before, after);
+    else this.#written.set(hash, after);
+  }
+
+  /** Ends the page before the hash `next`. Without it, the scan is complete. */
+  endPage(next = this.#range.to + 1n): HashTree {
+    const keys = Math.max(next <= this.#range.to ? this.expected : 0, this.#scanned.length + this.#written.size);
+    const tree = (this.#tree ??= new HashTree(this.sharedBits, HashTree.levelFor(keys, this.sharedBits)));
+    for (const { hash, digest } of this.#scanned) if (!this.#written.has(hash)) tree.changed(hash, NO_DIGEST, digest);
+    for (const [hash, digest] of this.#written) if (hash < next) tree.changed(hash, NO_DIGEST, digest);
+    this.#written.clear();
+    this.#scanned = [];
+    this.#pageFrom = next;
     return tree;
   }
 }
@@ -43,30 +72,39 @@ export class Forest {
    */
   changed(partition: number, hash: bigint, before: bigint, after: bigint): void {
     this.#trees.get(partition)?.changed(hash, before, after);
-    this.#builds.get(partition)?.written.set(hash, after);
+    this.#builds.get(partition)?.changed(hash, before, after);
   }
 
   /**
    * Begins to build the partition's tree, in the same step as the index scan begins: writes from now on replace what
-   * the scan finds.
+   * the scan finds. With `node`, only the keys below that node of the existing tree are scanned.
    */
-  begin(partition: number): void {
-    this.#builds.set(partition, new Build());
+  begin(partition: number, node?: Prefix): void {
+    const sharedBits = node === undefined ? this.partitionBits : node.level * BITS_PER_LEVEL;
+    const expected = node === undefined ? this.keysOf(partition) : this.treeOf(partition).keysAt(node);
+    this.#builds.set(partition, new Build(sharedBits, expected, node));
   }
 
   /** Adds a key that the index scan found. */
   found(partition: number, hash: bigint, digest: bigint): void {
-    if (digest !== NO_DIGEST) this.#buildOf(partition).scanned.push({ hash, digest });
+    if (digest !== NO_DIGEST) this.#buildOf(partition).found(hash, digest);
+  }
+
+  /** The index scan pauses, and will go on at the hash `next`. */
+  pause(partition: number, next: bigint): void {
+    this.#buildOf(partition).endPage(next);
   }
 
   /**
-   * The index scan is complete: the new tree replaces the old one. Returns false if the old one differed, which means
+   * The index scan is complete: the new tree replaces the old one, or goes below its full leaf. Returns false if the old one differed, which means
    * that it had been wrong.
    */
   finish(partition: number): boolean {
-    const tree = this.#buildOf(partition).tree(this.partitionBits);
+    const build = this.#buildOf(partition);
+    const tree = build.endPage();
     const before = this.#trees.get(partition);
     this.#builds.delete(partition);
+    if (build.node !== undefined) return this.#graft(this.treeOf(partition), build.node, tree);
     this.#trees.set(partition, tree);
     return before === undefined || before.equals(tree);
   }
@@ -85,8 +123,8 @@ export class Forest {
     return this.#trees.get(partition)?.isCrowded ?? false;
   }
 
-  levelOf(partition: number): number {
-    return this.#treeOf(partition).level;
+  hasFullLeaves(partition: number): boolean {
+    return this.#trees.get(partition)?.hasFullLeaves ?? false;
   }
 
   keysOf(partition: number): number {
@@ -107,7 +145,16 @@ export class Forest {
     return sum.value;
   }
 
-  #treeOf(partition: number): HashTree {
+  #graft(tree: HashTree, node: Prefix, subtree: HashTree): boolean {
+    const sum = new Sum();
+    tree.addTo(sum, node);
+    if (sum.value !== subtree.root.value) return false;
+    tree.graft(node, subtree);
+    return true;
+  }
+
+  /** The partition must have a tree. */
+  treeOf(partition: number): HashTree {
     const tree = this.#trees.get(partition);
     assert(tree !== undefined, "the partition has a hash tree");
     return tree;

@@ -2,6 +2,8 @@
  * The hash tree of one partition (Dynamo §4.7). Only the leaves are stored, each the sum over all keys with one prefix;
  * so a write updates one leaf and the root. Inner nodes are added up when an exchange asks for them, which it does only
  * for the few that differ.
+ *
+ * The items of an ordered key all fall into a few leaves. Such a leaf gets a tree of its own below it (I402).
  */
 import { assert } from "../base/assert.js";
 import { high32 } from "../base/bytes.js";
@@ -13,20 +15,33 @@ export const LEAF_KEYS_MAX = 32;
 /** When leaves have twice that many keys, the tree is rebuilt one level deeper, with sixteen times as many leaves. */
 const CROWDED_KEYS = 2 * LEAF_KEYS_MAX;
 
+/** Evenly spread hashes never put so many keys into one leaf. */
+const FULL_LEAF_KEYS = 8 * LEAF_KEYS_MAX;
+/** Words of a leaf: the two lanes of its sum, and the number of its keys. */
+const WORDS = 3;
+
 export class HashTree {
   readonly #leaves: Uint32Array;
   readonly #root = new Sum();
   readonly #leafBits: number;
   #keys = 0;
+  /** The trees below leaves, and how many keys they have together. */
+  readonly #subtrees = new Map<number, HashTree>();
+  #keysBelow = 0;
+  /** Leaves that have become full, also those of subtrees. */
+  readonly #full: Prefix[] = [];
 
-  /** `level`: the level of the leaves, from the first one within the partition to {@link LEVEL_MAX}. */
+  /**
+   * `partitionBits`: how many bits all hashes in the tree share. `level`: the level of the leaves, from the first one
+   * within the partition to {@link LEVEL_MAX}.
+   */
   constructor(
     readonly partitionBits: number,
     readonly level: number,
   ) {
     assert(level >= topLevel(partitionBits) && level <= LEVEL_MAX, "each leaf lies within the partition");
     this.#leafBits = level * BITS_PER_LEVEL - partitionBits;
-    this.#leaves = new Uint32Array(2 << this.#leafBits);
+    this.#leaves = new Uint32Array(WORDS << this.#leafBits);
   }
 
   /** The level at which this many keys make leaves of at most {@link LEAF_KEYS_MAX} on average. */
@@ -43,7 +58,48 @@ export class HashTree {
 
   /** Whether the tree should be rebuilt with more leaves. */
   get isCrowded(): boolean {
-    return this.level < LEVEL_MAX && this.#keys > CROWDED_KEYS * (1 << this.#leafBits);
+    return this.level < LEVEL_MAX && this.#keys - this.#keysBelow > CROWDED_KEYS * (1 << this.#leafBits);
+  }
+
+  get hasSubtrees(): boolean {
+    return this.#subtrees.size > 0;
+  }
+
+  get hasFullLeaves(): boolean {
+    return this.#full.length > 0;
+  }
+
+  /** Names each leaf that needs a subtree once. */
+  takeFullLeaf(): Prefix | undefined {
+    return this.#full.pop();
+  }
+
+  /** Puts a tree of the keys with this prefix below their leaf, unless that has one, or is no longer full. */
+  graft(prefix: Prefix, subtree: HashTree): void {
+    const tree = this.#holderOf(prefix);
+    if (prefix.level !== tree.level || prefix.level === LEVEL_MAX || subtree.#keys <= FULL_LEAF_KEYS) return;
+    const leaf = tree.#leafAt(prefix);
+    if (tree.#subtrees.has(leaf)) return;
+    // The leaf has filled up during the scan, so the subtree was made too small.
+    if (subtree.level === prefix.level) return void this.#full.push(prefix);
+    tree.#subtrees.set(leaf, subtree);
+    tree.#keysBelow += subtree.#keys;
+    for (const full of subtree.#full.splice(0)) this.#full.push(full);
+  }
+
+  /** The level of the leaves at this prefix, which lies within the partition. */
+  levelAt(prefix: Prefix): number {
+    const tree = this.#holderOf(prefix);
+    return prefix.level === tree.level ? (tree.#subtrees.get(tree.#leafAt(prefix)) ?? tree).level : tree.level;
+  }
+
+  /** The number of keys with this prefix, which lies within the partition. Below a leaf, that of the whole leaf. */
+  keysAt(prefix: Prefix): number {
+    const tree = this.#holderOf(prefix);
+    const from = tree.#leafAt(prefix);
+    let keys = 0;
+    for (let leaf = from; leaf < from + tree.#widthOf(prefix); leaf++) keys += tree.#leaves[WORDS * leaf + 2] as number;
+    return keys;
   }
 
   get root(): Sum {
@@ -58,14 +114,13 @@ export class HashTree {
   }
 
   /** Adds the sum over the partition's keys with this prefix, which must not be below the leaves. */
-  addTo(sum: Sum, { level, path }: Prefix): void {
-    const bits = level * BITS_PER_LEVEL - this.partitionBits;
-    if (bits <= 0) return sum.add(this.#root);
-    assert(level <= this.level, "a node at or above the leaves");
-    const width = 2 ** (this.#leafBits - bits);
-    const from = (path % 2 ** bits) * width;
-    for (let leaf = from; leaf < from + width; leaf++) {
-      sum.addLanes(this.#leaves[2 * leaf] as number, this.#leaves[2 * leaf + 1] as number);
+  addTo(sum: Sum, prefix: Prefix): void {
+    if (prefix.level * BITS_PER_LEVEL <= this.partitionBits) return sum.add(this.#root);
+    const tree = this.#holderOf(prefix);
+    assert(prefix.level <= tree.level, "a node at or above the leaves");
+    const from = tree.#leafAt(prefix);
+    for (let leaf = from, end = from + tree.#widthOf(prefix); leaf < end; leaf++) {
+      sum.addLanes(tree.#leaves[WORDS * leaf] as number, tree.#leaves[WORDS * leaf + 1] as number);
     }
   }
 
@@ -76,17 +131,40 @@ export class HashTree {
 
   #add(hash: bigint, digest: bigint, sign: 1 | -1): void {
     const share = shareOf(hash, digest);
-    const high = Math.imul(sign, share.high);
-    const low = Math.imul(sign, share.low);
-    const at = 2 * this.#leafOf(hash);
-    this.#leaves[at] = (this.#leaves[at] as number) + high;
-    this.#leaves[at + 1] = (this.#leaves[at + 1] as number) + low;
-    this.#root.addLanes(high, low);
-    this.#keys += sign;
+    this.#addShare(high32(hash), Math.imul(sign, share.high), Math.imul(sign, share.low), sign, this.#full);
   }
 
-  #leafOf(hash: bigint): number {
-    const top = high32(hash) >>> (32 - this.level * BITS_PER_LEVEL);
-    return top & ((1 << this.#leafBits) - 1);
+  #addShare(hashHigh: number, high: number, low: number, sign: 1 | -1, full: Prefix[]): void {
+    const path = this.level === 0 ? 0 : hashHigh >>> (32 - this.level * BITS_PER_LEVEL);
+    const leaf = path & ((1 << this.#leafBits) - 1);
+    const at = WORDS * leaf;
+    const keys = (this.#leaves[at + 2] as number) + sign;
+    this.#leaves[at] = (this.#leaves[at] as number) + high;
+    this.#leaves[at + 1] = (this.#leaves[at + 1] as number) + low;
+    this.#leaves[at + 2] = keys;
+    this.#root.addLanes(high, low);
+    this.#keys += sign;
+    const subtree = this.#subtrees.size > 0 ? this.#subtrees.get(leaf) : undefined;
+    if (subtree !== undefined) {
+      this.#keysBelow += sign;
+      subtree.#addShare(hashHigh, high, low, sign, full);
+    } else if (sign === 1 && keys === FULL_LEAF_KEYS + 1 && this.level < LEVEL_MAX) {
+      full.push({ level: this.level, path });
+    }
+  }
+
+  /** The subtree that has the node, or else the lowest one above the node. */
+  #holderOf(prefix: Prefix): HashTree {
+    const subtree = prefix.level > this.level ? this.#subtrees.get(this.#leafAt(prefix)) : undefined;
+    return subtree === undefined ? this : subtree.#holderOf(prefix);
+  }
+
+  /** The first leaf below the prefix, or the one above it. */
+  #leafAt({ level, path }: Prefix): number {
+    return Math.floor(path * 2 ** ((this.level - level) * BITS_PER_LEVEL)) % 2 ** this.#leafBits;
+  }
+
+  #widthOf({ level }: Prefix): number {
+    return 2 ** (Math.max(0, this.level - level) * BITS_PER_LEVEL);
   }
 }

@@ -3,7 +3,7 @@
  * keys (I46).
  */
 import * as fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { partitionOf } from "../../src/base/key-id.js";
 import { Rng } from "../../src/base/rng.js";
 import {
@@ -34,6 +34,14 @@ class Side {
     for (const partition of ALL) this.forest.begin(partition);
     for (const [hash, digest] of keys) this.forest.found(partitionOf(hash, PARTITIONS), hash, digest);
     for (const partition of ALL) this.forest.finish(partition);
+    for (const partition of ALL) {
+      const tree = this.forest.treeOf(partition);
+      for (let leaf = tree.takeFullLeaf(); leaf !== undefined; leaf = tree.takeFullLeaf()) {
+        this.forest.begin(partition, leaf);
+        for (const { hash, digest } of this.list(leaf)) this.forest.found(partition, hash, digest);
+        expect(this.forest.finish(partition)).toBe(true);
+      }
+    }
   }
 
   list(prefix: Prefix): KeyDigest[] {
@@ -129,6 +137,28 @@ describe("a descent", () => {
         expect(listed).toBeLessThanOrEqual(count * 80);
       }
     }
+  });
+
+  describe("among the items of one key, whose hashes begin with the same 16 bits (I402)", () => {
+    const rng = new Rng(3);
+    const items = new Map(
+      [...randomKeys(rng, 20_000)].map(([hash, digest]) => [(0x4277n << 48n) | (hash >> 16n), digest]),
+    );
+
+    it("lists few of them for each that differs", () => {
+      const { differences, listed } = exchange(new Side(items), new Side(differing(rng, items, 10)));
+      expect(differences.length).toBe(10);
+      expect(listed).toBeLessThanOrEqual(10 * 80);
+    });
+
+    it("finds all that one side lacks, in short lists", () => {
+      const full = new Side(items);
+      const list = vi.spyOn(full, "list");
+      expect(exchange(new Side(new Map()), full).differences.length).toBe(items.size);
+      expect(Math.max(...list.mock.results.map(({ value }) => (value as KeyDigest[]).length))).toBeLessThanOrEqual(
+        2_048,
+      );
+    });
   });
 
   it("asks a single question when nothing differs", () => {

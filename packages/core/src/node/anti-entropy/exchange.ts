@@ -164,7 +164,7 @@ export class Exchange {
         const differences = this.#partitions.has(from) ? differencesOf(...comparable(mine, theirs)) : [];
         // The sums differ, but the keys do not. Either a key was written at this moment, or this node's tree is wrong,
         // so it is checked.
-        if (differences.length === 0) trees.check(from);
+        if (differences.length === 0) trees.checkNode(from, prefix);
         all.push(...differences);
         one();
       });

@@ -4,8 +4,9 @@
  * again. This reads no values.
  */
 import type { Forest } from "../../merkle/forest.js";
+import { hashesUnder, ROOT, type Prefix } from "../../merkle/prefix.js";
 import type { Clock } from "../../ports/clock.js";
-import { HASH_MAX, type Storage } from "../../ports/storage.js";
+import type { IndexEntry, Storage } from "../../ports/storage.js";
 import type { Log } from "../environment.js";
 import type { TreesToKeep } from "../replica/trees-to-keep.js";
 
@@ -26,8 +27,17 @@ export interface TreeKeeperOptions {
   readonly isOwned: (partition: number) => boolean;
 }
 
+/** A scan of the index: for a partition's tree, or for the keys below one of its nodes. */
+interface Job {
+  readonly partition: number;
+  readonly node?: Prefix;
+}
+
 export class TreeKeeper implements TreesToKeep {
   readonly #due = new Set<number>();
+  /** Partitions whose trees have full leaves, and single nodes that are to be compared with the index. */
+  readonly #deepening = new Set<number>();
+  readonly #doubted = new Map<number, Prefix>();
   readonly #options: TreeKeeperOptions;
   #running = false;
   #building: number | undefined;
@@ -69,6 +79,7 @@ export class TreeKeeper implements TreesToKeep {
     forest.changed(partition, hash, before, after);
     // The partition has so many keys now that a deeper tree would be better.
     if (forest.isCrowded(partition) && !forest.isBuilding(partition)) this.check(partition);
+    else if (forest.hasFullLeaves(partition)) this.#deepen(partition);
   }
 
   /** An exchange needs the tree of an owned partition: starts to build it, if this has not begun. */
@@ -91,6 +102,13 @@ export class TreeKeeper implements TreesToKeep {
     this.#run(0);
   }
 
+  /** Like {@link check}, but in a large partition only for one node: writes make some node look wrong in each exchange. */
+  checkNode(partition: number, node: Prefix): void {
+    if (this.#options.forest.keysOf(partition) <= KEYS_AT_ONCE) return this.check(partition);
+    this.#doubted.set(partition, node);
+    this.#deepen(partition);
+  }
+
   stop(): void {
     this.#stopped = true;
   }
@@ -101,18 +119,22 @@ export class TreeKeeper implements TreesToKeep {
   }
 
   #run(delayMs: number): void {
-    if (this.#running || this.#stopped || this.#due.size === 0) return;
+    if (this.#running || this.#stopped || this.#due.size + this.#deepening.size === 0) return;
     this.#running = true;
     this.#options.clock.after(delayMs, () => this.#next(0, 0));
   }
 
+  #deepen(partition: number): void {
+    this.#deepening.add(partition);
+    this.#run(0);
+  }
+
   #next(keys: number, trees: number): void {
-    const [partition] = this.#due;
-    this.#running = partition !== undefined && !this.#stopped;
-    if (partition === undefined || this.#stopped) return;
-    this.#due.delete(partition);
-    this.#building = partition;
-    this.#build(partition, (found) => {
+    const job = this.#stopped ? undefined : this.#takeJob();
+    this.#running = job !== undefined;
+    if (job === undefined) return;
+    this.#building = job.partition;
+    this.#build(job, (found) => {
       this.#building = undefined;
       const isEnough = keys + found >= KEYS_AT_ONCE || trees + 1 >= TREES_AT_ONCE;
       if (isEnough) this.#options.clock.after(0, () => this.#next(0, 0));
@@ -120,35 +142,69 @@ export class TreeKeeper implements TreesToKeep {
     });
   }
 
-  #build(partition: number, done: (found: number) => void): void {
-    const { forest, storage } = this.#options;
-    let found = 0;
-    forest.begin(partition);
-    storage.scanIndex(
-      partition,
-      0n,
-      HASH_MAX,
-      ({ hash, digest }) => {
+  #takeJob(): Job | undefined {
+    const { forest } = this.#options;
+    for (const partition of this.#due) {
+      this.#due.delete(partition);
+      return { partition };
+    }
+    for (const partition of this.#deepening) {
+      const doubted = this.#doubted.get(partition);
+      this.#doubted.delete(partition);
+      const tree = forest.has(partition) ? forest.treeOf(partition) : undefined;
+      // The tree may have been replaced by one that does not reach down to the node.
+      const node = tree && (doubted && doubted.level <= tree.levelAt(doubted) ? doubted : tree.takeFullLeaf());
+      if (node !== undefined) return { partition, node };
+      this.#deepening.delete(partition);
+    }
+    return undefined;
+  }
+
+  #build(job: Job, done: (found: number) => void): void {
+    const { forest, storage, clock } = this.#options;
+    const { partition, node } = job;
+    const { from, to } = hashesUnder(node ?? ROOT);
+    let allDamaged = 0;
+    const scanFrom = (first: bigint): void => {
+      let found = 0;
+      let last: bigint | undefined;
+      let next: bigint | undefined;
+      const take = ({ hash, digest }: IndexEntry): boolean => {
         // The tree was dropped in the meantime: it will be built again, or another member owns the partition now.
         if (!forest.isBuilding(partition)) return false;
-        forest.found(partition, hash, digest);
+        if (found >= KEYS_AT_ONCE && hash !== last) next = hash;
+        else forest.found(partition, hash, digest);
+        last = hash;
         found++;
-        return true;
-      },
-      ({ damaged }) => {
-        if (forest.isBuilding(partition)) this.#finish(partition, damaged);
-        done(found);
-      },
-    );
+        return next === undefined;
+      };
+      storage.scanIndex(partition, first, to, take, ({ damaged }) => {
+        allDamaged += damaged;
+        const rest = next;
+        if (!forest.isBuilding(partition)) return done(found);
+        if (rest === undefined) {
+          this.#finish(job, allDamaged);
+          return done(found);
+        }
+        forest.pause(partition, rest);
+        clock.after(0, () => (this.#stopped ? done(0) : scanFrom(rest)));
+      });
+    };
+    forest.begin(partition, node);
+    scanFrom(from);
   }
 
   /**
    * Replaces the old tree. If they differ, the old one was wrong, unless the scan could not read some records
    * (`damaged`) that the old one contains.
    */
-  #finish(partition: number, damaged: number): void {
+  #finish({ partition, node }: Job, damaged: number): void {
     const { forest, log } = this.#options;
-    if (forest.finish(partition) || damaged > 0) return;
+    const wasRight = forest.finish(partition);
+    // The size of a large partition is only known after its first scan.
+    if (forest.isCrowded(partition) || (node !== undefined && !wasRight)) this.#due.add(partition);
+    if (forest.hasFullLeaves(partition)) this.#deepening.add(partition);
+    if (wasRight || damaged > 0 || node !== undefined) return;
     this.mismatches++;
     log("error", WRONG_TREE, { partition });
   }

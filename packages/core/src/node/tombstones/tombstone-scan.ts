@@ -52,6 +52,9 @@ const RECORD_BYTES = 256;
  */
 const READS_AT_ONCE = 64;
 
+/** A partition may have millions of items, and the node does nothing else while it reads the index. */
+const ENTRIES_AT_ONCE = 65_536;
+
 export class TombstoneScan {
   readonly #options: TombstoneScanOptions;
   /** For each partition, where the next check continues if the last one did not reach the end. */
@@ -64,15 +67,18 @@ export class TombstoneScan {
   find(partition: number, done: (found: FoundDead) => void): void {
     const { storage, budget } = this.#options;
     const hashes: bigint[] = [];
+    let seen = 0;
+    let last: bigint | undefined;
     const look = ({ hash, mark }: IndexEntry): boolean => {
       // A mark of 0 means a tombstone, and MARK_MAX means values that expire, or very many values.
       if ((mark === 0 || mark === MARK_MAX) && hashes.at(-1) !== hash) hashes.push(hash);
-      return hashes.length < limits.reapBatchMax;
+      if (hashes.length >= limits.reapBatchMax || ++seen >= ENTRIES_AT_ONCE) last = hash;
+      return last === undefined;
     };
     storage.scanIndex(partition, this.#from.get(partition) ?? 0n, HASH_MAX, look, () => {
-      const last = hashes.at(-1);
-      const more = hashes.length >= limits.reapBatchMax && last !== undefined && last < HASH_MAX;
-      if (more) this.#from.set(partition, last + 1n);
+      const next = (last ?? HASH_MAX) + 1n;
+      const more = next <= HASH_MAX;
+      if (more) this.#from.set(partition, next);
       else this.#from.delete(partition);
       const search: Search = { hashes, due: [], notYet: undefined };
       budget.spend("reaping", hashes.length * RECORD_BYTES, () =>

@@ -11,7 +11,7 @@ import { TestStorage } from "../test-storage.js";
 
 const PARTITIONS = 64;
 const BITS = 6;
-const hashOf = (partition: number, i: number): bigint => (BigInt(partition) << 58n) | (BigInt(i) << 40n);
+const hashOf = (partition: number, i: number): bigint => (BigInt(partition) << 58n) | (BigInt(i * 256) << 32n);
 
 function setup(readDelayMs = 0) {
   const timeline = new Timeline();
@@ -34,7 +34,7 @@ function setup(readDelayMs = 0) {
   const write = (partition: number, i: number, before: bigint, after: bigint): void => {
     const hash = hashOf(partition, i);
     keeper.changed(partition, hash, before, after);
-    const key = Uint8Array.of(i & 0xff, i >> 8);
+    const key = Uint8Array.of((i * 256) & 0xff, i & 0xff, i >> 8);
     const value = after === NO_DIGEST ? undefined : new Uint8Array(1);
     storage.apply({ records: [{ partition, hash, key, value, digest: after, mark: 0, tag: 0 }] }, () => {});
   };
@@ -60,17 +60,47 @@ describe.each([0, 5])("a tree keeper, on a store that answers after %i ms", (rea
     expect([forest.has(3), forest.has(5)]).toEqual([false, true]);
   });
 
+  it("gives the leaves of a large key's items subtrees, in small steps and while they are written (I402)", () => {
+    const { timeline, storage, forest, keeper, log, write } = setup(readDelayMs);
+    // These share 16 bits, and are spread over the next 16.
+    const item = (i: number): number => ((i * 40_503) & 0xffff) / 256;
+    const writeItem = (i: number, before: bigint, after: bigint): void => write(7, item(i), before, after);
+    for (let i = 0; i < 11_000; i++) writeItem(i, NO_DIGEST, 5n);
+    const scanIndex = storage.scanIndex.bind(storage);
+    let [added, longest] = [11_000, 0];
+    storage.scanIndex = (partition, from, to, visit, done) => {
+      let visited = 0;
+      const counting: typeof visit = (entry) => ((longest = Math.max(longest, ++visited)), visit(entry));
+      scanIndex(partition, from, to, counting, (result) => {
+        for (const end = added + 10; partition === 7 && added < end; added++) {
+          writeItem(added, NO_DIGEST, 5n);
+          writeItem(added - 11_000, 5n, 6n);
+        }
+        done(result);
+      });
+    };
+    keeper.placementsChanged(PARTITIONS);
+    timeline.run(5_000);
+    const tree = forest.treeOf(7);
+    expect(tree.keys).toBe(added);
+    expect(longest).toBeLessThanOrEqual(5_001);
+    expect(tree.keysAt({ level: 8, path: Number(hashOf(7, item(1)) >> 32n) })).toBeLessThanOrEqual(256);
+    keeper.check(7);
+    timeline.run(5_000);
+    expect(log).toEqual([]);
+  });
+
   it("builds a deeper tree for a partition that has grown, including the keys written in the meantime", () => {
     const { timeline, forest, keeper, log, write } = setup(readDelayMs);
     keeper.placementsChanged(PARTITIONS);
     timeline.run(5_000);
-    const level = forest.levelOf(7);
+    const level = forest.treeOf(7).level;
     for (let i = 0; i < 1_000; i++) {
       write(7, i, NO_DIGEST, 5n);
       timeline.run(1);
     }
     timeline.run(5_000);
-    expect(forest.levelOf(7)).toBe(level + 1);
+    expect(forest.treeOf(7).level).toBe(level + 1);
     expect(forest.keysOf(7)).toBe(1_000);
     const root = forest.root(7);
     keeper.doubt(7);
