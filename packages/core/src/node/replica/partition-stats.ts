@@ -90,7 +90,7 @@ const OWN_REGISTERS = countedAs(SYSTEM_BUCKET, "consistent");
 /** The numbers of one partition. */
 class Tally {
   readonly lives = new Map<string, LiveKeys>();
-  /** By the id's text: `bucket/key`. */
+  /** By the id's bytes as characters. */
   readonly conflicts = new Map<string, SeveralVersions>();
   /** The ids of registers with an intent, by hash. */
   readonly claimed = new Map<bigint, Uint8Array>();
@@ -154,7 +154,7 @@ export class PartitionStats {
     const add = ({ hash, bucket, end, several, claimed }: CountedKey): void => {
       tally.changed(bucket, undefined, end);
       if (claimed !== undefined) tally.claimed.set(hash, claimed);
-      if (several !== undefined) tally.conflicts.set(this.#nameOf(several.id), several);
+      if (several !== undefined) tally.conflicts.set(textOf(several.id), several);
     };
     for (const counted of found) if (!changedMeanwhile.has(counted.hash)) add(counted);
     for (const counted of changedMeanwhile.values()) add(counted);
@@ -184,8 +184,8 @@ export class PartitionStats {
     } else if (!isSameClaim) {
       tally.claimed.delete(hash);
     }
-    if (counted.several !== undefined) tally.conflicts.set(this.#nameOf(id), counted.several);
-    else if (before?.mayConflict === true) tally.conflicts.delete(this.#nameOf(id));
+    if (counted.several !== undefined) tally.conflicts.set(textOf(id), counted.several);
+    else if (before?.mayConflict === true) tally.conflicts.delete(textOf(id));
   }
 
   /** The number of live keys in the partitions for which `owned` returns true. */
@@ -254,10 +254,11 @@ export class PartitionStats {
   *#owned(owned: (partition: number) => boolean): Iterable<readonly [number, Tally]> {
     for (const entry of this.#tallies) if (entry[1].lives.size > 0 && owned(entry[0])) yield entry;
   }
+}
 
-  #nameOf(id: Uint8Array): string {
-    return this.primitives.text.decode(id, 0, id.length);
-  }
+/** An item's id is not UTF-8, so decoding would give different items the same text. */
+function textOf(id: Uint8Array): string {
+  return String.fromCharCode(...id);
 }
 
 function conflictAt(partition: number, key: SeveralVersions, nowMs: number): Conflict {

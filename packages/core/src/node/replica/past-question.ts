@@ -2,7 +2,7 @@
  * How a member asks another one for the overwritten values of a key (decision 56): with a `peek` for a key that never exists, and whose name says which key is meant.
  * A member of an earlier release has no such key and answers so; it would close the connection for a new kind of message.
  */
-import type { KeyId } from "../../base/key-id.js";
+import { kindOfId, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { States } from "./states.js";
 
@@ -27,7 +27,7 @@ export function pastQuestion(states: States, { hash, id }: KeyId): Uint8Array {
 
 /** Undefined if the id is that of an ordinary key. */
 export function pastAskedBy({ primitives }: States, id: Uint8Array): PastOf | undefined {
-  if (id.length !== SIZE) return undefined;
+  if (id.length !== SIZE || kindOfId(id) !== "plain") return undefined;
   const name = primitives.text.decode(id, 0, id.length);
   const digits = name.slice(PREFIX.length);
   if (!name.startsWith(PREFIX) || !/^[0-9a-f]+$/.test(digits)) return undefined;

@@ -11,6 +11,7 @@ import { PlainState } from "../../versions/plain/plain-state.js";
 import type { Listed, ListedKey, ListKeys, Message } from "../../wire/messages.js";
 import type { KeyPage, Reply } from "../api/api.js";
 import type { ListParts } from "./collaborators.js";
+import { NamedKeys } from "./named-keys.js";
 import type { Gathered } from "../rpc/peers.js";
 import type { ReplicaService } from "./replica-service.js";
 
@@ -49,6 +50,10 @@ const READS_AT_ONCE = 32;
 /** The remaining owners are asked when the first ones have not answered within this share of the remaining time. */
 const FIRST_TRY_SHARE = 1 / 3;
 
+/** For how long a page passes over further items of keys that were named, and how many it asks for at once. */
+const PASSING_MS = 1_000;
+const PASSED_AT_ONCE = 2_000;
+
 /** A key with a value. `body`: its state, if the page shall contain it. */
 type Found = Pick<ListedKey, "id" | "body">;
 
@@ -78,27 +83,32 @@ export class KeyLister {
   ) {}
 
   list(query: KeyQuery, timeoutMs: number, reply: Reply<KeyPage>): void {
-    const start = query.cursor === undefined ? startOf(0) : this.#decodeCursor(query.cursor);
+    const isOfKeys = isOrderedKind(query.keyKind ?? "plain") && query.items !== true && query.withStates !== true;
+    const named = isOfKeys ? new NamedKeys(this.node.primitives) : undefined;
+    const start = query.cursor === undefined ? startOf(0) : this.#decodeCursor(query.cursor, named);
     if (start === undefined) {
       return reply(fail("bad-parameter", "the cursor is not one that a list of keys gave; start again without it"));
     }
-    new Listing(this, query, this.node.clock.monotonicMs() + timeoutMs, reply, start).run(start);
+    new Listing(this, query, this.node.clock.monotonicMs() + timeoutMs, reply, start, named).run(start);
   }
 
-  encodeCursor(place: Place): string {
+  encodeCursor(place: Place, named: NamedKeys | undefined): string {
     const writer = new Writer(this.node.primitives.text);
     writer.u16(place.partition);
     writer.u64(place.fromHash);
+    named?.write(writer, place.fromHash);
     writer.raw(place.afterId);
     return encodeBase64url(writer.take());
   }
 
-  #decodeCursor(cursor: string): Place | undefined {
+  #decodeCursor(cursor: string, named: NamedKeys | undefined): Place | undefined {
     const bytes = decodeBase64url(cursor);
     if (bytes === undefined) return undefined;
     try {
       const reader = new Reader(this.node.primitives.text, bytes);
-      const place = { partition: reader.u16(), fromHash: reader.u64(), afterId: reader.raw(reader.remaining) };
+      const [partition, fromHash] = [reader.u16(), reader.u64()];
+      named?.read(reader);
+      const place = { partition, fromHash, afterId: reader.raw(reader.remaining) };
       return place.partition < this.node.identity.partitions ? place : undefined;
     } catch (error) {
       if (error instanceof MalformedError) return undefined;
@@ -124,6 +134,8 @@ class Listing {
   readonly #prefix: Uint8Array;
   #steps = 0;
   readonly #dueAtMs: number;
+  /** When a list that passes over the items of large keys ends its page. */
+  readonly #passingEndsAtMs: number;
   /** Pages of the next partitions, which are asked for before their turn. */
   readonly #ahead = new Map<number, Ahead>();
   /** The partitions whose keys were all taken. */
@@ -135,8 +147,12 @@ class Listing {
     readonly deadlineAtMs: number,
     readonly reply: Reply<KeyPage>,
     readonly start: Place,
+    /** Only in a list that names each key of an ordered bucket once. */
+    readonly named: NamedKeys | undefined,
   ) {
     this.#dueAtMs = lister.node.clock.monotonicMs() + (query.withinMs ?? Infinity);
+    const nowMs = lister.node.clock.monotonicMs();
+    this.#passingEndsAtMs = nowMs + Math.min(PASSING_MS, (deadlineAtMs - nowMs) / 2);
     this.#prefix = idPrefixOf(lister.node.primitives, query.bucket, query.prefix, query.keyKind ?? "plain");
   }
 
@@ -147,7 +163,8 @@ class Listing {
     if (place.partition >= node.identity.partitions) return this.#finish(undefined);
     // At least one partition is listed, so that a client that goes on reaches the end.
     const isDue = this.#partitionsDone > 0 && node.clock.monotonicMs() >= this.#dueAtMs;
-    if (wanted === 0 || isDue || this.#isNearlyFull(wanted)) return this.#finish(place);
+    const hasPassedEnough = (this.named?.repeats ?? 0) > 0 && node.clock.monotonicMs() >= this.#passingEndsAtMs;
+    if (wanted === 0 || isDue || hasPassedEnough || this.#isNearlyFull(wanted)) return this.#finish(place);
     // First, because the answer for this partition may come at once, and lead on to the next ones.
     this.#askAhead(place.partition);
     this.#pagesAt(place, (pages) => {
@@ -197,7 +214,7 @@ class Listing {
   #ask(place: Place, done: TakePages, refusals = 0): void {
     const { node, door } = this.lister;
     const { partition } = place;
-    const wanted = this.query.limit - this.#keys.length;
+    const wanted = Math.max(this.query.limit - this.#keys.length, Math.min(this.named?.repeats ?? 0, PASSED_AT_ONCE));
     const { epoch, reads: owners, readsRemoved } = node.placements.of(partition);
     const needed = readMajority(owners.length, readsRemoved);
     const message: ListKeys = { kind: "list", ...place, epoch, prefix: this.#prefix, limit: wanted };
@@ -253,10 +270,13 @@ class Listing {
       // What owners agree on is in order already. Each comparison hashes two keys.
       const live =
         found.length === 0 ? merged.agreed : [...merged.agreed, ...found].sort((a, b) => ordered(a.id, b.id));
-      const kept = live.slice(0, this.query.limit - this.#keys.length);
-      this.#keys.push(...kept);
-      const last = kept.at(-1)?.id;
-      const isCut = last !== undefined && kept.length < live.length;
+      let seen = 0;
+      for (; seen < live.length && this.#keys.length < this.query.limit; seen++) {
+        const each = live[seen] as Found;
+        if (this.named?.add(each.id) !== false) this.#keys.push(each);
+      }
+      const last = live[seen - 1]?.id;
+      const isCut = last !== undefined && seen < live.length;
       // The rest of a partition may be short. If it counted as a whole one, far too many would be asked ahead.
       const isRest = place.partition === this.start.partition && !isStart(this.start);
       if (!isCut && !isRest && merged.next === undefined) this.#partitionsDone++;
@@ -307,9 +327,9 @@ class Listing {
     this.reply(
       ok({
         keys: names.map(({ key }) => key),
-        ...(isOrderedKind(keyKind) && { sorts: names.map(({ sort = "" }) => sort) }),
+        ...(isOrderedKind(keyKind) && this.named === undefined && { sorts: names.map(({ sort = "" }) => sort) }),
         ...(withStates && { states: this.#keys.map(({ body }) => body ?? NO_STATE) }),
-        cursor: next === undefined ? null : this.lister.encodeCursor(next),
+        cursor: next === undefined ? null : this.lister.encodeCursor(next, this.named),
       }),
     );
   }

@@ -1,0 +1,118 @@
+/** The items of ordered buckets: their ids, and the lists, counts and repairs that treat them like any key (I400, I404). */
+import { describe, expect, test } from "vitest";
+import type { Outcome } from "../../../src/base/failure.js";
+import { hashesBeside, idOf, keyIdOf, namesOf } from "../../../src/base/key-id.js";
+import type { BucketChange, BucketCount, KeyPage } from "../../../src/node/api/api.js";
+import type { KeyQuery } from "../../../src/node/requests/key-lister.js";
+import { idProblem } from "../../../src/node/rpc/message-check.js";
+import { testPrimitives } from "../../primitives.js";
+import { TestCluster } from "../cluster.js";
+import { ConsistentBucket } from "../consensus/consistent-bucket.js";
+import { codeOf, valueOf } from "../consensus/register-cluster.js";
+
+function setup(members: number, change: BucketChange = { ordered: true }) {
+  const cluster = TestCluster.of(members);
+  const bucket = new ConsistentBucket(cluster);
+  valueOf(bucket.configure("n1", change));
+  const at = (key: string, sort?: string) => ({ id: cluster.node("n1").keyOf("b", key, undefined, sort).id });
+  const put = (key: string, sort: string | undefined, value: string | undefined) =>
+    cluster.put("n1", key, value, at(key, sort));
+  const listAll = (more: Partial<KeyQuery>): string[] => {
+    const names: string[] = [];
+    for (let cursor: string | null | undefined; cursor !== null;) {
+      const query = { bucket: "b", prefix: "", limit: 3, ...more, ...(cursor && { cursor }) };
+      const page = valueOf(cluster.wait<Outcome<KeyPage>>((done) => cluster.node("n1").listKeys(query, 5_000, done)));
+      names.push(...page.keys.map((key, place) => (page.sorts ? `${key}:${page.sorts[place]}` : key)));
+      cursor = page.cursor;
+    }
+    return names.sort();
+  };
+  return { cluster, bucket, at, put, listAll };
+}
+
+describe.each(["ordered", "ordered-consistent"] as const)("an id of the kind %s", (kind) => {
+  test("keeps key and sort key apart, up to their greatest lengths", () => {
+    for (const [key, sort] of [
+      ["ab", ""],
+      ["a", "b"],
+      ["ÿ/\0", "ÿ/\0"],
+      ["€".repeat(1_365) + "x", "s".repeat(2_048)],
+    ] as const) {
+      const id = idOf(testPrimitives, "b", key, kind, sort);
+      expect(idProblem(testPrimitives, id)).toBeUndefined();
+      expect(namesOf(testPrimitives, id)).toEqual({ bucket: "b", key, sort });
+    }
+    const wrong = [
+      ["", "s"],
+      ["k".repeat(4_097), ""],
+      ["k", "s".repeat(2_049)],
+    ] as const;
+    const ids = wrong.map(([key, sort]) => idOf(testPrimitives, "b", key, kind, sort));
+    for (const id of [...ids, Uint8Array.of(...idOf(testPrimitives, "b", "k", kind), 0xff)])
+      expect(idProblem(testPrimitives, id)).toBeDefined();
+  });
+
+  test("is in its key's partition, with a hash of its own", () => {
+    const items = ["", "a", "b", "zz"].map((sort) => keyIdOf(testPrimitives, 65_536, "b", "k", kind, sort));
+    expect(new Set(items.map(({ partition }) => partition)).size).toBe(1);
+    expect(new Set(items.map(({ hash }) => hash)).size).toBe(4);
+  });
+});
+
+test("only an empty bucket becomes ordered, and no other takes a sort key", () => {
+  const { cluster, bucket, put, at } = setup(1, {});
+  expect(codeOf(put("k", "s", "v"))).toBe("kind-fixed");
+  valueOf(put("k", undefined, "plain"));
+  expect(codeOf(bucket.configure("n1", { ordered: true }))).toBe("kind-fixed");
+  valueOf(put("k", undefined, undefined));
+  expect(valueOf(bucket.configure("n1", { ordered: true })).ordered).toBe(true);
+  expect(codeOf(bucket.configure("n1", { ordered: false }))).toBe("kind-fixed");
+  valueOf(put("k", undefined, "item"));
+  expect(cluster.values("n1", "k", at("k", ""))).toEqual(["item"]);
+  expect(codeOf(bucket.create("n1"))).toBe("kind-fixed");
+});
+
+test.each<BucketChange>([{ ordered: true }, { ordered: true, consistency: "consistent" }])(
+  "with %j, lists name each key or each item once, items are counted, and a deletion removes them",
+  (change) => {
+    const { cluster, bucket, put, listAll } = setup(3, change);
+    // The items of these two keys are mixed in the order of hashes.
+    const blockOf = (key: string): bigint => hashesBeside(cluster.node("n1").keyOf("b", key).hash).from;
+    const byBlock = new Map<bigint, string>();
+    let second = 0;
+    for (; !byBlock.has(blockOf(`k${second}`)); second++) byBlock.set(blockOf(`k${second}`), `k${second}`);
+    const keys = [byBlock.get(blockOf(`k${second}`)) as string, `k${second}`, "other"];
+    const items = keys.flatMap((key) => ["", "1", "2", "3", "4", "5"].map((sort) => [key, sort] as const));
+    for (const [key, sort] of [...items, ["gone", "1"]]) valueOf(put(key, sort, "v"));
+    valueOf(put("gone", "1", undefined));
+    cluster.timeline.run(100);
+
+    for (const limit of [1, 100]) expect(listAll({ limit })).toEqual(keys.toSorted());
+    expect(listAll({ prefix: "ot" })).toEqual(["other"]);
+    expect(listAll({ items: true })).toEqual(items.map((item) => item.join(":")).sort());
+    const counts = () =>
+      valueOf(cluster.wait<Outcome<readonly BucketCount[]>>((done) => cluster.node("n2").listBuckets(1_000, done)));
+    expect(counts()).toMatchObject([{ name: "b", total: 18 }]);
+
+    bucket.drop("n1");
+    valueOf(bucket.configure("n1", change));
+    expect(listAll({ items: true })).toEqual([]);
+    const { id, hash, partition } = cluster.node("n3").keyOf("b", "other", undefined, "1");
+    const { storage } = cluster.member("n3");
+    const read = () => cluster.wait<{ kind: string }>((done) => storage.get({ partition, hash, key: id }, done));
+    cluster.timeline.until(() => read().kind === "absent", 10_000, "the records are removed");
+  },
+);
+
+test("a member that has missed the creation finds no quorum for plain keys", () => {
+  const { cluster, bucket } = setup(3, {});
+  const heal = bucket.isolate("n3");
+  valueOf(bucket.configure("n1", { ordered: true }));
+  cluster.node("n3").membership.receive = () => {};
+  heal();
+  cluster.timeline.run(3_000);
+  expect([cluster.get("n3", "k"), cluster.put("n3", "k", "plain")].map(codeOf)).toEqual([
+    "quorum-not-met",
+    "quorum-not-met",
+  ]);
+});
