@@ -3,9 +3,9 @@ import type { VersionVector } from "../versions/version-vector.js";
 import type { Ancestors } from "./ancestors.js";
 import { addDecimals, compareDecimals, type Decimal } from "./decimal.js";
 import { canonicalJson, isJsonList, isJsonNumber, type Json } from "./json.js";
-import { isCountable } from "./record/cursor.js";
+import { amountIn, isCountable } from "./record/cursor.js";
 import { addUnseen, aligned, countedOnce, joinTallies, type Counter } from "./record/tally.js";
-import type { MergeRule } from "./rules.js";
+import type { PathRule } from "./rules.js";
 import type { Side, Site } from "./site.js";
 import type { Held, MergeText } from "./types.js";
 
@@ -16,7 +16,7 @@ export interface Combining {
 
 /** The result of a rule for sides that are in conflict; undefined if it does not apply to their values. */
 export function combined(
-  rule: MergeRule | undefined,
+  rule: PathRule | undefined,
   site: Site,
   sides: readonly Side[],
   how: Combining,
@@ -51,9 +51,10 @@ function mergedText(site: Site, sides: readonly Side[], { ancestors, mergeText }
 
 /** Every change of the sides once. Undefined if they are not all numbers, or if a side's changes are not known. */
 export function summed(site: Site, sides: readonly Side[], ancestors: Ancestors): Counter | undefined {
-  if (!sides.every(({ at }) => isCountable(at.value))) return undefined;
+  const { rule } = site.trail.rules;
+  if (!sides.every(({ at }) => amountIn(at.value, rule) !== undefined)) return undefined;
   const counters = sides.map(({ at, version }) => ({
-    value: at.value as Decimal,
+    value: amountIn(at.value, rule) as Decimal,
     tally: at.tally,
     clock: version.clock,
   }));
@@ -64,7 +65,7 @@ export function summed(site: Site, sides: readonly Side[], ancestors: Ancestors)
   };
   const sum = folded(counters, (one, other) => {
     const [a, b] = [aligned(one, other), aligned(other, one)];
-    const value = addUnseen(a, b) ?? addUnseen(b, a) ?? byAncestor(a, b);
+    const value = addUnseen(a, b) ?? addUnseen(b, a) ?? (rule === "sum" ? byAncestor(a, b) : undefined);
     return value === undefined ? undefined : { value, tally: joinTallies(a, b), clock: a.clock.union(b.clock) };
   });
   return sum && countedOnce(sum);

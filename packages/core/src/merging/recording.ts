@@ -5,7 +5,7 @@ import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } fr
 import { mergeForWrite } from "./merge.js";
 import { checksumOf, withReceipts } from "./record/codec.js";
 import { narrowed } from "./narrowing.js";
-import { Cursor, isCountable } from "./record/cursor.js";
+import { amountIn, Cursor, isCountable } from "./record/cursor.js";
 import { fitted, recordBytesMax } from "./record/fitting.js";
 import { NO_MARKS, OWN, OWN_PAST, OWN_STAMP, unionOf } from "./record/marks.js";
 import { ABSENT, NO_EARLIER, creationOf, leafOf } from "./record/record.js";
@@ -21,6 +21,7 @@ import type { MergeVersion, RecordOptions } from "./types.js";
 import { contentOf, linesOf, recordOf } from "./values.js";
 
 type Written = Pick<MergeVersion, "value" | "contentType">;
+type Counting = Pick<RecordOptions, "receipt" | "isIncremented">;
 
 /**
  * The record for a write of `written` with the context of a read that returned `read`: all its versions, with or without
@@ -65,7 +66,7 @@ function changedRecord(
   const next = few === undefined ? contentOf(written, text) : ({ kind: "json", value: few[1] } as const);
   if (next.kind === "bytes") return undefined;
   const trail = Trail.root(RulesAt.root(rules), options);
-  if (versions.length === 0) return created(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options.receipt);
+  if (versions.length === 0) return created(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options);
 
   let base: Cursor | undefined;
   if (only === undefined) {
@@ -75,7 +76,7 @@ function changedRecord(
     const content = few === undefined ? contentOf(only, text) : ({ kind: "json", value: few[0] } as const);
     base = content.kind === next.kind ? Cursor.root(content.value, recordOf(only, text)) : undefined;
   }
-  const recorder = new Recorder(written, changes, next.kind === "text", options.receipt);
+  const recorder = new Recorder(written, changes, next.kind === "text", options);
   return base && recorder.changed(trail, base, next.value);
 }
 
@@ -101,7 +102,7 @@ class Recorder {
     private readonly written: Written,
     private readonly setting: ChangesSetting,
     private readonly isText: boolean,
-    private readonly receipt: Uint8Array | undefined,
+    private readonly counting: Counting,
   ) {}
 
   /** The node for a path at which `next` follows `old`. `index`: the place that `old` has among the parts of its parent. */
@@ -150,9 +151,9 @@ class Recorder {
     // A decision that keeps all that the candidates had removes nothing, so it is in no conflict with later additions.
     const isKeptWhole = old.node?.candidates?.every((candidate) => hasAllPaths(next, candidate)) === true;
     const removals = isAbsent || (hadParts && !isKeptWhole) ? OWN : (own?.removals ?? NO_MARKS);
-    const tally = trail.rules.rule === "sum" && !isOpen ? counted(old, next, this.receipt) : undefined;
+    const tally = !isOpen && isCounted(trail, this.counting) ? counted(trail, old, next, this.counting) : undefined;
     const node = leafOf({ marks: OWN, removals, isExact: true, isAbsent, stamp: OWN_STAMP, earlier, tally });
-    return kept === ABSENT && tally === undefined ? created(trail, node, next, this.receipt) : node;
+    return kept === ABSENT && tally === undefined ? created(trail, node, next, this.counting) : node;
   }
 
   #kept(trail: Trail, { value, marks }: Cursor, next: Json | undefined): Kept | undefined {
@@ -177,27 +178,35 @@ class Recorder {
 }
 
 /** One entry is enough for a new value with all its parts, unless counters among them need a place for their receipts. */
-function created(trail: Trail, node: ChangeNode, value: Json | undefined, receipt: Uint8Array | undefined): ChangeNode {
+function created(trail: Trail, node: ChangeNode, value: Json | undefined, counting: Counting): ChangeNode {
+  const { receipt } = counting;
   const entry = node.entry as Entry;
-  if (receipt === undefined || !trail.rules.has("sum")) return node;
-  if (trail.rules.rule === "sum" && isCountable(value)) {
+  if (receipt === undefined || !trail.rules.maySum) return node;
+  const own = isCounted(trail, counting) ? amountIn(value, trail.rules.rule) : undefined;
+  if (own !== undefined) {
     const base = (entry.earlier[0] as Earlier).since;
-    return leafOf({ ...entry, earlier: entry.earlier.slice(0, 1), tally: { base, totals: [], own: value, receipt } });
+    return leafOf({ ...entry, earlier: entry.earlier.slice(0, 1), tally: { base, totals: [], own, receipt } });
   }
   const children = new Map<string, ChangeNode>();
   for (const [name, member] of isJsonObject(value) ? Object.entries(value) : []) {
     const below = trail.below(name);
-    const child = created(below, node, member, receipt);
+    const child = created(below, node, member, counting);
     if (child !== node) children.set(below.token, child);
   }
   return children.size === 0 ? node : { entry, shape: "{}", children };
 }
 
-function counted(old: Cursor, next: Json | undefined, receipt: Uint8Array | undefined): Tally | undefined {
-  const before = old.value === undefined ? 0 : old.value;
-  if (!isCountable(before) || !isCountable(next)) return undefined;
+function isCounted(trail: Trail, { isIncremented }: Counting): boolean {
+  const { rule } = trail.rules;
+  return rule === "sum" || (rule === "count" && isIncremented?.(trail.steps) === true);
+}
+
+function counted({ rules }: Trail, old: Cursor, next: Json | undefined, { receipt }: Counting): Tally | undefined {
+  const before = old.value === undefined ? 0 : amountIn(old.value, rules.rule);
+  const after = amountIn(next, rules.rule);
+  if (before === undefined || after === undefined) return undefined;
   const { base, totals } = bounded(old.tally);
-  return { base, totals, own: addDecimals(next, before, -1), receipt };
+  return { base, totals, own: addDecimals(after, before, -1), receipt };
 }
 
 /** The old text as runs of lines of the new one, and the lines that only the old one has. */

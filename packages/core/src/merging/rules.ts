@@ -2,7 +2,7 @@
 import { limits } from "../base/limits.js";
 import { namesOfPointer, type Step } from "./paths.js";
 
-export const mergeRuleNames = ["ask", "newest", "max", "min", "union", "set", "sum", "text"] as const;
+export const mergeRuleNames = ["ask", "newest", "max", "min", "union", "set", "sum", "text", "attributes"] as const;
 
 /** What happens where several versions changed a path. `{ by }` names the field that identifies the elements of a list. */
 export type MergeRule = (typeof mergeRuleNames)[number] | { readonly by: string };
@@ -48,6 +48,22 @@ function isRule(rule: unknown): boolean {
   return Object.keys(rule).length === 1 && "by" in rule && typeof rule.by === "string" && rule.by !== "";
 }
 
+/**
+ * The rule `attributes` is for a table's item in DynamoDB's JSON, and leads to two more below it:
+ * - `typed`: an object whose one member names its type. It is taken apart only while that stays the same.
+ * - `count`: a number as text. Concurrent increments are summed, and concurrent assignments are a conflict.
+ */
+export type PathRule = MergeRule | "typed" | "count";
+
+const BELOW_TYPE: Readonly<Record<string, PathRule>> = { M: "attributes", N: "count", SS: "set", NS: "set", BS: "set" };
+
+function inheritedFrom(rule: PathRule | undefined, step: Step): PathRule | undefined {
+  if (rule === "attributes") return "typed";
+  if (rule === "typed")
+    return typeof step === "string" && Object.hasOwn(BELOW_TYPE, step) ? BELOW_TYPE[step] : undefined;
+  return rule === "newest" || rule === "max" || rule === "min" ? rule : undefined;
+}
+
 interface Pattern {
   readonly names: readonly string[];
   readonly rule: MergeRule;
@@ -58,12 +74,12 @@ export class RulesAt {
   static readonly #known = new WeakMap<MergeRules, RulesAt>();
 
   /** Undefined if the path has none. */
-  readonly rule: MergeRule | undefined;
+  readonly rule: PathRule | undefined;
 
   private constructor(
     private readonly patterns: readonly Pattern[],
     private readonly depth: number,
-    inherited: MergeRule | undefined,
+    inherited: PathRule | undefined,
   ) {
     this.rule = patterns.find(({ names }) => names.length === depth)?.rule ?? inherited;
   }
@@ -85,10 +101,16 @@ export class RulesAt {
     return this.patterns.some((pattern) => pattern.rule === rule);
   }
 
+  /** Whether concurrent changes of this path, or of one below it, may have to be added up. */
+  get maySum(): boolean {
+    const { rule } = this;
+    return rule === "attributes" || rule === "typed" || rule === "count" || this.has("sum") || this.has("attributes");
+  }
+
   below(step: Step): RulesAt {
-    if (this.patterns.length === 0) return this;
+    const inherited = inheritedFrom(this.rule, step);
+    if (this.patterns.length === 0 && inherited === this.rule) return this;
     const matching = this.patterns.filter(({ names }) => names[this.depth] === "*" || names[this.depth] === step);
-    const inherited = this.rule === "newest" || this.rule === "max" || this.rule === "min" ? this.rule : undefined;
     return new RulesAt(matching, this.depth + 1, inherited);
   }
 }

@@ -1,7 +1,7 @@
 /** How values are taken apart: objects by their members, and lists by the identities of their elements. */
 import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, type Json } from "./json.js";
 import type { Step } from "./paths.js";
-import { RulesAt, type MergeRule, type MergeRules } from "./rules.js";
+import { RulesAt, type MergeRules, type PathRule } from "./rules.js";
 
 /** An object, a set, or a list whose elements are identified by the field after the equals sign. */
 export type Shape = "{}" | "[]" | `=${string}`;
@@ -14,7 +14,7 @@ const USUAL_IDENTITIES: readonly Shape[] = ["=id", "=sku", "=key"];
 /** The shape that all values have, with their parts. Undefined if they can only be compared as wholes. */
 export function takeApart(
   values: readonly (Json | undefined)[],
-  rule: MergeRule | undefined,
+  rule: PathRule | undefined,
 ): { readonly shape: Shape; readonly parts: readonly Parts[] } | undefined {
   for (const shape of possibleShapes(values, rule)) {
     const parts = values.map((value) => partsIn(value, shape));
@@ -24,8 +24,11 @@ export function takeApart(
 }
 
 /** The shapes to try, in this order. */
-export function possibleShapes(values: readonly (Json | undefined)[], rule: MergeRule | undefined): readonly Shape[] {
-  if (values.every(isJsonObject)) return ["{}"];
+export function possibleShapes(values: readonly (Json | undefined)[], rule: PathRule | undefined): readonly Shape[] {
+  if (values.every(isJsonObject)) {
+    const isRetyped = rule === "typed" && new Set(values.flatMap((value) => Object.keys(value))).size > 1;
+    return isRetyped ? [] : ["{}"];
+  }
   if (!values.every(isJsonList)) return [];
   if (rule === "set") return ["[]"];
   return typeof rule === "object" ? [`=${rule.by}`] : USUAL_IDENTITIES;

@@ -95,6 +95,8 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
   readonly changes?: ChangesSetting | undefined;
   /** 8 bytes that are the same for all attempts of the write. With them, its changes of counters get receipts (decision 64). */
   readonly receipt?: Uint8Array | undefined;
+  /** Under the rule `attributes`: whether the write has added to the number at these steps, instead of setting it. */
+  readonly isIncremented?: ((steps: readonly Step[]) => boolean) | undefined;
   /** Whether a write can have no further attempt than those that were read. Then its receipt may be dropped. */
   readonly isSettled?: ((dot: Dot) => boolean) | undefined;
 }

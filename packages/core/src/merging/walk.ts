@@ -46,15 +46,18 @@ export class Walk {
     const { rules } = site.trail;
     const isEqual = sides.every(({ at }) => sameJson(at.value, first.at.value));
     // Equal numbers may hide changes: 10 became 9 twice.
-    if (isEqual && !rules.has("sum")) return this.#equal(sides);
+    if (isEqual && !rules.maySum) return this.#equal(sides);
 
     const shape = first.at.isWhole ? undefined : site.shapeOf(sides);
     if (shape !== undefined) return this.#mergeParts(site, sides, shape);
     const isSum = rules.rule === "sum" && sides.every(({ at }) => isJsonNumber(at.value));
-    const sum = isSum ? summed(site, sides, this.options.ancestors) : undefined;
-    if (sum !== undefined) return this.#made(sum.value, sides, sum.tally);
+    const isCount = rules.rule === "count" && sides.some(({ at }) => at.node?.entry?.tally !== undefined);
+    const sum = isSum || isCount ? summed(site, sides, this.options.ancestors) : undefined;
+    if (sum !== undefined) return this.#made(isCount ? String(sum.value) : sum.value, sides, sum.tally);
     if (isEqual) {
-      return isSum && this.#mayHideChanges(site, sides) ? this.#ask(site, sides, "unknown") : this.#equal(sides);
+      return (isSum || isCount) && this.#mayHideChanges(site, sides)
+        ? this.#ask(site, sides, "unknown")
+        : this.#equal(sides);
     }
     const judge = new Judge(this.options.ancestors, site, sameJson);
     const changed = judge.withoutUnchanged(sides);
@@ -134,7 +137,7 @@ export class Walk {
       orders = [keysOf(draft), ...orders];
       nodes.set(ORDER, node);
     }
-    const maySum = site.trail.rules.has("sum");
+    const maySum = site.trail.rules.maySum;
     const [values, drafts]: [[string, Json][], [string, Json][]] = [[], []];
     for (const key of interleaved(orders)) {
       const last = parts.at(-1)?.get(key);

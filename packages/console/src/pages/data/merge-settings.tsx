@@ -16,6 +16,7 @@ const ruleWords: Readonly<Record<RuleName, string>> = {
   set: "adds and removes",
   sum: "adds up the changes",
   text: "merges by lines",
+  attributes: "a table's item",
   by: "a list, matched by…",
 };
 

@@ -1,6 +1,7 @@
 /** One path in one value, with what the value's record says about it. */
 import { isJsonList, isJsonNumber, isJsonObject, parseJson, type Json } from "../json.js";
-import { addDecimals, isAddable, type Decimal } from "../decimal.js";
+import { addDecimals, decimalIn, isAddable, type Decimal } from "../decimal.js";
+import type { PathRule } from "../rules.js";
 import type { Shape } from "../shapes.js";
 import { NO_MARKS, unionOf, type Marks } from "./marks.js";
 import { NO_RECEIPTS } from "./receipts.js";
@@ -93,4 +94,10 @@ export class Cursor {
 
 export function isCountable(value: Json | undefined): value is Decimal {
   return isJsonNumber(value) && isAddable(value);
+}
+
+/** The number that a value stands for under the rule `sum` or `count`; undefined if it cannot be added. */
+export function amountIn(value: Json | undefined, rule: PathRule | undefined): Decimal | undefined {
+  if (rule === "count") return typeof value === "string" ? decimalIn(value) : undefined;
+  return rule === "sum" && isCountable(value) ? value : undefined;
 }
