@@ -26,3 +26,11 @@ export const LIST_INDEX_MAX = 2 ** 32 - 1;
 export const STATEMENT_LENGTH_MAX = 8192;
 /** The keys or ranges of keys that the WHERE of one SELECT may name. */
 export const SELECT_RANGES_MAX = 1000;
+
+/** Over all tables of a request. */
+export const BATCH_WRITES_MAX = 25;
+export const BATCH_KEYS_MAX = 100;
+/** Of the items in the answer to a BatchGetItem. Further keys are left unprocessed. */
+export const BATCH_BYTES_MAX = 16 * 1024 * 1024;
+export const TRANSACTION_ACTIONS_MAX = 100;
+export const TRANSACTION_BYTES_MAX = 4 * 1024 * 1024;

@@ -32,9 +32,10 @@ export interface FunctionTransaction<Argument> {
 export interface Functions {
   /** A linearizable read of what is committed. */
   read(request: Request, reply: Reply<{ readonly content: Content }>): void;
-  /** The values of several registers at one moment. Above `transactionBytesMax` it fails with `too-large`. */
+  /** The values of several registers at one moment. Above `bytesMax` it fails with `too-large`. */
   readTogether(
     ids: readonly Uint8Array[],
+    bytesMax: number,
     options: RequestOptions,
     reply: Reply<readonly (Uint8Array | undefined)[]>,
   ): void;

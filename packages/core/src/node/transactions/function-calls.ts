@@ -1,6 +1,5 @@
 /** Runs the doors' own functions on registers, alone or as a transaction. Each call passes the intake like any request. */
-import { fail, ok } from "../../base/failure.js";
-import { limits } from "../../base/limits.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
 import type { Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
 import { claiming } from "../../consensus/transactions/key-functions.js";
 import { CLAIM_OPERATION, decodeFound } from "../../consensus/transactions/operation-function.js";
@@ -30,8 +29,7 @@ type Values = readonly (Uint8Array | undefined)[];
 const GET: KeyOperation = { op: "get", condition: { match: undefined, noneMatch: undefined }, value: undefined };
 const NO_BYTES = new Uint8Array();
 /** Beside its value, what a read has found has a version, a content type and a writer. */
-const READ_BYTES_MAX = limits.transactionBytesMax + limits.transactionKeysMax * 1024;
-const TOO_MUCH_READ = fail("too-large", `the values are more than ${limits.transactionBytesMax} bytes`);
+const FOUND_BYTES = 1024;
 
 export class FunctionCalls implements Functions {
   readonly #options: FunctionCallsOptions;
@@ -63,24 +61,26 @@ export class FunctionCalls implements Functions {
     });
   }
 
-  readTogether(ids: readonly Uint8Array[], { timeoutMs }: RequestOptions, reply: Reply<Values>): void {
+  readTogether(ids: readonly Uint8Array[], bytesMax: number, options: RequestOptions, reply: Reply<Values>): void {
     const reads = ids.map((id) => ({ id, argument: GET }));
-    this.#options.intake.takeTimed(timeoutMs, reply, (leftMs, answer) =>
-      this.#readTogether(reads, SNAPSHOTS_MAX, this.#deadlineAfter(leftMs), (read) =>
-        read.ok ? answerWith(read.value, answer) : answer({ ok: false, failure: { ...read.failure, effect: "none" } }),
-      ),
-    );
+    this.#options.intake.takeTimed(options.timeoutMs, reply, (leftMs, answer) => {
+      const deadlineAtMs = this.#deadlineAfter(leftMs);
+      const end: Reply<Findings> = (read) =>
+        answer(read.ok ? valuesIn(read.value, bytesMax) : { ok: false, failure: { ...read.failure, effect: "none" } });
+      const snapshot = (triesLeft: number): void => {
+        if (triesLeft === 0) return this.#readClaimed(reads, bytesMax, deadlineAtMs, end);
+        readSnapshot(this.#options, reads, bytesMax, deadlineAtMs, (read) => {
+          if (!read.ok) end(read);
+          else if (read.value === undefined) snapshot(triesLeft - 1);
+          else end(ok(read.value));
+        });
+      };
+      snapshot(SNAPSHOTS_MAX);
+    });
   }
 
-  /** Writers could come between the reads of a snapshot for ever, so after some tries intents keep them out. */
-  #readTogether(reads: readonly KeyRead[], snapshots: number, deadlineAtMs: number, reply: Reply<Findings>): void {
-    if (snapshots > 0) {
-      return readSnapshot(this.#options, reads, deadlineAtMs, (read) => {
-        if (!read.ok) reply(read);
-        else if (read.value !== undefined) reply(ok(read.value));
-        else this.#readTogether(reads, snapshots - 1, deadlineAtMs, reply);
-      });
-    }
+  /** Writers could come between the reads of a snapshot for ever. Intents keep them out. */
+  #readClaimed(reads: readonly KeyRead[], bytesMax: number, deadlineAtMs: number, reply: Reply<Findings>): void {
     const { intents } = this.#options;
     const { environment } = intents;
     let found: Findings = [];
@@ -90,7 +90,7 @@ export class FunctionCalls implements Functions {
       steps: reads.map(({ id, argument }) => ({ id, function: CLAIM_OPERATION, argument })),
       isReservation: false,
       verdict: undefined,
-      resultBytesMax: READ_BYTES_MAX,
+      resultBytesMax: bytesMax + reads.length * FOUND_BYTES,
       isRefusal: () => false,
       answerOf(outcomes) {
         found = outcomes.map((each) => (each?.ok ? decodeFound(environment.primitives.text, each.value) : undefined));
@@ -134,8 +134,8 @@ export class FunctionCalls implements Functions {
 }
 
 /** Reading ends early only when the values are too large already. A read has no condition that could fail. */
-function answerWith(findings: Findings, answer: Reply<Values>): void {
+function valuesIn(findings: Findings, bytesMax: number): Outcome<Values> {
   const values = (findings as readonly Found[]).map((found) => found?.value?.bytes);
   const bytes = values.reduce((sum, value) => sum + (value?.length ?? 0), 0);
-  answer(bytes > limits.transactionBytesMax ? TOO_MUCH_READ : ok(values));
+  return bytes > bytesMax ? fail("too-large", `the values are more than ${bytesMax} bytes`) : ok(values);
 }

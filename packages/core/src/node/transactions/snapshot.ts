@@ -3,7 +3,6 @@
  * times was there all along (a double collect: Afek et al., 1993).
  */
 import { ok, type Failure } from "../../base/failure.js";
-import { limits } from "../../base/limits.js";
 import { compareBallots, type Ballot } from "../../consensus/ballot.js";
 import { conditionFailure, onlyVersion } from "../../consensus/conditions.js";
 import type { Content } from "../../consensus/register.js";
@@ -28,6 +27,7 @@ export type Findings = readonly (Found | "failed")[];
 export function readSnapshot(
   { intents, epochs }: { readonly intents: MetIntents; readonly epochs: Pick<InFlightEpochs, "enter" | "leave"> },
   reads: readonly KeyRead[],
+  bytesMax: number,
   deadlineAtMs: number,
   done: Reply<Findings | undefined>,
 ): void {
@@ -48,7 +48,7 @@ export function readSnapshot(
     findings[reads.indexOf(read)] = finding;
     if (finding !== "failed") bytes += finding?.value?.bytes.length ?? 0;
   };
-  const goesOn = (): boolean => failure === undefined && !hasChanged && bytes <= limits.transactionBytesMax;
+  const goesOn = (): boolean => failure === undefined && !hasChanged && bytes <= bytesMax;
   const collect = (some: readonly KeyRead[], then: () => void): void => {
     const step = (read: KeyRead, _: number, ended: (goesOn: boolean) => void): void =>
       intents.read(read.id, deadlineAtMs, (outcome) => {

@@ -81,13 +81,19 @@ export class Transactions {
     reply: Reply<Transacted>,
   ): void {
     if (snapshots === 0) return this.#commit(command, steps, deadlineAtMs, reply);
-    readSnapshot({ intents: this.intents, epochs: this.#options.epochs }, steps, deadlineAtMs, (read) => {
-      if (!read.ok) return reply({ ok: false, failure: { ...read.failure, effect: "none" } });
-      if (read.value === undefined) return this.#read(command, steps, snapshots - 1, deadlineAtMs, reply);
-      const answer = this.#answerOf(read.value);
-      this.stats[isCommitted(answer) ? "committed" : "refused"]++;
-      reply(answer);
-    });
+    readSnapshot(
+      { intents: this.intents, epochs: this.#options.epochs },
+      steps,
+      limits.transactionBytesMax,
+      deadlineAtMs,
+      (read) => {
+        if (!read.ok) return reply({ ok: false, failure: { ...read.failure, effect: "none" } });
+        if (read.value === undefined) return this.#read(command, steps, snapshots - 1, deadlineAtMs, reply);
+        const answer = this.#answerOf(read.value);
+        this.stats[isCommitted(answer) ? "committed" : "refused"]++;
+        reply(answer);
+      },
+    );
   }
 
   #refusalOf({ operations, writer, reservation, idempotencyKey }: Transact): Outcome<never> | undefined {

@@ -1,8 +1,20 @@
 /** The operations that the door serves. All others are answered with `UnknownOperationException`. */
 import type { Operation } from "../operation.js";
+import { batchGetItem, batchWriteItem } from "./batches.js";
+import { deleteItem, getItem, putItem, updateItem } from "./items.js";
+import { transactGetItems, transactWriteItems } from "./transactions.js";
 
 /** Those of the target `DynamoDB_20120810`. */
-export const operations: Readonly<Record<string, Operation>> = {};
+export const operations: Readonly<Record<string, Operation>> = {
+  GetItem: getItem,
+  PutItem: putItem,
+  UpdateItem: updateItem,
+  DeleteItem: deleteItem,
+  BatchGetItem: batchGetItem,
+  BatchWriteItem: batchWriteItem,
+  TransactGetItems: transactGetItems,
+  TransactWriteItems: transactWriteItems,
+};
 
 /** Those of the target `DynamoDBStreams_20120810`. */
 export const streamOperations: Readonly<Record<string, Operation>> = {};

@@ -1,0 +1,115 @@
+/**
+ * Items of available tables. A write reads the item, changes it here, and replaces the versions that it has read.
+ * Both steps ask a quorum, and make do with one replica when none answers: so no split refuses them (I470).
+ */
+import { EMPTY_STATE, equalBytes, NO_CHANGES, operationsOf, type Got, type OperationName } from "@kvorum/core";
+import type { Failure, KeyState, PutDone, QuorumArg, Reply, RequestOptions, Sibling } from "@kvorum/core";
+import { unitsOf } from "../../../dynamodb/items/capacity.js";
+import { besideConflicts, changesOf, merged, stateIn } from "../../../dynamodb/items/merging.js";
+import { decodeItem, ITEM_TYPE } from "../../../dynamodb/items/stored.js";
+import { applyWrite, returned, type PlannedWrite, type Written } from "../../../dynamodb/items/write.js";
+import { NodeFailure } from "../../../inbox/node-keys.js";
+import { type Calling, held } from "./holding.js";
+import { answerForgotten } from "./invocations.js";
+
+type Read = Pick<Got, "body" | "context"> & { readonly isQuorum: boolean };
+
+/** How long a quorum is waited for. Members that have just been cut off are not known to be down yet. */
+const QUORUM_WAIT_MS = 1_000;
+const NOTHING = new Uint8Array();
+/** Where no owner can be reached, a write cannot know the item. It is merged with the other versions later. */
+const UNKNOWN: Read = { body: NOTHING, context: NOTHING, isQuorum: false };
+
+export function readAvailable(context: Calling, id: Uint8Array): Promise<Read> {
+  return held(context, (reply) => read(context, id, context.options("read"), reply));
+}
+
+function read({ node }: Calling, id: Uint8Array, options: RequestOptions, reply: Reply<Read>): void {
+  const ask = (r: QuorumArg): void => {
+    const command = { kind: "get", id, r, sloppy: true, local: false, hops: 0 } as const;
+    node.get(node.request(id, briefly(options)), command, (outcome) => {
+      if (!outcome.ok) return r === "quorum" && isUnreached(outcome.failure) ? ask("one") : reply(outcome);
+      reply({
+        ok: true,
+        value: { body: outcome.value.body, context: outcome.value.context, isQuorum: r === "quorum" },
+      });
+    });
+  };
+  ask("quorum");
+}
+
+export async function writeAvailable(
+  context: Calling,
+  id: Uint8Array,
+  write: PlannedWrite,
+  name: OperationName,
+): Promise<Written> {
+  const { node, primitives } = context;
+  const { action, update = [] } = write.rules;
+  const mayBeBlind = action === "put" || action === "update";
+  const found = await held<Read>(context, (reply) =>
+    read(context, id, context.options("write"), (outcome) =>
+      reply(!outcome.ok && mayBeBlind && isUnreached(outcome.failure) ? { ok: true, value: UNKNOWN } : outcome),
+    ),
+  );
+  const state = stateIn(primitives, found);
+  const shown = merged(primitives, state.siblings);
+  const key = name.id.toString(16);
+  const { id: operationId } = node.operationOf(key, putOf(id, undefined, NOTHING), 1);
+  if (hasOperation(state, operationId)) return repeated(write, shown.bytes);
+
+  const { stored, written } = applyWrite(write, shown.bytes);
+  if (stored === undefined && state.siblings.every(({ deleted }) => deleted)) return written;
+  const part =
+    stored && action === "update" ? besideConflicts(primitives, state.siblings, shown, update, stored) : undefined;
+  const value = part?.value ?? stored;
+  const put = putOf(id, value, part === undefined ? found.context : contextOf(context, id, part.replaced));
+  const changes =
+    value && changesOf(primitives, part?.replaced ?? state.siblings, value, update, operationId.subarray(0, 8));
+  // Attempts may differ in what they have read. Then the coordinator takes the second for another write, and refuses it.
+  const operation = node.operationOf(key, put, 1);
+  let w: QuorumArg = found.isQuorum ? "quorum" : "one";
+  try {
+    await held<PutDone>(context, (reply) => {
+      const options = context.options("write");
+      const request = node.request(id, w === "quorum" ? briefly(options) : options);
+      node.put(request, { kind: "put", ...put, w, operation, changes: changes ?? NO_CHANGES }, (outcome) => {
+        w = "one";
+        reply(outcome);
+      });
+    });
+    return written;
+  } catch (error) {
+    if (error instanceof NodeFailure && error.problem.code === "idempotency-mismatch")
+      return repeated(write, shown.bytes);
+    throw error;
+  }
+}
+
+function putOf(id: Uint8Array, value: Uint8Array | undefined, context: Uint8Array) {
+  const contentType = value === undefined ? "" : ITEM_TYPE;
+  return { id, value, contentType, context, w: undefined, sloppy: true, ifAbsent: false, hops: 0 };
+}
+
+function contextOf({ node }: Calling, id: Uint8Array, versions: readonly Sibling[]): Uint8Array {
+  const vector = versions.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector);
+  const { stamp } = versions.reduce((a, b) => (b.stamp > a.stamp ? b : a));
+  return node.states.sealContext(node.keyOfId(id), { vector, stamp });
+}
+
+function hasOperation(state: KeyState, id: Uint8Array): boolean {
+  return operationsOf(state).some(({ operation }) => equalBytes(operation.id, id));
+}
+
+/** An earlier attempt has written. No answer is kept here, so this one shows the item of now, at the least cost. */
+function repeated({ rules }: PlannedWrite, now: Uint8Array | undefined): Written {
+  if (rules.returns === "ALL_OLD" || rules.returns === "UPDATED_OLD") throw answerForgotten();
+  return { attributes: returned(rules, undefined, now && decodeItem(now)), usage: unitsOf(1) };
+}
+
+const isUnreached = ({ code }: Failure): boolean => code === "quorum-not-met";
+
+const briefly = (options: RequestOptions): RequestOptions => ({
+  ...options,
+  timeoutMs: Math.min(options.timeoutMs, QUORUM_WAIT_MS),
+});

@@ -1,0 +1,60 @@
+/**
+ * Holds a request through a failover or contention. An SDK uses up its retries within 0.2 s, which is before a dead
+ * member is noticed. So the door repeats the call itself, until the request's deadline.
+ */
+import type { Failure, FailureCode, Outcome, Reply } from "@kvorum/core";
+import { NodeFailure } from "../../../inbox/node-keys.js";
+import type { Context } from "../operation.js";
+
+/** What reads and writes of items use of a request. The deletion of expired items has no request, and makes its own. */
+export type Calling = Pick<
+  Context,
+  | "node"
+  | "primitives"
+  | "clock"
+  | "deadlineAtMs"
+  | "options"
+  | "accessKeyId"
+  | "invocationId"
+  | "attempt"
+  | "operation"
+  | "body"
+>;
+
+/** What time may mend. A node that is stopping says so at once, and the SDK's retry finds another. */
+const PASSING: readonly FailureCode[] = ["quorum-not-met", "overloaded", "transaction-conflict"];
+/** The longest random pause after the first failure. It doubles with each further one. */
+const PAUSE_FIRST_MS = 20;
+const PAUSE_MAX_MS = 320;
+
+/** `mayHaveRun`: whether an earlier call may have had an effect. */
+type Call<T> = (reply: Reply<T>, mayHaveRun: boolean) => void;
+
+/** Rejects with a {@link NodeFailure}. */
+export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs">, call: Call<T>): Promise<T> {
+  const { clock, deadlineAtMs } = context;
+  return new Promise((resolve, reject) => {
+    let pauseMs = PAUSE_FIRST_MS;
+    let mayHaveRun = false;
+    const failed = (failure: Failure): void =>
+      reject(new NodeFailure(mayHaveRun ? { ...failure, effect: "unknown" } : failure));
+    const again = (): void => {
+      try {
+        call(take, mayHaveRun);
+      } catch (error) {
+        reject(error as Error);
+      }
+    };
+    const take = (outcome: Outcome<T>): void => {
+      if (outcome.ok) return resolve(outcome.value);
+      const { failure } = outcome;
+      mayHaveRun ||= failure.effect === "unknown";
+      const waitMs = Math.max(failure.retryAfterMs ?? 0, pauseMs * Math.random());
+      if (!PASSING.includes(failure.code) || clock.monotonicMs() + waitMs + pauseMs >= deadlineAtMs)
+        return failed(failure);
+      pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
+      clock.after(waitMs, again);
+    };
+    again();
+  });
+}

@@ -1,0 +1,42 @@
+/** Recognises the attempts of one call of an SDK at any node, so that each write takes effect once (I465). */
+import { randomUUID } from "node:crypto";
+import { limits, type OperationName } from "@kvorum/core";
+import { DynamoError } from "../../../dynamodb/errors.js";
+import type { Calling } from "./holding.js";
+
+/**
+ * An SDK does not say how long ago its first attempt began. Each earlier attempt counts as this long: balancers and
+ * SDKs give a silent request up after a minute. It matters only for an item so busy that receipts of that age are gone.
+ */
+const ATTEMPT_MS = 65_000;
+
+const names = new WeakMap<Calling, bigint>();
+
+/** The same for all attempts of a call. A call without an invocation id gets a new one, for the door's own retries. */
+export function invocationOf(context: Calling): bigint {
+  let name = names.get(context);
+  if (name === undefined) {
+    const { primitives, accessKeyId, invocationId = randomUUID(), operation, body } = context;
+    name = primitives.hash64(body, primitives.hash64(Buffer.from(`${accessKeyId} ${invocationId} ${operation}`)));
+    names.set(context, name);
+  }
+  return name;
+}
+
+/** `step` tells the writes of one request apart, which may be of the same item. */
+export function operationName(context: Calling, step: number): OperationName {
+  return { id: invocationOf(context) ^ BigInt(step), check: 0 };
+}
+
+/** At most how long before this request its first attempt began; undefined if this is the first. */
+export function earlierAttemptsMs({ invocationId, attempt = Infinity }: Calling): number | undefined {
+  if (invocationId === undefined || attempt <= 1) return undefined;
+  return Math.min((attempt - 1) * ATTEMPT_MS, limits.operationMemoryMs);
+}
+
+/** The SDK repeats the call after this error, in vain and without harm. Made-up values would be worse. */
+export const answerForgotten = (): DynamoError =>
+  new DynamoError(
+    "InternalServerError",
+    "An earlier attempt of this call has written the item, but the values that it returned are not remembered",
+  );

@@ -1,0 +1,193 @@
+/** Writes or reads several items as one transaction. */
+import type { Outcome } from "@kvorum/core";
+import { DynamoError, invalid } from "../../../dynamodb/errors.js";
+import type { Action, Term } from "../../../dynamodb/expressions/tree.js";
+import { readUnits, unitsOf, type Usage } from "../../../dynamodb/items/capacity.js";
+import { SchemaMismatch } from "../../../dynamodb/items/keys.js";
+import { decodeItem, textOf } from "../../../dynamodb/items/stored.js";
+import { errorIn, WRITE_ITEM, writtenIn } from "../../../dynamodb/items/write-function.js";
+import { needsConsistency, type PlannedWrite } from "../../../dynamodb/items/write.js";
+import { TRANSACTION_BYTES_MAX } from "../../../dynamodb/limits.js";
+import type { Table } from "../../../dynamodb/table.js";
+import { itemSize, valueSize } from "../../../dynamodb/values/size.js";
+import type { Item } from "../../../dynamodb/values/value.js";
+import { NodeFailure } from "../../../inbox/node-keys.js";
+import type { Context } from "../operation.js";
+import { held } from "./holding.js";
+import { areDistinct, itemId } from "./ids.js";
+import { invocationOf } from "./invocations.js";
+
+export interface Reason {
+  readonly Code: string;
+  readonly Message?: string | undefined;
+  readonly Item?: unknown;
+}
+
+export interface Committed {
+  /** By step, for those that are metered. */
+  readonly usages: readonly (Usage | undefined)[];
+  /** Whether another call with the same token has committed it. Then the units are those of reads. */
+  readonly isReplayed: boolean;
+}
+
+/** What a transaction's record keeps for later attempts, as JSON. */
+interface Kept {
+  /** The call that has run it. */
+  readonly invocation: string;
+  readonly reasons?: readonly Reason[];
+  readonly usages?: readonly (Usage | null)[];
+}
+
+const INNOCENT: Reason = { Code: "None" };
+const CONFLICT: Reason = { Code: "TransactionConflict", Message: "Transaction is ongoing for the item" };
+/** An item's JSON is larger than the size that Amazon counts, usually by a third at most. */
+const STORED_BYTES_MAX = 8 * TRANSACTION_BYTES_MAX;
+
+const tooLarge = (): DynamoError => invalid("Transaction request cannot be larger than 4 MB");
+
+export function cancelled(reasons: readonly Reason[]): DynamoError {
+  const codes = reasons.map(({ Code }) => Code).join(", ");
+  const message = `Transaction cancelled, please refer cancellation reasons for specific reasons [${codes}]`;
+  return new DynamoError("TransactionCanceledException", message, { CancellationReasons: reasons });
+}
+
+/** Plans each step. Those that do not fit their table's schema cancel the transaction; other errors are plain ones. */
+export function planEach<Step, Planned>(steps: readonly Step[], plan: (step: Step) => Planned): Planned[] {
+  const planned: Planned[] = [];
+  const reasons = steps.map((step) => {
+    try {
+      planned.push(plan(step));
+      return INNOCENT;
+    } catch (error) {
+      if (error instanceof SchemaMismatch) return reasonOf(error);
+      throw error;
+    }
+  });
+  if (planned.length < steps.length) throw cancelled(reasons);
+  return planned;
+}
+
+function reasonOf({ type, message, members }: DynamoError): Reason {
+  return {
+    Code: type === "ValidationException" ? "ValidationError" : "ConditionalCheckFailed",
+    Message: message,
+    ...members,
+  };
+}
+
+/** All writes or none. `token`: the request's `ClientRequestToken`. */
+export async function writeTogether(
+  context: Context,
+  writes: readonly PlannedWrite[],
+  token: string | undefined,
+): Promise<Committed> {
+  const { node, primitives, accessKeyId } = context;
+  const ids = idsOf(context, writes);
+  if (
+    isTooLarge(
+      writes.map(({ given }) => given),
+      valueBytesOf(writes),
+    )
+  )
+    throw tooLarge();
+  const invocation = invocationOf(context).toString(16);
+  const transaction = {
+    token: token === undefined ? invocation : `${accessKeyId} ${token}`,
+    request: primitives.hash64(Buffer.from(JSON.stringify(writes.map(meaningOf)))),
+    function: WRITE_ITEM,
+    steps: writes.map((argument, at) => ({ id: ids[at] as Uint8Array, argument })),
+    answerOf: (outcomes: Outcomes) => Buffer.from(JSON.stringify(keptOf(invocation, outcomes))),
+    // A token stands for a transaction that took effect. One that was cancelled is tried again by the next call.
+    isOutdated(answer: Uint8Array): boolean {
+      const kept = keptIn(answer);
+      return kept.reasons !== undefined && kept.invocation !== invocation;
+    },
+  };
+  const answer = await held<Uint8Array>(context, (reply) =>
+    node.functions.transact(transaction, context.options("write"), reply),
+  ).catch((error: unknown) => rethrow(error, writes.length));
+  const { reasons, usages = [], ...kept } = keptIn(answer);
+  if (reasons !== undefined) throw cancelled(reasons);
+  const isReplayed = kept.invocation !== invocation;
+  // The step's write units tell the item's size in KB.
+  const charged = ({ table, indexes }: Usage): Usage =>
+    isReplayed ? unitsOf(2 * readUnits(table * 1024, true)) : { table: 2 * table, indexes };
+  return { usages: usages.map((usage) => (usage === null ? undefined : charged(usage))), isReplayed };
+}
+
+type Outcomes = readonly (Outcome<Uint8Array> | undefined)[];
+
+function keptOf(invocation: string, outcomes: Outcomes): Kept {
+  const results = outcomes.flatMap((outcome) => (outcome?.ok === true ? [outcome.value] : []));
+  if (results.length === outcomes.length)
+    return { invocation, usages: results.map((result) => writtenIn(result).usage ?? null) };
+  const reasons = outcomes.map((outcome) => {
+    if (outcome === undefined) return CONFLICT;
+    return outcome.ok ? INNOCENT : reasonOf(errorIn(outcome.failure) as DynamoError);
+  });
+  return { invocation, reasons };
+}
+
+const keptIn = (answer: Uint8Array): Kept => JSON.parse(textOf(answer)) as Kept;
+
+/** What two requests with one token must share. A table's indexes may change between two attempts. */
+function meaningOf({ table, given, rules: { action, condition, update } }: PlannedWrite): unknown {
+  return [table.id, action, textOf(given), condition, update];
+}
+
+/** The items at one moment, as they are stored. The keys must have been checked. */
+export async function fetchTogether(
+  context: Context,
+  reads: readonly { readonly table: Table; readonly key: Item }[],
+): Promise<readonly (Uint8Array | undefined)[]> {
+  const ids = idsOf(context, reads);
+  const items = await held<readonly (Uint8Array | undefined)[]>(context, (reply) =>
+    context.node.functions.readTogether(ids, STORED_BYTES_MAX, context.options("read"), reply),
+  ).catch((error: unknown) => rethrow(error, reads.length));
+  if (
+    isTooLarge(
+      items.filter((item) => item !== undefined),
+      0,
+    )
+  )
+    throw tooLarge();
+  return items;
+}
+
+function idsOf(context: Context, items: readonly { readonly table: Table; readonly key: Item }[]): Uint8Array[] {
+  const available = items.find(({ table }) => table.isAvailable);
+  if (available !== undefined) throw needsConsistency(available.table, "A transaction");
+  const ids = items.map(({ table, key }) => itemId(context, table, key));
+  if (!areDistinct(ids)) throw invalid("Transaction request cannot include multiple operations on one item");
+  return ids;
+}
+
+/** No item is larger than its JSON, so most need not be parsed. */
+function isTooLarge(items: readonly Uint8Array[], moreBytes: number): boolean {
+  const exceeds = (sizeOf: (item: Uint8Array) => number): boolean =>
+    items.reduce((bytes, item) => bytes + sizeOf(item), moreBytes) > TRANSACTION_BYTES_MAX;
+  return exceeds(({ length }) => length) && exceeds((item) => itemSize(decodeItem(item)));
+}
+
+/** Of the values that the updates bring. */
+function valueBytesOf(writes: readonly PlannedWrite[]): number {
+  const inTerm = (term: Term): number =>
+    "op" in term ? inTerm(term.left) + inTerm(term.right) : "value" in term ? valueSize(term.value) : 0;
+  const inAction = (action: Action): number =>
+    action.op === "SET" ? inTerm(action.term) : action.op === "REMOVE" ? 0 : valueSize(action.value);
+  return writes.flatMap(({ rules }) => rules.update ?? []).reduce((bytes, action) => bytes + inAction(action), 0);
+}
+
+function rethrow(error: unknown, steps: number): never {
+  const { code, effect } = error instanceof NodeFailure ? error.problem : { code: undefined, effect: undefined };
+  if (code === "too-large") throw tooLarge();
+  if (code === "idempotency-mismatch") {
+    const message = "The request uses the same ClientRequestToken as an earlier one, but has other parameters";
+    throw new DynamoError("IdempotentParameterMismatchException", message);
+  }
+  if (code !== "transaction-conflict") throw error;
+  // An SDK repeats the first of these, and never the second: so only a transaction that cannot commit is cancelled.
+  throw effect === "unknown"
+    ? new DynamoError("TransactionInProgressException", "The transaction with the given request token is in progress")
+    : cancelled(Array.from({ length: steps }, () => CONFLICT));
+}

@@ -1,0 +1,155 @@
+/** BatchGetItem and BatchWriteItem. A batch is checked whole, and then each item is read or written by itself. */
+import { type DynamoError, invalid } from "../../../dynamodb/errors.js";
+import { project } from "../../../dynamodb/expressions/project.js";
+import { readExpressions } from "../../../dynamodb/expressions/read.js";
+import { consumedByTable, isMetered, readUnits, unitsOf, type Usage } from "../../../dynamodb/items/capacity.js";
+import { checkKey, checkKeyIn, keyMismatch, SchemaMismatch } from "../../../dynamodb/items/keys.js";
+import { decodeItem } from "../../../dynamodb/items/stored.js";
+import { checkItemSize, planWrite, type PlannedWrite, type WriteRequest } from "../../../dynamodb/items/write.js";
+import { BATCH_BYTES_MAX, BATCH_KEYS_MAX, BATCH_WRITES_MAX } from "../../../dynamodb/limits.js";
+import * as members from "../../../dynamodb/members.js";
+import { boolean, list, map, type Read, readRequest, required, structure } from "../../../dynamodb/shapes.js";
+import type { Table } from "../../../dynamodb/table.js";
+import { readItem } from "../../../dynamodb/values/read.js";
+import { itemSize } from "../../../dynamodb/values/size.js";
+import type { Item } from "../../../dynamodb/values/value.js";
+import { NodeFailure } from "../../../inbox/node-keys.js";
+import { collectionMetricsByTable } from "../items/answers.js";
+import { areDistinct, itemId } from "../items/ids.js";
+import { earlierAttemptsMs } from "../items/invocations.js";
+import { fetchItem, writeItem } from "../items/single.js";
+import type { Context, Operation } from "../operation.js";
+
+const KEYS = structure({
+  Keys: required(list(members.attributeMap, { min: 1, max: BATCH_KEYS_MAX })),
+  ConsistentRead: boolean,
+  ...members.PROJECTION_MEMBERS,
+});
+const GET = structure({
+  ReturnConsumedCapacity: members.returnConsumedCapacity,
+  RequestItems: required(map(KEYS, { min: 1, keys: members.tableName })),
+});
+
+const WRITE_REQUEST = structure({
+  DeleteRequest: structure({ Key: required(members.attributeMap) }),
+  PutRequest: structure({ Item: required(members.attributeMap) }),
+});
+const WRITE = structure({
+  ReturnConsumedCapacity: members.returnConsumedCapacity,
+  ReturnItemCollectionMetrics: members.returnItemCollectionMetrics,
+  RequestItems: required(
+    map(list(WRITE_REQUEST), { min: 1, keys: members.tableName, lengths: { min: 1, max: BATCH_WRITES_MAX } }),
+  ),
+});
+
+const tooMany = (operation: string): DynamoError => invalid(`Too many items requested for the ${operation} call`);
+
+export const batchGetItem: Operation = async (json, context) => {
+  const { RequestItems, ReturnConsumedCapacity } = readRequest(GET, json);
+  const requests = Object.entries(RequestItems);
+  if (requests.reduce((count, [, { Keys }]) => count + Keys.length, 0) > BATCH_KEYS_MAX) throw tooMany("BatchGetItem");
+  const asked = requests.map(([name, request]) => {
+    const keys = request.Keys.map((key) => readItem(key));
+    return { name, request, keys, projection: readExpressions(request, "projection").projection };
+  });
+  const reads = asked.flatMap((ofTable) => {
+    const table = context.table(ofTable.name, "read");
+    for (const key of ofTable.keys) checkKey(table.key, key);
+    return ofTable.keys.map((key) => ({ ofTable, table, key }));
+  });
+  checkDistinct(context, reads);
+
+  const outcomes = await someOf(reads.map(({ table, key }) => fetchItem(context, table, key)));
+  const found = new Map(asked.map(({ name }): [string, Item[]] => [name, []]));
+  const unprocessed = new Map<string, Read<typeof KEYS>>();
+  const usages: [string, Usage][] = [];
+  let bytes = 0;
+  for (const [at, { ofTable, key }] of reads.entries()) {
+    const { name, request, projection } = ofTable;
+    const outcome = outcomes[at];
+    const item = outcome?.status === "fulfilled" && outcome.value ? decodeItem(outcome.value) : undefined;
+    const shown = item && projection ? project(projection, item) : item;
+    bytes += itemSize(shown ?? {});
+    if (outcome?.status !== "fulfilled" || bytes > BATCH_BYTES_MAX) {
+      unprocessed.set(name, { ...request, Keys: [...(unprocessed.get(name)?.Keys ?? []), key] });
+      continue;
+    }
+    if (shown !== undefined) found.get(name)?.push(shown);
+    usages.push([name, unitsOf(readUnits(itemSize(item ?? {}), request.ConsistentRead === true))]);
+  }
+  return {
+    Responses: Object.fromEntries(found),
+    UnprocessedKeys: Object.fromEntries(unprocessed),
+    ConsumedCapacity: consumedByTable(ReturnConsumedCapacity, usages),
+  };
+};
+
+export const batchWriteItem: Operation = async (json, context) => {
+  const { RequestItems, ReturnConsumedCapacity: metering, ReturnItemCollectionMetrics } = readRequest(WRITE, json);
+  const requests = Object.entries(RequestItems).flatMap(([name, all]) => all.map((request) => ({ name, request })));
+  if (requests.length > BATCH_WRITES_MAX) throw tooMany("BatchWriteItem");
+  const asked = requests.map((each) => ({ ...each, change: changeOf(each.request, isMetered(metering)) }));
+  const writes = asked.map((each) => ({ ...each, write: planned(context.table(each.name, "write"), each.change) }));
+  checkDistinct(
+    context,
+    writes.map(({ write }) => write),
+  );
+
+  const outcomes = await someOf(writes.map(({ write }) => writeItem(context, write)));
+  const unprocessed = new Map<string, object[]>();
+  const usages: [string, Usage | undefined][] = [];
+  for (const [at, { name, request }] of writes.entries()) {
+    const outcome = outcomes[at] as (typeof outcomes)[number];
+    if (outcome.status === "fulfilled") usages.push([name, outcome.value.usage]);
+    // The application would send it again as a new call. After an error, the SDK repeats this one, which is recognised.
+    else if (mayHaveRun(context, outcome.reason)) throw outcome.reason;
+    else unprocessed.set(name, [...(unprocessed.get(name) ?? []), request]);
+  }
+  return {
+    UnprocessedItems: Object.fromEntries(unprocessed),
+    ConsumedCapacity: consumedByTable(metering, usages),
+    ItemCollectionMetrics:
+      ReturnItemCollectionMetrics === "SIZE" ? collectionMetricsByTable(writes.map(({ write }) => write)) : undefined,
+  };
+};
+
+function changeOf({ PutRequest, DeleteRequest }: Read<typeof WRITE_REQUEST>, isMetered: boolean): WriteRequest {
+  if (DeleteRequest !== undefined && PutRequest === undefined)
+    return { action: "delete", key: readItem(DeleteRequest.Key), isMetered };
+  if (PutRequest === undefined || DeleteRequest !== undefined) {
+    throw invalid(
+      "Supplied AttributeValue has more than one datatypes set, must contain exactly one of the supported datatypes",
+    );
+  }
+  const item = readItem(PutRequest.Item);
+  checkItemSize(item);
+  return { action: "put", item, isMetered };
+}
+
+/** In a batch, an item with a wrong key gets the message of a wrong key. */
+function planned(table: Table, change: WriteRequest): PlannedWrite {
+  try {
+    if (change.action === "put") checkKeyIn(table.key, change.item);
+  } catch (error) {
+    throw error instanceof SchemaMismatch ? keyMismatch() : error;
+  }
+  return planWrite(table, change);
+}
+
+function checkDistinct(context: Context, items: readonly { readonly table: Table; readonly key: Item }[]): void {
+  if (!areDistinct(items.map(({ table, key }) => itemId(context, table, key))))
+    throw invalid("Provided list of item keys contains duplicates");
+}
+
+function mayHaveRun(context: Context, error: unknown): boolean {
+  return (error as NodeFailure).problem.effect === "unknown" || earlierAttemptsMs(context) !== undefined;
+}
+
+/** Waits for all. Throws if none has succeeded, or if one has failed for another reason than the cluster's state. */
+async function someOf<T>(calls: readonly Promise<T>[]): Promise<PromiseSettledResult<T>[]> {
+  const outcomes = await Promise.allSettled(calls);
+  const failed = outcomes.filter((outcome) => outcome.status === "rejected");
+  const fatal = failed.find(({ reason }) => failed.length === calls.length || !(reason instanceof NodeFailure));
+  if (fatal !== undefined) throw fatal.reason;
+  return outcomes;
+}

@@ -1,0 +1,95 @@
+/** GetItem, PutItem, UpdateItem and DeleteItem. */
+import { invalid } from "../../../dynamodb/errors.js";
+import { readExpressions } from "../../../dynamodb/expressions/read.js";
+import { consumedCapacity, isMetered, readUnits, unitsOf } from "../../../dynamodb/items/capacity.js";
+import { checkKey } from "../../../dynamodb/items/keys.js";
+import { checkItemSize, planWrite, type WriteRequest } from "../../../dynamodb/items/write.js";
+import * as members from "../../../dynamodb/members.js";
+import { boolean, readRequest, required, structure, type Structure } from "../../../dynamodb/shapes.js";
+import { readItem } from "../../../dynamodb/values/read.js";
+import { collectionMetrics, rightsToWrite, shownItem, sizeOf } from "../items/answers.js";
+import { fetchItem, writeItem } from "../items/single.js";
+import type { Context, Operation } from "../operation.js";
+
+const TABLE = { ReturnConsumedCapacity: members.returnConsumedCapacity, TableName: required(members.tableName) };
+const Key = required(members.attributeMap);
+const RETURNS = {
+  ReturnValues: members.returnValues,
+  ReturnItemCollectionMetrics: members.returnItemCollectionMetrics,
+  ReturnValuesOnConditionCheckFailure: members.returnValuesOnConditionCheckFailure,
+};
+
+const GET = structure({ ...TABLE, Key, ConsistentRead: boolean, ...members.PROJECTION_MEMBERS });
+const PUT = structure({ ...TABLE, Item: required(members.attributeMap), ...members.CONDITION_MEMBERS, ...RETURNS });
+const UPDATE = structure({
+  ...TABLE,
+  ReturnItemCollectionMetrics: RETURNS.ReturnItemCollectionMetrics,
+  ...(RETURNS as Omit<typeof RETURNS, "ReturnItemCollectionMetrics">),
+  Key,
+  ...members.UPDATE_MEMBERS,
+});
+const DELETE = structure({ ...TABLE, ...RETURNS, Key, ...members.CONDITION_MEMBERS });
+
+const ITEM_START = Buffer.from('{"Item":');
+const ITEM_END = Buffer.from("}");
+
+/** Every read of a consistent table is linearizable, so `ConsistentRead` only changes the units. */
+export const getItem: Operation = async (json, context) => {
+  const request = readRequest(GET, json);
+  const key = readItem(request.Key);
+  const { projection } = readExpressions(request, "projection");
+  const table = context.table(request.TableName, "read");
+  checkKey(table.key, key);
+  const stored = await fetchItem(context, table, key);
+  const metering = request.ReturnConsumedCapacity;
+  if (!isMetered(metering)) {
+    const isWhole = stored !== undefined && projection === undefined;
+    return isWhole ? Buffer.concat([ITEM_START, stored, ITEM_END]) : { Item: shownItem(stored, projection) };
+  }
+  const usage = unitsOf(readUnits(sizeOf(stored), request.ConsistentRead === true));
+  return {
+    Item: shownItem(stored, projection),
+    ConsumedCapacity: consumedCapacity(metering, request.TableName, usage),
+  };
+};
+
+export const putItem: Operation = async (json, context) => {
+  const request = readRequest(PUT, json);
+  const item = readItem(request.Item);
+  checkReturnsOld(request);
+  checkItemSize(item);
+  return write(context, request, { action: "put", item, condition: readExpressions(request, "condition").condition });
+};
+
+export const updateItem: Operation = async (json, context) => {
+  const request = readRequest(UPDATE, json);
+  const key = readItem(request.Key);
+  const { condition, update } = readExpressions(request, "update");
+  return write(context, request, { action: "update", key, condition, update });
+};
+
+export const deleteItem: Operation = async (json, context) => {
+  const request = readRequest(DELETE, json);
+  const key = readItem(request.Key);
+  checkReturnsOld(request);
+  return write(context, request, { action: "delete", key, condition: readExpressions(request, "condition").condition });
+};
+
+type Shared = Structure<typeof TABLE & typeof RETURNS>;
+
+function checkReturnsOld({ ReturnValues = "NONE" }: Shared): void {
+  if (ReturnValues !== "NONE" && ReturnValues !== "ALL_OLD") throw invalid("ReturnValues can only be ALL_OLD or NONE");
+}
+
+async function write(context: Context, request: Shared, change: WriteRequest): Promise<object> {
+  const { TableName, ReturnConsumedCapacity: metering, ReturnValues: returns } = request;
+  const showsFailed = request.ReturnValuesOnConditionCheckFailure === "ALL_OLD" || undefined;
+  const options = { returns, showsFailed, isMetered: isMetered(metering) || undefined };
+  const planned = planWrite(context.table(TableName, rightsToWrite(options)), Object.assign(change, options));
+  const { attributes, usage } = await writeItem(context, planned);
+  return {
+    Attributes: attributes,
+    ConsumedCapacity: usage && consumedCapacity(metering, TableName, usage),
+    ItemCollectionMetrics: request.ReturnItemCollectionMetrics === "SIZE" ? collectionMetrics(planned) : undefined,
+  };
+}

@@ -1,0 +1,99 @@
+/** TransactWriteItems and TransactGetItems. */
+import { invalid } from "../../../dynamodb/errors.js";
+import { readExpressions } from "../../../dynamodb/expressions/read.js";
+import { consumedByTable, isMetered, readUnits, unitsOf } from "../../../dynamodb/items/capacity.js";
+import { checkKey } from "../../../dynamodb/items/keys.js";
+import { checkItemSize, planWrite, type WriteRequest } from "../../../dynamodb/items/write.js";
+import { TRANSACTION_ACTIONS_MAX } from "../../../dynamodb/limits.js";
+import * as members from "../../../dynamodb/members.js";
+import { list, type Read, readRequest, required, structure, text } from "../../../dynamodb/shapes.js";
+import { readItem } from "../../../dynamodb/values/read.js";
+import { collectionMetricsByTable, rightsToWrite, shownItem, sizeOf } from "../items/answers.js";
+import { fetchTogether, planEach, writeTogether } from "../items/together.js";
+import type { Operation } from "../operation.js";
+
+const ACTIONS = { min: 1, max: TRANSACTION_ACTIONS_MAX };
+const TableName = required(members.tableName);
+const Key = required(members.attributeMap);
+const SHARED = {
+  TableName,
+  ConditionExpression: text(),
+  ...members.PLACEHOLDER_MEMBERS,
+  ReturnValuesOnConditionCheckFailure: members.returnValuesOnConditionCheckFailure,
+};
+
+const ACTION = structure({
+  ConditionCheck: structure({ Key, ...SHARED, ConditionExpression: required(text()) }),
+  Put: structure({ Item: required(members.attributeMap), ...SHARED }),
+  Delete: structure({ Key, ...SHARED }),
+  Update: structure({ Key, UpdateExpression: required(text()), ...SHARED }),
+});
+const WRITE = structure({
+  TransactItems: required(list(ACTION, ACTIONS)),
+  ReturnConsumedCapacity: members.returnConsumedCapacity,
+  ReturnItemCollectionMetrics: members.returnItemCollectionMetrics,
+  ClientRequestToken: text({ min: 1, max: 36 }),
+});
+
+const { ProjectionExpression, ExpressionAttributeNames } = members.PROJECTION_MEMBERS;
+const Get = required(structure({ Key, TableName, ProjectionExpression, ExpressionAttributeNames }));
+const GET = structure({
+  TransactItems: required(list(structure({ Get }), ACTIONS)),
+  ReturnConsumedCapacity: members.returnConsumedCapacity,
+});
+
+export const transactWriteItems: Operation = async (json, context) => {
+  const request = readRequest(WRITE, json);
+  const metering = request.ReturnConsumedCapacity;
+  const actions = request.TransactItems.map((action) => actionOf(action, isMetered(metering)));
+  const steps = actions.map(({ name, change }) => {
+    const rights = change.action === "check" ? "read" : rightsToWrite(change);
+    return { table: context.table(name, rights), change };
+  });
+  const writes = planEach(steps, ({ table, change }) => planWrite(table, change));
+  const { usages, isReplayed } = await writeTogether(context, writes, request.ClientRequestToken);
+  const byTable = actions.map(({ name }, at) => [name, usages[at]] as const);
+  return {
+    ConsumedCapacity: consumedByTable(metering, byTable, isReplayed ? "ReadCapacityUnits" : "WriteCapacityUnits"),
+    ItemCollectionMetrics:
+      request.ReturnItemCollectionMetrics === "SIZE" ? collectionMetricsByTable(writes) : undefined,
+  };
+};
+
+function actionOf(action: Read<typeof ACTION>, isMetered: boolean): { name: string; change: WriteRequest } {
+  const { ConditionCheck, Put, Delete, Update } = action;
+  const request = Put ?? Update ?? Delete ?? ConditionCheck;
+  if (request === undefined || Object.keys(action).length > 1)
+    throw invalid("TransactItems can only contain one of Check, Put, Update or Delete");
+  const given = readItem("Item" in request ? request.Item : request.Key);
+  if (Put !== undefined) checkItemSize(given);
+  const { condition, update } = readExpressions(request, Update === undefined ? "condition" : "update");
+  const options = {
+    condition,
+    update,
+    isMetered,
+    showsFailed: request.ReturnValuesOnConditionCheckFailure === "ALL_OLD",
+  };
+  const name = request.TableName;
+  if (Put !== undefined) return { name, change: { action: "put", item: given, ...options } };
+  return { name, change: { action: Update ? "update" : Delete ? "delete" : "check", key: given, ...options } };
+}
+
+export const transactGetItems: Operation = async (json, context) => {
+  const { TransactItems, ReturnConsumedCapacity: metering } = readRequest(GET, json);
+  const asked = TransactItems.map(({ Get: get }) => ({
+    name: get.TableName,
+    key: readItem(get.Key),
+    projection: readExpressions(get, "projection").projection,
+  }));
+  const reads = asked.map(({ name, key }) => ({ table: context.table(name, "read"), key }));
+  planEach(reads, ({ table, key }) => checkKey(table.key, key));
+  const items = await fetchTogether(context, reads);
+  const usages = isMetered(metering)
+    ? asked.map(({ name }, at) => [name, unitsOf(2 * readUnits(sizeOf(items[at]), true))] as const)
+    : [];
+  return {
+    Responses: asked.map(({ projection }, at) => ({ Item: shownItem(items[at], projection) })),
+    ConsumedCapacity: consumedByTable(metering, usages, "ReadCapacityUnits"),
+  };
+};

@@ -1,0 +1,96 @@
+/** The units of capacity that Amazon would charge. Nothing is throttled here, but applications read these figures. */
+import { type Index, isGlobal } from "../table.js";
+import { equalItems } from "../values/compare.js";
+import type { KeySchema } from "../values/keys.js";
+import { itemSize } from "../values/size.js";
+import type { Item } from "../values/value.js";
+import { entryOf, isIndexed } from "./entries.js";
+import { keyOf } from "./keys.js";
+
+/** What `ReturnConsumedCapacity` asks for. */
+export type Metering = "INDEXES" | "TOTAL" | "NONE" | undefined;
+
+/** The units of one table, by where they were used. */
+export interface Usage {
+  readonly table: number;
+  readonly indexes: readonly { readonly name: string; readonly isGlobal: boolean; readonly units: number }[];
+}
+
+const READ_UNIT_BYTES = 4096;
+const WRITE_UNIT_BYTES = 1024;
+
+export const isMetered = (metering: Metering): boolean => metering === "TOTAL" || metering === "INDEXES";
+
+export function readUnits(bytes: number, isConsistent: boolean): number {
+  return Math.max(1, Math.ceil(bytes / READ_UNIT_BYTES)) / (isConsistent ? 1 : 2);
+}
+
+/** Units of the table itself, or of one of its indexes. */
+export function unitsOf(units: number, index?: Index): Usage {
+  if (index === undefined) return { table: units, indexes: [] };
+  return { table: 0, indexes: [{ name: index.name, isGlobal: isGlobal(index), units }] };
+}
+
+export function sumOf(usages: readonly Usage[]): Usage {
+  const indexes = new Map<string, Usage["indexes"][number]>();
+  for (const index of usages.flatMap((usage) => usage.indexes))
+    indexes.set(index.name, { ...index, units: index.units + (indexes.get(index.name)?.units ?? 0) });
+  return { table: usages.reduce((sum, { table }) => sum + table, 0), indexes: [...indexes.values()] };
+}
+
+/** Of a write that replaces `before` by `after`. */
+export function writeUsage(
+  tableKey: KeySchema,
+  indexes: readonly Index[],
+  before: Item | undefined,
+  after: Item | undefined,
+): Usage {
+  const ofIndexes = indexes.flatMap((index) => {
+    const [old, next] = [before, after].map((item) =>
+      item !== undefined && isIndexed(index.key, item) ? entryOf(tableKey, index, item) : undefined,
+    );
+    if (equalItems(old, next)) return [];
+    const hasMoved = old && next && !equalItems(keyOf(index.key, old), keyOf(index.key, next));
+    return unitsOf(hasMoved === true ? writeUnits(old) + writeUnits(next) : writeUnits(old, next), index);
+  });
+  return sumOf([unitsOf(writeUnits(before, after)), ...ofIndexes]);
+}
+
+/** The largest of the items counts. */
+function writeUnits(...items: readonly (Item | undefined)[]): number {
+  return Math.max(1, ...items.map((item) => Math.ceil(itemSize(item ?? {}) / WRITE_UNIT_BYTES)));
+}
+
+/** The member `ConsumedCapacity`, if it was asked for. Only transactions say of which `kind` the units are. */
+export function consumedCapacity(
+  metering: Metering,
+  tableName: string,
+  { table, indexes }: Usage,
+  kind?: "ReadCapacityUnits" | "WriteCapacityUnits",
+): object | undefined {
+  if (!isMetered(metering)) return undefined;
+  const shown = (units: number): object => ({ CapacityUnits: units, ...(kind && { [kind]: units }) });
+  const total = { TableName: tableName, ...shown(indexes.reduce((sum, { units }) => sum + units, table)) };
+  if (metering === "TOTAL") return total;
+  const byName = (some: Usage["indexes"]): object | undefined =>
+    some.length === 0 ? undefined : Object.fromEntries(some.map(({ name, units }) => [name, shown(units)]));
+  return {
+    ...total,
+    Table: shown(table),
+    GlobalSecondaryIndexes: byName(indexes.filter((index) => index.isGlobal)),
+    LocalSecondaryIndexes: byName(indexes.filter((index) => !index.isGlobal)),
+  };
+}
+
+/** The same for a request over several tables: a list with one entry for each. */
+export function consumedByTable(
+  metering: Metering,
+  usages: readonly (readonly [tableName: string, usage: Usage | undefined])[],
+  kind?: "ReadCapacityUnits" | "WriteCapacityUnits",
+): object[] | undefined {
+  if (!isMetered(metering)) return undefined;
+  return [...new Set(usages.map(([name]) => name))].flatMap((table) => {
+    const own = usages.flatMap(([name, usage]) => (name === table ? (usage ?? []) : []));
+    return consumedCapacity(metering, table, sumOf(own), kind) ?? [];
+  });
+}

@@ -1,0 +1,47 @@
+/** What an index holds of an item, and which values a write may give the attributes of an index's key. */
+import { invalid } from "../errors.js";
+import { project } from "../expressions/project.js";
+import type { Index } from "../table.js";
+import { checkKeyValue, type KeySchema } from "../values/keys.js";
+import { attributeOf, type Item, scalarOf, typeOf } from "../values/value.js";
+import { attributesOf, itemMismatch } from "./keys.js";
+
+/** An item from before the index may have a value that no write could give it now. Such an item is left out. */
+export function isIndexed(indexKey: KeySchema, item: Item): boolean {
+  return attributesOf(indexKey).every(({ name, type }) => (attributeOf(item, name)?.[type] ?? "") !== "");
+}
+
+/** The attributes of the item that the index projects. */
+export function entryOf(tableKey: KeySchema, { key, projection }: Index, item: Item): Item {
+  if (projection.type === "ALL") return item;
+  const keyNames = [...attributesOf(tableKey), ...attributesOf(key)].map(({ name }) => name);
+  const paths = [...new Set([...keyNames, ...projection.attributes])].map((name) => [name] as const);
+  return project(paths, item);
+}
+
+/** Throws unless each of these attributes that belongs to an index's key has its type, and a value that a key may have. */
+export function checkIndexKeys(indexes: readonly Index[], written: Item, by: "put" | "update"): void {
+  for (const index of indexes) {
+    for (const role of ["hash", "range"] as const) {
+      for (const { name, type } of index.key[role]) {
+        const value = attributeOf(written, name);
+        if (value === undefined) continue;
+        if (value[type] === undefined) {
+          const types = `Expected: ${type} Actual: ${typeOf(value)}`;
+          throw itemMismatch(`Type mismatch for Index Key ${name} ${types} IndexName: ${index.name}`);
+        }
+        if (scalarOf(value) === "") throw invalid(emptyKeyText(index.name, name, type, by));
+        checkKeyValue(name, value, role);
+      }
+    }
+  }
+}
+
+function emptyKeyText(index: string, name: string, type: string, by: "put" | "update"): string {
+  const empty = `The AttributeValue for a key attribute cannot contain an empty ${type === "S" ? "string" : "binary"} value.`;
+  const why =
+    by === "put"
+      ? `A value specified for a secondary index key is not supported. ${empty} IndexName: ${index}, IndexKey: ${name}`
+      : `The update expression attempted to update a secondary index key to a value that is not supported. ${empty}`;
+  return `One or more parameter values are not valid. ${why}`;
+}

@@ -1,0 +1,60 @@
+/** The key of an item: checks it against its table's schema, and turns it into the names of a record. */
+import { DynamoError } from "../errors.js";
+import { checkKeyValue, type KeyAttribute, type KeySchema, keyText } from "../values/keys.js";
+import { attributeOf, type AttributeValue, type Item, setAttribute, typeOf } from "../values/value.js";
+
+/** A ValidationException that only the table's definition shows. A transaction makes a cancellation reason of it. */
+export class SchemaMismatch extends DynamoError {
+  constructor(message: string) {
+    super("ValidationException", message);
+  }
+}
+
+export const keyMismatch = (): SchemaMismatch =>
+  new SchemaMismatch("The provided key element does not match the schema");
+
+export const itemMismatch = (message: string): SchemaMismatch =>
+  new SchemaMismatch(`One or more parameter values were invalid: ${message}`);
+
+export const attributesOf = ({ hash, range }: KeySchema): readonly KeyAttribute[] => hash.concat(range);
+
+/** Throws unless `key` has exactly the schema's attributes, with values that a key may have. */
+export function checkKey(schema: KeySchema, key: Item): void {
+  const attributes = attributesOf(schema);
+  const fits = ({ name, type }: KeyAttribute): boolean => attributeOf(key, name)?.[type] !== undefined;
+  if (Object.keys(key).length !== attributes.length || !attributes.every(fits)) throw keyMismatch();
+  checkValues(schema, key);
+}
+
+/** The same for a whole item, whose errors have other words. */
+export function checkKeyIn(schema: KeySchema, item: Item): void {
+  for (const { name, type } of attributesOf(schema)) {
+    const value = attributeOf(item, name);
+    if (value === undefined) throw itemMismatch(`Missing the key ${name} in the item`);
+    if (value[type] === undefined)
+      throw itemMismatch(`Type mismatch for key ${name} expected: ${type} actual: ${typeOf(value)}`);
+  }
+  checkValues(schema, item);
+}
+
+function checkValues({ hash, range }: KeySchema, item: Item): void {
+  for (const { name } of hash) checkKeyValue(name, item[name] as AttributeValue, "hash");
+  for (const { name } of range) checkKeyValue(name, item[name] as AttributeValue, "range");
+}
+
+/** The item's attributes that belong to the schema. */
+export function keyOf(schema: KeySchema, item: Item): Item {
+  const key: Record<string, AttributeValue> = {};
+  for (const { name } of attributesOf(schema)) {
+    const value = attributeOf(item, name);
+    if (value !== undefined) setAttribute(key, name, value);
+  }
+  return key;
+}
+
+/** The key and the sort key of the item's record. `item` must have passed a check against the table's schema. */
+export function namesOfKey({ hash, range }: KeySchema, item: Item): { readonly key: string; readonly sort: string } {
+  const textOf = ([attribute]: readonly KeyAttribute[]): string =>
+    attribute === undefined ? "" : keyText(item[attribute.name] as AttributeValue);
+  return { key: textOf(hash), sort: textOf(range) };
+}

@@ -1,0 +1,157 @@
+/** One write of an item: what can be checked before the item is read, and what the write then makes of it. */
+import { DynamoError, invalid, invalidParameter } from "../errors.js";
+import { holds } from "../expressions/evaluate.js";
+import { project } from "../expressions/project.js";
+import type { Condition, Update } from "../expressions/tree.js";
+import { applyUpdate, updatedPaths, updateTooLarge } from "../expressions/update.js";
+import { ITEM_BYTES_MAX } from "../limits.js";
+import { type Index, type Table, WRITES_TAG } from "../table.js";
+import type { KeySchema } from "../values/keys.js";
+import { itemSize } from "../values/size.js";
+import type { Item } from "../values/value.js";
+import { type Usage, writeUsage } from "./capacity.js";
+import { checkIndexKeys } from "./entries.js";
+import { attributesOf, checkKey, checkKeyIn, keyOf } from "./keys.js";
+import { decodeItem, encodeItem } from "./stored.js";
+
+export type ReturnValues = "NONE" | "ALL_OLD" | "ALL_NEW" | "UPDATED_OLD" | "UPDATED_NEW";
+
+interface Options {
+  readonly condition?: Condition | undefined;
+  /** Without it, an update only creates a missing item. */
+  readonly update?: Update | undefined;
+  readonly returns?: ReturnValues | undefined;
+  /** Whether the error of a failed condition has the item. */
+  readonly showsFailed?: boolean | undefined;
+  readonly isMetered?: boolean | undefined;
+}
+
+/** `check` only has its condition, and `expire` is a delete by the service. */
+type Action = "put" | "update" | "delete" | "check" | "expire";
+
+export type WriteRequest = Options &
+  ({ readonly action: "put"; readonly item: Item } | { readonly action: Exclude<Action, "put">; readonly key: Item });
+
+/** All that is needed to apply a write, wherever that happens. */
+export interface ItemWrite {
+  readonly rules: WriteRules;
+  /** Encoded: the item of a put, else the key. */
+  readonly given: Uint8Array;
+}
+
+/** Plain JSON. */
+export interface WriteRules extends Options {
+  readonly action: Action;
+  /** Only for a write that has to look at the table's indexes. */
+  readonly table?: { readonly key: KeySchema; readonly indexes: readonly Index[] } | undefined;
+}
+
+export interface PlannedWrite extends ItemWrite {
+  readonly table: Table;
+  readonly key: Item;
+}
+
+/** What a write tells its client. */
+export interface Written {
+  /** What `returns` asks for, unless that is nothing. */
+  readonly attributes?: Item | undefined;
+  readonly usage?: Usage | undefined;
+}
+
+export interface Applied {
+  /** The item afterwards. It is the same array as before if the write leaves the item alone. */
+  readonly stored: Uint8Array | undefined;
+  readonly written: Written;
+}
+
+export const CONDITION_FAILED = "The conditional request failed";
+
+export const conditionFailed = (item: Item | undefined): DynamoError =>
+  new DynamoError("ConditionalCheckFailedException", CONDITION_FAILED, item && { Item: item });
+
+/** `what`: such as "A transaction". */
+export const needsConsistency = ({ name }: Table, what: string): DynamoError =>
+  invalid(
+    `${what} needs a consistent table, but ${name} was created with the tag ${WRITES_TAG}=available, and takes writes that no majority has seen`,
+  );
+
+/** Amazon says this before it looks for the table. */
+export function checkItemSize(item: Item): void {
+  if (itemSize(item) > ITEM_BYTES_MAX) throw invalid("Item size has exceeded the maximum allowed size");
+}
+
+/** Throws the errors that do not depend on the stored item. */
+export function planWrite(table: Table, request: WriteRequest): PlannedWrite {
+  const { action, condition, update, returns, showsFailed, isMetered } = request;
+  const indexes = [...table.globalIndexes, ...table.localIndexes];
+  const given = request.action === "put" ? request.item : request.key;
+  if (action === "put") {
+    checkItemSize(given);
+    checkKeyIn(table.key, given);
+    checkIndexKeys(indexes, given, "put");
+  } else {
+    checkKey(table.key, given);
+  }
+  if (update !== undefined) checkUpdate(table.key, indexes, update);
+  if (table.isAvailable && condition !== undefined && action !== "expire") throw needsConsistency(table, "A condition");
+  const needsTable = isMetered === true || (update !== undefined && indexes.length > 0);
+  const ofTable = needsTable ? { key: table.key, indexes } : undefined;
+  const rules = { action, condition, update, returns, showsFailed, isMetered, table: ofTable };
+  return { table, key: keyOf(table.key, given), given: encodeItem(given), rules };
+}
+
+function checkUpdate(key: KeySchema, indexes: readonly Index[], update: Update): void {
+  for (const action of update) {
+    const [name] = action.path;
+    if (attributesOf(key).some((attribute) => attribute.name === name))
+      throw invalidParameter(`Cannot update attribute ${name}. This attribute is part of the key`);
+    if (action.op === "SET" && action.path.length === 1 && "value" in action.term)
+      checkIndexKeys(indexes, { [name]: action.term.value }, "update");
+  }
+}
+
+/** Throws if the condition fails, or if the update does not fit the item. Items are parsed only where that is needed. */
+export function applyWrite({ rules, given }: ItemWrite, stored: Uint8Array | undefined): Applied {
+  const { action, condition, returns = "NONE", isMetered, table } = rules;
+  const looks = action === "update" || condition !== undefined || returns !== "NONE" || isMetered === true;
+  const before = looks && stored !== undefined ? decodeItem(stored) : undefined;
+  if (condition !== undefined && !holds(condition, before))
+    throw conditionFailed(rules.showsFailed === true ? before : undefined);
+
+  let after: Item | undefined;
+  let next: Uint8Array | undefined;
+  if (action === "put") {
+    [after, next] = [isMetered === true ? decodeItem(given) : undefined, given];
+  } else if (action === "update") {
+    after = updated(rules, before, given);
+    next = after && encodeItem(after);
+  } else if (action === "check") {
+    [after, next] = [before, stored];
+  }
+  const usage = isMetered === true && table ? writeUsage(table.key, table.indexes, before, after) : undefined;
+  return { stored: next, written: { attributes: returned(rules, before, after), usage } };
+}
+
+function updated({ update = [], table }: WriteRules, before: Item | undefined, key: Uint8Array): Item | undefined {
+  const after = applyUpdate(update, before ?? decodeItem(key));
+  const onlyRemoves = update.length > 0 && update.every(({ op }) => op === "REMOVE" || op === "DELETE");
+  if (before === undefined && onlyRemoves) return undefined;
+  if (itemSize(after) > ITEM_BYTES_MAX) throw updateTooLarge();
+  if (table !== undefined) checkIndexKeys(table.indexes, project(updatedPaths(update), after), "update");
+  return after;
+}
+
+/** The attributes that `returns` asks for. */
+export function returned(
+  { returns = "NONE", update = [] }: WriteRules,
+  before: Item | undefined,
+  after: Item | undefined,
+): Item | undefined {
+  const item = returns === "ALL_OLD" || returns === "UPDATED_OLD" ? before : after;
+  if (returns === "NONE" || item === undefined) return undefined;
+  if (returns === "ALL_OLD" || returns === "ALL_NEW") return item;
+  // After a removal from a list, the path leads to another element.
+  const shown = returns === "UPDATED_NEW" ? update.filter(({ op }) => op !== "REMOVE") : update;
+  const touched = project(updatedPaths(shown), item);
+  return Object.keys(touched).length === 0 ? undefined : touched;
+}
