@@ -4,6 +4,7 @@
  */
 import type { Address, ClientPutsSaid, KeyId, PutEntry, PutResult } from "@kvorum/core";
 import { OverloadedError } from "../errors.js";
+import { nameOf, type Key } from "../key.js";
 import type { RawClient } from "../raw-client.js";
 import { operationIds } from "../transports/operation-ids.js";
 import type { RetryingTransport } from "../transports/retrying.js";
@@ -37,7 +38,7 @@ export interface PutBatchesOptions<T> {
 }
 
 interface Value<T> extends PutEntry {
-  readonly name: string;
+  readonly name: Key;
   readonly item: T;
 }
 
@@ -72,7 +73,7 @@ export class PutBatches<T> {
   }
 
   /** Writes a value that replaces nothing. `key`: the id of `name` in the bucket. Do not modify `value` until it has ended. */
-  add(name: string, { id, partition }: KeyId, value: Uint8Array, contentType: string, item: T): void {
+  add(name: Key, { id, partition }: KeyId, value: Uint8Array, contentType: string, item: T): void {
     const { raw, bucket } = this.#options;
     const owner = raw.ring.owners(partition)[0] ?? "";
     let batch = this.#open.get(owner);
@@ -96,8 +97,10 @@ export class PutBatches<T> {
   }
 
   /** Waits until a value of this key that was added before has ended. */
-  async ended(name: string): Promise<void> {
-    const hasName = ({ values }: Batch<T>): boolean => values.some((value) => value.name === name);
+  async ended(key: Key): Promise<void> {
+    const name = nameOf("", key);
+    const isIt = (other: Key): boolean => (typeof other === "string" ? other === key : nameOf("", other) === name);
+    const hasName = ({ values }: Batch<T>): boolean => values.some((value) => isIt(value.name));
     for (const batch of this.#open.values()) if (hasName(batch)) this.#send(batch);
     for (const batch of this.#sent) if (hasName(batch)) await batch.ended;
   }

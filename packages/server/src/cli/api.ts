@@ -2,6 +2,7 @@
  * The HTTP API as functions for the commands. Names are checked before anything is sent, and an error answer is thrown
  * as a {@link CliError}.
  */
+import type { ItemKey, Key } from "@kvorum/client";
 import type { Readable } from "node:stream";
 import type {
   BucketChange,
@@ -20,7 +21,7 @@ import type {
   StayView,
   Origin,
 } from "@kvorum/core";
-import { bucketProblem, keyProblem, parseLifetime } from "@kvorum/core/checks";
+import { bucketProblem, keyNamesProblem, parseLifetime } from "@kvorum/core/checks";
 import { CliError, exitCodes, failedError, problemError, usageError, type Problem } from "./exit.js";
 import { readAll } from "./io.js";
 import { jsonOf, query, segment, type HttpClient, type HttpReply, type LazyBody } from "./http-client.js";
@@ -44,6 +45,8 @@ export interface SiblingView {
 export interface Envelope {
   readonly bucket: string;
   readonly key: string;
+  /** In an ordered bucket. */
+  readonly sort?: string;
   readonly context: string | null;
   /** In a consistent bucket, instead of a context. */
   readonly version?: string;
@@ -51,6 +54,11 @@ export interface Envelope {
   /** If a merge was asked for: what it could not decide. */
   readonly paths?: readonly { readonly path: string; readonly kind: "conflict" | "unknown" }[];
 }
+
+/** A key, or an item of an ordered bucket, in a list with values. */
+export type Entry = Pick<Envelope, "key" | "sort" | "siblings">;
+
+type Parameters = Readonly<Record<string, string | number | boolean | undefined>>;
 
 /**
  * How many replies a request needs, and how long it may take. Words such as `quorum` are passed on as they are: the
@@ -119,18 +127,18 @@ export class KvorumApi {
   ) {}
 
   /** The plain GET: 200 with the value, or 300 with the envelope of all siblings. Any other status throws. */
-  async get(bucket: string, key: string, options: ReadOptions = {}): Promise<HttpReply> {
-    const path = keyPath(bucket, key) + readQuery(options);
+  async get(bucket: string, key: Key, options: ReadOptions = {}): Promise<HttpReply> {
+    const path = keyPath(bucket, key, "", readQuery(options));
     return expect(await this.http.send({ method: "GET", path }), 200, 300);
   }
 
   /** All siblings of the key; none if the key has no value. */
   async envelope(
     bucket: string,
-    key: string,
+    key: Key,
     options: ReadOptions = {},
   ): Promise<{ readonly envelope: Envelope; readonly reply: HttpReply }> {
-    const path = keyPath(bucket, key) + readQuery(options);
+    const path = keyPath(bucket, key, "", readQuery(options));
     const reply = await this.http.send({ method: "GET", path, headers: { accept: envelopeType } });
     if (reply.status === 404 && !isEnvelope(reply)) throw problemError(problemOf(reply), 404);
     return { envelope: envelopeOf(expect(reply, 200, 300, 404)), reply };
@@ -140,39 +148,34 @@ export class KvorumApi {
    * The causal context of a quorum read, for a write that shall replace all siblings. Undefined if the key was never
    * written.
    */
-  async context(bucket: string, key: string): Promise<string | undefined> {
+  async context(bucket: string, key: Key): Promise<string | undefined> {
     const reply = await this.http.send({ method: "HEAD", path: keyPath(bucket, key) });
     return expect(reply, 200, 300, 404).headers[contextHeader];
   }
 
   /** Whether a quorum sees a value. True if it can't be asked. */
-  async exists(bucket: string, key: string): Promise<boolean> {
+  async exists(bucket: string, key: Key): Promise<boolean> {
     return (await this.http.send({ method: "HEAD", path: keyPath(bucket, key) })).status !== 404;
   }
 
-  async put(bucket: string, key: string, body: Uint8Array | LazyBody, options: WriteOptions = {}): Promise<Stored> {
+  async put(bucket: string, key: Key, body: Uint8Array | LazyBody, options: WriteOptions = {}): Promise<Stored> {
     const contentType = options.contentType ?? "application/octet-stream";
     const headers = { "content-type": contentType, ...writeHeaders(options, this.writer) };
-    const path = keyPath(bucket, key) + writeQuery(options);
+    const path = keyPath(bucket, key, "", writeQuery(options));
     const offer = options.offer ?? false;
     return storedOf(expect(await this.http.send({ method: "PUT", path, headers, body, offer }), 204));
   }
 
   /** Returns the new value, too. */
-  async patch(
-    bucket: string,
-    key: string,
-    body: Uint8Array,
-    options: WriteOptions,
-  ): Promise<Stored & { value: Buffer }> {
+  async patch(bucket: string, key: Key, body: Uint8Array, options: WriteOptions): Promise<Stored & { value: Buffer }> {
     const headers = { "content-type": options.contentType ?? "", ...writeHeaders(options, this.writer) };
-    const path = keyPath(bucket, key) + writeQuery(options);
+    const path = keyPath(bucket, key, "", writeQuery(options));
     const reply = expect(await this.http.send({ method: "PATCH", path, headers, body }), 200);
     return { ...storedOf(reply), value: reply.body };
   }
 
-  async delete(bucket: string, key: string, options: WriteOptions = {}): Promise<Stored> {
-    const path = keyPath(bucket, key) + writeQuery(options);
+  async delete(bucket: string, key: Key, options: WriteOptions = {}): Promise<Stored> {
+    const path = keyPath(bucket, key, "", writeQuery(options));
     const reply = await this.http.send({ method: "DELETE", path, headers: writeHeaders(options, this.writer) });
     return storedOf(expect(reply, 204));
   }
@@ -191,8 +194,23 @@ export class KvorumApi {
     return jsonOf(expect(reply, 200)) as { results: TransactionResult[] };
   }
 
-  keys(bucket: string, page: { prefix?: string; limit?: number; cursor?: string | null }): Promise<KeyPage> {
+  keys(
+    bucket: string,
+    page: { prefix?: string | undefined; items?: true | undefined; limit?: number; cursor?: string | null | undefined },
+  ): Promise<KeyPage> {
     return this.json(`/v1/kv/${bucketSegment(bucket)}${query({ ...page, cursor: page.cursor ?? undefined })}`);
+  }
+
+  entries(bucket: string, page: Parameters): Promise<{ entries: readonly Entry[]; cursor: string | null }> {
+    return this.json(`/v1/kv/${bucketSegment(bucket)}${query({ values: true, ...page })}`);
+  }
+
+  range(
+    bucket: string,
+    key: string,
+    page: Parameters,
+  ): Promise<{ items: readonly Omit<Entry, "key">[]; cursor: string | null }> {
+    return this.json(`/v1/ranges/${namesPath(bucket, { key, sort: "" })}${query(page)}`);
   }
 
   conflicts(page: { bucket?: string | undefined; limit?: number; cursor?: string | null }): Promise<ConflictPage> {
@@ -213,6 +231,14 @@ export class KvorumApi {
     );
   }
 
+  /** As {@link isConsistent}. */
+  isOrdered(bucket: string): Promise<boolean> {
+    return this.bucket(bucket).then(
+      ({ ordered }) => ordered === true,
+      () => false,
+    );
+  }
+
   setBucket(bucket: string, change: BucketChange): Promise<BucketConfig> {
     return this.submit("PUT", `/v1/buckets/${bucketSegment(bucket)}`, change);
   }
@@ -229,13 +255,13 @@ export class KvorumApi {
     return this.json("/v1/ring");
   }
 
-  place(bucket: string, key: string): Promise<PlaceView> {
+  place(bucket: string, key: Key): Promise<PlaceView> {
     keyPath(bucket, key);
-    return this.json(`/v1/ring${query({ bucket, key })}`);
+    return this.json(`/v1/ring${query({ bucket, ...itemOf(key) })}`);
   }
 
-  explain(bucket: string, key: string): Promise<Explanation> {
-    return this.json(`${keyPath(bucket, key)}/explain`);
+  explain(bucket: string, key: Key): Promise<Explanation> {
+    return this.json(keyPath(bucket, key, "/explain"));
   }
 
   /** Returns what a change of the membership would move, without making the change. */
@@ -327,11 +353,20 @@ function bucketSegment(bucket: string): string {
   return segment(bucket);
 }
 
-/** The path of a key. @throws CliError if a name is wrong */
-export function keyPath(bucket: string, key: string): string {
-  const problem = keyProblem(key);
+/** The path of a key, with its sort key and further parameters. `below`: such as `/history`. @throws CliError if a name is wrong */
+export function keyPath(bucket: string, key: Key, below = "", parameters: Parameters = {}): string {
+  return `/v1/kv/${namesPath(bucket, key)}${below}${query({ sort: itemOf(key).sort, ...parameters })}`;
+}
+
+function namesPath(bucket: string, key: Key): string {
+  const item = itemOf(key);
+  const problem = keyNamesProblem(item);
   if (problem !== undefined) throw badParameter(problem);
-  return `/v1/kv/${bucketSegment(bucket)}/${segment(key)}`;
+  return `${bucketSegment(bucket)}/${segment(item.key)}`;
+}
+
+function itemOf(key: Key): ItemKey {
+  return typeof key === "string" ? { key } : { key: key.key, sort: key.sort };
 }
 
 /** An error that the server would answer with 400, found before the request is sent. */
@@ -340,13 +375,13 @@ function badParameter(detail: string): CliError {
   return new CliError(exitCodes.usage, problem);
 }
 
-function readQuery({ r, strict, timeoutMs, local, merge }: ReadOptions): string {
+function readQuery({ r, strict, timeoutMs, local, merge }: ReadOptions): Parameters {
   const asked = { local: local || undefined, siblings: merge === true ? "merge" : undefined };
-  return query({ r, sloppy: strict === true ? false : undefined, timeout: timeoutMs, ...asked });
+  return { r, sloppy: strict === true ? false : undefined, timeout: timeoutMs, ...asked };
 }
 
-function writeQuery({ r, w, strict, timeoutMs }: QuorumOptions): string {
-  return query({ r, w, sloppy: strict === true ? false : undefined, timeout: timeoutMs });
+function writeQuery({ r, w, strict, timeoutMs }: QuorumOptions): Parameters {
+  return { r, w, sloppy: strict === true ? false : undefined, timeout: timeoutMs };
 }
 
 function writeHeaders(

@@ -29,6 +29,10 @@ export interface Services {
   runBench(options: BenchOptions, output: BenchOutput): Promise<number>;
 }
 
+export interface KeyOptions extends ClientOptions {
+  readonly sort?: string;
+}
+
 /** Options that all commands have that talk to a cluster. */
 export interface ClientOptions {
   readonly url?: string;
@@ -195,6 +199,11 @@ export function addClientCommand(program: Command, name: string, description: st
       "the cluster's ca.crt, or a folder with it and with a client's certificate (default: KVORUM_TLS)",
     )
     .option("--json", "one JSON document on stdout, the same as over HTTP");
+}
+
+/** For every command that names a key. */
+export function sortOption(): Option {
+  return new Option("--sort <sort>", "in an ordered bucket: the sort key of the item (default: the empty one)");
 }
 
 /** Adds the options that say how many replies a request needs. */

@@ -32,10 +32,12 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   keys: ["kvorum keys carts --prefix al"],
   conflicts: ["kvorum conflicts carts"],
   entries: ["kvorum entries carts --prefix al"],
+  range: ["kvorum range orders ada --reverse --limit 10", "kvorum range orders ada --prefix 2026-12"],
   buckets: ["kvorum buckets"],
   bucket: [
     "kvorum bucket carts",
     "kvorum bucket names --consistent",
+    "kvorum bucket orders --ordered",
     "kvorum bucket sessions --conflicts lww --ttl 1h",
     "kvorum bucket shop --merge /stock=sum --merge /lines=by:sku",
   ],
@@ -63,6 +65,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   import: [
     "kvorum import carts carts.jsonl",
     "kvorum import users users.csv --key id",
+    "kvorum import orders orders.csv --key customer --sort date,id",
     "kvorum import images --dir ./images",
   ],
   export: ["kvorum export carts > carts.jsonl", "kvorum export carts --siblings all --settings > whole.jsonl"],

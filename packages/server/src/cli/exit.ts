@@ -2,6 +2,7 @@
  * How a command ends: its exit codes, and the error class that contains a problem (RFC 9457) for the person and for
  * scripts.
  */
+import { shownNames } from "@kvorum/core/checks";
 
 export const exitCodes = { done: 0, failed: 1, usage: 2, notFound: 3, siblings: 4, storage: 5, partial: 6 } as const;
 export type ExitCode = (typeof exitCodes)[keyof typeof exitCodes];
@@ -36,8 +37,8 @@ export function usageError(detail: string): CliError {
 }
 
 /** The error for a key without a value. */
-export function notFoundError(bucket: string, key: string): CliError {
-  const detail = `${bucket}/${key} has no value`;
+export function notFoundError(names: Parameters<typeof shownNames>[0]): CliError {
+  const detail = `${shownNames(names)} has no value`;
   return new CliError(exitCodes.notFound, { type: "urn:kvorum:not-found", title: "Not found", status: 404, detail });
 }
 

@@ -37,7 +37,11 @@ export const groups: readonly Group[] = [
     add: async (to, cli) => (await import("./commands/lists.js")).addListCommands(to, cli),
   },
   {
-    commands: ["entries", "buckets", "bucket"],
+    commands: ["entries", "range"],
+    add: async (to, cli) => (await import("./commands/entries.js")).addEntryCommands(to, cli),
+  },
+  {
+    commands: ["buckets", "bucket"],
     add: async (to, cli) => (await import("./commands/buckets.js")).addBucketCommands(to, cli),
   },
   {
@@ -100,6 +104,7 @@ const headings: Readonly<Record<string, readonly string[]>> = {
     "lock",
     "keys",
     "entries",
+    "range",
     "buckets",
     "bucket",
     "history",

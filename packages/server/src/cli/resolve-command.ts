@@ -2,30 +2,32 @@
 import { operands, quoted } from "@kvorum/core/checks";
 import type { Envelope } from "./api.js";
 import type { Cli, ClientOptions } from "./cli.js";
+import type { Name } from "./inbox/inbox-api.js";
 
 /** `way`: an option such as `--pick 1`; empty if the user has not seen the versions yet. */
 export function resolveCommand(
   cli: Pick<Cli, "command">,
-  { bucket, key, context }: Pick<Envelope, "bucket" | "key" | "context">,
+  { context, ...named }: Name & Pick<Envelope, "context">,
   way: string,
   options: ClientOptions,
 ): string {
   const ways = [way, context === null ? "" : `--context ${quoted(context)}`];
-  return keyCommand(cli, "resolve", { bucket, key }, ways, options);
+  return keyCommand(cli, "resolve", named, ways, options);
 }
 
 /** `ways`: options of the command; empty ones are left out. */
 export function keyCommand(
   cli: Pick<Cli, "command">,
   name: string,
-  { bucket, key }: Pick<Envelope, "bucket" | "key">,
+  { bucket, key, sort = "" }: Name,
   ways: readonly string[],
   { url, tls }: ClientOptions,
 ): string {
   // A shell would drop the NUL, and the command would change another key.
-  if (key.includes("\0")) return "# no argument can hold the NUL in this key: use the console";
+  if ((key + sort).includes("\0")) return "# no argument can hold the NUL in this key: use the console";
   const options = [
     ...ways,
+    sort === "" ? "" : `--sort ${quoted(sort)}`,
     url === undefined ? "" : `--url ${quoted(url)}`,
     tls === undefined ? "" : `--tls ${quoted(tls)}`,
   ];

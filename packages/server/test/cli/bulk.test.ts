@@ -115,7 +115,7 @@ describe("reading JSON lines", () => {
     );
     await fc.assert(
       fc.asyncProperty(entries, fc.integer({ min: 3, max: 50 }), async (wanted, chunk) => {
-        const text = wanted.map(({ key, ...entry }) => JSON.stringify(jsonEntry(key, [stored(entry)]))).join("\n");
+        const text = wanted.map(({ key, ...entry }) => JSON.stringify(jsonEntry({ key }, [stored(entry)]))).join("\n");
         const found = (await collect(lines(text, chunk))).flat();
         const back = found.map(({ entry }) => ({
           key: entry?.key,
@@ -135,13 +135,13 @@ describe("reading JSON lines", () => {
     expect(values.map(String)).toEqual([`{"x":[1]}`, `{"x":1}`, "null"]);
     const json = "application/json";
     expect(entries.map((entry) => entry?.contentType)).toEqual([json, "application/octet-stream", json]);
-    expect(jsonEntry("a", [stored({ value: `{"x":[1]}`, contentType: json })])).toEqual({
+    expect(jsonEntry({ key: "a" }, [stored({ value: `{"x":[1]}`, contentType: json })])).toEqual({
       key: "a",
       value: { x: [1] },
     });
     // Parsing this one would change it.
     const spaced = { value: `{"x": 1}`, contentType: json };
-    expect(jsonEntry("a", [stored(spaced)])).toEqual({ key: "a", ...spaced });
+    expect(jsonEntry({ key: "a" }, [stored(spaced)])).toEqual({ key: "a", ...spaced });
   });
 
   test("reports invalid lines with their number and reads the others; empty lines and CRLF are allowed", async () => {

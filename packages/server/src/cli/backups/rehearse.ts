@@ -151,8 +151,9 @@ async function counted(cli: Cli, api: KvorumApi): Promise<readonly Bucket[]> {
   const buckets: Bucket[] = [];
   for (const { name } of (await api.json<{ buckets: readonly Bucket[] }>("/v1/buckets")).buckets) {
     cli.say(`counting the keys of ${name}`);
+    const isOrdered = await api.isOrdered(name);
     let keys = 0;
-    for await (const _ of allKeys(api, name)) keys++;
+    for await (const _ of allKeys(api, { name, isOrdered })) keys++;
     buckets.push({ name, keys });
   }
   return buckets;

@@ -1,19 +1,21 @@
-/** All keys of a bucket, one page after another. */
+/** All keys of a bucket, or all items of an ordered one, one page after another. */
+import type { ItemKey } from "@kvorum/client";
 import { limits } from "@kvorum/core/checks";
 import type { KvorumApi } from "../api.js";
-
-export interface KeyRange {
-  readonly prefix?: string | undefined;
-}
+import type { BulkBucket } from "./store.js";
 
 /** @throws CliError if a page cannot be read: the keys that were returned before are then not the whole list. */
-export async function* allKeys(api: KvorumApi, bucket: string, { prefix }: KeyRange = {}): AsyncGenerator<string> {
+export async function* allKeys(
+  api: KvorumApi,
+  bucket: Pick<BulkBucket, "name" | "isOrdered">,
+  prefix?: string,
+): AsyncGenerator<ItemKey> {
+  // A node of release 0.1 refuses the parameter.
+  const items = bucket.isOrdered || undefined;
   let cursor: string | null = null;
   do {
-    const page = await api.keys(bucket, { ...(prefix === undefined ? {} : { prefix }), limit: PAGE, cursor });
-    yield* page.keys;
+    const page = await api.keys(bucket.name, { prefix, items, limit: limits.listLimitDefault, cursor });
+    yield* page.keys.map((key, at) => ({ key, sort: page.sorts?.[at] }));
     cursor = page.cursor;
   } while (cursor !== null);
 }
-
-const PAGE = limits.listLimitDefault;

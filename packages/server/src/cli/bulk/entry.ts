@@ -1,9 +1,9 @@
 /** One key to import, from a folder or from a record, or the reason why an item of the source is not imported. */
+import type { ItemKey } from "@kvorum/client";
 import type { BucketChange } from "@kvorum/core";
 import type { LazyBody } from "../http-client.js";
 
-export interface ImportEntry {
-  readonly key: string;
+export interface ImportEntry extends ItemKey {
   readonly bytes: number;
   readonly contentType: string;
   /** When the value expires, in milliseconds since the epoch. `null`: never. Undefined: as the bucket's setting says. */
@@ -39,6 +39,11 @@ export function itemOf(read: ImportEntry | string, line: number): SourceItem {
  * What an import reads. Items come in lists, in the order of the source: waiting for each of a million lines would take a third of the import.
  */
 export type ImportSource = AsyncIterable<readonly SourceItem[]> | Iterable<readonly SourceItem[]>;
+
+/** For people: the key, and the sort key if there is one. */
+export function shownItem({ key, sort }: ItemKey): string {
+  return sort === undefined ? key : `${key} at ${JSON.stringify(sort)}`;
+}
 
 /** All versions of an entry, the oldest first. */
 export function versionsOf(entry: ImportEntry): readonly ImportEntry[] {

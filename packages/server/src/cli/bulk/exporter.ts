@@ -2,6 +2,7 @@
  * `export`: reads every key of a bucket with a quorum and hands its value on. For keys with siblings the chosen rule
  * decides, and the summary lists them.
  */
+import type { ItemKey } from "@kvorum/client";
 import type { SiblingView } from "../api.js";
 import { eachAtOnce } from "./pool.js";
 import type { BulkStore, StoredValue } from "./store.js";
@@ -18,13 +19,13 @@ export interface ExportOptions {
   readonly concurrency?: number | undefined;
   readonly siblings: SiblingRule;
   /** Gets the versions of a key, the oldest first. Returns a promise if the export must wait. */
-  readonly onEntry: (key: string, versions: readonly StoredValue[]) => Promise<void> | undefined;
+  readonly onEntry: (key: ItemKey, versions: readonly StoredValue[]) => Promise<void> | undefined;
 }
 
 export interface ExportSummary {
   exported: number;
   /** All keys that had siblings, exported or not. */
-  readonly conflicts: string[];
+  readonly conflicts: ItemKey[];
 }
 
 /**
@@ -34,9 +35,10 @@ export interface ExportSummary {
 export async function exportAll(store: BulkStore, options: ExportOptions): Promise<ExportSummary> {
   const { prefix, concurrency, siblings: rule, onEntry } = options;
   const summary: ExportSummary = { exported: 0, conflicts: [] };
-  const toRead = async function* (): AsyncGenerator<string> {
+  const toRead = async function* (): AsyncGenerator<ItemKey> {
     for await (const page of store.list(prefix)) {
-      for (const { key, only } of page) {
+      for (const key of page) {
+        const { only } = key;
         if (only === undefined) yield key;
         else {
           summary.exported++;

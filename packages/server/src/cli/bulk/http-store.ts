@@ -1,4 +1,5 @@
 /** The keys of a bucket over HTTP. A write that may have failed is sent again with its idempotency key, so that it never becomes a second version. */
+import type { ItemKey } from "@kvorum/client";
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KvorumApi, SiblingView } from "../api.js";
@@ -32,7 +33,7 @@ export class HttpStore implements BulkStore {
     const context =
       blind || this.bucket.isConsistent
         ? undefined
-        : await this.#persist(() => this.api.context(this.bucket.name, entry.key));
+        : await this.#persist(() => this.api.context(this.bucket.name, entry));
     for (const version of versionsOf(entry)) await this.#put(version, context);
   }
 
@@ -46,15 +47,30 @@ export class HttpStore implements BulkStore {
     await this.#persist((attempt) =>
       // If the server cut the connection while it received the body, it may have refused the body. So the next attempt
       // asks before it sends the body.
-      this.api.put(this.bucket.name, entry.key, body, { ...kept, attempt, offer: attempt > 1 }),
+      this.api.put(this.bucket.name, entry, body, { ...kept, attempt, offer: attempt > 1 }),
     );
   }
 
   async *list(prefix: string | undefined): AsyncGenerator<readonly ListedKey[]> {
-    for await (const key of allKeys(this.api, this.bucket.name, { prefix })) yield [{ key, only: undefined }];
+    if (this.bucket.isOrdered) return yield* this.#items(prefix);
+    for await (const { key } of allKeys(this.api, this.bucket, prefix)) yield [{ key, only: undefined }];
   }
 
-  async read(key: string): Promise<readonly SiblingView[]> {
+  async *#items(prefix: string | undefined): AsyncGenerator<readonly ListedKey[]> {
+    let cursor: string | undefined;
+    do {
+      const asked = { prefix, cursor };
+      const page = await this.#persist(() => this.api.entries(this.bucket.name, asked));
+      yield page.entries.map(({ key, sort, siblings: [first, other] }) => ({
+        key,
+        sort,
+        only: other ? undefined : first,
+      }));
+      cursor = page.cursor ?? undefined;
+    } while (cursor !== undefined);
+  }
+
+  async read(key: ItemKey): Promise<readonly SiblingView[]> {
     const { envelope } = await this.api.envelope(this.bucket.name, key);
     return envelope.siblings;
   }

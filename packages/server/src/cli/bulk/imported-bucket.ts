@@ -1,4 +1,5 @@
 /** The settings of the bucket that an import fills. A token may lack the right to read them, which matters only if the input has settings or siblings. */
+import { notOrderedText } from "@kvorum/core/checks";
 import { isDeepStrictEqual } from "node:util";
 import type { BucketChange, BucketConfig } from "@kvorum/core";
 import type { KvorumApi } from "../api.js";
@@ -6,6 +7,9 @@ import { messageOf } from "../exit.js";
 
 export class ImportedBucket {
   isConsistent = false;
+  isOrdered = false;
+  /** False if the token may not read the settings. */
+  #isKindKnown = false;
   #config: Promise<BucketConfig> | undefined;
 
   constructor(
@@ -16,7 +20,20 @@ export class ImportedBucket {
   ) {}
 
   async learnKind(): Promise<void> {
-    this.isConsistent = await this.api.isConsistent(this.name);
+    const config = await this.api.bucket(this.name).catch(() => undefined);
+    if (config !== undefined) this.#learn(config);
+  }
+
+  /** Call it for an entry with a sort key. @throws Error, because every further such entry would be refused too. */
+  checkOrdered(): void {
+    if (this.#isKindKnown && !this.isOrdered)
+      throw new Error(`the input has sort keys, and ${notOrderedText(this.name)}`);
+  }
+
+  #learn({ consistency, ordered = false }: BucketConfig): void {
+    this.isConsistent = consistency === "consistent";
+    this.isOrdered = ordered;
+    this.#isKindKnown = true;
   }
 
   /** Why the bucket would keep only one of several siblings; undefined if it keeps all. */
@@ -37,7 +54,7 @@ export class ImportedBucket {
       if (changes.length === 0) return;
       const change = Object.fromEntries(changes);
       this.#config = this.api.submit<BucketConfig>("PUT", `/v1/buckets/${encodeURIComponent(this.name)}`, change);
-      this.isConsistent = (await this.#config).consistency === "consistent";
+      this.#learn(await this.#config);
       this.onNote(`settings: ${JSON.stringify(change)}`);
     } catch (error) {
       const advice = "--no-settings imports without them";

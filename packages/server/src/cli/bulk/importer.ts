@@ -3,7 +3,7 @@ import { ByteWindow, KvorumError } from "@kvorum/client/internal";
 import { limits } from "@kvorum/core/checks";
 import { CliError, messageOf, problemLine } from "../exit.js";
 import { ConnectionError } from "../http-client.js";
-import { versionsOf, type ImportEntry, type ImportSource, type Rejected, type SourceItem } from "./entry.js";
+import { shownItem, versionsOf, type ImportEntry, type ImportSource, type Rejected, type SourceItem } from "./entry.js";
 import type { ImportedBucket } from "./imported-bucket.js";
 import { KeyCount } from "./key-count.js";
 import { eachAtOnce } from "./pool.js";
@@ -70,7 +70,9 @@ export async function importAll(
   const gathering = options.concurrency === undefined ? store.gather(importer.ended) : undefined;
   try {
     const alone = leftBy(gathering, source, importer);
-    await eachAtOnce(alone, options.concurrency ?? store.width, handle, ({ entry }) => entry?.key ?? "");
+    await eachAtOnce(alone, options.concurrency ?? store.width, handle, ({ entry }) =>
+      entry ? identityOf(entry) : "",
+    );
     await gathering?.end();
     if (importer.gone !== undefined) throw importer.gone;
   } catch (error) {
@@ -95,12 +97,17 @@ async function* leftBy(
     for (const item of items) {
       const { entry, settings } = item;
       if (settings !== undefined) await options.bucket?.configure(settings);
+      if (entry?.sort !== undefined) options.bucket?.checkOrdered();
       // A gathered value would overtake an earlier one of its key that still waits.
-      if (entry !== undefined && !importer.alone.has(entry.key) && gathering?.take(entry, options.blind) === true) {
+      if (
+        entry !== undefined &&
+        !importer.alone.has(identityOf(entry)) &&
+        gathering?.take(entry, options.blind) === true
+      ) {
         gathered += item.progress;
         continue;
       }
-      if (entry !== undefined) importer.alone.set(entry.key, entry);
+      if (entry !== undefined) importer.alone.set(identityOf(entry), entry);
       yield item;
     }
     if (gathered > 0) options.onProgress?.(gathered, summary);
@@ -151,7 +158,7 @@ class Importer {
       if (isGone(error)) throw error;
     } finally {
       this.#window.leave(bytes);
-      if (this.alone.get(entry.key) === entry) this.alone.delete(entry.key);
+      if (this.alone.get(identityOf(entry)) === entry) this.alone.delete(identityOf(entry));
     }
   }
 
@@ -168,13 +175,13 @@ class Importer {
   readonly ended = (entry: ImportEntry, error: unknown): void => {
     if (error === undefined) {
       this.summary.stored++;
-      this.keys.add(entry.key);
+      this.keys.add(identityOf(entry));
       for (const { bytes } of versionsOf(entry)) this.summary.bytes += bytes;
       return;
     }
     if (isTooLarge(error)) return this.#tooLarge(entry);
     const reason = error instanceof CliError ? problemLine(error.problem) : messageOf(error);
-    this.summary.failed.push({ where: entry.key, reason, kind: "failed" });
+    this.summary.failed.push({ where: shownItem(entry), reason, kind: "failed" });
     if (isGone(error)) this.gone ??= error;
   };
 
@@ -182,8 +189,13 @@ class Importer {
     const bytes = Math.max(...versionsOf(entry).map((version) => version.bytes));
     this.#refusedBytes = Math.min(this.#refusedBytes, bytes);
     const reason = `${bytes} bytes are more than the server takes`;
-    this.summary.tooLarge.push({ where: entry.key, reason, kind: "failed" });
+    this.summary.tooLarge.push({ where: shownItem(entry), reason, kind: "failed" });
   }
+}
+
+/** Equal for entries that replace each other. No key has a lone surrogate. */
+function identityOf({ key, sort = "" }: ImportEntry): string {
+  return sort === "" ? key : `${key}\ud800${sort}`;
 }
 
 function isTooLarge(error: unknown): boolean {

@@ -1,9 +1,10 @@
 /**
- * Kvorum's own lines, which `export` writes and `import` reads: `{"key","value","encoding"?,"contentType"?,"expires"?}`, `{"key","siblings":[…]}` with
+ * Kvorum's own lines, which `export` writes and `import` reads: `{"key","sort"?,"value","encoding"?,"contentType"?,"expires"?}`, `{"key","sort"?,"siblings":[…]}` with
  * such values, and `{"settings":{…}}`. A value is a text, or any other JSON value, which is stored as JSON.
  */
+import type { ItemKey } from "@kvorum/client";
 import type { BucketChange, BucketConfig } from "@kvorum/core";
-import { expiresProblem, keyProblem, nestingProblem } from "@kvorum/core/checks";
+import { expiresProblem, keyNamesProblem, nestingProblem } from "@kvorum/core/checks";
 import { DEFAULT_CONTENT_TYPE, JSON_TYPE } from "./content-types.js";
 import type { ImportEntry } from "./entry.js";
 import { compact, fieldText, isObject, partsOf } from "./input/json-parts.js";
@@ -11,22 +12,26 @@ import type { StoredValue } from "./store.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-export const LINE_FIELDS: readonly string[] = ["key", "value", "encoding", "contentType", "expires"];
+const VERSION_FIELDS: readonly string[] = ["value", "encoding", "contentType", "expires"];
+export const LINE_FIELDS: readonly string[] = ["key", "sort", ...VERSION_FIELDS];
 
 /** Returns the entry, or the reason why the line is not one. `json`: the line's text, which has the digits of its numbers. */
 export function lineEntry(fields: Fields, json: string): ImportEntry | string {
-  const { key, siblings } = fields;
-  const foreign = foreignField(fields, siblings === undefined ? LINE_FIELDS : ["key", "siblings"]);
+  const { key, sort, siblings } = fields;
+  const foreign = foreignField(fields, siblings === undefined ? LINE_FIELDS : ["key", "sort", "siblings"]);
   if (foreign !== undefined) return foreign;
   if (typeof key !== "string") return `needs a "key" that is a string`;
-  const problem = keyProblem(key);
+  if (sort !== undefined && typeof sort !== "string")
+    return `has a "sort" that is no string; numbers sort as text, so give them equal lengths, such as "007"`;
+  const names = { key, sort };
+  const problem = keyNamesProblem(names);
   if (problem !== undefined) return problem;
-  if (siblings === undefined) return versionOf(key, fields, json);
+  if (siblings === undefined) return versionOf(names, fields, json);
   if (!Array.isArray(siblings) || siblings.length === 0 || !siblings.every(isObject))
     return `has "siblings" that are no list of objects`;
   const texts = partsOf(fieldText(json, "siblings") as string);
   const versions = siblings.map(
-    (each, at) => foreignField(each, LINE_FIELDS.slice(1)) ?? versionOf(key, each, texts[at] as string),
+    (each, at) => foreignField(each, VERSION_FIELDS) ?? versionOf(names, each, texts[at] as string),
   );
   const reason = versions.find((version) => typeof version === "string");
   if (reason !== undefined) return `has a sibling that ${reason}`;
@@ -39,7 +44,7 @@ function foreignField(fields: Fields, known: readonly string[]): string | undefi
   return foreign === undefined ? undefined : `has the unknown field ${JSON.stringify(foreign)}`;
 }
 
-function versionOf(key: string, fields: Fields, json: string): ImportEntry | string {
+function versionOf({ key, sort }: ItemKey, fields: Fields, json: string): ImportEntry | string {
   const { value, encoding = "utf8", expires } = fields;
   if (value === undefined) return `needs a "value"`;
   const { contentType = typeof value === "string" ? DEFAULT_CONTENT_TYPE : JSON_TYPE } = fields;
@@ -58,7 +63,7 @@ function versionOf(key: string, fields: Fields, json: string): ImportEntry | str
     text = storedJson(written, value);
   }
   const bytes = decode(text as string, encoding);
-  return typeof bytes === "string" ? bytes : { key, bytes: bytes.length, contentType, expires, value: bytes };
+  return typeof bytes === "string" ? bytes : { key, sort, bytes: bytes.length, contentType, expires, value: bytes };
 }
 
 /**
@@ -93,10 +98,10 @@ export function settingsOf(fields: Fields): BucketChange | undefined {
 }
 
 /** Without `n`, which belongs to the cluster. */
-export function settingsLine({ conflicts, r, w, ttl, merge, changes, consistency }: BucketConfig): {
+export function settingsLine({ conflicts, r, w, ttl, merge, changes, consistency, ordered }: BucketConfig): {
   readonly settings: BucketChange;
 } {
-  const kind = consistency === "consistent" && { consistency };
+  const kind = { ...(consistency === "consistent" && { consistency }), ...(ordered === true && { ordered }) };
   return {
     settings: { ...kind, conflicts, r, w, ttl: ttl ?? null, ...(merge && { merge }), ...(changes && { changes }) },
   };
@@ -110,9 +115,9 @@ export interface LineStyle {
 }
 
 /** The line from which `import` reads the same key, bytes, content types and expiries. Fields with default values are left out. */
-export function jsonEntry(key: string, versions: readonly StoredValue[], style: LineStyle = {}): Fields {
-  if (versions.length === 1) return { key, ...versionFields(versions[0] as StoredValue, style) };
-  return { key, siblings: versions.map((version) => versionFields(version, style)) };
+export function jsonEntry({ key, sort }: ItemKey, versions: readonly StoredValue[], style: LineStyle = {}): Fields {
+  if (versions.length === 1) return { key, sort, ...versionFields(versions[0] as StoredValue, style) };
+  return { key, sort, siblings: versions.map((version) => versionFields(version, style)) };
 }
 
 function versionFields(version: StoredValue, { bucketHasTtl = false, asText = false }: LineStyle): Fields {

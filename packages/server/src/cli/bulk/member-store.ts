@@ -2,6 +2,7 @@
  * The keys of a bucket by the peer protocol, each directly from an owner. A key is read before it is written only if it may have a value: reads would be half
  * of the work of loading an empty bucket.
  */
+import type { ItemKey, Key } from "@kvorum/client";
 import { isUtf8 } from "node:buffer";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
@@ -88,7 +89,8 @@ export class MemberStore implements BulkStore {
 
   /** A value is only gathered if its bucket is available and its key is new, so that it replaces nothing, and if it is in memory, alone and does not expire. */
   #gather(batches: PutBatches<ImportEntry>, entry: ImportEntry, blind: boolean): boolean {
-    const { key, value, contentType, expires } = entry;
+    const { value, contentType, expires } = entry;
+    const key = this.#keyOf(entry);
     const isPlain =
       typeof value !== "function" && expires === undefined && entry.later === undefined && batches.takes(value.length);
     if (!isPlain || this.bucket.isConsistent || (!this.#isListed && !blind)) return false;
@@ -101,7 +103,7 @@ export class MemberStore implements BulkStore {
   async write(entry: ImportEntry, blind: boolean): Promise<void> {
     // A write of a register replaces its value without a read.
     if (this.bucket.isConsistent) return this.#put(entry, undefined);
-    const { key } = entry;
+    const key = this.#keyOf(entry);
     const mayExist = this.#known.add(this.raw.keyOf(this.bucket.name, key).hash) || !this.#isListed;
     if (mayExist) await this.#batches?.ended(key);
     if (++this.#written === FEW_KEYS && !blind) void this.#list();
@@ -110,10 +112,10 @@ export class MemberStore implements BulkStore {
   }
 
   async #put(entry: ImportEntry, context: Uint8Array | undefined): Promise<void> {
-    const { key, contentType, expires } = entry;
+    const { contentType, expires } = entry;
     const body = await bodyOf(entry);
     const value = "open" in body ? await readAll(body.open()) : body;
-    await this.transport.put(this.bucket.name, key, value, {
+    await this.transport.put(this.bucket.name, this.#keyOf(entry), value, {
       consistent: this.bucket.isConsistent,
       context,
       // Compared with the value that it replaces, one of two imported siblings could look unchanged, and lose a merge.
@@ -131,10 +133,11 @@ export class MemberStore implements BulkStore {
 
   /** The next page is requested while the caller handles the last one. */
   async *list(prefix: string | undefined): AsyncGenerator<readonly ListedKey[]> {
+    if (this.bucket.isOrdered) return yield* this.#items(prefix);
     // Members of an earlier release don't know this request, and end the connection.
     const first = await this.#page(prefix, undefined).catch(() => undefined);
     if (first === undefined) {
-      for await (const key of allKeys(this.api, this.bucket.name, { prefix })) yield [{ key, only: undefined }];
+      for await (const { key } of allKeys(this.api, this.bucket, prefix)) yield [{ key, only: undefined }];
       return;
     }
     let page: ValuePage | undefined = first;
@@ -149,6 +152,23 @@ export class MemberStore implements BulkStore {
     }
   }
 
+  async *#items(prefix = ""): AsyncGenerator<readonly ListedKey[]> {
+    let cursor: string | undefined;
+    do {
+      const page = await this.transport.listEntries(this.bucket.name, { prefix, limit: VALUES_LISTED, cursor }, {});
+      yield page.entries.map(({ key, sort, read }) => {
+        const [first, other] = read.siblings;
+        return { key, sort, only: first && !other ? storedValue(first) : undefined };
+      });
+      cursor = page.cursor ?? undefined;
+    } while (cursor !== undefined);
+  }
+
+  /** With the same hash as in a list of the bucket. */
+  #keyOf({ key, sort }: ItemKey): Key {
+    return sort === undefined && !this.bucket.isOrdered ? key : { key, sort: sort ?? "" };
+  }
+
   #pageAfter({ cursor }: ValuePage, prefix: string | undefined): Promise<ValuePage> | undefined {
     return cursor === undefined ? undefined : this.transport.reading(() => this.#page(prefix, cursor));
   }
@@ -157,7 +177,7 @@ export class MemberStore implements BulkStore {
     return listValues(this.raw, this.bucket.name, { prefix, limit: VALUES_LISTED, cursor }, { timeoutMs: LIST_MS });
   }
 
-  async read(key: string): Promise<readonly SiblingView[]> {
+  async read(key: ItemKey): Promise<readonly SiblingView[]> {
     const { name, isConsistent: consistent } = this.bucket;
     const { siblings } = await this.transport.get(name, key, { trace: this.#counts, consistent });
     return siblings.map(viewOf);
@@ -167,7 +187,7 @@ export class MemberStore implements BulkStore {
     return this.transport.close();
   }
 
-  async #contextOf(key: string): Promise<Uint8Array> {
+  async #contextOf(key: Key): Promise<Uint8Array> {
     const { context } = await this.transport.get(this.bucket.name, key, { trace: this.#counts });
     return context;
   }
@@ -176,7 +196,7 @@ export class MemberStore implements BulkStore {
   async #list(): Promise<void> {
     let keys = 0;
     try {
-      for await (const key of allKeys(this.api, this.bucket.name)) {
+      for await (const key of allKeys(this.api, this.bucket)) {
         if (++keys > LISTED_MAX) return;
         this.#known.add(this.raw.keyOf(this.bucket.name, key).hash);
       }

@@ -1,11 +1,13 @@
 /** Where `import` stores keys and `export` reads them: the members themselves (member-store.ts), or one node over HTTP (http-store.ts). */
+import type { ItemKey } from "@kvorum/client";
 import type { SiblingView } from "../api.js";
 import type { ImportEntry } from "./entry.js";
 
-/** An import may make its bucket consistent, so a store must look at each write. */
+/** An import may make its bucket consistent or ordered, so a store must look at each write. */
 export interface BulkBucket {
   readonly name: string;
   readonly isConsistent: boolean;
+  readonly isOrdered: boolean;
 }
 
 export interface Gathering {
@@ -21,8 +23,7 @@ export interface Gathering {
 export type StoredValue = Pick<SiblingView, "value" | "encoding" | "contentType" | "expires">;
 
 /** `only`: the key's only value; undefined if the key must be read to know. */
-export interface ListedKey {
-  readonly key: string;
+export interface ListedKey extends ItemKey {
   readonly only: StoredValue | undefined;
 }
 
@@ -38,9 +39,9 @@ export interface BulkStore {
   gather(onEnd: (entry: ImportEntry, error: unknown) => void): Gathering | undefined;
   /** Stores one key; its versions get the same context, which makes them siblings. `blind`: existing values remain as siblings; else it replaces those that a quorum has. */
   write(entry: ImportEntry, blind: boolean): Promise<void>;
-  /** All keys with this prefix, page by page. */
+  /** All keys with this prefix, or all their items, page by page. */
   list(prefix: string | undefined): AsyncIterable<readonly ListedKey[]>;
   /** All siblings of a key. */
-  read(key: string): Promise<readonly SiblingView[]>;
+  read(key: ItemKey): Promise<readonly SiblingView[]>;
   close(): Promise<void>;
 }

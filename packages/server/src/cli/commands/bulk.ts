@@ -1,11 +1,12 @@
 /** `import` and `export`: many keys at a time. Each key that was not stored or not written is listed by name. */
+import type { ItemKey } from "@kvorum/client";
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { TextDecoder } from "node:util";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { KvorumApi } from "../api.js";
 import { exportAll, type ExportSummary, type SiblingRule } from "../bulk/exporter.js";
-import type { ImportSource, Rejected, SourceItem } from "../bulk/entry.js";
+import { shownItem, type ImportSource, type Rejected, type SourceItem } from "../bulk/entry.js";
 import { ImportedBucket } from "../bulk/imported-bucket.js";
 import type { ImportSummary } from "../bulk/importer.js";
 import { InputError } from "../bulk/input/input-error.js";
@@ -24,6 +25,7 @@ interface BulkOptions extends ClientOptions {
 interface ImportCommandOptions extends BulkOptions {
   readonly dir?: string;
   readonly key?: readonly string[];
+  readonly sort?: readonly string[];
   readonly encoding?: string;
   readonly settings: boolean;
   readonly blind?: boolean;
@@ -53,13 +55,14 @@ export function addBulkCommands(program: Command, cli: Cli): void {
     .argument("<bucket>")
     .argument(
       "[file]",
-      'JSON lines {"key","value"}, a JSON array, CSV, TSV or a DynamoDB export, also gzipped; - is stdin',
+      'JSON lines {"key","sort"?,"value"}, a JSON array, CSV, TSV or a DynamoDB export, also gzipped; - is stdin',
     )
     .option(
       "--key <field>",
       "store each record as JSON under this field; several, as in pk,sk, are joined with /",
-      (field: string, before: readonly string[] | undefined) => [...(before ?? []), field],
+      collected,
     )
+    .option("--sort <field>", "with --key, in an ordered bucket: the field or fields of the sort key", collected)
     .option("--encoding <name>", "of a file that is not UTF-8 or UTF-16, such as windows-1250", encodingName)
     .option("--no-settings", "keep the bucket's settings, although the export has its own")
     .option("--dir <dir>", "store each file below it under its path; links are not followed")
@@ -70,6 +73,10 @@ export function addBulkCommands(program: Command, cli: Cli): void {
       if ((file === undefined) === (options.dir === undefined)) {
         throw usageError("import takes a file (- is stdin) or --dir DIR, one of the two");
       }
+      if (options.sort !== undefined && options.key === undefined)
+        throw usageError(
+          '--sort names a field, and goes with --key; Kvorum\'s own lines and tables have a field "sort"',
+        );
       if (options.dir !== undefined && (options.key ?? options.encoding) !== undefined) {
         throw usageError("--key and --encoding are for a file of records: with --dir, each file's path is its key");
       }
@@ -107,6 +114,10 @@ interface Source {
   readonly close?: () => void;
 }
 
+function collected(field: string, before: readonly string[] | undefined): string[] {
+  return [...(before ?? []), field];
+}
+
 function encodingName(name: string): string {
   try {
     return new TextDecoder(name).encoding;
@@ -116,13 +127,13 @@ function encodingName(name: string): string {
 }
 
 /** Reads the first piece before the import begins, so that an input of the wrong form ends the command with one message. */
-async function recordSource(cli: Cli, file: string, { key, encoding }: ImportCommandOptions): Promise<Source> {
+async function recordSource(cli: Cli, file: string, { key, sort, encoding }: ImportCommandOptions): Promise<Source> {
   const { readInput } = await import("../bulk/input/read-input.js");
   const name = file === "-" ? "stdin" : file;
   const found = file === "-" ? undefined : await readable(file, () => stat(file));
   if (found?.isDirectory() === true) throw usageError(`${file} cannot be read: it is a folder; give it with --dir`);
   const stream = found === undefined ? cli.io.stdin : createReadStream(file, { highWaterMark: CHUNK_BYTES });
-  const pieces = readInput(stream, { key, encoding, onNote: (note) => cli.say(printable(`${name} ${note}`)) });
+  const pieces = readInput(stream, { key, sort, encoding, onNote: (note) => cli.say(printable(`${name} ${note}`)) });
   const next = (more: string): Promise<IteratorResult<readonly SourceItem[]>> =>
     pieces.next().catch((error: unknown) => {
       stream.destroy();
@@ -228,7 +239,7 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
     lines = "";
     return cli.print(text);
   };
-  const onEntry = (key: string, versions: readonly StoredValue[]): Promise<void> | undefined => {
+  const onEntry = (key: ItemKey, versions: readonly StoredValue[]): Promise<void> | undefined => {
     written++;
     bar.advance(1, () => `${plural(written, "key")} written`);
     const entry = jsonEntry(key, versions, style);
@@ -245,14 +256,16 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
       if (lines !== "") await print();
     }
   };
-  const summary = await withStore(api, { name: bucket, isConsistent: config.consistency === "consistent" }, run);
-  if (json) await cli.printJson({ bucket, entries, conflicts: summary.conflicts });
+  const kind = { isConsistent: config.consistency === "consistent", isOrdered: config.ordered === true };
+  const summary = await withStore(api, { name: bucket, ...kind }, run);
+  const conflicts = summary.conflicts.map(({ key, sort }) => (sort === undefined ? key : { key, sort }));
+  if (json) await cli.printJson({ bucket, entries, conflicts });
   return tellExport(cli, summary, siblings);
 }
 
 function tellExport(cli: Cli, { exported, conflicts }: ExportSummary, rule: SiblingRule): ExitCode {
   const made = { refuse: "not written", skip: "skipped", newest: "its newest value written" } as const;
-  if (rule !== "all") for (const key of conflicts) cli.say(`siblings: ${keyLine(key)}: ${made[rule]}`);
+  if (rule !== "all") for (const key of conflicts) cli.say(`siblings: ${keyLine(shownItem(key))}: ${made[rule]}`);
   cli.say(`exported ${plural(exported, "key")}; ${plural(conflicts.length, "key")} with siblings`);
   if (conflicts.length === 0 || rule !== "refuse") return exitCodes.done;
   cli.say("resolve them, or export with --siblings all, --siblings newest or --siblings skip");

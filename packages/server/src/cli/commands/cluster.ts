@@ -1,7 +1,7 @@
 /** `status`, `members`, `ring`: an overview of the cluster. */
 import type { ClusterView, MemberStatus } from "@kvorum/core";
 import type { Command } from "commander";
-import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
+import { addClientCommand, sortOption, type Cli, type ClientOptions, type KeyOptions } from "../cli.js";
 import { usageError } from "../exit.js";
 import { rememberMembers } from "../known-members.js";
 import { plural, printable, type Colours, formatBytes, formatTime } from "../output.js";
@@ -34,8 +34,10 @@ export function addClusterCommands(program: Command, cli: Cli): void {
   addClientCommand(program, "ring", "who owns each partition, or where one key lives")
     .argument("[bucket]")
     .argument("[key]")
-    .action((bucket: string | undefined, key: string | undefined, options: ClientOptions) => {
-      if (bucket !== undefined && key === undefined) throw usageError("ring takes a bucket and a key, or neither");
+    .addOption(sortOption())
+    .action((bucket: string | undefined, key: string | undefined, options: KeyOptions) => {
+      if ((bucket ?? options.sort) !== undefined && key === undefined)
+        throw usageError("ring takes a bucket and a key, or neither");
       return bucket === undefined || key === undefined ? showRing(cli, options) : showPlace(cli, bucket, key, options);
     });
 }
@@ -68,9 +70,9 @@ function rangesOf(partitions: readonly number[]): string {
   return `${shown.join(" ")}${ranges.length > RANGES_SHOWN ? " …" : ""}`;
 }
 
-async function showPlace(cli: Cli, bucket: string, key: string, options: ClientOptions): Promise<void> {
+async function showPlace(cli: Cli, bucket: string, key: string, options: KeyOptions): Promise<void> {
   await cli.client(options, async (api) => {
-    const place = await api.place(bucket, key);
+    const place = await api.place(bucket, { key, sort: options.sort });
     if (options.json === true) return await cli.printJson(place);
     const row = [
       place.partition,

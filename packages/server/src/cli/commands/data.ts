@@ -1,10 +1,11 @@
 /** `put`, `patch`, `get`, `delete`: one key. Values pass through unchanged on stdin and stdout; messages go to stderr. */
+import type { ItemKey } from "@kvorum/client";
 import { isUtf8 } from "node:buffer";
 import { randomUUID } from "node:crypto";
 import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE, patchTypeFor, quoted } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
 import type { KvorumApi, Stored, WriteOptions } from "../api.js";
-import { addClientCommand, addQuorumOptions, ofOneNode, type Cli, type ClientOptions } from "../cli.js";
+import { addClientCommand, addQuorumOptions, ofOneNode, sortOption, type Cli, type ClientOptions } from "../cli.js";
 import { CliError, usageError } from "../exit.js";
 import { readAll } from "../io.js";
 import { plural } from "../output.js";
@@ -40,6 +41,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
   )
     .argument("<bucket>")
     .argument("<key>")
+    .addOption(sortOption())
     .argument("[value]", "after -- when it begins with a dash")
     .option("--context <context>", "of the read that this write follows: it replaces what that read saw")
     .addOption(
@@ -57,7 +59,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
     .addOption(ifVersionOption())
     .addOption(idempotencyKeyOption("write"));
   addQuorumOptions(put, ["w"]).action((bucket: string, key: string, value: string | undefined, options: DataOptions) =>
-    cli.client(options, (api) => putValue(cli, api, bucket, key, value, options)),
+    cli.client(options, (api) => putValue(cli, api, bucket, { key, sort: options.sort }, value, options)),
   );
 
   const patch = addClientCommand(
@@ -67,6 +69,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
   )
     .argument("<bucket>")
     .argument("<key>")
+    .addOption(sortOption())
     .argument("[patch]", "a JSON Merge Patch, or increment, add and remove by path; stdin when none is given")
     .addOption(
       new Option("--type <type>", "which of the two it is (default: what it looks like)").choices(
@@ -78,12 +81,13 @@ export function addDataCommands(program: Command, cli: Cli): void {
     .addOption(idempotencyKeyOption("patch"));
   addQuorumOptions(patch, ["r", "w"]).action(
     (bucket: string, key: string, text: string | undefined, options: DataOptions) =>
-      cli.client(options, (api) => patchValue(cli, api, bucket, key, text, options)),
+      cli.client(options, (api) => patchValue(cli, api, bucket, { key, sort: options.sort }, text, options)),
   );
 
   const get = addClientCommand(program, "get", "read a value: its exact bytes; exits 4 when siblings stand there")
     .argument("<bucket>")
     .argument("<key>")
+    .addOption(sortOption())
     .option("--local", "what this node alone holds: no quorum, no repair")
     .option("--merge", "merge siblings three ways, without writing; exits 4 only when paths stay open")
     .addOption(
@@ -107,7 +111,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
     .option("--raw", "write the value's bytes also to a terminal, which may act on them");
   addQuorumOptions(get, ["r"]).action((bucket: string, key: string, options: DataOptions) =>
     cli.client(options.local === true ? ofOneNode(cli, options) : options, (api) =>
-      getValue(cli, api, bucket, key, options),
+      getValue(cli, api, bucket, { key, sort: options.sort }, options),
     ),
   );
 
@@ -118,16 +122,17 @@ export function addDataCommands(program: Command, cli: Cli): void {
   )
     .argument("<bucket>")
     .argument("<key>")
+    .addOption(sortOption())
     .option("--context <context>", "of the read that this delete follows")
     .addOption(ifVersionOption())
     .addOption(idempotencyKeyOption("delete"));
   addQuorumOptions(remove, ["w"]).action((bucket: string, key: string, options: DataOptions) =>
     cli.client(options, async (api) => {
       // Only to say it: the answer to a DELETE does not tell.
-      const { json = false, context, ifVersion } = options;
-      const isThere = json || (context ?? ifVersion) !== undefined || (await api.exists(bucket, key));
+      const { json = false, sort, context, ifVersion } = options;
+      const isThere = json || (context ?? ifVersion) !== undefined || (await api.exists(bucket, { key, sort }));
       const stored = await written(options, ifVersion !== undefined, (each) =>
-        api.delete(bucket, key, { ...each, context }),
+        api.delete(bucket, { key, sort }, { ...each, context }),
       );
       await told(cli, options, isThere ? "deleted" : "nothing stood there", stored, 0);
     }),
@@ -201,7 +206,7 @@ async function putValue(
   cli: Cli,
   api: KvorumApi,
   bucket: string,
-  key: string,
+  key: ItemKey,
   value: string | undefined,
   options: DataOptions,
 ): Promise<void> {
@@ -229,7 +234,7 @@ async function patchValue(
   cli: Cli,
   api: KvorumApi,
   bucket: string,
-  key: string,
+  key: ItemKey,
   text: string | undefined,
   options: DataOptions,
 ): Promise<void> {

@@ -1,7 +1,7 @@
 /** `explain`: shows the state of a key on each replica, whether they agree, and what a repair would do. */
 import type { Explanation, ReplicaView } from "@kvorum/core";
 import type { Command } from "commander";
-import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
+import { addClientCommand, sortOption, type Cli, type KeyOptions } from "../cli.js";
 import { formatTime, plural, printable } from "../output.js";
 import { columns } from "../table.js";
 
@@ -12,9 +12,10 @@ export function addExplainCommand(program: Command, cli: Cli): void {
   addClientCommand(program, "explain", "what each replica holds of a key, who disagrees, and what repair would do")
     .argument("<bucket>")
     .argument("<key>")
-    .action((bucket: string, key: string, options: ClientOptions) =>
+    .addOption(sortOption())
+    .action((bucket: string, key: string, options: KeyOptions) =>
       cli.client(options, async (api) => {
-        const explanation = await api.explain(bucket, key);
+        const explanation = await api.explain(bucket, { key, sort: options.sort });
         if (options.json === true) return await cli.printJson(explanation);
         const { partition, coordinator, preferenceList } = explanation;
         const list = preferenceList.map(printable).join(" ");

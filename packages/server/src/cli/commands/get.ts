@@ -1,14 +1,16 @@
 /** What `get` prints: a value's bytes, its siblings, or what a write that follows needs. */
+import type { ItemKey } from "@kvorum/client";
+import { shownNames } from "@kvorum/core/checks";
 import { isUtf8 } from "node:buffer";
 import { contextHeader, envelopeOf, versionOf } from "../api.js";
 import type { Envelope, KvorumApi, QuorumOptions, ReadOptions } from "../api.js";
-import type { Cli, ClientOptions } from "../cli.js";
+import type { Cli, ClientOptions, KeyOptions } from "../cli.js";
 import { exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
 import type { HttpReply } from "../http-client.js";
 import { formatBytes, plural, printable, printableLines } from "../output.js";
 import { resolveCommand } from "../resolve-command.js";
 
-export interface GetOptions extends ClientOptions {
+export interface GetOptions extends KeyOptions {
   readonly r?: string;
   readonly w?: string;
   readonly strict?: boolean;
@@ -33,7 +35,7 @@ export async function getValue(
   cli: Cli,
   api: KvorumApi,
   bucket: string,
-  key: string,
+  key: ItemKey,
   options: GetOptions,
 ): Promise<ExitCode> {
   const read = { ...quorumOf(options), local: options.local ?? false, merge: options.merge ?? false };
@@ -49,18 +51,30 @@ export async function getValue(
 }
 
 /** A key that was deleted has a context, too. */
-async function getContext(cli: Cli, api: KvorumApi, bucket: string, key: string, read: ReadOptions): Promise<ExitCode> {
+async function getContext(
+  cli: Cli,
+  api: KvorumApi,
+  bucket: string,
+  key: ItemKey,
+  read: ReadOptions,
+): Promise<ExitCode> {
   const { context, version } = (await api.envelope(bucket, key, read)).envelope;
   if (version !== undefined)
     throw usageError(`the bucket ${bucket} is consistent, and has no contexts: use --only-version`);
-  if (context === null) throw notFoundError(bucket, key);
+  if (context === null) throw notFoundError({ bucket, ...key });
   await cli.print(`${context}\n`);
   return exitCodes.done;
 }
 
-async function getVersion(cli: Cli, api: KvorumApi, bucket: string, key: string, read: ReadOptions): Promise<ExitCode> {
+async function getVersion(
+  cli: Cli,
+  api: KvorumApi,
+  bucket: string,
+  key: ItemKey,
+  read: ReadOptions,
+): Promise<ExitCode> {
   const { siblings, version } = (await api.envelope(bucket, key, read)).envelope;
-  if (siblings.length === 0) throw notFoundError(bucket, key);
+  if (siblings.length === 0) throw notFoundError({ bucket, ...key });
   if (version === undefined)
     throw usageError(`the bucket ${bucket} is available, and has no versions: use --only-context`);
   await cli.print(`${version}\n`);
@@ -77,13 +91,13 @@ export async function printValue(cli: Cli, value: Buffer, { raw = false }: GetOp
 async function getSibling(
   cli: Cli,
   api: KvorumApi,
-  { bucket, key }: { readonly bucket: string; readonly key: string },
+  { bucket, key }: { readonly bucket: string; readonly key: ItemKey },
   version: string,
   options: GetOptions,
 ): Promise<ExitCode> {
   const { envelope } = await api.envelope(bucket, key, { ...quorumOf(options), local: options.local ?? false });
   const { siblings } = envelope;
-  if (siblings.length === 0) throw notFoundError(bucket, key);
+  if (siblings.length === 0) throw notFoundError({ bucket, ...key });
   const sibling = siblings.find(({ dot }, at) => dot === version || String(at + 1) === version);
   if (sibling === undefined) {
     throw usageError(`--sibling ${version}: there ${siblings.length === 1 ? "is 1 value" : `are ${siblings.length}`}`);
@@ -106,7 +120,7 @@ async function getEnvelope(
   cli: Cli,
   api: KvorumApi,
   bucket: string,
-  key: string,
+  key: ItemKey,
   read: ReadOptions,
 ): Promise<ExitCode> {
   const { envelope, reply } = await api.envelope(bucket, key, read);
@@ -117,7 +131,7 @@ async function getEnvelope(
   }
   // A 404 answer contains either an empty envelope with a context, or a problem document. `--json` prints the same
   // document for both.
-  const detail = `${bucket}/${key} has no value`;
+  const detail = `${shownNames({ bucket, ...key })} has no value`;
   await cli.printJson({ ...envelope, type: "urn:kvorum:not-found", title: "Not found", status: 404, detail });
   cli.say(`kvorum get: ${detail}`);
   return exitCodes.notFound;

@@ -1,14 +1,15 @@
 /** `history`: the values of a key that were overwritten in a last-write-wins bucket, to view and to restore. */
 import type { Command } from "commander";
 import { keyPath, type KvorumApi, type SiblingView } from "../api.js";
-import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
+import { addClientCommand, sortOption, type Cli, type ClientOptions, type KeyOptions } from "../cli.js";
 import { exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
+import type { Name } from "../inbox/inbox-api.js";
 import { formatBytes, formatTime, plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
 import { valueLine } from "../sibling-view.js";
 import { columns } from "../table.js";
 
-interface HistoryOptions extends ClientOptions {
+interface HistoryOptions extends KeyOptions {
   readonly restore?: string;
   readonly show?: string;
 }
@@ -24,48 +25,39 @@ export function addHistoryCommand(program: Command, cli: Cli): void {
   addClientCommand(program, "history", "the overwritten values of a key in a last-write-wins bucket; restore one")
     .argument("<bucket>")
     .argument("<key>")
+    .addOption(sortOption())
     .option("--show <version>", "the bytes of this version, or of the one with this number in the list")
     .option("--restore <version>", "write this version again, in the place of what stands now")
     .action((bucket: string, key: string, options: HistoryOptions) =>
-      cli.client(options, (api) => history(cli, api, { bucket, key }, options)),
+      cli.client(options, (api) => history(cli, api, { bucket, key, sort: options.sort }, options)),
     );
 }
 
-async function history(
-  cli: Cli,
-  api: KvorumApi,
-  { bucket, key }: { readonly bucket: string; readonly key: string },
-  options: HistoryOptions,
-): Promise<ExitCode> {
+async function history(cli: Cli, api: KvorumApi, name: Name, options: HistoryOptions): Promise<ExitCode> {
   const { json = false, restore, show } = options;
   if (restore !== undefined && show !== undefined) throw usageError("--show and --restore don't go together");
   refuseNumber(restore);
-  const path = keyPath(bucket, key);
-  const found = await api.json<HistoryDocument>(`${path}/history`);
+  const found = await api.json<HistoryDocument>(keyPath(name.bucket, name, "/history"));
   const named = restore ?? show;
   if (named === undefined) {
     if (json) await cli.printJson(found);
-    else await list(cli, found, { bucket, key }, options);
+    else await list(cli, found, name, options);
     return exitCodes.done;
   }
-  if (found.versions.length === 0) throw notFoundError(bucket, key);
+  if (found.versions.length === 0) throw notFoundError(name);
   const version = versionNamed(found, named);
   if (restore === undefined) {
     await cli.print(Buffer.from(version.value, version.encoding));
     return exitCodes.done;
   }
-  const restored = await api.submit<{ readonly context: string }>("POST", `${path}/restore`, { dot: version.dot });
+  const path = keyPath(name.bucket, name, "/restore");
+  const restored = await api.submit<{ readonly context: string }>("POST", path, { dot: version.dot });
   if (json) await cli.printJson(restored);
   else cli.say(`restored the value of ${formatTime(version.timestamp)}: ${valueLine(version, VALUE_CHARS)}`);
   return exitCodes.done;
 }
 
-async function list(
-  cli: Cli,
-  { versions }: HistoryDocument,
-  name: { readonly bucket: string; readonly key: string },
-  options: ClientOptions,
-): Promise<void> {
+async function list(cli: Cli, { versions }: HistoryDocument, name: Name, options: ClientOptions): Promise<void> {
   const [newest] = versions;
   if (newest === undefined) {
     return cli.say("no overwritten value is kept: buckets with --conflicts lww keep them for a while (--lww-history)");

@@ -8,6 +8,7 @@ import type { Command } from "commander";
 import type { KvorumApi } from "../api.js";
 import { eachAtOnce } from "../bulk/pool.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
+import type { Name } from "../inbox/inbox-api.js";
 import { formatTime, keyLine, plural, printable } from "../output.js";
 import { columns } from "../table.js";
 import { resolveCommand } from "../resolve-command.js";
@@ -65,7 +66,7 @@ async function listConflicts(
   options: ClientOptions,
 ): Promise<void> {
   const { json } = options;
-  const found: ConflictPage["conflicts"][number][] = [];
+  const found: (ConflictPage["conflicts"][number] & Name)[] = [];
   let total: number;
   let cursor: string | null = null;
   do {
@@ -76,17 +77,31 @@ async function listConflicts(
   if (found.length === 0 && json !== true) return cli.say("no key has siblings");
   const contexts = new Map<object, string | null>();
   await eachAtOnce(found, CONTEXTS_AT_ONCE, async (each) => {
-    contexts.set(each, (await api.context(each.bucket, each.key)) ?? null);
+    contexts.set(each, (await api.context(each.bucket, each)) ?? null);
   });
   const conflicts = found.map((each) => ({ ...each, context: contexts.get(each) ?? null }));
   if (json === true) return await cli.printJson({ conflicts, cursor, total });
   // The commands are for scripts. At a terminal they would break the lines, and `resolve` needs no context there.
   const isTerminal = cli.io.stdout.isTTY === true;
+  const hasSorts = conflicts.some(({ sort }) => sort !== undefined);
   const rows = conflicts.map((each) => {
-    const cells = [printable(each.bucket), keyLine(each.key), each.siblings, formatTime(each.since)];
+    const cells = [
+      printable(each.bucket),
+      keyLine(each.key),
+      ...(hasSorts ? [keyLine(each.sort ?? "")] : []),
+      each.siblings,
+      formatTime(each.since),
+    ];
     return isTerminal ? cells : [...cells, resolveCommand(cli, each, "", options)];
   });
-  const head = ["bucket", "key", "siblings", "since", ...(isTerminal ? [] : ["resolve with"])];
+  const head = [
+    "bucket",
+    "key",
+    ...(hasSorts ? ["sort key"] : []),
+    "siblings",
+    "since",
+    ...(isTerminal ? [] : ["resolve with"]),
+  ];
   await cli.print(columns(cli.colours, head, rows));
   cli.say(`${plural(found.length, "key")} with siblings; ${cli.command("resolve")} goes through them`);
 }

@@ -2,17 +2,17 @@
  * `resolve`: replaces a key's siblings by one value, which a person or a rule chooses (Dynamo §4.4). It replaces only the versions that the person has seen:
  * those that `--context` covers, or those that it shows now. Versions that are written later remain.
  */
-import { namesOfPointer, type Choice } from "@kvorum/core/checks";
+import { namesOfPointer, shownNames, type Choice } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
 import type { Envelope, KvorumApi, SiblingView } from "../api.js";
-import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
+import { addClientCommand, sortOption, wholeNumber, type Cli, type KeyOptions } from "../cli.js";
 import { CliError, exitCodes, failedError, notFoundError, usageError, type ExitCode } from "../exit.js";
 import { InboxApi, type Name, type Unmerged } from "../inbox/inbox-api.js";
 import { plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
 import { told } from "./data.js";
 
-interface ResolveOptions extends ClientOptions {
+interface ResolveOptions extends KeyOptions {
   readonly context?: string;
   readonly pick?: number;
   readonly value?: string;
@@ -30,6 +30,7 @@ export function addResolveCommand(program: Command, cli: Cli): void {
   )
     .argument("[bucket]")
     .argument("[key]")
+    .addOption(sortOption())
     .addOption(
       new Option("--pick <n>", "keep sibling N, counted from 1 as get lists them")
         .argParser(wholeNumber(1, 1_000_000))
@@ -50,7 +51,7 @@ export function addResolveCommand(program: Command, cli: Cli): void {
       checkOptions(options);
       if (bucket !== undefined && key !== undefined)
         return cli.client(options, (api) =>
-          options.undo === true ? undo(cli, api, { bucket, key }, options) : resolve(cli, api, bucket, key, options),
+          (options.undo === true ? undo : resolve)(cli, api, { bucket, key, sort: options.sort }, options),
         );
       checkWalk(cli, options);
       return cli.client(options, async (api) => (await import("../inbox/walk.js")).walkInbox(cli, api, bucket));
@@ -58,10 +59,10 @@ export function addResolveCommand(program: Command, cli: Cli): void {
 }
 
 /** Without a key, the command is a conversation. */
-function checkWalk(cli: Cli, { pick, value, merge, context, undo: takesBack, json }: ResolveOptions): void {
-  const isAboutKey = [pick, value, merge, context, takesBack].some((option) => option !== undefined);
+function checkWalk(cli: Cli, { pick, value, merge, context, sort, undo: takesBack, json }: ResolveOptions): void {
+  const isAboutKey = [pick, value, merge, context, sort, takesBack].some((option) => option !== undefined);
   if (isAboutKey)
-    throw usageError("--pick, --value, --merge, --context and --undo are about one key: give BUCKET and KEY");
+    throw usageError("--pick, --value, --merge, --context, --sort and --undo are about one key: give BUCKET and KEY");
   if (json === true) throw usageError("--json is for one key; kvorum conflicts --json lists all that wait");
   if (cli.io.stdin.isTTY === true) return;
   throw usageError("without a key this command needs a terminal: give BUCKET and KEY, or see kvorum conflicts");
@@ -82,18 +83,12 @@ function refuseUnseen(cli: Cli, { context, pick, value }: ResolveOptions): void 
   throw usageError(`${way} needs the --context that kvorum get gives with the versions: others may stand there by now`);
 }
 
-async function resolve(
-  cli: Cli,
-  api: KvorumApi,
-  bucket: string,
-  key: string,
-  options: ResolveOptions,
-): Promise<ExitCode> {
-  const { envelope } = await api.envelope(bucket, key);
-  if (envelope.siblings.length === 0) throw notFoundError(bucket, key);
+async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOptions): Promise<ExitCode> {
+  const { envelope } = await api.envelope(name.bucket, name);
+  if (envelope.siblings.length === 0) throw notFoundError(name);
   refuseUnseen(cli, options);
   if (isDialog(cli, options)) {
-    await (await import("../inbox/walk.js")).walkInbox(cli, api, bucket, key);
+    await (await import("../inbox/walk.js")).walkInbox(cli, api, name);
     return exitCodes.done;
   }
   const context = options.context ?? envelope.context ?? "";
@@ -104,7 +99,7 @@ async function resolve(
     else cli.say("the key has one value: nothing to resolve");
     return exitCodes.done;
   }
-  const [inbox, name, { contentType, prefer }] = [new InboxApi(api), { bucket, key }, options];
+  const [inbox, { contentType, prefer }] = [new InboxApi(api), options];
   const stored = await (choice === "merge"
     ? inbox.merge(name, shown, context, prefer)
     : inbox.decide(name, { shown, context, choice, contentType, how: howOf(shown, options) }));
@@ -129,15 +124,13 @@ async function undo(cli: Cli, api: KvorumApi, name: Name, { json }: ResolveOptio
   const inbox = new InboxApi(api);
   const last = (await inbox.show(name)).history[0];
   if (last === undefined || last.undone !== null) {
-    const detail = `${name.bucket}/${name.key} has no decision that can be undone`;
+    const detail = `${shownNames(name)} has no decision that can be undone`;
     throw new CliError(exitCodes.notFound, { type: "urn:kvorum:not-found", title: "Not found", status: 404, detail });
   }
   const siblings = await inbox.undo(name, last.id);
   if (json === true) await cli.printJson({ siblings });
   else
-    cli.say(
-      `${plural(siblings, "version")} of ${printable(`${name.bucket}/${name.key}`)} ${siblings === 1 ? "is" : "are"} back`,
-    );
+    cli.say(`${plural(siblings, "version")} of ${printable(shownNames(name))} ${siblings === 1 ? "is" : "are"} back`);
   return exitCodes.done;
 }
 
@@ -187,12 +180,12 @@ function cancelled(): CliError {
   return failedError("cancelled", "Cancelled", "nothing was changed");
 }
 
-function mergeRefused({ bucket, key }: Name, { why, open }: Unmerged): CliError {
+function mergeRefused(name: Name, { why, open }: Unmerged): CliError {
   const ways = `${open.some(({ path }) => path !== "") ? "--prefer newest, " : ""}--pick N or --value V, or at a terminal without --merge`;
   return new CliError(exitCodes.siblings, {
     type: "urn:kvorum:merge-refused",
     title: "The siblings cannot be merged",
-    detail: `${bucket}/${key}: ${why}: resolve with ${ways}`,
+    detail: `${shownNames(name)}: ${why}: resolve with ${ways}`,
     fields: [...new Set(open.flatMap(({ path }) => namesOfPointer(path)?.slice(0, 1) ?? []))].sort(),
     paths: open.map(({ path, kind }) => ({ path, kind })),
   });

@@ -8,6 +8,7 @@ import { query, segment } from "../http-client.js";
 export interface Name {
   readonly bucket: string;
   readonly key: string;
+  readonly sort?: string | undefined;
 }
 
 export interface Version extends SiblingView {
@@ -119,22 +120,22 @@ export class InboxApi {
   async #resolve(name: Name, order: object): Promise<Decided> {
     const { resolution, ...written } = await this.api.submit<
       Omit<Decided, "id"> & { readonly resolution: { readonly id: string } }
-    >("POST", `${pathOf(name)}/resolve`, order);
+    >("POST", pathOf(name, "/resolve"), order);
     return { id: resolution.id, ...written };
   }
 
   /** Returns the number of values that are back. */
   async undo(name: Name, id: string): Promise<number> {
-    const path = `${pathOf(name)}/undo`;
+    const path = pathOf(name, "/undo");
     const undone = await this.api.submit<{ readonly siblings: number }>("POST", path, { resolution: id }, 200, UNDO_MS);
     return undone.siblings;
   }
 
-  async postpone({ bucket, key, assigned }: Conflict, untilMs: number): Promise<void> {
-    await this.api.submit("PUT", `${pathOf({ bucket, key })}/note`, { postponed: untilMs, assigned });
+  async postpone(conflict: Conflict, untilMs: number): Promise<void> {
+    await this.api.submit("PUT", pathOf(conflict, "/note"), { postponed: untilMs, assigned: conflict.assigned });
   }
 }
 
-function pathOf({ bucket, key }: Name): string {
-  return `/v1/conflicts/${segment(bucket)}/${segment(key)}`;
+function pathOf({ bucket, key, sort }: Name, below = ""): string {
+  return `/v1/conflicts/${segment(bucket)}/${segment(key)}${below}${query({ sort })}`;
 }

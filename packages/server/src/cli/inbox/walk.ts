@@ -2,7 +2,7 @@
  * `kvorum resolve` at a terminal: shows one conflict after the other, with its reason and its merge, or that of one key. A decision replaces only the
  * versions that were shown. It can be undone until the command ends, and afterwards with `--undo` or in the console.
  */
-import { letterOf } from "@kvorum/core/checks";
+import { letterOf, shownNames } from "@kvorum/core/checks";
 import { CliError, problemLine } from "../exit.js";
 import { ConnectionError } from "../http-client.js";
 import type { KvorumApi } from "../api.js";
@@ -19,13 +19,12 @@ import { MergeDisplay } from "./merge-display.js";
 
 const DAY_MS = 24 * 3_600_000;
 
-/** `key`: only this one is shown, unless the person wants to go on. */
-export async function walkInbox(cli: Cli, api: KvorumApi, bucket: string | undefined, key?: string): Promise<void> {
+/** `what`: a bucket, undefined for all, or a key. Only that key is shown then, unless the person wants to go on. */
+export async function walkInbox(cli: Cli, api: KvorumApi, what: Name | string | undefined): Promise<void> {
   const answers = new Answers(cli.io);
   try {
     const walk = new Walk(cli, new InboxApi(api), answers);
-    if (bucket === undefined || key === undefined) await walk.through(bucket);
-    else await walk.from({ bucket, key });
+    await (typeof what === "object" ? walk.from(what) : walk.through(what));
   } finally {
     answers.close();
   }
@@ -148,8 +147,8 @@ class Walk {
   }
 
   async #decide(conflict: Conflict, { choice, how: other }: Chosen): Promise<Step> {
-    const { bucket, key, siblings: shown, context } = conflict;
-    const name = { bucket, key };
+    const { bucket, key, sort, siblings: shown, context } = conflict;
+    const name = { bucket, key, sort };
     const how = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : other;
     const { id, newer } = await this.inbox.decide(name, { shown, context: context ?? "", choice, how });
     this.#decided.push({ name, id });
@@ -182,7 +181,7 @@ class Walk {
       return current === undefined ? "next" : "again";
     }
     this.cli.say(`The versions of ${titleOf(last.name)} are back.`);
-    if (current !== undefined) this.#first.push({ bucket: current.bucket, key: current.key });
+    if (current !== undefined) this.#first.push(current);
     this.#first.push(last.name);
     return "next";
   }
@@ -202,6 +201,6 @@ function decidedBefore({ at, by, how, undone }: PastDecision): string {
   return `Decided before: ${printable(by ?? "no name given")} ${printable(how)}, ${formatTime(at)}${taken}.`;
 }
 
-function titleOf({ bucket, key }: Name): string {
-  return printable(`${bucket}/${key}`);
+function titleOf(name: Name): string {
+  return printable(shownNames(name));
 }

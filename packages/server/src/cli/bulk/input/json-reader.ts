@@ -1,14 +1,14 @@
 /** Makes entries of JSON records: of Kvorum's own lines, or, with `--key`, of any objects and of DynamoDB's items. */
 import { nestingProblem, quoted } from "@kvorum/core/checks";
 import { messageOf } from "../../exit.js";
-import { itemOf, type ImportEntry, type SourceItem } from "../entry.js";
+import { itemOf, shownItem, type ImportEntry, type SourceItem } from "../entry.js";
 import { lineEntry, settingsOf } from "../json-lines.js";
 import { DAMAGED, isDamaged } from "./decoder.js";
 import { attributesOf, plainJson } from "./dynamodb.js";
 import { InputError, namesOf } from "./input-error.js";
 import { compact, fieldText, isObject } from "./json-parts.js";
 import type { JsonSplitter } from "./json-splitters.js";
-import { keyFields, recordEntry } from "./keys.js";
+import { keyFields, optionsNaming, recordEntry } from "./keys.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -19,12 +19,14 @@ export class JsonReader {
   /** Whether a record had the fields of a key and a value. */
   #hasFitted = false;
   #keyFields: readonly string[] = [];
+  #sortFields: readonly string[] = [];
   /** The values of DynamoDB's items in the current piece, by their keys. */
   readonly #seen = new Map<string, string>();
 
   constructor(
     readonly splitter: JsonSplitter,
     readonly key: readonly string[],
+    readonly sort: readonly string[],
   ) {}
 
   get pending(): number {
@@ -62,6 +64,7 @@ export class JsonReader {
     this.#isDynamoDb = attributes !== undefined;
     this.#fields = Object.keys(attributes ?? record);
     this.#keyFields = keyFields(this.key, (name) => this.#fields.includes(name));
+    this.#sortFields = keyFields(this.sort, (name) => this.#fields.includes(name));
   }
 
   #keyed(record: Fields, json: string, line: number): ImportEntry | string {
@@ -72,18 +75,18 @@ export class JsonReader {
       return messageOf(error);
     }
     const parts: string[] = [];
-    for (const name of this.#keyFields) {
+    for (const name of [...this.#keyFields, ...this.#sortFields]) {
       const text =
         fieldText(value, name) ??
         name.split(".").reduce<string | undefined>((at, step) => at && fieldText(at, step), value);
       if (text === undefined) return `has no field ${JSON.stringify(name)}`;
-      this.#hasFitted = true;
+      this.#hasFitted ||= parts.length >= this.#keyFields.length || this.#sortFields.length === 0;
       if (!/^(?:"[^"]|[-\d])/.test(text))
         return `has a field ${JSON.stringify(name)} that is empty, or no string or number`;
       parts.push(text.startsWith('"') ? (JSON.parse(text) as string) : text);
     }
-    const entry = recordEntry(parts, value);
-    if (this.#isDynamoDb === true && typeof entry !== "string") this.#refuseTwin(entry.key, value, line);
+    const entry = recordEntry(parts, this.#keyFields.length, value);
+    if (this.#isDynamoDb === true && typeof entry !== "string") this.#refuseTwin(shownItem(entry), value, line);
     return entry;
   }
 
@@ -101,7 +104,7 @@ export class JsonReader {
   #misfit(): string {
     const fields = namesOf(this.#fields);
     if (this.key.length > 0)
-      return `has no record with ${namesOf(this.#keyFields)}, which --key names: the first has ${fields}`;
+      return `has no record with ${namesOf([...this.#keyFields, ...this.#sortFields])}, which ${optionsNaming(this.sort)}: the first has ${fields}`;
     if (this.#isDynamoDb === true) {
       return `has items of DynamoDB: name the table's key with --key NAME, or --key PARTITIONKEY,SORTKEY. The attributes are ${fields}`;
     }

@@ -10,6 +10,8 @@ import { TableReader } from "./table-reader.js";
 export interface InputOptions {
   /** The fields that make up a record's key. Without any, records have the fields `key` and `value`. */
   readonly key?: readonly string[] | undefined;
+  /** Those that make up its sort key. */
+  readonly sort?: readonly string[] | undefined;
   readonly encoding?: string | undefined;
   /** Gets what the user should know about the input, as the end of a sentence that begins with its name. */
   readonly onNote?: (note: string) => void;
@@ -29,7 +31,7 @@ export async function* readInput(
   source: AsyncIterable<Buffer>,
   options: InputOptions = {},
 ): AsyncGenerator<readonly SourceItem[]> {
-  const { key = [], encoding, onNote = () => {}, headBytes, recordCharsMax = RECORD_CHARS_MAX } = options;
+  const { key = [], sort = [], encoding, onNote = () => {}, headBytes, recordCharsMax = RECORD_CHARS_MAX } = options;
   let progress = 0;
   const counted = async function* (): AsyncGenerator<Buffer> {
     for await (const chunk of source) {
@@ -45,7 +47,7 @@ export async function* readInput(
     if (reader === undefined) {
       if (text.trim() === "") continue;
       const splitter = splitterFor(text, piece.isLast, onNote);
-      reader = splitter === undefined ? new TableReader(text, key) : new JsonReader(splitter, key);
+      reader = splitter === undefined ? new TableReader(text, key, sort) : new JsonReader(splitter, key, sort);
     }
     const items = reader.push(text, piece.isLast);
     if (reader.pending > recordCharsMax) {

@@ -5,7 +5,7 @@ import { itemOf, type ImportEntry, type SourceItem } from "../entry.js";
 import { LINE_FIELDS, lineEntry } from "../json-lines.js";
 import { DAMAGED, isDamaged } from "./decoder.js";
 import { InputError, namesOf } from "./input-error.js";
-import { keyFields, recordEntry } from "./keys.js";
+import { keyFields, optionsNaming, recordEntry } from "./keys.js";
 
 /** Those with a space come first: where both fit the header, spaces before cells are only layout. */
 const DELIMITERS = [", ", "; ", ",", ";", "\t", "|"];
@@ -24,7 +24,9 @@ interface Header {
 export class TableReader {
   readonly #newline: "\n" | "\r";
   readonly #header: Header;
+  /** Those of the key, and then those of the sort key. */
   readonly #keyColumns: readonly number[];
+  readonly #keyCount: number;
   /** `"name":` for each column; with Kvorum's own columns, the name of the field. */
   readonly #labels: Row;
   #rows = 0;
@@ -35,11 +37,13 @@ export class TableReader {
   constructor(
     head: string,
     readonly key: readonly string[],
+    readonly sort: readonly string[],
   ) {
     this.#newline = /^[^\n]*\r[^\r\n]/.test(head.slice(0, 4096)) ? "\r" : "\n";
     this.#header = this.#headerOf(head);
     const { names } = this.#header;
     this.#keyColumns = this.#columnsIn(names);
+    this.#keyCount = this.#columnsIn(names, key).length;
     const ownField = (name: string): string =>
       LINE_FIELDS.find((field) => field.toLowerCase() === name.toLowerCase()) ?? "";
     this.#labels = names.map((name) => (key.length === 0 ? ownField(name) : `${JSON.stringify(name)}:`));
@@ -99,14 +103,14 @@ export class TableReader {
     let json = "";
     for (let at = 0; at < names.length; at++)
       if (names[at] !== "") json += `,${this.#labels[at]}${JSON.stringify(row[at])}`;
-    return recordEntry(parts, `{${json.slice(1)}}`);
+    return recordEntry(parts, this.#keyCount, `{${json.slice(1)}}`);
   }
 
   #ownEntry(row: Row): ImportEntry | string {
     const fields: Record<string, unknown> = {};
     for (const [at, field] of this.#labels.entries()) {
       const cell = row[at] as string;
-      if (field === "key" || field === "value") fields[field] = cell;
+      if (field === "key" || field === "sort" || field === "value") fields[field] = cell;
       else if (field !== "" && !isBlank(cell))
         fields[field] = field === "expires" && /^\s*\d+\s*$/.test(cell) ? Number(cell) : cell.trim();
     }
@@ -141,18 +145,19 @@ export class TableReader {
   }
 
   /** The places of the columns that are needed; -1 for one that is missing. */
-  #columnsIn(names: Row): number[] {
+  #columnsIn(names: Row, given: Row = [...this.key, ...this.sort]): number[] {
     const placeOf = (wanted: string): number =>
       names.includes(wanted)
         ? names.indexOf(wanted)
         : names.findIndex((name) => name.toLowerCase() === wanted.toLowerCase());
-    return (this.key.length === 0 ? ["key", "value"] : keyFields(this.key, (name) => placeOf(name) >= 0)).map(placeOf);
+    return (this.key.length === 0 ? ["key", "value"] : keyFields(given, (name) => placeOf(name) >= 0)).map(placeOf);
   }
 
   #misfit(names: Row): string {
     const table = `is a table (CSV) whose first row has ${namesOf(names)}`;
-    if (this.key.length > 0) return `${table}, and not ${namesOf(this.key)}, which --key names`;
-    return `${table}: give --key COLUMN to store each row under one of its columns, or give it the header key,value and no other columns`;
+    if (this.key.length > 0)
+      return `${table}, and not ${namesOf([...this.key, ...this.sort])}, which ${optionsNaming(this.sort)}`;
+    return `${table}: give --key COLUMN to store each row under one of its columns, or give it the header key,value or key,sort,value and no other columns`;
   }
 }
 

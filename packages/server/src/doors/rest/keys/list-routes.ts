@@ -1,7 +1,7 @@
 /** The keys of a bucket over the whole cluster, its entries, and ranges of a key's items, a page at a time; and previews of values. */
 import { keyProblem, notOrderedText, refusalOf, refusalTexts } from "@kvorum/core";
 import type { ItemPage, KeyPage, RequestOptions } from "@kvorum/core";
-import type { Exchange } from "../exchange.js";
+import type { DoorContext, Exchange } from "../exchange.js";
 import { order, SMALL } from "./key-work.js";
 import { previewOrder } from "../console/overview-schemas.js";
 import { itemDocument } from "./envelope.js";
@@ -28,7 +28,7 @@ function keys(exchange: Exchange, target: Target): void {
   const withinMs = wholeNumber(query, "within", { least: 1, most: door.limits.requestTimeoutMaxMs, unless: timeoutMs });
   const page = {
     bucket,
-    prefix: prefixOf(query),
+    prefix: prefixOf(door, bucket, query),
     ...pageOf(door, query),
     items: flag(query, "items", false),
     isWanted,
@@ -45,7 +45,7 @@ function entries(exchange: Exchange, bucket: string, query: Query): void {
   const refusal = refusalOf(caller, "read", bucket);
   if (refusal !== undefined) throw new ProblemError(refusal, refusalTexts[refusal]);
   const { r, timeoutMs } = quorumsOf(door, query, bucket);
-  const page = { bucket, prefix: prefixOf(query), r, ...pageOf(door, query) };
+  const page = { bucket, prefix: prefixOf(door, bucket, query), r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.scan(page, optionsOf(exchange, timeoutMs), reply),
     ({ items, cursor }) => {
@@ -87,9 +87,9 @@ function previews(exchange: Exchange, target: Target): void {
   });
 }
 
-function prefixOf(query: Query): string {
+function prefixOf({ node }: DoorContext, bucket: string, query: Query): string {
   const prefix = query.get("prefix") ?? "";
-  const problem = prefix === "" ? undefined : keyProblem(prefix, true);
+  const problem = prefix === "" ? undefined : keyProblem(prefix, node.bucketConfig(bucket).ordered);
   if (problem !== undefined) throw new ProblemError("bad-parameter", `the prefix starts no key: as a key, ${problem}`);
   return prefix;
 }

@@ -1,0 +1,112 @@
+/** `entries` and `range`: the lists that have values. With `--json` they wait for the last page, because the output is one document. */
+import { limits } from "@kvorum/core/checks";
+import type { Command } from "commander";
+import type { Entry, KvorumApi } from "../api.js";
+import { addClientCommand, addTimeoutOption, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
+import { keyLine, plural, printable } from "../output.js";
+
+interface ListOptions extends ClientOptions {
+  readonly prefix?: string;
+  readonly limit?: number;
+  readonly cursor?: string;
+}
+
+interface RangeOptions extends ListOptions {
+  readonly start?: string;
+  readonly end?: string;
+  readonly reverse?: boolean;
+  readonly r?: string;
+}
+
+type Row = Omit<Entry, "key"> & { readonly key?: string };
+type AskPage = (limit: number, cursor: string | undefined) => Promise<readonly [readonly Row[], cursor: string | null]>;
+
+const READS_AT_ONCE = 16;
+const VALUE_WIDTH_MIN = 20;
+
+export function addEntryCommands(program: Command, cli: Cli): void {
+  const count = wholeNumber(1, Number.MAX_SAFE_INTEGER);
+  addClientCommand(program, "entries", "list a bucket's keys with their sort keys and values, one a line")
+    .argument("<bucket>")
+    .option("--prefix <prefix>", "only keys that begin with it")
+    .option("--limit <count>", "at most so many", count)
+    .action((bucket: string, options: ListOptions) =>
+      cli.client(options, async (api) => {
+        const ask = (await api.isOrdered(bucket)) ? itemPages : envelopePages;
+        const { rows, cursor } = await list(cli, ask(api, bucket, options.prefix), options);
+        if (options.json === true) await cli.printJson({ entries: rows });
+        else if (cursor !== null) cli.say("there are more: raise --limit");
+      }),
+    );
+
+  const range = addClientCommand(program, "range", "list the items of a key in an ordered bucket, by their sort keys")
+    .argument("<bucket>")
+    .argument("<key>")
+    .option("--prefix <prefix>", "only sort keys that begin with it")
+    .option("--start <sort>", "the least sort key, which is included")
+    .option("--end <sort>", "all sort keys are less than this one")
+    .option("--reverse", "the greatest sort key comes first")
+    .option("--limit <count>", "at most so many, and a cursor for the rest", count)
+    .option("--cursor <cursor>", "go on where a range with --limit ended")
+    .option("--r <replies>", "read from this many replicas: 1…n, one, quorum or all");
+  addTimeoutOption(range).action((bucket: string, key: string, options: RangeOptions) =>
+    cli.client(options, async (api) => {
+      const { prefix, start, end, reverse, r, timeout } = options;
+      const ask: AskPage = async (limit, cursor) => {
+        const page = await api.range(bucket, key, { prefix, start, end, reverse, r, timeout, limit, cursor });
+        return [page.items, page.cursor];
+      };
+      const { rows, cursor } = await list(cli, ask, options);
+      if (options.json === true) await cli.printJson({ items: rows, cursor });
+      else if (cursor !== null) cli.say(`there may be more: go on with --cursor ${cursor}`);
+    }),
+  );
+}
+
+/** Prints the rows page by page, or with `--json` returns them. */
+async function list(cli: Cli, ask: AskPage, options: ListOptions): Promise<{ rows: Row[]; cursor: string | null }> {
+  const rows: Row[] = [];
+  let left = options.limit ?? Number.POSITIVE_INFINITY;
+  let cursor = options.cursor ?? null;
+  do {
+    const [page, next] = await ask(Math.min(left, limits.listLimitDefault), cursor ?? undefined);
+    if (options.json === true) rows.push(...page);
+    else await cli.print(page.map((row) => lineOf(cli, row)).join(""));
+    left -= page.length;
+    cursor = next;
+  } while (cursor !== null && left > 0);
+  return { rows, cursor };
+}
+
+function itemPages(api: KvorumApi, bucket: string, prefix: string | undefined): AskPage {
+  return async (limit, cursor) => {
+    const page = await api.entries(bucket, { prefix, limit, cursor });
+    return [page.entries, page.cursor];
+  };
+}
+
+/** Whole envelopes, which also a node of release 0.1 gives. Keys that were deleted in the meantime are left out. */
+function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefined): AskPage {
+  return async (limit, cursor) => {
+    const page = await api.keys(bucket, { prefix, limit, cursor });
+    const rows: Row[] = [];
+    for (let at = 0; at < page.keys.length; at += READS_AT_ONCE) {
+      const keys = page.keys.slice(at, at + READS_AT_ONCE);
+      const read = await Promise.all(keys.map(async (key) => (await api.envelope(bucket, key)).envelope));
+      rows.push(...read.filter(({ siblings }) => siblings.length > 0));
+    }
+    return [rows, page.cursor];
+  };
+}
+
+function lineOf(cli: Cli, { key, sort, siblings }: Row): string {
+  const name = [key, sort].flatMap((part) => (part === undefined ? [] : keyLine(part))).join("\t");
+  const [only] = siblings;
+  if (only === undefined || siblings.length > 1) return `${name}\t(${plural(siblings.length, "sibling")})\n`;
+  const text =
+    only.encoding === "base64" ? `(${plural(Buffer.from(only.value, "base64").length, "byte")})` : only.value;
+  const shown = printable(text);
+  const width = Math.max(VALUE_WIDTH_MIN, cli.width - name.length - 8);
+  // In a pipe nothing is cut.
+  return `${name}\t${cli.io.stdout.isTTY === true && shown.length > width ? `${shown.slice(0, width - 1)}…` : shown}\n`;
+}
