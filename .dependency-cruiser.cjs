@@ -20,6 +20,7 @@ const nodeOrder = [
   "fast-path/",
   "requests/",
   "transactions/",
+  "watch/",
   "admin/",
   "(client-service|dispatch)\\.ts$",
   "compose/",

@@ -112,3 +112,5 @@ export type {
 } from "./consensus/operation.js";
 export type { OperationName } from "./consensus/receipts.js";
 export type * from "./node/api/functions.js";
+export { rightsToWatch, type ClientWatched, type KeyChange, type WatchScope } from "./wire/watch-messages.js";
+export type { WatchQuery } from "./node/api/watch.js";

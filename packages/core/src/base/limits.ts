@@ -104,6 +104,8 @@ export const sharedLimits = {
   /** How many keys one request for previews may name, and how much of each value it shows. */
   previewKeysMax: 100,
   previewBytesMax: 240,
+  /** How long a watcher's request waits for a change, before it is answered with an empty page. */
+  watchWaitMs: 5_000,
 } as const;
 
 /** All limits. They are the result of a marked call so that bundlers leave them out where they are not used. */
@@ -414,6 +416,14 @@ export const limits = /* @__PURE__ */ (() =>
     /** How many pages of lists a node collects at once for its clients, and how many more may wait. */
     pagesAtOnceMax: 4,
     pagesWaitingMax: 64,
+
+    /** Watchers that wait at one node, and buckets that are watched. */
+    watchersMax: 20_000,
+    watchedBucketsMax: 1_024,
+    /** How long members go on noting a bucket's changes after its last watcher has left. One that is away for longer gets a reset. */
+    watchKeptMs: 10 * 60_000,
+    /** A member's memory for the names of changed keys in all watched buckets. A node with watchers takes twice as much again. */
+    watchBufferBytes: 32 * 1024 * 1024,
 
     /** The size of an HTTP request's head. */
     httpHeaderBytesMax: 32 * 1024,

@@ -11,6 +11,7 @@ import {
   type Join,
   type Message,
   type MessageFor,
+  type MessageOf,
   type PutCommand,
 } from "../wire/messages.js";
 import { ClientGate } from "./access/client-gate.js";
@@ -44,6 +45,7 @@ import { MessageCheck } from "./rpc/message-check.js";
 import type { SharedService } from "./fast-path/shared-service.js";
 import type { Notes } from "./tombstones/notes.js";
 import type { ReapService } from "./tombstones/reap-service.js";
+import type { OwnChanges } from "./watch/own-changes.js";
 
 type Answer = (message: Message) => void;
 
@@ -63,6 +65,7 @@ export interface DispatcherOptions {
   readonly outbidding: Outbidding;
   readonly notes: Notes;
   readonly registers: Registers;
+  readonly changes: OwnChanges;
   readonly reapService: ReapService;
   readonly antiEntropy: AntiEntropy;
   readonly rebalancing: Rebalancing;
@@ -183,6 +186,10 @@ export class Dispatcher {
         return serveItems(api, message, { door: "client", timeoutMs: deadlineMs, hangup: link.hangup }, (outcome) =>
           answer(messageOf(outcome)),
         );
+      case "changes":
+        return this.#options.changes.handle(message, answer);
+      case "client-watch":
+        return this.#watch(message, link, answer);
       case "gossip":
         return membership.receive(message, link);
       case "join":
@@ -246,6 +253,15 @@ export class Dispatcher {
     };
     if (command.kind === "get") api.get(request, command, reply);
     else api.put(request, command, reply);
+  }
+
+  /** The client's token may be revoked while its request waits. */
+  #watch(query: MessageOf<"client-watch">, link: Link, answer: Answer): void {
+    const reply = (outcome: Outcome<Message>): void => {
+      const passed = link.hello.role === "client" ? this.#clientGate.pass(query, link) : query;
+      answer(messageOf("ok" in passed ? passed : outcome));
+    };
+    this.#options.api.watches.watch(query, reply, link.hangup);
   }
 
   #join(join: Join, link: Link, answer: Answer): void {

@@ -36,6 +36,7 @@ import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
 import { NodeParts, type NodeOptions } from "./compose/parts.js";
 import { composeRequests } from "./compose/requests.js";
 import { composeFunctions, composeTransactions } from "./compose/transactions.js";
+import { composeWatch, type WatchParts } from "./compose/watch.js";
 import { Dispatcher } from "./dispatch.js";
 import type { CopyNotes } from "../replication/copy-notes.js";
 import type { Hints } from "./handoff/hints.js";
@@ -55,6 +56,7 @@ import type { Transactions } from "./transactions/transactions.js";
 const STOP_LOOK_MS = 5;
 /** A seed of another cluster ends the node only within this time after its start. Later, another node has the seed's former address. */
 const SEED_CHECK_MS = 10_000;
+const STOPPING = fail("stopping", "this node is stopping; ask another node");
 
 export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
@@ -69,6 +71,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly #intake: Intake;
   readonly #coordinator: Coordinator;
   readonly #transactions: Transactions;
+  readonly #watch: WatchParts;
   readonly #explainer: Explainer;
   readonly #lister: KeyLister;
   readonly #overview: Overview;
@@ -97,6 +100,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#coordinator = coordinator;
     this.#lister = lister;
     this.#transactions = composeTransactions(parts);
+    this.#watch = composeWatch(parts, { intake, coordinator, replicaService }, () => this.#refusal());
     this.functions = composeFunctions(parts, intake, this.#transactions, options.functions);
 
     // admin
@@ -181,6 +185,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       sharedService,
       outbidding: parts.outbidding,
       registers: parts.registers,
+      changes: parts.changes,
       reapService,
       notes: parts.notes,
       antiEntropy,
@@ -232,6 +237,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   stop(done: () => void): void {
     const { clock } = this.#parts.environment;
     this.#stopping = true;
+    this.#watch.watches.stop(STOPPING);
     if ((this.#intake.count > 0 || this.#transactions.isFinishing) && !this.#parts.failed) {
       clock.after(STOP_LOOK_MS, () => this.stop(done));
       return;
@@ -322,6 +328,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   // ── Requests from the doors (NodeApi) ──
+
+  get watches(): api.NodeApi["watches"] {
+    return this.#watch.watches;
+  }
 
   operationOf(idempotencyKey: string, write: Omit<PutCommand, "operation" | "kind">, attempt?: number): OperationTag {
     return operationTag(this.#parts.environment.primitives, idempotencyKey, write, attempt);
@@ -465,6 +475,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       siblingWarnings,
       retiredActors,
       transactions: { ...this.#transactions.stats },
+      watch: this.#watch.stats(),
     });
   }
 
@@ -499,7 +510,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   #refusal(): Outcome<never> | undefined {
     if (this.#parts.failed) return fail("storage-failed", "this node's store has failed; ask another node");
-    if (this.#stopping || this.#parts.ended) return fail("stopping", "this node is stopping; ask another node");
+    if (this.#stopping || this.#parts.ended) return STOPPING;
     return undefined;
   }
 }

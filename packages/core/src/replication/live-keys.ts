@@ -39,6 +39,10 @@ export class LiveKeys {
     return this.#live === 0 && this.#dead === 0;
   }
 
+  get hasExpiring(): boolean {
+    return this.#ending.size > 0;
+  }
+
   /** Adds `by` keys that expire at `end`; `by` may be negative. */
   add(end: ExpiryTime, by: number): void {
     const second = Math.ceil(end / SECOND_MS);

@@ -19,6 +19,7 @@ import { sharedMessages } from "./shared/shared-messages.js";
 import { startMessages } from "./start-messages.js";
 import { transactionMessages } from "./transaction-messages.js";
 import { transferMessages } from "./transfer-messages.js";
+import { watchMessages } from "./watch-messages.js";
 
 export type * from "./command-messages.js";
 export type { Challenge, Hello, Proof, Refused } from "./greeting-messages.js";
@@ -50,6 +51,7 @@ const topics = {
   ...startMessages,
   ...transactionMessages,
   ...transferMessages,
+  ...watchMessages,
 };
 
 /** A type without a descriptor is no message: code that sends or handles it does not compile. */

@@ -285,6 +285,7 @@ function settingsOf(config: RunConfig): ConstructorParameters<typeof Starter>[0]
     changesZone: config.changesZone === true,
     weight: 1,
     fastPath: true,
+    watchBufferBytes: limits.watchBufferBytes,
     receiptsMax: limits.receiptsMax,
     archivedReceiptBytesMax: limits.archivedReceiptBytesMax,
     seeds: config.seeds.map(formatAddress),

@@ -1,12 +1,13 @@
 /** The one place where the peer port asks whether a client has the right that its message needs (I156). */
 import type { AccessControl } from "../../access/access-control.js";
-import { everyone, refusalOf, refusalOfTransaction, refusalTexts, scopeOf, type Caller } from "../../access/rights.js";
+import { everyone, refusalOf, refusalOfTransaction, refusalTexts, scopeOf, type Caller, type Needs } from "../../access/rights.js";
 import { fail, type Outcome } from "../../base/failure.js";
 import { BucketNames, SLASH } from "../../base/key-id.js";
 import type { Log } from "../../ports/log.js";
 import type { Link } from "../../ports/network.js";
 import { rightsFor } from "../../wire/command-messages.js";
 import { descriptors, type Hello, type Message } from "../../wire/messages.js";
+import { rightsToWatch } from "../../wire/watch-messages.js";
 import type { Environment } from "../environment.js";
 import { credentialOf } from "./access.js";
 
@@ -46,7 +47,7 @@ export class ClientGate {
     const refusal =
       message.kind === "transact"
         ? refusalOfTransaction(caller, message.operations)
-        : refusalOf(caller, message.kind === "put" ? rightsFor(message) : needs, bucket);
+        : refusalOf(caller, needsOf(message) ?? needs, bucket);
     if (refusal !== undefined) return this.#refuse(refusal, message, from);
     if (message.kind === "client-set-bucket" || message.kind === "client-delete-bucket")
       this.#log("info", "audit", { door: "peer", by: caller?.name, name: from.name, message: message.kind, bucket });
@@ -67,4 +68,10 @@ export class ClientGate {
     // An id without a slash names no bucket, and no right covers it.
     return message.id.includes(SLASH) ? this.#buckets.of(message.id) : "";
   }
+}
+
+/** For messages whose fields decide which rights they need. */
+function needsOf(message: Message): Needs | undefined {
+  if (message.kind === "put") return rightsFor(message);
+  return message.kind === "client-watch" ? rightsToWatch(message) : undefined;
 }

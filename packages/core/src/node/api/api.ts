@@ -16,6 +16,7 @@ import type { ConsensusStats } from "./consensus-stats.js";
 import type { IndexReads, RangeReads } from "./ranges.js";
 import type { Request, RequestOptions } from "./request.js";
 import type { TransactionStats } from "./transaction-stats.js";
+import type { WatchApi, WatchStats } from "./watch.js";
 
 export type Reply<T> = (outcome: Outcome<T>) => void;
 
@@ -335,6 +336,7 @@ export interface NodeStats {
   readonly backgroundWaiting: number;
   readonly consensus: Readonly<ConsensusStats>;
   readonly transactions: Readonly<TransactionStats>;
+  readonly watch: Readonly<WatchStats>;
   readonly readRepairs: number;
   readonly antiEntropyBytesSent: number;
   readonly antiEntropyKeysRepaired: number;
@@ -399,6 +401,7 @@ export interface NodeApi {
   /** Lets a door remove what it keeps about a bucket. The deletion is answered when it calls `done`. */
   afterDeletion?: (bucket: string, done: () => void) => void;
   readonly valueHistory: ValueHistory;
+  readonly watches: WatchApi;
   readonly ranges: RangeReads;
   readonly indexes: IndexReads;
   /** The address of a key. The caller must have checked the names (base/names.ts). `kind`: by default that of the bucket. */

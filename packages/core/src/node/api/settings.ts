@@ -49,6 +49,8 @@ export interface NodeSettings {
   /** How many receipts a register's state has, and how many bytes of dropped ones the node remembers. Only tests lower them. */
   readonly receiptsMax: number;
   readonly archivedReceiptBytesMax: number;
+  /** The memory for changes of watched buckets. Only tests lower it. */
+  readonly watchBufferBytes: number;
   /** Off only in tests, which show that both paths give the same results (decision 36). */
   readonly fastPath: boolean;
 }
@@ -74,5 +76,6 @@ export const defaultSettings: NodeSettings = {
   lwwHistoryMs: limits.lwwHistoryMs,
   receiptsMax: limits.receiptsMax,
   archivedReceiptBytesMax: limits.archivedReceiptBytesMax,
+  watchBufferBytes: limits.watchBufferBytes,
   fastPath: true,
 };

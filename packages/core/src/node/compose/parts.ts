@@ -54,6 +54,8 @@ import type { FoundNotes } from "../tombstones/note-blocks.js";
 import { Notes } from "../tombstones/notes.js";
 import type { ReapService } from "../tombstones/reap-service.js";
 import type { Reaper } from "../tombstones/reaper.js";
+import type { OwnChanges } from "../watch/own-changes.js";
+import { composeOwnChanges } from "./own-changes.js";
 import { composeReaping } from "./reaping.js";
 import { composeRegisters } from "./registers.js";
 
@@ -114,6 +116,7 @@ export class NodeParts {
   readonly trees: TreeKeeper;
   readonly overwritten: OverwrittenValues;
   readonly replica: Replica;
+  readonly changes: OwnChanges;
   readonly keyCount: KeyCount;
   readonly boot: Boot;
   readonly hints: Hints;
@@ -165,7 +168,10 @@ export class NodeParts {
       facts,
       stamp: (floor) => membership.stamp(floor),
       needsMirrors: () => memberTable.members().some(({ instance }) => facts.isEarlier(instance)),
-      onDeleted: (bucket) => this.bucketSweeper.add(bucket),
+      onDeleted: (bucket) => {
+        this.bucketSweeper.add(bucket);
+        this.changes.invalidate(bucket);
+      },
     });
     this.catchUp = new CatchUp(clock, facts, () => membership.spread());
     this.membership = new Membership({
@@ -227,11 +233,13 @@ export class NodeParts {
       modeOf,
       raiseWith: (partition, term) => promises.raiseWith(partition, term),
       onWrite: (partition) => notes.copies.use(partition),
+      onChange: (key, before, body, digest, done) => this.changes.noting(key, before, body, digest, done),
       onDamage: (key) => this.#foundDamage(key),
       onDoubtful: (key) => this.recordRepair.found(key),
       onFull: (partition) => this.keyCount.recount(partition),
     });
     const { replica } = this;
+    this.changes = composeOwnChanges(this, boot);
     const onUnreadable = (partition: number): void => this.#foundUnreadable(partition);
     this.keyCount = new KeyCount({ clock, storage, replica, states, stats, tags, onUnreadable });
 
@@ -378,6 +386,7 @@ export class NodeParts {
     this.handoff.stop();
     this.registers.stop();
     this.upkeep.stop();
+    this.changes.stop();
     this.budget.stop();
     this.membership.stop();
     this.rebalancing.stop();
@@ -429,6 +438,7 @@ export class NodeParts {
   #timeWentBack(): void {
     const { log, identity } = this.environment;
     log("warn", "the time went back, because a clock was ahead; keys are counted again");
+    this.changes.invalidate();
     for (let partition = 0; partition < identity.partitions; partition++) this.keyCount.recount(partition);
   }
 

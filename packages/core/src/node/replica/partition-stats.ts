@@ -138,6 +138,13 @@ export class PartitionStats {
     return false;
   }
 
+  /** False if the partition is known to contain no key of the bucket that will expire. */
+  mayExpire(partition: number, bucket: string): boolean {
+    const tally = this.#counting.has(partition) ? undefined : this.#tallies.get(partition);
+    if (tally === undefined || tally.conflicts.size > 0) return true;
+    return allCountedAs(bucket).some((name) => tally.lives.get(name)?.hasExpiring === true);
+  }
+
   /**
    * Starts a count of the partition. Keys that change from now on are noted, because the count may find their old
    * state.

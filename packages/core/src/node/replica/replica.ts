@@ -66,10 +66,13 @@ export interface ReplicaOptions {
   readonly onWrite: (partition: number) => void;
   /** Called when a record is read that may lack writes. */
   readonly onDoubtful: (key: KeyId) => void;
+  /** Called before a new state is stored. Returns what to call after the flush, in place of `done`. `before`: only of a register. */
+  readonly onChange: (key: KeyId, before: Uint8Array | undefined, body: Uint8Array, digest: bigint, done: Stored) => Stored;
   /** Called when the disk had no space for a change in this partition. The change was undone. */
   readonly onFull: (partition: number) => void;
 }
 
+type Stored = (status: StoredStatus) => void;
 type Turn = () => void;
 
 const NO_META: readonly MetaWrite[] = [];
@@ -132,7 +135,8 @@ export class Replica {
     if (bodyBefore !== undefined) this.recent.replaced(key.hash, bodyBefore, body);
     const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
     trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
-    this.#apply(key, { body, digest, incomplete: false, lifetime }, markOf(summary), kept, meta, done);
+    const stored = this.#options.onChange(key, undefined, body, digest, done);
+    this.#apply(key, { body, digest, incomplete: false, lifetime }, markOf(summary), kept, meta, stored);
     if (summary !== summaryBefore) stats.changed(key, summaryBefore, summary);
   }
 
@@ -154,7 +158,7 @@ export class Replica {
       markOf(summary),
       NO_RECORDS,
       NO_META,
-      done,
+      this.#options.onChange(key, before === "absent" ? undefined : bodyIn(before), body, digest, done),
     );
   }
 
@@ -373,7 +377,8 @@ export class Replica {
     const isReplaced = !sameBody && before !== undefined && !isRegisterBody(body);
     if (isReplaced) this.recent.replaced(key.hash, before.body, body);
     const kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
-    this.#apply(key, record, markOf(summary), kept, meta, done);
+    const stored = sameBody ? done : this.#options.onChange(key, before?.body, body, digest, done);
+    this.#apply(key, record, markOf(summary), kept, meta, stored);
     if (!sameBody) stats.changed(key, before && states.outline(before.body), summary);
   }
 

@@ -6,6 +6,7 @@
 import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import type { Clock } from "../../ports/clock.js";
 import { IdempotencyMemory } from "../../replication/idempotency-memory.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, PutCommand, PutDone } from "../../wire/messages.js";
@@ -145,6 +146,17 @@ export class Coordinator {
     });
   }
 
+  /** Reads the state of a key with siblings from its owners, also if this node is none of them. */
+  readState(order: ReadOrder, done: ReadDone): void {
+    this.#read(order, done);
+  }
+
+  /** A state as a read answers it. Values that expire up to `expiredAtMs` count as expired. */
+  show(key: KeyId, held: Copy | undefined, counted: Counted, expiredAtMs: number): Got {
+    const nowMs = Math.max(this.node.clock.wallMs(), expiredAtMs);
+    return this.#got(key, held, counted, { wallMs: () => nowMs });
+  }
+
   #getLocal(request: Request, reply: Reply<Got>): void {
     const { key, deadlineAtMs } = request;
     let answered = false;
@@ -173,8 +185,8 @@ export class Coordinator {
     return doubt && held && timedReadRefusal(doubt, this.node.states.decode(held.body));
   }
 
-  #got(key: KeyId, held: Copy | undefined, counted: Counted): Got {
-    const { states, clock } = this.node;
+  #got(key: KeyId, held: Copy | undefined, counted: Counted, clock: Pick<Clock, "wallMs"> = this.node.clock): Got {
+    const { states } = this.node;
     const { needed, received, fallbacks } = counted;
     const merging = this.node.buckets.mergingOf(key.id);
     if (held === undefined)

@@ -1,0 +1,51 @@
+/** Creates the two sides of watching: a member's own changes, and the pages that any node serves. */
+import type { Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
+import { majority, neededReplies } from "../../quorum/needed.js";
+import type { WatchStats } from "../api/watch.js";
+import { KeyReader, type KeyReaderOptions } from "../watch/key-reader.js";
+import { Moments, type MirrorOptions } from "../watch/mirror.js";
+import { LogMemory } from "../watch/notice-log.js";
+import { SharedReads } from "../watch/shared-reads.js";
+import { Watches } from "../watch/watches.js";
+import type { NodeParts } from "./parts.js";
+
+export interface WatchParts {
+  readonly watches: Watches;
+  readonly stats: () => WatchStats;
+}
+
+export function composeWatch(
+  parts: NodeParts,
+  requests: Pick<KeyReaderOptions, "intake" | "coordinator" | "replicaService">,
+  refusal: () => Outcome<never> | undefined,
+): WatchParts {
+  const { environment, peers, membership, placements, buckets, states, deleted, registers, stateFormat } = parts;
+  const { changes } = parts;
+  const stats: WatchStats = { watchers: 0, bufferBytes: 0, changesSent: 0, reads: 0, resets: 0 };
+  const moments = new Moments();
+  const memory = new LogMemory(2 * environment.settings.watchBufferBytes);
+  const reading = { environment, peers, membership, placements, buckets, states, deleted, registers, ...requests };
+  const reads = new SharedReads({ environment, moments, stats, reader: new KeyReader(reading) });
+  const ask: MirrorOptions["ask"] = (member, question, done) => {
+    if (member !== environment.self) return peers.askWithin(member, question, question.waitMs + limits.requestTimeoutMs, done);
+    changes.handle(question, done);
+    return () => {};
+  };
+  const copiesOf = (bucket: string): number => {
+    const { n, w } = buckets.config(bucket);
+    const owners = Math.min(n, membership.memberTable.members().length);
+    const needed = neededReplies(w, n, owners);
+    // A read of a majority can show a write that fewer than W have.
+    return Math.min(needed.kind === "needed" ? needed.count : owners, majority(owners));
+  };
+  const isStray = (id: Uint8Array): boolean => buckets.isStray(id);
+  const watches = new Watches({
+    ...{ environment, membership, buckets, stateFormat, moments, memory, reads, stats },
+    ...{ ask, copiesOf, isStray, refusal },
+  });
+  return {
+    watches,
+    stats: () => ({ ...stats, watchers: watches.waiting, bufferBytes: memory.bytes + changes.memory.bytes }),
+  };
+}

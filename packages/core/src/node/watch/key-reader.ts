@@ -1,0 +1,139 @@
+/**
+ * Reads a key that members have named: from a majority of its owners, and so that the result is not older than what those
+ * members have (I425). A write that is still on its way to the other owners would otherwise show as the state before it.
+ */
+import { fail, ok } from "../../base/failure.js";
+import { isRegister, type KeyId } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { compareBallots, NO_BALLOT, type Ballot } from "../../consensus/ballot.js";
+import { READ } from "../../consensus/functions.js";
+import { readMajority } from "../../quorum/needed.js";
+import type { Got, Message } from "../../wire/messages.js";
+import type { Reply } from "../api/api.js";
+import type { Request } from "../api/request.js";
+import type { Registers } from "../consensus/registers.js";
+import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { Membership } from "../membership/membership.js";
+import type { Placements } from "../membership/placements.js";
+import type { DeletedBuckets } from "../replica/deleted-buckets.js";
+import type { Copy, States } from "../replica/states.js";
+import type { Coordinator } from "../requests/coordinator.js";
+import type { Intake } from "../requests/intake.js";
+import type { ReplicaService } from "../requests/replica-service.js";
+import type { Peers } from "../rpc/peers.js";
+import type { Heard } from "./mirror.js";
+
+export interface KeyReaderOptions {
+  readonly environment: Environment;
+  readonly peers: Pick<Peers, "gather">;
+  readonly membership: Pick<Membership, "memberTable" | "seemsAlive">;
+  readonly placements: Pick<Placements, "of" | "keyOf">;
+  readonly buckets: Pick<Buckets, "modeOf">;
+  readonly states: States;
+  readonly deleted: Pick<DeletedBuckets, "copyLeft">;
+  readonly registers: Pick<Registers, "run" | "versions">;
+  readonly intake: Pick<Intake, "request">;
+  readonly coordinator: Pick<Coordinator, "get" | "readState" | "show">;
+  readonly replicaService: Pick<ReplicaService, "handle">;
+}
+
+export interface KeyRead {
+  /** Undefined if the key cannot be read now. */
+  readonly got: Got | undefined;
+  /** What was read, in the terms of a notice. */
+  readonly digest?: bigint | undefined;
+  readonly version?: Ballot | undefined;
+  /** The instances of the owners that are down, if the others are no majority. `got` may then be out of date. */
+  readonly awaited?: readonly number[] | undefined;
+}
+
+/** How long the read waits for a member that has named the key. Its copy reaches the owners by other ways too. */
+const PEEK_MS = 500;
+
+export class KeyReader {
+  constructor(readonly options: KeyReaderOptions) {}
+
+  /** `named`: the newest notice of each member about the key. */
+  read(id: Uint8Array, named: readonly Heard[], done: Reply<KeyRead>): void {
+    const key = this.options.placements.keyOf(id);
+    const awaited = this.#missingOwners(key);
+    if (awaited === undefined) return isRegister(id) ? this.#register(id, named, done) : this.#state(key, named, false, done);
+    // Other keys may have their owners, so the watcher must not wait for this one.
+    if (isRegister(id)) return done(ok({ got: undefined, awaited }));
+    this.#state(key, named, true, (outcome) => done(ok({ got: outcome.ok ? outcome.value.got : undefined, awaited })));
+  }
+
+  #missingOwners({ partition }: KeyId): number[] | undefined {
+    const { placements, membership } = this.options;
+    const { reads, readsRemoved } = placements.of(partition);
+    const down = reads.filter((owner) => !this.#seemsAlive(owner));
+    if (reads.length - down.length >= readMajority(reads.length, readsRemoved)) return undefined;
+    return down.map((owner) => membership.memberTable.instanceOf(owner) ?? 0);
+  }
+
+  #state(key: KeyId, named: readonly Heard[], isSloppy: boolean, done: Reply<KeyRead>): void {
+    const { environment, coordinator, peers, replicaService } = this.options;
+    const request = this.#request(key.id);
+    coordinator.readState({ request, r: isSloppy ? "one" : "quorum", sloppy: isSloppy }, (outcome) => {
+      if (outcome.ok) {
+        const { merged } = outcome.value;
+        const read = merged && { body: merged.body.slice(), digest: merged.digest };
+        const others = named
+          .filter(({ notice: { digest }, mirror }) => digest !== undefined && digest !== read?.digest && this.#seemsAlive(mirror.member))
+          .map(({ mirror }) => mirror.member);
+        const peek = { kind: "peek", id: key.id } as const;
+        const own = (answer: (reply: Message) => void): void => replicaService.handle(peek, answer);
+        peers.gather(others, peek, environment.clock.monotonicMs() + PEEK_MS, own, (replies) => {
+          const bodies = [...replies.values()].flatMap((reply) => (reply.kind === "fetched" && reply.body) || []);
+          const state = this.#merged(key, read, bodies);
+          // The member's clock may be a little ahead of this node's, and it will not name the key again.
+          const expiredAtMs = Math.max(0, ...named.map(({ notice }) => notice.expiredAtMs ?? 0));
+          done(ok({ got: coordinator.show(key, state, outcome.value, expiredAtMs), digest: state?.digest }));
+        });
+      } else done(outcome);
+      request.leave();
+    });
+  }
+
+  #merged(key: KeyId, read: Copy | undefined, bodies: readonly Uint8Array[]): Copy | undefined {
+    const { states, buckets, deleted } = this.options;
+    let merged = read;
+    for (const body of bodies) {
+      if (states.receive(body) === undefined) continue;
+      const copy = states.copyOf(key, body.slice());
+      merged = merged === undefined ? copy : states.joinCopies(key, merged, copy, buckets.modeOf(key.id));
+    }
+    return deleted.copyLeft(key, merged);
+  }
+
+  /** A member may have accepted a version that is not chosen yet. A round decides whether it ever will be. */
+  #register(id: Uint8Array, named: readonly Heard[], done: Reply<KeyRead>): void {
+    const { environment, coordinator, registers } = this.options;
+    const request = this.#request(id);
+    coordinator.get(request, { kind: "get", id, r: undefined, sloppy: false, local: false, hops: 0 }, (outcome) => {
+      request.leave();
+      if (!outcome.ok) return done(outcome);
+      const got = outcome.value;
+      const version = got.version === undefined ? undefined : registers.versions.parse(got.version);
+      const isAhead = ({ notice }: Heard): boolean =>
+        (version !== undefined || notice.isDeleted !== true) &&
+        compareBallots(notice.version ?? NO_BALLOT, version ?? NO_BALLOT) > 0;
+      if (!named.some(isAhead)) return done(ok({ got, version }));
+      const deadlineAtMs = environment.clock.monotonicMs() + limits.requestTimeoutMs;
+      registers.run(id, { function: READ, argument: undefined }, deadlineAtMs, (round) => {
+        if (!round.ok) return done(round);
+        if (round.value.kind === "refused") return done(fail(round.value.failure.code, round.value.failure.detail));
+        this.#register(id, [], done);
+      });
+    });
+  }
+
+  #request(id: Uint8Array): Request {
+    return this.options.intake.request(id, { door: "node", timeoutMs: limits.requestTimeoutMs });
+  }
+
+  #seemsAlive(member: string): boolean {
+    return member === this.options.environment.self || this.options.membership.seemsAlive(member);
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * A member's side of watching: it numbers the flushed changes of its copies, also those by repair, and tells them to the
+ * nodes that ask. A bucket counts as watched from the first question until some minutes after the last. Writes to other
+ * buckets cost one look at a map (I428).
+ */
+import { fail } from "../../base/failure.js";
+import { BucketNames, type KeyId } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { compareBallots, NO_BALLOT } from "../../consensus/ballot.js";
+import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
+import type { Storage } from "../../ports/storage.js";
+import type { Message } from "../../wire/messages.js";
+import type { StoredStatus } from "../../wire/shared/statuses.js";
+import type { AskChanges, Changed, Notice } from "../../wire/watch-messages.js";
+import type { Environment } from "../environment.js";
+import type { States } from "../replica/states.js";
+import type { Expiries } from "./expiries.js";
+import { LogMemory, nameOf, NoticeLog } from "./notice-log.js";
+
+export interface OwnChangesOptions {
+  readonly environment: Environment;
+  readonly storage: Pick<Storage, "apply">;
+  readonly states: Pick<States, "outline">;
+  /** The number of this start. */
+  readonly boot: number;
+  /** Begins to look for the values of a bucket that expire. `onExpired` gets those of available buckets. */
+  readonly expiriesOf: (bucket: string, onExpired: (id: Uint8Array, atMs: number) => void) => Expiries;
+}
+
+type Stored = (status: StoredStatus) => void;
+
+interface Watched {
+  readonly log: NoticeLog;
+  readonly expiries: Expiries;
+  /** The questions that wait for a change. Each function answers one. */
+  readonly waiting: Set<() => void>;
+  isGathering: boolean;
+  askedAtMs: number;
+  deletedAt: number;
+}
+
+/** A waiting question is answered this long after a change, so that a busy bucket's notices share messages. */
+const GATHER_MS = 4;
+const REPLY = { noticesMax: 2_048, idBytesMax: 512 * 1024 };
+const LOOK_MS = 30_000;
+
+export class OwnChanges {
+  readonly #options: OwnChangesOptions;
+  readonly #names: BucketNames;
+  readonly #watched = new Map<string, Watched>();
+  readonly memory: LogMemory;
+  /** One sequence for all buckets. So a log that begins anew lies above every cursor into the old one. */
+  #number = 0;
+  #isStopped = false;
+  #cancelLook: (() => void) | undefined;
+
+  constructor(options: OwnChangesOptions) {
+    this.#options = options;
+    this.#names = new BucketNames(options.environment.primitives);
+    this.memory = new LogMemory(options.environment.settings.watchBufferBytes);
+  }
+
+  /**
+   * The replica is about to store a new state. Returns what it must call after the flush: `done` itself, if there is
+   * nothing to tell. `before` is needed for registers only.
+   */
+  noting({ id }: KeyId, before: Uint8Array | undefined, body: Uint8Array, digest: bigint, done: Stored): Stored {
+    const watched = this.#watched.size === 0 ? undefined : this.#watched.get(this.#names.of(id));
+    if (watched === undefined) return done;
+    const about = isRegisterBody(body) ? this.#newVersion(before, body) : { digest };
+    if (about === undefined) return done;
+    const notice = { ...about, id: id.slice(), bytes: body.length };
+    const { expiries } = this.#options.states.outline(body);
+    return (status) => {
+      if (status === "durable") {
+        this.#note(watched, notice);
+        watched.expiries.set(notice.id, expiries);
+      }
+      done(status);
+    };
+  }
+
+  handle(question: AskChanges, answer: (reply: Message) => void): void {
+    const { environment, storage } = this.#options;
+    if (this.#isStopped) return answer({ kind: "failed", failure: fail("stopping", "this node is stopping").failure });
+    const watched = this.#watched.get(question.bucket) ?? this.#begin(question.bucket);
+    if (watched === undefined) return answer({ kind: "failed", failure: TOO_MANY_BUCKETS.failure });
+    watched.askedAtMs = environment.clock.monotonicMs();
+    // Writes that were not flushed when the log began have no notice. No watcher is ready before they are.
+    if (question.boot !== this.#options.boot) return storage.apply({}, () => answer(this.#changed(watched, question)));
+    if (question.waitMs === 0 || question.after < watched.log.head) return answer(this.#changed(watched, question));
+    const end = (): void => {
+      cancel();
+      if (watched.waiting.delete(end)) answer(this.#changed(watched, question));
+    };
+    const cancel = environment.clock.after(Math.min(question.waitMs, limits.watchWaitMs), end);
+    watched.waiting.add(end);
+  }
+
+  /** Keys are gone, or back, without a write: the bucket was deleted, or a wrong clock was set right. All its watchers must list again. */
+  invalidate(bucket?: string): void {
+    for (const [name, watched] of this.#watched) {
+      if (bucket !== undefined && name !== bucket) continue;
+      watched.deletedAt = ++this.#number;
+      watched.log.restart(watched.deletedAt);
+      watched.expiries.restart();
+      for (const end of [...watched.waiting]) end();
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelLook?.();
+    for (const [bucket, watched] of this.#watched) {
+      for (const end of [...watched.waiting]) end();
+      this.#end(bucket, watched);
+    }
+  }
+
+  /** A round that only writes a state again, or claims it for a transaction, changes nothing that a watcher sees. */
+  #newVersion(before: Uint8Array | undefined, body: Uint8Array): Pick<Notice, "version" | "isDeleted"> | undefined {
+    const { text } = this.#options.environment.primitives;
+    const { version, value } = decodeRegister(text, body).content;
+    const old = before === undefined ? NO_BALLOT : decodeRegister(text, before).content.version;
+    return compareBallots(version, old) === 0 ? undefined : { version, isDeleted: value === undefined };
+  }
+
+  #note(watched: Watched, about: Omit<Notice, "number">): void {
+    const { id, bytes, digest, version, isDeleted, expiredAtMs } = about;
+    const notice = { number: ++this.#number, id, bytes, digest, version, isDeleted, expiredAtMs };
+    watched.log.append({ notice, name: nameOf(id) });
+    if (watched.waiting.size === 0 || watched.isGathering) return;
+    watched.isGathering = true;
+    this.#options.environment.clock.after(GATHER_MS, () => {
+      watched.isGathering = false;
+      for (const end of [...watched.waiting]) end();
+    });
+  }
+
+  #changed({ log, deletedAt }: Watched, question: AskChanges): Changed {
+    const { boot } = this.#options;
+    const asked = question.boot === 0 ? log.head : question.boot === boot ? question.after : 0;
+    const after = Math.max(asked, log.floor);
+    const notices: Notice[] = [];
+    let idBytes = 0;
+    const upTo = log.visitAfter(after, ({ notice }) => {
+      if (notices.length === REPLY.noticesMax || idBytes > REPLY.idBytesMax) return false;
+      idBytes += notice.id.length;
+      notices.push(notice);
+      return true;
+    });
+    return { kind: "changed", boot, floor: log.floor, deletedAt, after, upTo, notices, more: upTo < log.head };
+  }
+
+  #begin(bucket: string): Watched | undefined {
+    if (this.#watched.size >= limits.watchedBucketsMax) return undefined;
+    const log = new NoticeLog(this.memory);
+    log.restart(++this.#number);
+    const expiries = this.#options.expiriesOf(bucket, (id, expiredAtMs) =>
+      this.#note(watched, { id, bytes: 0, expiredAtMs }),
+    );
+    const watched: Watched = { log, expiries, waiting: new Set(), isGathering: false, askedAtMs: 0, deletedAt: 0 };
+    this.#watched.set(bucket, watched);
+    this.#cancelLook ??= this.#options.environment.clock.after(LOOK_MS, () => this.#look());
+    return watched;
+  }
+
+  #look(): void {
+    const { clock } = this.#options.environment;
+    for (const [bucket, watched] of this.#watched) {
+      if (clock.monotonicMs() - watched.askedAtMs > limits.watchKeptMs) this.#end(bucket, watched);
+    }
+    this.#cancelLook = this.#watched.size === 0 ? undefined : clock.after(LOOK_MS, () => this.#look());
+  }
+
+  #end(bucket: string, { log, expiries }: Watched): void {
+    this.#watched.delete(bucket);
+    log.restart(0);
+    expiries.stop();
+  }
+}
+
+export const TOO_MANY_BUCKETS = fail(
+  "overloaded",
+  `${limits.watchedBucketsMax} buckets are watched already, or were within the last ${limits.watchKeptMs / 60_000} minutes`,
+);

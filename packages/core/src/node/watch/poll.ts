@@ -1,0 +1,78 @@
+/** One request of a watcher for its next page. It lasts until there is a change, or its time is over. */
+import { ok, type Outcome } from "../../base/failure.js";
+import type { KeyChange, WatchScope } from "../../wire/watch-messages.js";
+import type { Reply } from "../api/api.js";
+import type { Feed, Sleeper } from "./feed.js";
+import { Watcher, type Step, type WatcherOptions } from "./watcher.js";
+
+export interface Page {
+  /** It stands after the page. */
+  readonly watcher: Watcher;
+  readonly isReset: boolean;
+  readonly changes: readonly KeyChange[];
+}
+
+/** Members learn of a deletion, or restart, at about the same time. After this pause, one reset covers them all. */
+const RESET_PAUSE_MS = 100;
+
+export class Poll implements Sleeper {
+  #done: Reply<Page> | undefined;
+  #watcher: Watcher | undefined;
+  #isDue = false;
+  #cancel = (): void => {};
+
+  constructor(
+    readonly options: WatcherOptions,
+    readonly feed: Feed,
+    readonly scope: WatchScope,
+    done: Reply<Page>,
+  ) {
+    this.#done = done;
+  }
+
+  /** Answers with a new watcher, which will get all changes from now on. */
+  begin(isReset: boolean): void {
+    this.feed.whenFresh(() => {
+      const watcher = Watcher.atEnd(this.options, this.feed, this.scope);
+      this.end(ok({ watcher, isReset, changes: [] }));
+    });
+  }
+
+  continue(watcher: Watcher, waitMs: number): void {
+    this.#watcher = watcher;
+    this.#cancel = this.options.environment.clock.after(waitMs, () => {
+      this.#isDue = true;
+      if (this.feed.release(this)) this.wake();
+    });
+    this.wake();
+  }
+
+  skipAhead(): void {
+    this.#watcher?.skipAhead();
+  }
+
+  wake(): void {
+    const watcher = this.#watcher;
+    if (this.#done === undefined || watcher === undefined) return;
+    watcher.step((outcome) => (outcome.ok ? this.#stepped(watcher, outcome.value) : this.end(outcome)));
+  }
+
+  end(outcome: Outcome<Page>): void {
+    const done = this.#done;
+    this.#done = undefined;
+    this.#cancel();
+    this.feed.release(this);
+    done?.(outcome);
+  }
+
+  #stepped(watcher: Watcher, step: Step): void {
+    const { clock } = this.options.environment;
+    if (this.#done === undefined) return;
+    if (step === "reset") return void clock.after(RESET_PAUSE_MS, () => this.#done && this.begin(true));
+    const changes = step === "level" ? [] : step;
+    if (changes.length > 0 || this.#isDue) this.end(ok({ watcher, isReset: false, changes }));
+    else if (step === "level") this.feed.sleep(this);
+    // In a later turn: the step may have taken no time, and a long log would hold up other requests.
+    else clock.after(0, () => this.wake());
+  }
+}

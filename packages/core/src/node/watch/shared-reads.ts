@@ -1,0 +1,149 @@
+/**
+ * Lets the watchers of a node share their reads. It keeps the newest read of each key for a short time, so a change is
+ * read once, although each of its owners names it and many watchers ask for it.
+ */
+import { compareBytes } from "../../base/bytes.js";
+import { ok } from "../../base/failure.js";
+import { compareBallots } from "../../consensus/ballot.js";
+import type { Got } from "../../wire/messages.js";
+import type { KeyChange } from "../../wire/watch-messages.js";
+import type { Reply } from "../api/api.js";
+import type { WatchStats } from "../api/watch.js";
+import type { Environment } from "../environment.js";
+import type { Feed } from "./feed.js";
+import type { KeyRead, KeyReader } from "./key-reader.js";
+import type { Heard, Moments } from "./mirror.js";
+
+export interface SharedRead extends Omit<KeyRead, "got"> {
+  /** The same object as in the key's last read, if it shows the same. So a watcher can tell what it has had. */
+  readonly change: KeyChange | undefined;
+  /** The moment at which the read began. */
+  readonly beganAt: number;
+  readonly endedAtMs: number;
+}
+
+/** One watcher's wish for a key. */
+interface Wish {
+  readonly notices: readonly Heard[];
+  readonly since: number;
+  readonly done: Reply<SharedRead>;
+}
+
+export interface SharedReadsOptions {
+  readonly environment: Environment;
+  readonly moments: Moments;
+  readonly reader: Pick<KeyReader, "read">;
+  readonly stats: WatchStats;
+}
+
+const READS_AT_ONCE = 32;
+const KEPT = { ms: 10_000, keysMax: 4_096, bytesMax: 16 * 1024 * 1024 };
+
+export class SharedReads {
+  /** The newest read of each key by its name, the oldest first. */
+  readonly #kept = new Map<string, SharedRead>();
+  #keptBytes = 0;
+  /** The keys that are being read or wait for their turn. */
+  readonly #wishes = new Map<string, Wish[]>();
+  readonly #queue = new Map<string, Feed>();
+  #running = 0;
+  #isStarting = false;
+
+  constructor(readonly options: SharedReadsOptions) {}
+
+  /**
+   * Answers with a read that is as new as the notices, which are of one key. `since`: the moment at which the watcher came
+   * to this node. An earlier read may be older than what it has seen elsewhere.
+   */
+  read(feed: Feed, notices: readonly Heard[], since: number, done: Reply<SharedRead>): void {
+    const { name } = notices[0] as Heard;
+    const wish = { notices, since, done };
+    const kept = this.#kept.get(name);
+    if (kept !== undefined && fulfils(kept, wish)) return done(ok(kept));
+    const wishes = this.#wishes.get(name);
+    if (wishes !== undefined) return void wishes.push(wish);
+    this.#wishes.set(name, [wish]);
+    this.#queue.set(name, feed);
+    this.#startReads();
+  }
+
+  forgetOld(): void {
+    const oldMs = this.options.environment.clock.monotonicMs() - KEPT.ms;
+    for (const [name, read] of this.#kept) {
+      if (read.endedAtMs > oldMs && this.#kept.size <= KEPT.keysMax && this.#keptBytes <= KEPT.bytesMax) return;
+      this.#forget(name);
+    }
+  }
+
+  /** A read may end before it returns. The loop then goes on, and the stack does not grow. */
+  #startReads(): void {
+    if (this.#isStarting) return;
+    this.#isStarting = true;
+    for (const [name, feed] of this.#queue) {
+      if (this.#running >= READS_AT_ONCE) break;
+      this.#queue.delete(name);
+      this.#run(name, feed);
+    }
+    this.#isStarting = false;
+  }
+
+  #run(name: string, feed: Feed): void {
+    const { moments, reader, stats } = this.options;
+    const wishes = this.#wishes.get(name) as Wish[];
+    const heard = (wishes[0] as Wish).notices[0] as Heard;
+    const named = [...feed.mirrors.values()].flatMap(({ log }) => log.newestOf(name) ?? []);
+    const beganAt = moments.next();
+    this.#running++;
+    stats.reads++;
+    reader.read(heard.notice.id, named, (outcome) => {
+      this.#running--;
+      const read = outcome.ok ? ok(this.#keep(heard, outcome.value, beganAt)) : outcome;
+      const ended: Wish[] = [];
+      const open: Wish[] = [];
+      for (const wish of wishes) (!read.ok || fulfils(read.value, wish) ? ended : open).push(wish);
+      if (open.length === 0) this.#wishes.delete(name);
+      else {
+        this.#wishes.set(name, open);
+        this.#queue.set(name, feed);
+      }
+      for (const { done } of ended) done(read);
+      this.#startReads();
+    });
+  }
+
+  #keep({ name, names: { key, sort } }: Heard, { got, ...rest }: KeyRead, beganAt: number): SharedRead {
+    const last = this.#kept.get(name)?.change;
+    const change = got && (last !== undefined && isSame(last.got, got) ? last : { key, sort, got });
+    const read = { ...rest, change, beganAt, endedAtMs: this.options.environment.clock.monotonicMs() };
+    this.#forget(name);
+    this.#kept.set(name, read);
+    this.#keptBytes += bytesOf(read);
+    this.forgetOld();
+    return read;
+  }
+
+  #forget(name: string): void {
+    const read = this.#kept.get(name);
+    if (read !== undefined) this.#keptBytes -= bytesOf(read);
+    this.#kept.delete(name);
+  }
+}
+
+export function bytesOf({ change }: SharedRead): number {
+  return change?.got.body.length ?? 0;
+}
+
+/** The read began after each notice came, or has found the state that the notice names. */
+function fulfils(read: SharedRead, { notices, since }: Wish): boolean {
+  return read.beganAt > since && notices.every((heard) => read.beganAt > heard.heardAt || shows(read, heard));
+}
+
+function shows({ change, digest, version, awaited }: SharedRead, { notice }: Heard): boolean {
+  if (change === undefined || awaited !== undefined) return false;
+  if (notice.version === undefined) return digest !== undefined && digest === notice.digest;
+  return version === undefined ? notice.isDeleted === true : compareBallots(version, notice.version) === 0;
+}
+
+function isSame(a: Got, b: Got): boolean {
+  return a.version === b.version && compareBytes(a.body, b.body) === 0;
+}

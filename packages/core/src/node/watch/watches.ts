@@ -1,0 +1,160 @@
+/** The serving node's side of watching (decision 74): checks a request for a page, and finds its watcher and its bucket's feed. */
+import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
+import { isOrderedKind } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { bucketProblem, keyProblem, sortProblem, SYSTEM_BUCKET } from "../../base/names.js";
+import type { Hangup } from "../../ports/hangup.js";
+import type { ClientWatched, WatchScope } from "../../wire/watch-messages.js";
+import type { Reply } from "../api/api.js";
+import type { WatchApi, WatchQuery, WatchStats } from "../api/watch.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { StateFormat } from "../membership/state-format.js";
+import { Feed, type FeedOptions } from "./feed.js";
+import { TOO_MANY_BUCKETS } from "./own-changes.js";
+import { Poll, type Page } from "./poll.js";
+import { PositionTexts } from "./position.js";
+import { Watcher, type WatcherOptions } from "./watcher.js";
+
+export interface WatchesOptions extends FeedOptions, WatcherOptions {
+  readonly membership: FeedOptions["membership"];
+  readonly buckets: Pick<Buckets, "kindOf">;
+  readonly stateFormat: Pick<StateFormat, "isKnownToAll">;
+  readonly stats: WatchStats;
+  /** Why this node accepts no requests, if it does not. */
+  readonly refusal: () => Outcome<never> | undefined;
+}
+
+const LOOK_MS = 1_000;
+/** How long a feed, and a watcher between two pages, stay in memory without a request. */
+const IDLE_MS = 20_000;
+
+const NOT_UPGRADED = fail("quorum-not-met", "watching needs every member to run release 0.2 or later, and not all are known to");
+const TOO_MANY = fail("overloaded", `${limits.watchersMax} watchers wait at this node already; ask another node`);
+const CUT_OFF = fail("quorum-not-met", "this node hears less than half of the members; ask again, or another node");
+const BAD_CURSOR = fail("bad-parameter", "the position is not one that a watch gave; begin again without it");
+
+export class Watches implements WatchApi {
+  readonly #options: WatchesOptions;
+  readonly #texts: PositionTexts;
+  readonly #feeds = new Map<string, Feed>();
+  readonly #polls = new Set<Poll>();
+  /** By their last cursor, the oldest first. A watcher that is found here shares reads and is spared repeats. */
+  readonly #between = new Map<string, { readonly watcher: Watcher; readonly atMs: number }>();
+  #cancelLook: (() => void) | undefined;
+
+  constructor(options: WatchesOptions) {
+    this.#options = options;
+    this.#texts = new PositionTexts(options.environment);
+  }
+
+  get waiting(): number {
+    return this.#polls.size;
+  }
+
+  watch(query: WatchQuery, reply: Reply<ClientWatched>, hangup?: Hangup): void {
+    const { bucket, key, prefix, cursor } = query;
+    const scope = { bucket, key, prefix };
+    const refusal = hangup?.hasHappened === true ? CLIENT_GONE : this.#refusal(scope);
+    if (refusal !== undefined) return reply(refusal);
+    const known = this.#takeWatcher(scope, cursor);
+    const position = known?.position ?? (cursor === "" ? "none" : this.#texts.parse(scope, cursor));
+    if (position === undefined) return reply(BAD_CURSOR);
+    const feed = this.#feedOf(bucket);
+    const poll = new Poll(this.#options, feed, scope, (outcome) => {
+      this.#polls.delete(poll);
+      forget?.();
+      if (outcome.ok && query.waitMs > 0 && cursor !== "" && this.#isInVain(outcome.value)) return reply(CUT_OFF);
+      reply(outcome.ok ? ok(this.#answer(outcome.value)) : outcome);
+    });
+    const forget = hangup?.watch(() => poll.end(CLIENT_GONE));
+    this.#polls.add(poll);
+    if (typeof position === "string") return poll.begin(position === "foreign");
+    const watcher = known?.feed === feed ? known : new Watcher(this.#options, feed, scope, position);
+    poll.continue(watcher, Math.min(query.waitMs, limits.watchWaitMs));
+  }
+
+  /** Sends the waiting watchers to other nodes. */
+  stop(why: Outcome<never>): void {
+    this.#cancelLook?.();
+    for (const poll of this.#polls) poll.end(why);
+    for (const feed of this.#feeds.values()) feed.stop();
+    this.#feeds.clear();
+  }
+
+  #refusal(scope: WatchScope): Outcome<never> | undefined {
+    const { buckets, stateFormat, refusal } = this.#options;
+    const problem = scopeProblem(scope, isOrderedKind(buckets.kindOf(scope.bucket)));
+    if (problem !== undefined) return fail("bad-parameter", problem);
+    if (!stateFormat.isKnownToAll) return NOT_UPGRADED;
+    if (this.#polls.size >= limits.watchersMax) return TOO_MANY;
+    if (this.#feeds.size >= limits.watchedBucketsMax && !this.#feeds.has(scope.bucket)) return TOO_MANY_BUCKETS;
+    return refusal();
+  }
+
+  /** An empty page from a node that hears few members means little, and a client may know a better node. */
+  #isInVain({ isReset, changes }: Page): boolean {
+    if (isReset || changes.length > 0) return false;
+    const { environment, membership } = this.#options;
+    const members = membership.memberTable.members();
+    const heard = members.filter(({ name }) => name === environment.self || membership.seemsAlive(name));
+    return heard.length < members.length / 2;
+  }
+
+  #takeWatcher({ bucket, key, prefix }: WatchScope, cursor: string): Watcher | undefined {
+    const watcher = this.#between.get(cursor)?.watcher;
+    const scope = watcher?.scope;
+    if (scope?.bucket !== bucket || scope.key !== key || scope.prefix !== prefix) return undefined;
+    this.#between.delete(cursor);
+    return watcher;
+  }
+
+  #answer({ watcher, isReset, changes }: Page): ClientWatched {
+    const { environment, stats } = this.#options;
+    const cursor = this.#texts.format(watcher.scope, watcher.position);
+    const atMs = environment.clock.monotonicMs();
+    if (this.#between.size < limits.watchersMax) this.#between.set(cursor, { watcher, atMs });
+    stats.changesSent += changes.length;
+    if (isReset) stats.resets++;
+    return { kind: "client-watched", isReset, changes, cursor };
+  }
+
+  #feedOf(bucket: string): Feed {
+    const { clock } = this.#options.environment;
+    let feed = this.#feeds.get(bucket);
+    if (feed === undefined) {
+      this.#feeds.set(bucket, (feed = new Feed(this.#options, bucket)));
+      feed.followMembers();
+    }
+    feed.usedAtMs = clock.monotonicMs();
+    this.#cancelLook ??= clock.after(LOOK_MS, () => this.#look());
+    return feed;
+  }
+
+  #look(): void {
+    const { environment, reads } = this.#options;
+    const nowMs = environment.clock.monotonicMs();
+    for (const { feed } of this.#polls) feed.usedAtMs = nowMs;
+    for (const [bucket, feed] of this.#feeds) {
+      if (feed.usedAtMs > nowMs - IDLE_MS) feed.followMembers();
+      else {
+        feed.stop();
+        this.#feeds.delete(bucket);
+      }
+    }
+    for (const [cursor, { watcher, atMs }] of this.#between) {
+      if (atMs <= nowMs - IDLE_MS || !this.#feeds.has(watcher.scope.bucket)) this.#between.delete(cursor);
+    }
+    reads.forgetOld();
+    this.#cancelLook = this.#feeds.size === 0 ? undefined : environment.clock.after(LOOK_MS, () => this.#look());
+  }
+}
+
+function scopeProblem({ bucket, key, prefix }: WatchScope, isOrdered: boolean): string | undefined {
+  const problem = bucketProblem(bucket) ?? (key === "" ? undefined : keyProblem(key, isOrdered));
+  if (problem !== undefined) return problem;
+  if (bucket === SYSTEM_BUCKET) return `the bucket ${bucket} belongs to the cluster itself, and cannot be watched`;
+  if (prefix === "") return undefined;
+  if (key !== "" && !isOrdered) return `watch a key or a prefix: both together select sort keys, and the bucket ${bucket} is not ordered`;
+  const wrong = key === "" ? keyProblem(prefix, isOrdered) : sortProblem(prefix);
+  return wrong && `the prefix starts no key: as a key, ${wrong}`;
+}
