@@ -26,6 +26,7 @@ export type {
 } from "./buckets/options.js";
 export type { MergePatch, Operations } from "./buckets/patch.js";
 export type { Listed, Sorted } from "./buckets/value-lists.js";
+export type { WatchEvent, WatchOptions } from "./buckets/watch.js";
 export type { Codec, StoredForm } from "./codecs/codec.js";
 export { bytes, json, msgpack, text, type NumberOptions } from "./codecs/codecs.js";
 export { SchemaIssues, type SchemaOptions } from "./codecs/schema.js";

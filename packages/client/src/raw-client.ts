@@ -21,6 +21,7 @@ import {
   type Message,
   type Operation,
   type Transacted,
+  type WatchQuery,
 } from "@kvorum/core";
 import { parseAddress } from "./address.js";
 import { GatheredPuts } from "./bulk/gathered-puts.js";
@@ -43,7 +44,16 @@ import { createPrimitives, nodeText } from "./primitives.js";
 import { ReadResult } from "./read-result.js";
 import type { RingCache } from "./ring-cache.js";
 import { ANY_PARTITION } from "./router.js";
-import type { ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transports/transport.js";
+import { changePageOf } from "./transports/change-page.js";
+import type {
+  ChangePage,
+  ConflictQuery,
+  EntryPage,
+  KeyQuery,
+  RangePage,
+  RangeQuery,
+  Transport,
+} from "./transports/transport.js";
 import { ClientSession, type ClientOptions } from "./client-session.js";
 import type {
   CallOptions,
@@ -62,6 +72,8 @@ export class RawClient implements Transport {
   readonly #gathered: GatheredPuts;
   /** Puts that went into a batch and have not ended, by the hash of their key. Later writes of their keys wait for them. These promises never reject. */
   readonly #batched = new Map<bigint, Promise<WriteResult | void>>();
+  /** The first owner of this partition serves the watchers. */
+  #watchPartition: number | undefined;
 
   private constructor(session: ClientSession) {
     this.session = session;
@@ -140,6 +152,20 @@ export class RawClient implements Transport {
     const isRepeatable = idempotencyKey !== undefined || !operations.some(isWrite);
     const accept = (answer: Message): Transacted | undefined => (answer.kind === "transacted" ? answer : undefined);
     return this.session.ask({ message, partition: ANY_PARTITION, isRepeatable, accept }, options);
+  }
+
+  /** All watchers of this client stay with one member, where they share their reads, until a request fails. */
+  async watch(query: WatchQuery, options: CallOptions = {}): Promise<ChangePage> {
+    const message = { kind: "client-watch", ...query, bucket: checked(query.bucket) } as const;
+    const accept = (answer: Message): ChangePage | undefined =>
+      answer.kind === "client-watched" ? changePageOf(nodeText, answer) : undefined;
+    const partition = (this.#watchPartition ??= Math.floor(Math.random() * this.ring.partitions));
+    try {
+      return await this.session.ask({ message, partition, isForProposer: true, isRepeatable: true, accept }, options);
+    } catch (error) {
+      if (partition === this.#watchPartition && options.signal?.aborted !== true) this.#watchPartition = undefined;
+      throw error;
+    }
   }
 
   async listKeys(bucket: string, query: KeyQuery, options: CallOptions = {}): Promise<KeyPage> {

@@ -37,6 +37,7 @@ import { patched, type MergePatch, type Operations } from "./patch.js";
 import { Updates } from "./updates.js";
 import { entriesOf, rangeOf, type Listed, type Sorted, type ValueSource } from "./value-lists.js";
 import { Versions } from "./versions.js";
+import { watchOf, type WatchEvent, type WatchOptions } from "./watch.js";
 
 /** Fewer values gain nothing by sharing messages. */
 const GROUP_MIN = 16;
@@ -267,6 +268,17 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   async *entries(options: EntriesOptions<T> = {}): AsyncGenerator<unknown, void> {
     checkOptions(taken("entries", options));
     yield* entriesOf(this.#sourceFor(options), { timeout: this.#options.timeout, ...options });
+  }
+
+  /**
+   * Follows the changes of a key, a prefix or the whole bucket, until the loop is left or `signal` aborts (docs/guide/watch.md). It begins when the loop
+   * does, and resumes by itself after any outage. It rejects only for errors that waiting does not mend, such as a revoked token or a closed client.
+   */
+  watch(options: WatchOptions & { readonly resolve: Resolver<T> }): AsyncGenerator<WatchEvent<Resolved<T>>, void>;
+  watch(options?: WatchOptions): AsyncGenerator<WatchEvent<Found>, void>;
+  async *watch(options: WatchOptions = {}): AsyncGenerator<unknown, void> {
+    checkOptions(taken("watch", options));
+    yield* watchOf(this.#sourceFor(options), options);
   }
 
   /** The items of one key, by their sort keys. The bucket must be ordered: `kv.configure(name, { ordered: true })`. */

@@ -25,6 +25,8 @@ const names = {
   entries: `${LIST} resolve`,
   range: `${LIST} start end reverse r resolve`,
   batch: `${CALL} r w sloppy`,
+  watch: "signal key prefix cursor resolve",
+  "consistent watch": "signal key prefix cursor",
   conflicts: `${CALL} limit`,
   bucket: `${DEFAULTS} codec r w sloppy ttl`,
   consistentBucket: "timeout hedge codec ttl ordered",

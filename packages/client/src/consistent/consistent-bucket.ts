@@ -10,6 +10,7 @@ import { checkOptions } from "../buckets/option-check.js";
 import type { CallOptions, KeysOptions } from "../buckets/options.js";
 import { afterPatch, patchBody, type MergePatch, type Operations } from "../buckets/patch.js";
 import { entriesOf, type Listed } from "../buckets/value-lists.js";
+import { watchOf, type WatchEvent, type WatchOptions } from "../buckets/watch.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { KvorumError } from "../errors.js";
 import { shownKey, type Key } from "../key.js";
@@ -185,6 +186,14 @@ export class ConsistentBucket<T> {
   async *entries(options: KeysOptions = {}): AsyncGenerator<Listed<Versioned<T>>, void> {
     const each = await this.registers.listing("consistent entries", options);
     yield* entriesOf(this.registers.sourceFor(each), each);
+  }
+
+  /** As {@link Bucket.watch}. It shows only writes that have taken effect. The keys of one transaction are separate changes. */
+  async *watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Versioned<T>>, void> {
+    checkOptions(taken("consistent watch", options));
+    const { registers } = this;
+    const { signal } = options;
+    yield* watchOf(registers.sourceFor({ signal }), options, () => registers.listing("keys", { signal }));
   }
 
   /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered` of `kv.consistentBucket`. */

@@ -1,5 +1,13 @@
 /** A transport that passes all calls to another one. Subclasses override only the calls that they change. */
-import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core";
+import type {
+  BucketChange,
+  BucketConfig,
+  ConflictPage,
+  KeyPage,
+  Operation,
+  Transacted,
+  WatchQuery,
+} from "@kvorum/core";
 import type { Key } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type {
@@ -10,7 +18,7 @@ import type {
   TransactOptions,
   WriteResult,
 } from "../request-options.js";
-import type { ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
+import type { ChangePage, ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
 
 export class TransportAround implements Transport {
   constructor(readonly inner: Transport) {}
@@ -37,6 +45,10 @@ export class TransportAround implements Transport {
 
   transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
     return this.inner.transact(operations, options);
+  }
+
+  watch(query: WatchQuery, options: CallOptions): Promise<ChangePage> {
+    return this.inner.watch(query, options);
   }
 
   listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {

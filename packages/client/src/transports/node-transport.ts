@@ -13,6 +13,9 @@ import {
   type Outcome,
   type Transacted,
   type Primitives,
+  type ClientWatched,
+  type WatchQuery,
+  Hangup,
 } from "@kvorum/core";
 import { checkTimeout } from "../client-session.js";
 import {
@@ -40,7 +43,8 @@ import type {
 import { ReadResult } from "../read-result.js";
 import { onAbort } from "../waits/aborts.js";
 import { KeepAlive, keptAlive } from "../waits/keep-alive.js";
-import type { ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
+import { changePageOf } from "./change-page.js";
+import type { ChangePage, ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
 
 /** The functions of an embedded node that a transport uses. */
 export type EmbeddedApi = Pick<
@@ -51,6 +55,7 @@ export type EmbeddedApi = Pick<
   | "get"
   | "put"
   | "transact"
+  | "watches"
   | "listKeys"
   | "ranges"
   | "listConflicts"
@@ -112,6 +117,13 @@ export class NodeTransport implements Transport {
     return this.#ask(options, (timeoutMs, reply) =>
       this.#options.api.transact(command, { door: "embedded", timeoutMs }, reply),
     );
+  }
+
+  async watch(query: WatchQuery, options: CallOptions): Promise<ChangePage> {
+    const { api, primitives } = this.#options;
+    const hangup = new Hangup();
+    const page = this.#ask<ClientWatched>(options, (_, reply) => api.watches.watch(query, reply, hangup));
+    return changePageOf(primitives.text, await page.finally(() => hangup.happen()));
   }
 
   async listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {

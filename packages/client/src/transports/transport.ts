@@ -2,7 +2,16 @@
  * The interface on which buckets are built: requests with keys and values as bytes. Implementations send them over TCP (raw-client.ts),
  * call a node in the same process (node-transport.ts), or wrap another transport.
  */
-import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core";
+import type {
+  BucketChange,
+  BucketConfig,
+  ConflictPage,
+  KeyPage,
+  Operation,
+  Transacted,
+  ClientWatched,
+  WatchQuery,
+} from "@kvorum/core";
 import type { RangeOptions } from "../buckets/options.js";
 import type { ItemKey, Key } from "../key.js";
 import type {
@@ -23,6 +32,10 @@ export interface PageQuery {
 
 export interface KeyQuery extends PageQuery {
   readonly prefix: string;
+}
+
+export interface ChangePage extends Omit<ClientWatched, "kind" | "changes"> {
+  readonly changes: readonly (ItemKey & { readonly read: ReadResult })[];
 }
 
 export interface ConflictQuery extends PageQuery {
@@ -56,6 +69,8 @@ export interface Transport {
   put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult>;
   delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult>;
   transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted>;
+  /** Waits for changes. One attempt: the caller repeats it. */
+  watch(query: WatchQuery, options: CallOptions): Promise<ChangePage>;
   listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage>;
   listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage>;
   range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage>;

@@ -174,7 +174,7 @@ export const watchMessages = {
       changes: readList(reader, () => ({
         key: reader.string(),
         sort: readFlags(reader, 1)(0) ? reader.string() : undefined,
-        got: commandMessages.got.read(reader, Math.max(protocol, 2)),
+        got: commandMessages.got.read(reader, protocol),
       })),
       cursor: reader.string(),
     }),

@@ -437,6 +437,29 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     ...{ kind: kind("client-range-said"), cursor: text },
     items: list(fc.record({ sort: text, got: fc.constant(0).chain(() => messagesByKind.got) })),
   }),
+  changes: fc.record({ kind: kind("changes"), bucket: text, boot: natural, after: natural, waitMs: natural }),
+  changed: fc.record({
+    ...{ kind: kind("changed"), boot: natural, floor: natural, deletedAt: natural, after: natural, upTo: natural },
+    notices: list(
+      fc.record({
+        ...{ number: natural, id: bytes(), bytes: natural, digest: optional(u64), version: optional(ballot) },
+        ...{ isDeleted: optional(fc.constant(true)), expiredAtMs: optional(natural) },
+      }),
+    ),
+    more: fc.boolean(),
+  }),
+  "client-watch": fc.record({
+    kind: kind("client-watch"),
+    bucket: text,
+    key: text,
+    prefix: text,
+    cursor: text,
+    waitMs: natural,
+  }),
+  "client-watched": fc.record({
+    ...{ kind: kind("client-watched"), isReset: fc.boolean(), cursor: text },
+    changes: list(fc.record({ key: text, sort: optional(text), got: fc.constant(0).chain(() => messagesByKind.got) })),
+  }),
   "client-states": fc.record({ kind: kind("client-states"), bucket: text, prefix: text, limit: natural, cursor: text }),
   "client-states-said": fc.record({
     ...{ kind: kind("client-states-said"), cursor: text },

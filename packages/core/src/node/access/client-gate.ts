@@ -1,6 +1,14 @@
 /** The one place where the peer port asks whether a client has the right that its message needs (I156). */
 import type { AccessControl } from "../../access/access-control.js";
-import { everyone, refusalOf, refusalOfTransaction, refusalTexts, scopeOf, type Caller, type Needs } from "../../access/rights.js";
+import {
+  everyone,
+  refusalOf,
+  refusalOfTransaction,
+  refusalTexts,
+  scopeOf,
+  type Caller,
+  type Needs,
+} from "../../access/rights.js";
 import { fail, type Outcome } from "../../base/failure.js";
 import { BucketNames, SLASH } from "../../base/key-id.js";
 import type { Log } from "../../ports/log.js";

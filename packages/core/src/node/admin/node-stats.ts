@@ -41,7 +41,10 @@ export interface CountingParts {
 }
 
 /** The numbers that the coordinator counts. */
-export type RequestStats = Pick<NodeStats, "requestsInFlight" | "siblingWarnings" | "retiredActors" | "transactions" | "watch">;
+export type RequestStats = Pick<
+  NodeStats,
+  "requestsInFlight" | "siblingWarnings" | "retiredActors" | "transactions" | "watch"
+>;
 
 export function nodeStats(parts: CountingParts, requests: RequestStats): NodeStats {
   const { placements, stats, antiEntropy, recordRepair } = parts;

@@ -28,7 +28,8 @@ export function composeWatch(
   const reading = { environment, peers, membership, placements, buckets, states, deleted, registers, ...requests };
   const reads = new SharedReads({ environment, moments, stats, reader: new KeyReader(reading) });
   const ask: MirrorOptions["ask"] = (member, question, done) => {
-    if (member !== environment.self) return peers.askWithin(member, question, question.waitMs + limits.requestTimeoutMs, done);
+    if (member !== environment.self)
+      return peers.askWithin(member, question, question.waitMs + limits.requestTimeoutMs, done);
     changes.handle(question, done);
     return () => {};
   };

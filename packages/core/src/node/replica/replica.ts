@@ -67,7 +67,13 @@ export interface ReplicaOptions {
   /** Called when a record is read that may lack writes. */
   readonly onDoubtful: (key: KeyId) => void;
   /** Called before a new state is stored. Returns what to call after the flush, in place of `done`. `before`: only of a register. */
-  readonly onChange: (key: KeyId, before: Uint8Array | undefined, body: Uint8Array, digest: bigint, done: Stored) => Stored;
+  readonly onChange: (
+    key: KeyId,
+    before: Uint8Array | undefined,
+    body: Uint8Array,
+    digest: bigint,
+    done: Stored,
+  ) => Stored;
   /** Called when the disk had no space for a change in this partition. The change was undone. */
   readonly onFull: (partition: number) => void;
 }

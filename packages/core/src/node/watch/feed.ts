@@ -47,7 +47,8 @@ export class Feed implements MirrorListener {
       this.mirrors.delete(instance);
     }
     for (const { name, instance } of memberTable.members()) {
-      if (!this.mirrors.has(instance)) this.mirrors.set(instance, new Mirror(this.options, this.bucket, name, instance, this));
+      if (!this.mirrors.has(instance))
+        this.mirrors.set(instance, new Mirror(this.options, this.bucket, name, instance, this));
     }
   }
 
@@ -98,7 +99,8 @@ export class Feed implements MirrorListener {
   }
 
   beforeRestart(): void {
-    for (const groups of [this.#byKey, ...this.#byPrefix.values()]) for (const group of groups.values()) this.#wake(group);
+    for (const groups of [this.#byKey, ...this.#byPrefix.values()])
+      for (const group of groups.values()) this.#wake(group);
   }
 
   afterReply(): void {

@@ -58,7 +58,8 @@ export class KeyReader {
   read(id: Uint8Array, named: readonly Heard[], done: Reply<KeyRead>): void {
     const key = this.options.placements.keyOf(id);
     const awaited = this.#missingOwners(key);
-    if (awaited === undefined) return isRegister(id) ? this.#register(id, named, done) : this.#state(key, named, false, done);
+    if (awaited === undefined)
+      return isRegister(id) ? this.#register(id, named, done) : this.#state(key, named, false, done);
     // Other keys may have their owners, so the watcher must not wait for this one.
     if (isRegister(id)) return done(ok({ got: undefined, awaited }));
     this.#state(key, named, true, (outcome) => done(ok({ got: outcome.ok ? outcome.value.got : undefined, awaited })));
@@ -80,7 +81,10 @@ export class KeyReader {
         const { merged } = outcome.value;
         const read = merged && { body: merged.body.slice(), digest: merged.digest };
         const others = named
-          .filter(({ notice: { digest }, mirror }) => digest !== undefined && digest !== read?.digest && this.#seemsAlive(mirror.member))
+          .filter(
+            ({ notice: { digest }, mirror }) =>
+              digest !== undefined && digest !== read?.digest && this.#seemsAlive(mirror.member),
+          )
           .map(({ mirror }) => mirror.member);
         const peek = { kind: "peek", id: key.id } as const;
         const own = (answer: (reply: Message) => void): void => replicaService.handle(peek, answer);

@@ -70,7 +70,8 @@ export class Watcher {
 
   /** After a failure, the watcher must be made anew from its last position. */
   step(done: Reply<Step>): void {
-    if (this.#mayHaveLost() && !this.options.environment.injectedBugs.has("watch-without-reset")) return done(ok("reset"));
+    if (this.#mayHaveLost() && !this.options.environment.injectedBugs.has("watch-without-reset"))
+      return done(ok("reset"));
     const found: Heard[] = [];
     const reached = new Map<Mirror, { readonly cursor: Cursor; number: number }>();
     let isLevel = true;
@@ -199,7 +200,8 @@ export class Watcher {
   #mend(): void {
     const { broken } = this.position;
     if (broken.size === 0) return;
-    const isHeard = (mirror: Mirror): boolean => mirror.completeAt > this.#brokenAt && this.#cursorIn(mirror) !== undefined;
+    const isHeard = (mirror: Mirror): boolean =>
+      mirror.completeAt > this.#brokenAt && this.#cursorIn(mirror) !== undefined;
     if ([...this.feed.mirrors.values()].every(isHeard)) broken.clear();
   }
 }

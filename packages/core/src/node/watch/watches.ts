@@ -28,7 +28,10 @@ const LOOK_MS = 1_000;
 /** How long a feed, and a watcher between two pages, stay in memory without a request. */
 const IDLE_MS = 20_000;
 
-const NOT_UPGRADED = fail("quorum-not-met", "watching needs every member to run release 0.2 or later, and not all are known to");
+const NOT_UPGRADED = fail(
+  "quorum-not-met",
+  "watching needs every member to run release 0.2 or later, and not all are known to",
+);
 const TOO_MANY = fail("overloaded", `${limits.watchersMax} watchers wait at this node already; ask another node`);
 const CUT_OFF = fail("quorum-not-met", "this node hears less than half of the members; ask again, or another node");
 const BAD_CURSOR = fail("bad-parameter", "the position is not one that a watch gave; begin again without it");
@@ -154,7 +157,8 @@ function scopeProblem({ bucket, key, prefix }: WatchScope, isOrdered: boolean): 
   if (problem !== undefined) return problem;
   if (bucket === SYSTEM_BUCKET) return `the bucket ${bucket} belongs to the cluster itself, and cannot be watched`;
   if (prefix === "") return undefined;
-  if (key !== "" && !isOrdered) return `watch a key or a prefix: both together select sort keys, and the bucket ${bucket} is not ordered`;
+  if (key !== "" && !isOrdered)
+    return `watch a key or a prefix: both together select sort keys, and the bucket ${bucket} is not ordered`;
   const wrong = key === "" ? keyProblem(prefix, isOrdered) : sortProblem(prefix);
   return wrong && `the prefix starts no key: as a key, ${wrong}`;
 }

@@ -8,6 +8,7 @@ import {
   refusalOfTransaction,
   refusalTexts,
   rightsFor,
+  rightsToWatch,
   SLASH,
   type Authorizer,
   type Needs,
@@ -47,6 +48,13 @@ export function guardedApi(
       const refusal = refusalOfTransaction(access.identify({ token }), command.operations);
       if (refusal === undefined) api.transact(command, options, reply);
       else reply(fail(refusal, refusalTexts[refusal]));
+    },
+    watches: {
+      // Again with the answer, because the token may be revoked while the request waits.
+      watch: (query, reply, hangup) => {
+        const guarded = (run: () => void): void => guard(rightsToWatch(query), query.bucket, reply, run);
+        guarded(() => api.watches.watch(query, (outcome) => guarded(() => reply(outcome)), hangup));
+      },
     },
     listKeys: (query, timeoutMs, reply) => {
       guard("list", query.bucket, reply, () => api.listKeys(query, timeoutMs, reply));

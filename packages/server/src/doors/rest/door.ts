@@ -31,6 +31,7 @@ import { tokenRoutes } from "./tokens/routes.js";
 import type { Snapshots } from "./backups/snapshots.js";
 import { transactionRoutes } from "./transactions/routes.js";
 import { trafficRoutes } from "./traffic/routes.js";
+import { watchRoutes } from "./watch/routes.js";
 
 export interface RestDoorOptions {
   readonly node: NodeApi;
@@ -57,6 +58,7 @@ export const routes: readonly Route[] = [
   ...transactionRoutes,
   ...historyRoutes,
   ...listRoutes,
+  ...watchRoutes,
   ...conflictRoutes,
   ...bucketRoutes,
   ...clusterRoutes,

@@ -23,7 +23,7 @@ const TARGET_SHOWN = 200;
 const CORS: CorsRules = {
   methods: "GET, HEAD, PUT, PATCH, POST, DELETE",
   requestHeaders:
-    "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Kvorum-Attempt, Kvorum-Changes, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer",
+    "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Kvorum-Attempt, Kvorum-Changes, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer, Last-Event-ID",
   answerHeaders:
     "Accept-Patch, ETag, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Siblings, Retry-After, WWW-Authenticate",
 };

@@ -25,7 +25,11 @@ const SIGN_OF_LIFE_TICKS = 2;
  */
 const WAITING_BYTES_MAX = 256 * 1024;
 
-const HEADERS = { "Content-Type": "text/event-stream", "Cache-Control": "no-store", "X-Accel-Buffering": "no" };
+export const EVENT_HEADERS = {
+  "Content-Type": "text/event-stream",
+  "Cache-Control": "no-store",
+  "X-Accel-Buffering": "no",
+};
 
 export class Events {
   readonly #listeners = new Set<Listener>();
@@ -45,7 +49,7 @@ export class Events {
 
   /** Sends events to the client until it goes away or this node stops. */
   open(exchange: Exchange): void {
-    if (exchange.request.method === "HEAD") return exchange.send(200, { ...HEADERS }, undefined);
+    if (exchange.request.method === "HEAD") return exchange.send(200, { ...EVENT_HEADERS }, undefined);
     if (this.#listeners.size >= this.listenersMax) {
       throw new ProblemError("overloaded", `${this.listenersMax} pages show live data of this node already`);
     }
@@ -56,7 +60,7 @@ export class Events {
       refusalOf(access.identify(credentialOf(exchange.request)), "observe") === undefined;
     const listener = new Listener(isAllowed);
     this.#listeners.add(listener);
-    exchange.stream(HEADERS, listener.body, () => this.#listeners.delete(listener));
+    exchange.stream(EVENT_HEADERS, listener.body, () => this.#listeners.delete(listener));
     if (this.#cancel === undefined) this.#tick();
     else listener.tell(this.#texts);
   }

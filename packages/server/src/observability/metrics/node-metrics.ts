@@ -139,6 +139,12 @@ export class NodeMetrics {
     const gauges: readonly [string, string, (now: NodeStats) => number][] = [
       ["kvorum_keys", "Live keys that this node holds as an owner", (now) => now.liveKeys],
       ["kvorum_conflicts", "Keys with several siblings that this node holds", (now) => now.conflicts],
+      ["kvorum_watchers", "Watchers that wait at this node for a change", (now) => now.watch.watchers],
+      [
+        "kvorum_watch_buffer_bytes",
+        "Memory for the names of changed keys in watched buckets",
+        (now) => now.watch.bufferBytes,
+      ],
       ["kvorum_tombstones", "Tombstones and expired values held as an owner", (now) => now.tombstones],
       [
         "kvorum_tombstone_oldest_timestamp_seconds",
@@ -216,6 +222,13 @@ export class NodeMetrics {
       ["kvorum_divergent_states_total", "States with one dot and different bytes", (now) => now.divergentStates],
       ["kvorum_sibling_warnings_total", "Writes that left a key with too many siblings", (now) => now.siblingWarnings],
       ["kvorum_retired_actors_total", "Actors dropped from vectors that grew too long", (now) => now.retiredActors],
+      ["kvorum_watch_changes_total", "Changes that this node has sent to watchers", (now) => now.watch.changesSent],
+      [
+        "kvorum_watch_reads_total",
+        "Reads of changed keys, which the watchers of a node share",
+        (now) => now.watch.reads,
+      ],
+      ["kvorum_watch_resets_total", "Times that a watcher was told to list again", (now) => now.watch.resets],
       ...consensusTotals,
     ];
     new Counter({

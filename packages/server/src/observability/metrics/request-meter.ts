@@ -63,6 +63,7 @@ export class RequestMeter {
       };
     };
     return {
+      watches: api.watches,
       cluster: () => api.cluster(),
       keyOf: (bucket, key, kind, sort) => api.keyOf(bucket, key, kind, sort),
       bucketConfig: (bucket) => api.bucketConfig(bucket),

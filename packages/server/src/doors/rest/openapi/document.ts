@@ -19,6 +19,7 @@ import { overviewDocuments } from "../console/overview-schemas.js";
 import { documents } from "./schemas.js";
 import { tokenDocuments } from "../tokens/schemas.js";
 import { trafficDocuments } from "../traffic/schemas.js";
+import { watchOperations } from "../watch/openapi.js";
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -65,6 +66,7 @@ function pathsOf(): Json {
     ...keyOperations,
     ...batchOperations,
     ...transactionOperations,
+    ...watchOperations,
     ...bucketOperations,
     ...clusterOperations,
     ...nodeOperations,

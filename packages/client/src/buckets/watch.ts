@@ -1,0 +1,112 @@
+/** The changes of a bucket as an async iterable. It asks for the next page when the program has consumed the last, so memory holds one page. */
+import { sharedLimits, sortProblem, keyProblem } from "@kvorum/core";
+import { KvorumError, ValidationError } from "../errors.js";
+import { itemKeyOf, shownKey, type ItemKey } from "../key.js";
+import { isPassing } from "../passing.js";
+import type { ReadResult } from "../read-result.js";
+import type { ChangePage } from "../transports/transport.js";
+import { pause } from "../waits/aborts.js";
+import { errorAt } from "./error-at.js";
+import type { ValueSource } from "./value-lists.js";
+
+export interface WatchOptions {
+  /** Only this key; in an ordered bucket, all its items. */
+  readonly key?: string | undefined;
+  /** Only keys that begin with it. Together with `key`, in an ordered bucket: only sort keys that begin with it. */
+  readonly prefix?: string | undefined;
+  /** Continues after the event with this `cursor`, of a watch with the same bucket, key and prefix. */
+  readonly cursor?: string | undefined;
+  /** Aborting ends the loop, without an error. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * - `ready` comes first. Each write that begins after it is followed by a `change` with that state or a later one, or by a `reset`.
+ * - `change`: the key has what `get` would give, or was deleted or has expired. Versions may be skipped or repeated.
+ * - `reset`: changes may have been missed. Read or list again; the watch goes on.
+ * - `unreadable`: the key has changed, but the codec or the resolver has failed on it, as in `get`. The watch goes on.
+ */
+export type WatchEvent<Found> = { readonly cursor: string } & (
+  | { readonly type: "ready" | "reset" }
+  | ({ readonly type: "change"; readonly deleted: false } & ItemKey & Found)
+  | ({ readonly type: "change"; readonly deleted: true } & ItemKey)
+  | ({ readonly type: "unreadable"; readonly error: unknown } & ItemKey)
+);
+
+const PAUSE_FIRST_MS = 10;
+const PAUSE_MAX_MS = 1_000;
+/** A position of the largest cluster is shorter. A member would close the connection for a much longer text. */
+const CURSOR_LENGTH_MAX = 16 * 1024;
+
+/** `prepare` runs before the first request. Like that, it is repeated while the cluster cannot be reached. */
+export async function* watchOf<Found extends object>(
+  source: ValueSource<Found>,
+  options: WatchOptions,
+  prepare?: () => Promise<unknown>,
+): AsyncGenerator<WatchEvent<Found>, void, undefined> {
+  const { bucket, transport } = source;
+  const { key = "", prefix = "", signal } = options;
+  let cursor = options.cursor ?? "";
+  const next = (waitMs: number): Promise<ChangePage> =>
+    transport.watch(
+      { bucket, key, prefix, cursor, waitMs },
+      { signal, timeoutMs: waitMs + sharedLimits.requestTimeoutMs },
+    );
+  const untilAnswered = async <T>(ask: () => Promise<T>): Promise<T> => {
+    for (let pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(PAUSE_MAX_MS, 2 * pauseMs)) {
+      try {
+        return await ask();
+      } catch (error) {
+        if (!(error instanceof KvorumError) || !isPassing(error)) throw error;
+      }
+      await pause(pauseMs * (0.5 + Math.random() / 2), { signal, closed: transport.closed });
+    }
+  };
+  try {
+    const problem = problemOf(options);
+    if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
+    if (prepare !== undefined) await untilAnswered(prepare);
+    let page = await untilAnswered(() => next(0));
+    yield { type: "ready", cursor: (cursor ||= page.cursor) };
+    for (;;) {
+      if (page.isReset) yield { type: "reset", cursor: page.cursor };
+      for (const [at, change] of page.changes.entries()) {
+        signal?.throwIfAborted();
+        // A page's cursor lies behind all its changes.
+        yield await eventOf(
+          source,
+          itemKeyOf(change),
+          change.read,
+          at === page.changes.length - 1 ? page.cursor : cursor,
+        );
+      }
+      cursor = page.cursor;
+      page = await untilAnswered(() => next(sharedLimits.watchWaitMs));
+    }
+  } catch (error) {
+    if (signal?.aborted !== true) throw errorAt(bucket, error);
+  }
+}
+
+/** The members check the rest. These texts would not reach them unchanged. */
+function problemOf({ key, prefix = "", cursor = "" }: WatchOptions): string | undefined {
+  if (typeof cursor !== "string" || cursor.length > CURSOR_LENGTH_MAX)
+    return "cursor is that of an event of this watch";
+  if (key !== undefined) return keyProblem(key, true) ?? sortProblem(prefix);
+  return prefix === "" ? undefined : keyProblem(prefix, true);
+}
+
+async function eventOf<Found extends object>(
+  source: ValueSource<Found>,
+  names: ItemKey,
+  read: ReadResult,
+  cursor: string,
+): Promise<WatchEvent<Found>> {
+  try {
+    const found = await source.foundOf(names, read);
+    if (found === undefined) return { type: "change", ...names, deleted: true, cursor };
+    return Object.assign(found, { type: "change", ...names, deleted: false, cursor } as const);
+  } catch (error) {
+    return { type: "unreadable", ...names, error: errorAt(shownKey(source.bucket, names), error), cursor };
+  }
+}

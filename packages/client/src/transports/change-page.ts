@@ -1,0 +1,12 @@
+/** A node's answer to a watcher, in the form in which transports pass it on. */
+import type { ClientWatched, TextCodec } from "@kvorum/core";
+import { ReadResult } from "../read-result.js";
+import type { ChangePage } from "./transport.js";
+
+export function changePageOf(text: TextCodec, { isReset, changes, cursor }: ClientWatched): ChangePage {
+  return {
+    isReset,
+    cursor,
+    changes: changes.map(({ key, sort, got }) => ({ key, sort, read: new ReadResult(text, got) })),
+  };
+}

@@ -1,0 +1,42 @@
+/** `GET /v1/watch/:bucket`: the changes of a key, a prefix or a bucket as server-sent events. */
+import { refusalOf, refusalTexts, rightsToWatch, type ClientWatched } from "@kvorum/core";
+import { credentialOf } from "../credentials.js";
+import { EVENT_HEADERS } from "../events.js";
+import type { Exchange } from "../exchange.js";
+import { bucketOf } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+import { parseQuery, type Target } from "../target.js";
+import { WatchStream } from "./stream.js";
+
+const PATH = "/v1/watch/:bucket";
+
+export const watchRoutes: readonly Route[] = [
+  // And `list` without a key.
+  { method: "GET", path: PATH, needs: "read", operation: undefined, handle: watch },
+];
+
+function watch(exchange: Exchange, target: Target): void {
+  const { door, request, caller } = exchange;
+  const query = parseQuery(target.query, ["key", "prefix", "cursor"]);
+  const scope = { bucket: bucketOf(target), key: query.get("key") ?? "", prefix: query.get("prefix") ?? "" };
+  const refusal = () => refusalOf(door.access.identify(credentialOf(request)), rightsToWatch(scope), scope.bucket);
+  const why = refusal();
+  if (why !== undefined) {
+    const from = request.socket.remoteAddress;
+    door.access.denied({ door: "http", by: caller.name, from, method: request.method, path: PATH, why });
+    throw new ProblemError(why, refusalTexts[why]);
+  }
+  if (request.method === "HEAD") return exchange.send(200, { ...EVENT_HEADERS }, undefined);
+  // A browser repeats the address with each attempt, and adds the header.
+  const cursor = String(request.headers["last-event-id"] ?? "") || (query.get("cursor") ?? "");
+  // The stream begins with the first page, so that a refusal can have a status.
+  exchange.ask<ClientWatched>(
+    (reply) => door.node.watches.watch({ ...scope, cursor, waitMs: 0 }, reply, exchange.connection.hangup),
+    (page) => {
+      const stream = new WatchStream(exchange, scope, () => refusal() === undefined);
+      exchange.stream(EVENT_HEADERS, stream, () => {});
+      stream.begin(cursor, page);
+    },
+  );
+}

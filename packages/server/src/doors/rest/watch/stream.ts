@@ -1,0 +1,126 @@
+/**
+ * The events of one watcher. It asks the node for the next page only when the client has read the last, so a slow client
+ * takes no more memory than two pages, and these count towards the memory of all connections (I427).
+ */
+import { Readable } from "node:stream";
+import type { ClientWatched, KeyChange, Outcome, Primitives, WatchScope } from "@kvorum/core";
+import type { Exchange } from "../exchange.js";
+import { itemDocument } from "../keys/envelope.js";
+
+/** How often the stream checks the token, its memory, and whether the node is about to stop. */
+const LOOK_MS = 500;
+const RETRY_MS = 250;
+/** How long a browser waits before it connects again. */
+const RECONNECT_MS = 1_000;
+/** Larger documents are not copied for each watcher. */
+const JOINED_BYTES_MAX = 16 * 1024;
+
+/** The watchers of a node get the same objects, so each change is turned into JSON once. */
+const documents = new WeakMap<KeyChange, string | Buffer>();
+
+export class WatchStream extends Readable {
+  #cursor = "";
+  /** Whether a page is asked for, or the first one is still to come. */
+  #isBusy = true;
+  #isOver = false;
+  #countedBytes = 0;
+  #cancelLook = (): void => {};
+
+  constructor(
+    readonly exchange: Exchange,
+    readonly scope: WatchScope,
+    readonly isAllowed: () => boolean,
+  ) {
+    super({ highWaterMark: 1 });
+  }
+
+  /** `cursor`: what the client has sent, if anything. */
+  begin(cursor: string, first: ClientWatched): void {
+    if (!this.exchange.open) return;
+    this.#cursor = cursor || first.cursor;
+    this.push(`retry: ${RECONNECT_MS}\nevent: ready\nid: ${this.#cursor}\ndata: {}\n\n`);
+    this.#look();
+    if (first.isReset || first.changes.length > 0) return this.#send(first);
+    this.#cursor = first.cursor;
+    this.#ask();
+  }
+
+  override _read(): void {
+    if (!this.#isBusy) this.#ask();
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#isOver = true;
+    this.#cancelLook();
+    done(error);
+  }
+
+  #ask(): void {
+    const { door, connection } = this.exchange;
+    if (this.#isOver) return;
+    this.#isBusy = true;
+    const query = { ...this.scope, cursor: this.#cursor, waitMs: door.limits.watchWaitMs };
+    door.node.watches.watch(query, (outcome) => this.#take(outcome), connection.hangup);
+  }
+
+  #take(outcome: Outcome<ClientWatched>): void {
+    if (this.#isOver) return;
+    if (!this.isAllowed()) return this.#end();
+    if (outcome.ok) return this.#send(outcome.value);
+    const { code } = outcome.failure;
+    if (code !== "quorum-not-met" && code !== "overloaded" && code !== "clock-skew") return this.#end();
+    if (this.readableLength === 0) this.push(":\n\n");
+    this.exchange.door.clock.after(RETRY_MS, () => this.#ask());
+  }
+
+  /** A page's cursor lies behind all its changes, so only the last one may carry it. */
+  #send({ isReset, changes, cursor }: ClientWatched): void {
+    const pieces: (string | Buffer)[] = [];
+    let text = "";
+    for (const [at, change] of changes.entries()) {
+      const document = documentOf(this.exchange.door.primitives, change);
+      text += `event: change\nid: ${at === changes.length - 1 ? cursor : this.#cursor}\ndata: `;
+      if (typeof document === "string") text += document;
+      else {
+        pieces.push(text, document);
+        text = "";
+      }
+      text += "\n\n";
+    }
+    if (isReset) text = `event: reset\nid: ${cursor}\ndata: {}\n\n`;
+    // An id without data is no event, but the client resumes from it.
+    else if (changes.length === 0) text = cursor === this.#cursor ? ":\n\n" : `id: ${cursor}\n\n`;
+    this.#cursor = cursor;
+    for (const piece of pieces) this.push(piece);
+    this.#isBusy = false;
+    this.push(text);
+  }
+
+  #look(): void {
+    const { door, response, connection } = this.exchange;
+    const { connections, clock } = door;
+    const unreadBytes = this.readableLength + response.writableLength;
+    connection.account.release(this.#countedBytes);
+    this.#countedBytes = connection.account.take(unreadBytes, clock.monotonicMs()) ? unreadBytes : 0;
+    const mustEnd = connections.isStopping || connections.isLeaving || !this.isAllowed();
+    if (this.#countedBytes < unreadBytes || (mustEnd && unreadBytes > 0)) return void response.destroy();
+    if (mustEnd) this.#end();
+    this.#cancelLook = clock.after(LOOK_MS, () => this.#look());
+  }
+
+  /** The client connects again, and then hears why, or reaches another node. */
+  #end(): void {
+    if (!this.#isOver) this.push(null);
+    this.#isOver = true;
+  }
+}
+
+function documentOf(primitives: Primitives, change: KeyChange): string | Buffer {
+  const known = documents.get(change);
+  if (known !== undefined) return known;
+  const item = itemDocument(primitives, change.got);
+  const text = JSON.stringify({ key: change.key, sort: change.sort, deleted: item.siblings.length === 0, ...item });
+  const document = text.length > JOINED_BYTES_MAX ? Buffer.from(text) : text;
+  documents.set(change, document);
+  return document;
+}
