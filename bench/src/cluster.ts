@@ -22,6 +22,8 @@ export interface ClusterOptions {
   readonly flags?: readonly string[];
   /** With tokens and TLS. */
   readonly isSecure?: boolean;
+  /** With DynamoDB's API. */
+  readonly hasDynamodb?: boolean;
   /** A script to run in place of `kvorum`. */
   readonly program?: string;
 }
@@ -48,7 +50,7 @@ export class Cluster {
 
   /** A cluster whose members do not run yet. */
   static async plan(size: number, options: ClusterOptions = {}): Promise<Cluster> {
-    const cluster = new Cluster(size, await freePorts(2 * size), options);
+    const cluster = new Cluster(size, await freePorts((options.hasDynamodb ? 3 : 2) * size), options);
     if (options.isSecure) {
       await runNode(KVORUM, "certs", "init", "--dir", join(cluster.folder, "certs"));
       await runNode(KVORUM, "certs", "node", ...cluster.names, "--dir", join(cluster.folder, "certs"));
@@ -73,6 +75,10 @@ export class Cluster {
     return this.names.map((name) => this.#address(name, 1));
   }
 
+  get dynamodbPorts(): readonly number[] {
+    return this.names.map((_, at) => this.basePort + 2 * this.names.length + at);
+  }
+
   /** Of the members that run. */
   get pids(): readonly number[] {
     return [...this.#running.values()].map(({ pid }) => pid);
@@ -95,10 +101,11 @@ export class Cluster {
   }
 
   async startNode(name: string): Promise<Child> {
-    const { flags = [], isSecure, program = KVORUM } = this.options;
+    const { flags = [], isSecure, hasDynamodb, program = KVORUM } = this.options;
     const args = [
       ...["start", "--name", name, "--data", this.dataOf(name), ...flags],
       ...["--http", this.#address(name, 0), "--listen", this.#address(name, 1)],
+      ...(hasDynamodb ? ["--dynamodb", `127.0.0.1:${this.dynamodbPorts[this.names.indexOf(name)]}`] : []),
       ...(name === "n1" ? [] : ["--seeds", this.#address("n1", 1)]),
       ...(isSecure ? ["--auth", "--join-token", this.#joinToken, "--tls", join(this.folder, "certs", name)] : []),
     ];

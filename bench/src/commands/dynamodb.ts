@@ -1,0 +1,177 @@
+/**
+ * `npm run bench -- dynamodb`: DynamoDB's API over bare HTTP, at three members and at one process of dynalite, which keeps its items in memory.
+ * The two take turns in short rounds, and each share compares rounds that ran next to each other.
+ */
+import { randomUUID } from "node:crypto";
+import { Agent, request } from "node:http";
+import { createRequire } from "node:module";
+import { parseArgs } from "node:util";
+import { positive, whole } from "../arguments.js";
+import { Child } from "../child.js";
+import { Cluster, until } from "../cluster.js";
+import { cpuMicros } from "../cpu-time.js";
+import { IN_FLIGHT, repeat, timed } from "../measure.js";
+import { median } from "../median.js";
+import { goalText, machine, markdown } from "../output.js";
+import { freePorts } from "../ports.js";
+import type { Goal } from "../summary.js";
+
+const text = (otherwise: string) => ({ type: "string", default: otherwise }) as const;
+const { values: flags } = parseArgs({
+  options: { rounds: text("7"), seconds: text("1"), "value-size": text("1024"), check: { type: "boolean" } },
+});
+const rounds = whole("--rounds", flags.rounds);
+const roundMs = 1_000 * positive("--seconds", flags.seconds);
+const note = { S: "x".repeat(whole("--value-size", flags["value-size"])) };
+
+const ITEMS = 10_000;
+const PAGE = 100;
+const TableName = "orders";
+/** Both systems want a signature to be there, and neither checks it. */
+const SIGNED = {
+  authorization:
+    "AWS4-HMAC-SHA256 Credential=bench/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0",
+  "x-amz-date": "20260101T000000Z",
+};
+
+const keyOf = (n: number) => ({
+  user: { S: `user ${n % (ITEMS / PAGE)}` },
+  at: { N: `${Math.floor(n / (ITEMS / PAGE))}` },
+});
+/** The request for the item with a number, and what its answer must contain. */
+const calls = {
+  PutItem: { body: (n: number) => ({ Item: { ...keyOf(n), write: { N: `${Math.random()}` }, note } }), expects: "{" },
+  GetItem: { body: (n: number) => ({ Key: keyOf(n) }), expects: '"note"' },
+  UpdateItem: {
+    body: (n: number) => ({
+      Key: keyOf(n),
+      UpdateExpression: "ADD visits :one",
+      ConditionExpression: "attribute_exists(note)",
+      ExpressionAttributeValues: { ":one": { N: "1" } },
+    }),
+    expects: "{",
+  },
+  Query: {
+    body: (n: number) => ({
+      KeyConditionExpression: "#user = :user",
+      ExpressionAttributeNames: { "#user": "user" },
+      ExpressionAttributeValues: { ":user": keyOf(n).user },
+    }),
+    expects: `"Count":${PAGE}`,
+  },
+};
+type Call = keyof typeof calls;
+
+interface Round {
+  readonly perSecond: number;
+  readonly serverMicros: number;
+}
+
+class System {
+  // The agent closes idle connections before the server does, so that no round begins on one that is being closed.
+  readonly #agent = new Agent({ keepAlive: true, timeout: 2_000 });
+  #turn = 0;
+
+  constructor(
+    private readonly ports: readonly number[],
+    private readonly pids: readonly number[],
+  ) {}
+
+  /** With the headers by which an SDK names a request and its attempt. */
+  send(operation: string, members: object): Promise<Buffer> {
+    const body = JSON.stringify({ TableName, ...members });
+    const headers = {
+      ...SIGNED,
+      "content-type": "application/x-amz-json-1.0",
+      "content-length": Buffer.byteLength(body),
+      "x-amz-target": `DynamoDB_20120810.${operation}`,
+      "amz-sdk-invocation-id": randomUUID(),
+      "amz-sdk-request": "attempt=1; max=3",
+    };
+    const port = this.ports[this.#turn++ % this.ports.length];
+    return new Promise((resolve, reject) => {
+      const asked = request({ agent: this.#agent, method: "POST", host: "127.0.0.1", port, headers }, (response) => {
+        const parts: Buffer[] = [];
+        response.on("data", (part: Buffer) => void parts.push(part));
+        response.on("end", () => {
+          const answer = Buffer.concat(parts);
+          if (response.statusCode === 200) resolve(answer);
+          else reject(new Error(`${operation} answered ${response.statusCode}: ${answer.toString()}`));
+        });
+      });
+      asked.on("error", reject).end(body);
+    });
+  }
+
+  async fill(): Promise<void> {
+    await until("the door answers", () => this.send("ListTables", {}).then(Boolean));
+    await this.send("CreateTable", {
+      BillingMode: "PAY_PER_REQUEST",
+      AttributeDefinitions: [
+        { AttributeName: "user", AttributeType: "S" },
+        { AttributeName: "at", AttributeType: "N" },
+      ],
+      KeySchema: [
+        { AttributeName: "user", KeyType: "HASH" },
+        { AttributeName: "at", KeyType: "RANGE" },
+      ],
+    });
+    await until("the table is active", async () => (await this.send("DescribeTable", {})).includes('"ACTIVE"'));
+    await repeat(ITEMS, (n) => this.send("PutItem", calls.PutItem.body(n)));
+  }
+
+  async run(call: Call, durationMs: number): Promise<Round> {
+    const { body, expects } = calls[call];
+    const [first, before, endMs] = [this.#turn, cpuMicros(this.pids), performance.now() + durationMs];
+    const caller = async (): Promise<void> => {
+      while (performance.now() < endMs) {
+        const answer = await this.send(call, body(this.#turn % ITEMS));
+        if (!answer.includes(expects)) throw new Error(`${call} answered without ${expects}`);
+      }
+    };
+    const [seconds] = await timed(() => Promise.all(Array.from({ length: IN_FLIGHT }, caller)));
+    const count = this.#turn - first;
+    return { perSecond: count / seconds, serverMicros: ((cpuMicros(this.pids) ?? NaN) - (before ?? NaN)) / count };
+  }
+}
+
+const cluster = await Cluster.start(3, { hasDynamodb: true });
+const port = await freePorts(1);
+const script = createRequire(import.meta.url).resolve("dynalite/cli.js");
+const { pid } = Child.run("dynalite", process.execPath, [script, "--host", "127.0.0.1", "--port", `${port}`]);
+const [kvorum, dynalite] = [new System(cluster.dynamodbPorts, cluster.pids), new System([port], [pid])];
+for (const system of [kvorum, dynalite]) await system.fill();
+
+const lines = [];
+const goals: Goal[] = [];
+for (const call of Object.keys(calls) as Call[]) {
+  for (const system of [kvorum, dynalite]) await system.run(call, 4 * roundMs);
+  const pairs = [];
+  for (let round = 0; round < rounds; round++) {
+    const own = await kvorum.run(call, roundMs);
+    const get = call === "Query" ? await kvorum.run("GetItem", roundMs) : own;
+    pairs.push({ own, get, other: await dynalite.run(call, roundMs) });
+  }
+  const multiple = median(pairs.map(({ own, other }) => own.perSecond / other.perSecond));
+  lines.push({
+    request: call === "Query" ? `Query of ${PAGE} items` : call,
+    "Kvorum, a second": median(pairs.map(({ own }) => own.perSecond)),
+    "dynalite, a second": median(pairs.map(({ other }) => other.perSecond)),
+    multiple: multiple.toFixed(2),
+    "members' µs": median(pairs.map(({ own }) => own.serverMicros)),
+    "dynalite's µs": median(pairs.map(({ other }) => other.serverMicros)),
+  });
+  if (call === "Query") {
+    const gets = median(pairs.map(({ own, get }) => get.perSecond / own.perSecond));
+    goals.push({ what: `GetItems in the time of one Query of ${PAGE}`, wanted: 10, reached: gets, met: gets <= 10 });
+  } else if (call !== "UpdateItem") {
+    goals.push({ what: `${call}, as a multiple of dynalite's`, wanted: 1, reached: multiple, met: multiple >= 1 });
+  }
+}
+const method = `${ITEMS.toLocaleString("en")} items with a text of ${note.S.length.toLocaleString("en")} bytes, ${IN_FLIGHT} in flight`;
+console.log(
+  `${method}, medians of ${rounds} rounds of ${roundMs / 1_000} s. ${machine.model}, ${machine.cpus} cores, Node ${machine.node}.\n`,
+);
+console.log(markdown(lines));
+for (const goal of goals) console.error(goalText(goal));
+if (flags.check && !goals.every(({ met }) => met)) process.exitCode = 1;
