@@ -34,3 +34,7 @@ export const BATCH_KEYS_MAX = 100;
 export const BATCH_BYTES_MAX = 16 * 1024 * 1024;
 export const TRANSACTION_ACTIONS_MAX = 100;
 export const TRANSACTION_BYTES_MAX = 4 * 1024 * 1024;
+
+/** What a Query or a Scan reads for one page. The item that passes the limit is the page's last. */
+export const PAGE_BYTES_MAX = 1024 * 1024;
+export const SEGMENTS_MAX = 1_000_000;

@@ -43,6 +43,7 @@ import { SlowRequests } from "../observability/traffic/slow-requests.js";
 import { tableFunctions } from "../dynamodb/items/write-function.js";
 import { openMigrated } from "../migration/migrate-folder.js";
 import { loadEngine, type OpenedStorage } from "../storage/open-storage.js";
+import { indexDefinitionsOf } from "../dynamodb/items/index-keys.js";
 import { Catalogue } from "../tables/catalogue.js";
 import { reinstateCommand } from "../tools/reinstate-folder.js";
 import { FolderSnapshots } from "../tools/snapshots.js";
@@ -175,6 +176,7 @@ async function startOn(
   const starter = new Starter({
     ...{ primitives, storage, network, log, faults, clock: systemClock, name: config.name },
     functions: tableFunctions,
+    indexesOf: (bucket) => indexDefinitionsOf(catalogue.ofBucket(bucket)),
     rng: new Rng(randomInt(2 ** 32)),
     entropy: (count) => getRandomValues(new Uint8Array(count)),
     partitions: config.partitions,

@@ -2,6 +2,7 @@
 import type { Operation } from "../operation.js";
 import { batchGetItem, batchWriteItem } from "./batches.js";
 import { deleteItem, getItem, putItem, updateItem } from "./items.js";
+import { query, scan } from "./pages.js";
 import { transactGetItems, transactWriteItems } from "./transactions.js";
 
 /** Those of the target `DynamoDB_20120810`. */
@@ -10,6 +11,8 @@ export const operations: Readonly<Record<string, Operation>> = {
   PutItem: putItem,
   UpdateItem: updateItem,
   DeleteItem: deleteItem,
+  Query: query,
+  Scan: scan,
   BatchGetItem: batchGetItem,
   BatchWriteItem: batchWriteItem,
   TransactGetItems: transactGetItems,

@@ -1,0 +1,60 @@
+/** Picks one page of a local index from all items of a partition key, in memory for about that page. */
+import type { KeyRange } from "../expressions/key-condition.js";
+import { entryOf, isIndexed } from "../items/entries.js";
+import { decodeItem } from "../items/stored.js";
+import { PAGE_BYTES_MAX } from "../limits.js";
+import type { Index } from "../table.js";
+import { compareValues } from "../values/compare.js";
+import { itemSize } from "../values/size.js";
+import { attributeOf, type Item, type KeyValue } from "../values/value.js";
+import { isInRange } from "./bounds.js";
+import type { Selection } from "./selection.js";
+
+interface Candidate {
+  readonly stored: Uint8Array;
+  /** Its sort key in the index, and that in the table. */
+  readonly place: readonly [KeyValue, KeyValue];
+  readonly bytes: number;
+}
+
+export class FirstInIndex {
+  #kept: Candidate[] = [];
+
+  constructor(
+    private readonly selection: Selection,
+    private readonly index: Index,
+    private readonly range: KeyRange,
+  ) {}
+
+  /** In the order of the query. They fill the page, unless the index has no more. */
+  get items(): Uint8Array[] {
+    return this.#kept.map(({ stored }) => stored);
+  }
+
+  offer(batch: readonly Uint8Array[]): void {
+    const { index, range } = this;
+    const { table, startKey, limit = Infinity } = this.selection;
+    const start = startKey && this.#placeOf(startKey);
+    for (const stored of batch) {
+      const item = decodeItem(stored);
+      if (!isIndexed(index.key, item) || !isInRange(item, index.key, range)) continue;
+      const place = this.#placeOf(item);
+      if (start !== undefined && this.#compare(place, start) <= 0) continue;
+      this.#kept.push({ stored, place, bytes: itemSize(entryOf(table.key, index, item)) });
+    }
+    this.#kept.sort((a, b) => this.#compare(a.place, b.place));
+    let bytes = 0;
+    const last = this.#kept.findIndex((each, at) => at + 1 === limit || (bytes += each.bytes) >= PAGE_BYTES_MAX);
+    if (last >= 0) this.#kept.length = last + 1;
+  }
+
+  #placeOf(item: Item): Candidate["place"] {
+    const sortKeyIn = ({ key }: Pick<Index, "key">) => attributeOf(item, key.range[0]?.name ?? "") as KeyValue;
+    return [sortKeyIn(this.index), sortKeyIn(this.selection.table)];
+  }
+
+  #compare(a: Candidate["place"], b: Candidate["place"]): number {
+    const order = compareValues(a[0], b[0]) || compareValues(a[1], b[1]);
+    return this.selection.isReverse === true ? -order : order;
+  }
+}

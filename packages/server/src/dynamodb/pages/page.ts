@@ -1,0 +1,72 @@
+/** One page of a Query or a Scan. Its limits count what is read, before the filter and the projection. */
+import { holds } from "../expressions/evaluate.js";
+import { project } from "../expressions/project.js";
+import { readUnits, sumOf, unitsOf, type Usage } from "../items/capacity.js";
+import { entryOf } from "../items/entries.js";
+import { decodeItem } from "../items/stored.js";
+import { PAGE_BYTES_MAX } from "../limits.js";
+import { itemSize } from "../values/size.js";
+import type { Item } from "../values/value.js";
+import type { Selection } from "./selection.js";
+import { pageKeyOf } from "./start-key.js";
+
+export class Page {
+  /** What passed the filter. An item that is shown as it is stored stays its JSON, and is not parsed. */
+  readonly shown: (Item | Uint8Array)[] = [];
+  #count = 0;
+  #last: Uint8Array | undefined;
+  /** The size of the items that were read, by Amazon's rules, without the {@link #unsized}. */
+  #bytes = 0;
+  #unsized: Uint8Array[] = [];
+  /** An item's JSON is never shorter than its size. So sizes are needed only near the limit, or for the capacity. */
+  #unsizedBytes = 0;
+  #fetchUnits = 0;
+
+  constructor(private readonly selection: Selection) {}
+
+  get scannedCount(): number {
+    return this.#count;
+  }
+
+  /** How many more items may be read. */
+  get room(): number {
+    if (this.#bytes + this.#unsizedBytes >= PAGE_BYTES_MAX && this.#size() >= PAGE_BYTES_MAX) return 0;
+    return (this.selection.limit ?? Infinity) - this.#count;
+  }
+
+  /** The key of the last item that was read. */
+  get lastKey(): Item | undefined {
+    return this.#last && pageKeyOf(this.selection, decodeItem(this.#last));
+  }
+
+  get usage(): Usage {
+    const { index, isConsistent } = this.selection;
+    return sumOf([unitsOf(readUnits(this.#size(), isConsistent), index), unitsOf(this.#fetchUnits)]);
+  }
+
+  add(stored: Uint8Array): void {
+    const { table, index, filter, projection, isFetched, isWhole, isConsistent } = this.selection;
+    this.#count++;
+    this.#last = stored;
+    if (filter === undefined && projection === undefined && (index === undefined || index.projection.type === "ALL")) {
+      this.#unsized.push(stored);
+      this.#unsizedBytes += stored.length;
+      this.shown.push(stored);
+      return;
+    }
+    const item = decodeItem(stored);
+    const entry = index === undefined ? item : entryOf(table.key, index, item);
+    const seen = isFetched ? item : entry;
+    this.#bytes += itemSize(entry);
+    if (isFetched) this.#fetchUnits += readUnits(itemSize(item), isConsistent);
+    if (filter !== undefined && !holds(filter, seen)) return;
+    this.shown.push(projection === undefined ? (isWhole === true ? item : entry) : project(projection, seen));
+  }
+
+  #size(): number {
+    for (const stored of this.#unsized) this.#bytes += itemSize(decodeItem(stored));
+    this.#unsized = [];
+    this.#unsizedBytes = 0;
+    return this.#bytes;
+  }
+}

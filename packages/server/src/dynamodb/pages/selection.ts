@@ -1,0 +1,91 @@
+/** What a Query or a Scan asks for, checked against its table. PartiQL's SELECT asks the same way. */
+import { invalid, invalidParameter } from "../errors.js";
+import { keyRangeOf, type KeyRange } from "../expressions/key-condition.js";
+import { pathsOf, type Condition, type KeyCondition, type Path, type Projection } from "../expressions/tree.js";
+import { attributesOf } from "../items/keys.js";
+import { indexNamed, isGlobal, type Index, type Table } from "../table.js";
+import type { KeySchema } from "../values/keys.js";
+import type { Item } from "../values/value.js";
+import { checkStartKey } from "./start-key.js";
+
+export interface Asked {
+  readonly indexName?: string | undefined;
+  /** Without one, all items are read. */
+  readonly keyCondition?: KeyCondition | undefined;
+  readonly filter?: Condition | undefined;
+  /** Whether the filter was given as `QueryFilter`, which errors then name. */
+  readonly isOlder?: boolean | undefined;
+  readonly projection?: Projection | undefined;
+  /** Whether the caller wants whole items from an index, and not what the index holds. */
+  readonly isWhole?: boolean | undefined;
+  readonly isConsistent: boolean;
+  readonly isReverse?: boolean | undefined;
+  readonly segment?: { readonly index: number; readonly total: number } | undefined;
+  /** How many items are read, whether they pass the filter or not. */
+  readonly limit?: number | undefined;
+  readonly startKey?: Item | undefined;
+}
+
+export interface Selection extends Asked {
+  readonly table: Table;
+  readonly index: Index | undefined;
+  readonly range: KeyRange | undefined;
+  /** Whether a local index is asked for attributes that it does not hold. Amazon charges a read of each item for that. */
+  readonly isFetched: boolean;
+}
+
+/** @throws DynamoError if the table or the index cannot be read like this */
+export function selectionOf(table: Table, asked: Asked): Selection {
+  const { keyCondition, startKey, filter, projection = [] } = asked;
+  const index = readableIndex(table, asked);
+  const schema = (index ?? table).key;
+  const range = keyCondition && keyRangeOf(keyCondition, schema);
+  if (startKey !== undefined) checkStartKey(startKey, { table, index, range });
+  const tested = filter === undefined ? [] : pathsOf(filter);
+  checkKeysAreScalars(table, [...projection, ...tested]);
+  const testedKey = range && namesIn(schema).find((key) => tested.some(([name]) => name === key));
+  if (testedKey !== undefined) {
+    const member = asked.isOlder === true ? "QueryFilter" : "Filter Expression";
+    throw invalid(`${member} can only contain non-primary key attributes: Primary key attribute: ${testedKey}`);
+  }
+  return { ...asked, table, index, range, isFetched: index !== undefined && needsTable(table, index, asked, tested) };
+}
+
+function readableIndex(table: Table, { indexName, isConsistent }: Asked): Index | undefined {
+  if (indexName === undefined) return undefined;
+  const index = indexNamed(table, indexName);
+  if (index === undefined) throw invalid(`The table does not have the specified index: ${indexName}`);
+  if (!isGlobal(index)) return index;
+  if (isConsistent) throw invalid("Consistent reads are not supported on global secondary indexes");
+  if (index.status === "CREATING") throw invalid(`Cannot read from backfilling global secondary index: ${indexName}`);
+  return index;
+}
+
+function needsTable(table: Table, index: Index, { isWhole, projection = [] }: Asked, tested: readonly Path[]): boolean {
+  if (index.projection.type === "ALL") return false;
+  const held = new Set([...namesIn(table.key), ...namesIn(index.key), ...index.projection.attributes]);
+  const missingOf = (paths: readonly Path[]): string[] => paths.map(([name]) => name).filter((name) => !held.has(name));
+  const missing = new Set(missingOf(projection));
+  if (!isGlobal(index)) return isWhole === true || missing.size > 0 || missingOf(tested).length > 0;
+  if (isWhole === true) {
+    throw invalidParameter(
+      `Select type ALL_ATTRIBUTES is not supported for global secondary index ${index.name} because its projection type is not ALL`,
+    );
+  }
+  if (missing.size === 0) return false;
+  throw invalidParameter(`Global secondary index ${index.name} does not project [${[...missing].join(", ")}]`);
+}
+
+export function checkKeysAreScalars(table: Table, paths: readonly Path[]): void {
+  for (const [name, step] of paths) {
+    if (step === undefined) continue;
+    const owner = [table, ...table.localIndexes, ...table.globalIndexes].find(({ key }) => namesIn(key).includes(name));
+    if (owner === undefined) continue;
+    const role = owner === table ? "Key" : "IndexKey";
+    throw invalid(
+      `Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: ${role}: ${name}`,
+    );
+  }
+}
+
+const namesIn = (schema: KeySchema): string[] => attributesOf(schema).map(({ name }) => name);

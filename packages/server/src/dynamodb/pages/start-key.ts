@@ -1,0 +1,39 @@
+/** `ExclusiveStartKey`: the key of an item that need not exist, behind which a page begins. */
+import { invalid, rewording } from "../errors.js";
+import type { KeyRange } from "../expressions/key-condition.js";
+import { attributesOf, checkKey, keyOf } from "../items/keys.js";
+import type { Index, Table } from "../table.js";
+import type { KeySchema } from "../values/keys.js";
+import type { Item } from "../values/value.js";
+import { isInRange } from "./bounds.js";
+
+interface Source {
+  readonly table: Table;
+  readonly index: Index | undefined;
+}
+
+export const BAD_START_KEY = "The provided starting key is invalid";
+
+/** In an index it has the index's key attributes and the table's, since index keys repeat. */
+export function pageKeyOf({ table, index }: Source, item: Item): Item {
+  return { ...(index && keyOf(index.key, item)), ...keyOf(table.key, item) };
+}
+
+export function checkStartKey(key: Item, { table, index, range }: Source & { range: KeyRange | undefined }): void {
+  const schemas = index === undefined ? [table.key] : [index.key, table.key];
+  const names = new Set(schemas.flatMap(attributesOf).map(({ name }) => name));
+  const hasItsNames = Object.keys(key).length === names.size && Object.keys(key).every((name) => names.has(name));
+  if (!hasItsNames && (index !== undefined || range !== undefined)) throw invalid(BAD_START_KEY);
+  rewording(
+    (problem) => `${BAD_START_KEY}: ${problem}`,
+    () => schemas.forEach((schema) => checkKey(schema, index === undefined ? key : keyOf(schema, key))),
+  );
+  if (range !== undefined) checkIsInRange(key, (index ?? table).key, range);
+}
+
+function checkIsInRange(key: Item, schema: KeySchema, range: KeyRange): void {
+  if (!isInRange(key, schema, { hash: range.hash, equal: [] })) {
+    throw invalid("The provided starting key is outside query boundaries based on provided conditions");
+  }
+  if (!isInRange(key, schema, range)) throw invalid("The provided starting key does not match the range key predicate");
+}
