@@ -30,6 +30,8 @@ export interface FunctionTransaction<Argument> {
 }
 
 export interface Functions {
+  /** The earliest that the time can be, in milliseconds since the epoch. What has expired by then may be deleted (I83). */
+  earliestMs(): number;
   /** A linearizable read of what is committed. */
   read(request: Request, reply: Reply<{ readonly content: Content }>): void;
   /** The values of several registers at one moment. Above `bytesMax` it fails with `too-large`. */

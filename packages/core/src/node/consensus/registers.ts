@@ -167,6 +167,11 @@ export class Registers implements RegisterAccess {
     }
   }
 
+  earliestMs(): number {
+    const { time, environment } = this.#options;
+    return time(environment.clock.wallMs()).earliestMs;
+  }
+
   /** Must be called at each round of gossip. A gap between two shows that the process was stalled. */
   tick(): void {
     const nowMs = this.#options.environment.clock.monotonicMs();

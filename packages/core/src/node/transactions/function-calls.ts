@@ -42,6 +42,10 @@ export class FunctionCalls implements Functions {
     }
   }
 
+  earliestMs(): number {
+    return this.#options.registers.earliestMs();
+  }
+
   read(request: Request, reply: Reply<Seen>): void {
     const { intake, registers } = this.#options;
     intake.take(request, reply, (answer) => readCommitted(registers, request, answer));

@@ -1,6 +1,6 @@
 /** The key of an item: checks it against its table's schema, and turns it into the names of a record. */
 import { DynamoError } from "../errors.js";
-import { checkKeyValue, type KeyAttribute, type KeySchema, keyText } from "../values/keys.js";
+import { checkKeyValue, type KeyAttribute, type KeySchema, keyText, keyValueOf } from "../values/keys.js";
 import { attributeOf, type AttributeValue, type Item, setAttribute, typeOf } from "../values/value.js";
 
 /** A ValidationException that only the table's definition shows. A transaction makes a cancellation reason of it. */
@@ -57,4 +57,15 @@ export function namesOfKey({ hash, range }: KeySchema, item: Item): { readonly k
   const textOf = ([attribute]: readonly KeyAttribute[]): string =>
     attribute === undefined ? "" : keyText(item[attribute.name] as AttributeValue);
   return { key: textOf(hash), sort: textOf(range) };
+}
+
+/** The reverse of {@link namesOfKey}. */
+export function keyOfNames(
+  schema: KeySchema,
+  { key, sort = "" }: { readonly key: string; readonly sort?: string },
+): Item {
+  const texts = [key, sort];
+  return Object.fromEntries(
+    attributesOf(schema).map(({ name, type }, at) => [name, keyValueOf(texts[at] ?? "", type)]),
+  );
 }

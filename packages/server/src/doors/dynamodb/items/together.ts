@@ -15,7 +15,7 @@ import { NodeFailure } from "../../../inbox/node-keys.js";
 import type { Context } from "../operation.js";
 import { held } from "./holding.js";
 import { areDistinct, itemId } from "./ids.js";
-import { invocationOf } from "./invocations.js";
+import { earlierAttemptsMs, invocationOf } from "./invocations.js";
 
 export interface Reason {
   readonly Code: string;
@@ -105,7 +105,7 @@ export async function writeTogether(
   };
   const answer = await held<Uint8Array>(context, (reply) =>
     node.functions.transact(transaction, context.options("write"), reply),
-  ).catch((error: unknown) => rethrow(error, writes.length));
+  ).catch((error: unknown) => rethrow(error, writes.length, earlierAttemptsMs(context) !== undefined));
   const { reasons, usages = [], ...kept } = keptIn(answer);
   if (reasons !== undefined) throw cancelled(reasons);
   const isReplayed = kept.invocation !== invocation;
@@ -143,7 +143,7 @@ export async function fetchTogether(
   const ids = idsOf(context, reads);
   const items = await held<readonly (Uint8Array | undefined)[]>(context, (reply) =>
     context.node.functions.readTogether(ids, STORED_BYTES_MAX, context.options("read"), reply),
-  ).catch((error: unknown) => rethrow(error, reads.length));
+  ).catch((error: unknown) => rethrow(error, reads.length, false));
   if (
     isTooLarge(
       items.filter((item) => item !== undefined),
@@ -178,7 +178,7 @@ function valueBytesOf(writes: readonly PlannedWrite[]): number {
   return writes.flatMap(({ rules }) => rules.update ?? []).reduce((bytes, action) => bytes + inAction(action), 0);
 }
 
-function rethrow(error: unknown, steps: number): never {
+function rethrow(error: unknown, steps: number, isRetry: boolean): never {
   const { code, effect } = error instanceof NodeFailure ? error.problem : { code: undefined, effect: undefined };
   if (code === "too-large") throw tooLarge();
   if (code === "idempotency-mismatch") {
@@ -187,7 +187,7 @@ function rethrow(error: unknown, steps: number): never {
   }
   if (code !== "transaction-conflict") throw error;
   // An SDK repeats the first of these, and never the second: so only a transaction that cannot commit is cancelled.
-  throw effect === "unknown"
+  throw isRetry || effect === "unknown"
     ? new DynamoError("TransactionInProgressException", "The transaction with the given request token is in progress")
     : cancelled(Array.from({ length: steps }, () => CONFLICT));
 }

@@ -1,0 +1,101 @@
+/**
+ * Deletes the expired items of tables in the background (I472). Every node runs it, also one without the door, and
+ * attends to the tables for which it is the first owner that seems alive. Two nodes that both do so do no harm.
+ */
+import type { ItemPage, RequestOptions } from "@kvorum/core";
+import { DynamoError } from "../../../dynamodb/errors.js";
+import { expiredAt, expiryIndexId } from "../../../dynamodb/items/expiry.js";
+import { keyOfNames } from "../../../dynamodb/items/keys.js";
+import { planWrite } from "../../../dynamodb/items/write.js";
+import type { Table } from "../../../dynamodb/table.js";
+import { NodeFailure } from "../../../inbox/node-keys.js";
+import type { Context } from "../operation.js";
+import { type Calling, held } from "./holding.js";
+import { writeItem } from "./single.js";
+
+export interface ExpirerOptions extends Pick<Context, "node" | "primitives" | "clock" | "catalogue" | "log"> {
+  readonly timeoutMs: number;
+}
+
+const LOOK_MS = 1_000;
+/** So many are deleted at once. Then it is the next table's turn. */
+const PAGE_ITEMS = 64;
+const NO_BODY = new Uint8Array();
+
+export class Expirer {
+  readonly #options: ExpirerOptions;
+  /** By bucket, where the search goes on in the tables whose last page was not the last. */
+  #cursors = new Map<string, string>();
+  #cancel: (() => void) | undefined;
+  #isStopped = false;
+
+  constructor(options: ExpirerOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    const pauseMs = this.#cursors.size > 0 ? 0 : LOOK_MS;
+    if (!this.#isStopped) this.#cancel = this.#options.clock.after(pauseMs, () => void this.#look());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancel?.();
+  }
+
+  async #look(): Promise<void> {
+    const { catalogue, log } = this.#options;
+    const cursors = new Map<string, string>();
+    for (const { bucket, name } of catalogue.all()) {
+      // Looked up again, because the tables before may have taken long.
+      const table = catalogue.ofBucket(bucket);
+      if (table?.ttlAttribute === undefined || this.#isStopped || !this.#attendsTo(table)) continue;
+      try {
+        const cursor = await this.#deletePage(table, table.ttlAttribute, this.#cursors.get(bucket));
+        if (cursor !== null) cursors.set(bucket, cursor);
+      } catch (error) {
+        const level = error instanceof NodeFailure ? "debug" : "error";
+        log(level, "expired items wait for the next attempt", { table: name, why: (error as Error).message });
+      }
+    }
+    this.#cursors = cursors;
+    this.start();
+  }
+
+  #attendsTo({ bucket }: Table): boolean {
+    const { node } = this.#options;
+    const { preferenceList } = node.place(node.keyOf(bucket, "ttl").id);
+    return (
+      node.ready() &&
+      preferenceList.find((name) => name === node.self || node.membership.seemsAlive(name)) === node.self
+    );
+  }
+
+  async #deletePage(table: Table, attribute: string, cursor: string | undefined): Promise<string | null> {
+    const { node, catalogue } = this.#options;
+    const { range, condition } = expiredAt(attribute, node.functions.earliestMs());
+    const query = { bucket: table.bucket, index: expiryIndexId(attribute), ...range, limit: PAGE_ITEMS, cursor };
+    const search = this.#calling();
+    const page = await held<ItemPage>(search, (reply) => node.indexes.query(query, search.options(), reply));
+    if (catalogue.ofBucket(table.bucket)?.ttlAttribute !== attribute) return null;
+    const calling = this.#calling();
+    await Promise.all(
+      page.items.map((names) => {
+        const write = planWrite(table, { action: "expire", key: keyOfNames(table.key, names), condition });
+        return writeItem(calling, write).catch(unlessRenewed);
+      }),
+    );
+    return page.cursor;
+  }
+
+  #calling(): Calling {
+    const { node, primitives, clock, timeoutMs } = this.#options;
+    const options = (): RequestOptions => ({ door: "node", timeoutMs });
+    const sender = { accessKeyId: "", invocationId: undefined, attempt: undefined, operation: "", body: NO_BODY };
+    return { node, primitives, clock, deadlineAtMs: clock.monotonicMs() + timeoutMs, options, ...sender };
+  }
+}
+
+function unlessRenewed(error: unknown): void {
+  if (!(error instanceof DynamoError && error.type === "ConditionalCheckFailedException")) throw error;
+}

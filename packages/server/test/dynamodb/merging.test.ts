@@ -1,0 +1,139 @@
+/** What SDKs see of concurrent writes in an available table. */
+import fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import { count } from "../../../core/test/counts.js";
+import { testPrimitives as hashing } from "../../../core/test/primitives.js";
+import type { Stamp } from "../../../core/src/base/hlc.js";
+import { EMPTY_STATE, type KeyState } from "../../../core/src/versions/key-state.js";
+import type { Sibling } from "../../../core/src/versions/sibling.js";
+import { write } from "../../../core/src/versions/write.js";
+import { readExpressions } from "../../src/dynamodb/expressions/read.js";
+import type { Update } from "../../src/dynamodb/expressions/tree.js";
+import { applyUpdate } from "../../src/dynamodb/expressions/update.js";
+import { besideConflicts, changesOf, merged } from "../../src/dynamodb/items/merging.js";
+import { decodeItem, encodeItem, ITEM_TYPE } from "../../src/dynamodb/items/stored.js";
+import type { Item } from "../../src/dynamodb/values/value.js";
+
+const VALUES: Item = {
+  ":0": { N: "0" },
+  ":1": { N: "1" },
+  ":9": { N: "9" },
+  ":half": { N: "0.5" },
+  ":x": { S: "x" },
+  ":y": { S: "y" },
+  ":as": { SS: ["a"] },
+  ":bs": { SS: ["b"] },
+  ":both": { SS: ["a", "b"] },
+  ":map": { M: { n: { N: "5" } } },
+};
+
+function updateOf(UpdateExpression: string): Update {
+  const used = Object.entries(VALUES).filter(([name]) => UpdateExpression.includes(name));
+  const values = used.length === 0 ? {} : { ExpressionAttributeValues: Object.fromEntries(used) };
+  return readExpressions({ UpdateExpression, ...values }, "update").update as Update;
+}
+
+/** One item with real dots and clocks, written as the door writes it. */
+class Record {
+  state: KeyState = EMPTY_STATE;
+  #writes = 0;
+
+  get shown(): Item | undefined {
+    const { bytes } = merged(hashing, this.state.siblings);
+    return bytes && decodeItem(bytes);
+  }
+
+  get open(): readonly string[] {
+    return merged(hashing, this.state.siblings).open;
+  }
+
+  /** `read`: the versions that the writer has seen. Writes with the same `name` are attempts of one call. */
+  update(expression: string, read = this.state.siblings, node = 1, name = 1000 + this.#writes): this {
+    const update = updateOf(expression);
+    const shown = merged(hashing, read);
+    const after = encodeItem(applyUpdate(update, shown.bytes ? decodeItem(shown.bytes) : {}));
+    const { replaced, value } = besideConflicts(hashing, read, shown, update, after) ?? {
+      replaced: read,
+      value: after,
+    };
+    const receipt = new Uint8Array(Float64Array.of(name).buffer);
+    return this.store(value, replaced, node, changesOf(hashing, replaced, value, update, receipt));
+  }
+
+  store(value: Uint8Array | undefined, replaced: readonly Sibling[], node: number, changes?: Uint8Array): this {
+    const vector = replaced.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector);
+    const stamp = ((1_800_000_000_000 + ++this.#writes) * 1024) as Stamp;
+    this.state = write(this.state, {
+      ...{ value: value ?? new Uint8Array(), contentType: ITEM_TYPE, deleted: value === undefined, changes, stamp },
+      ...{ mode: "siblings", instance: node, lifetime: { boot: 1, birth: 1 }, fresh: { boot: 2, birth: this.#writes } },
+      context: { vector, stamp: 0 as Stamp },
+      origin: { node: `n${node}`, fallback: false, context: replaced.length > 0 },
+    }).state;
+    return this;
+  }
+
+  race(...expressions: readonly string[]): this {
+    const read = this.state.siblings;
+    expressions.forEach((expression, at) => this.update(expression, read, at + 1));
+    return this;
+  }
+}
+
+describe("I471: concurrent updates", () => {
+  it.each<[string, string, string, Item, string[]]>([
+    ["SET k = :x", "SET a = :x", "SET b = :y REMOVE k", { a: { S: "x" }, b: { S: "y" } }, []],
+    ["SET a = :1", "SET a = :x", "SET a = :y", { a: { S: "y" } }, ["a"]],
+    ["SET a = :x", "SET a = :y", "SET a = :1", { a: { N: "1" } }, ["a"]],
+    ["SET k = :x", "SET a = :y REMOVE k", "SET a = :1", { a: { N: "1" } }, ["a"]],
+    ["SET a = :x", "SET a = :y", "REMOVE a", {}, ["a"]],
+    ["SET n = :0", "SET n = :1", "SET n = :9", { n: { N: "9" } }, ["n"]],
+    ["SET n = :0", "SET n = :9", "SET n = :9", { n: { N: "9" } }, []],
+    ["SET n = :9", "ADD n :1", "ADD n :1", { n: { N: "11" } }, []],
+    ["SET n = :9", "SET n = n - :half", "SET n = if_not_exists(n, :0) + :1", { n: { N: "9.5" } }, []],
+    ["SET n = :0", "SET n = :9", "ADD n :1", { n: { N: "10" } }, []],
+    ["SET k = :x", "ADD n :1 REMOVE k", "ADD n :1", { n: { N: "2" } }, []],
+    ["SET m = :map", "ADD m.n :1", "SET m.a = :x ADD m.n :1", { m: { M: { n: { N: "7" }, a: { S: "x" } } } }, []],
+    ["SET k = :x", "ADD s :bs REMOVE k", "ADD s :as", { s: { SS: ["a", "b"] } }, []],
+    ["ADD s :both", "DELETE s :as", "DELETE s :bs", {}, []],
+  ])("after %s: %s and %s", (first, one, other, shown, open) => {
+    const record = new Record().update(first).race(one, other);
+    expect([record.shown, record.open]).toEqual([shown, open]);
+  });
+
+  it("leaves a conflict for the inbox until a write names its attribute", () => {
+    const record = new Record().update("SET n = :0").race("SET c = :x, a = :x", "SET c = :y, b = :y");
+    record.update("SET a = :1").update("REMOVE b").race("ADD n :1", "ADD n :1").update("ADD n :1");
+    expect([record.shown, record.open]).toEqual([{ a: { N: "1" }, c: { S: "y" }, n: { N: "3" } }, ["c"]]);
+    record.update("SET c = :9");
+    expect([record.shown?.["c"], record.state.siblings.length]).toEqual([{ N: "9" }, 1]);
+  });
+
+  it("shows no item if a delete is the newest version", () => {
+    const record = new Record().update("SET a = :x");
+    const read = record.state.siblings;
+    expect(record.update("SET a = :y", read, 1).store(undefined, read, 2).shown).toBeUndefined();
+    expect(record.update("SET b = :y", read, 3).shown).toEqual({ a: { S: "y" }, b: { S: "y" } });
+  });
+
+  it("counts an increment once that two nodes have applied", () => {
+    const record = new Record().update("SET n = :0");
+    const read = record.state.siblings;
+    record.update("ADD n :1", read, 1, 7).update("ADD n :9").update("ADD n :1", read, 2, 7);
+    expect(record.shown).toEqual({ n: { N: "10" } });
+  });
+
+  it("loses no increment, however old the reads are", () => {
+    const step = fc.record({ age: fc.nat(4), node: fc.integer({ min: 1, max: 3 }), other: fc.nat(5) });
+    const others = ["", "", "", "SET c = :x", "SET c = :y", "SET d = :1"];
+    const property = fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), (steps) => {
+      const record = new Record();
+      const past = [record.state.siblings];
+      for (const { age, node, other } of steps) {
+        record.update(`ADD n :1 ${others[other]}`, past.at(-1 - age) ?? [], node);
+        past.push(record.state.siblings);
+      }
+      expect(record.shown?.["n"]).toEqual({ N: String(steps.length) });
+    });
+    fc.assert(property, { numRuns: count(60, 5_000) });
+  });
+});
