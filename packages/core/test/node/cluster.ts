@@ -10,7 +10,7 @@ import type { ChangeView, RemovalView } from "../../src/node/api/api.js";
 import type { Request } from "../../src/node/api/request.js";
 import { Node } from "../../src/node/node.js";
 import { defaultSettings, type NodeSettings } from "../../src/node/api/settings.js";
-import type { AccessOptions } from "../../src/node/start/start-options.js";
+import type { AccessOptions, StartOptions } from "../../src/node/start/start-options.js";
 import { Starter } from "../../src/node/start/starter.js";
 import { MemoryNetwork, type MemoryEndpoint } from "../../src/ports/memory-network.js";
 import type { Clock } from "../../src/ports/clock.js";
@@ -53,6 +53,8 @@ export class TestCluster {
   readonly log: string[] = [];
   /** Makes members prove who they are. Set it before any member starts. */
   access: ((name: string) => Pick<AccessOptions, "isWanted" | "joinToken">) | undefined;
+  /** Further options of every member, such as functions. Set them before any member starts. */
+  more: Partial<StartOptions> = {};
   /** The files with the key by which members know each other, by member. */
   readonly memberKeys = new Map<string, Uint8Array>();
 
@@ -145,6 +147,7 @@ export class TestCluster {
     };
     const rng = this.#rng.fork(`${member.name}/${member.address}/${timeline.nowMs}`);
     const starter: Starter = new Starter({
+      ...this.more,
       primitives: testPrimitives,
       clock,
       rng,

@@ -2,9 +2,9 @@
 import { unreachable } from "../../base/assert.js";
 import { fail, type Failure } from "../../base/failure.js";
 import type { Handled } from "../../base/handled.js";
-import { isRegister } from "../../base/key-id.js";
+import { isRegister, SLASH } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { SYSTEM_BUCKET } from "../../base/names.js";
+import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
 import { isCurrentContext } from "../../versions/context-token.js";
 import type { ConflictMode } from "../../versions/key-state.js";
@@ -58,7 +58,7 @@ export function planWrite(
   valueBytesMax: number,
 ): WritePlan | RegisterPlan | RefusedWrite {
   const { value, context, ifAbsent, operation, w = bucket.w, expiresAtMs } = command;
-  if (value !== undefined && value.length > valueBytesMax && !isOwnRecord(command.id, value)) {
+  if (value !== undefined && value.length > valueBytesMax && !hasOwnLimit(command.id, value)) {
     const { failure } = fail("too-large", `the value is ${value.length} bytes, and the limit is ${valueBytesMax}`);
     return { path: "refuse", failure };
   }
@@ -143,9 +143,12 @@ function changesOf({
   return isCheap && isJsonOrText(contentType) && !isOfSystem(id) ? "compare" : undefined;
 }
 
-/** A lower limit is meant for clients' values: the records for undo and the history must still fit. */
-function isOwnRecord(id: Uint8Array, value: Uint8Array): boolean {
-  return value.length <= limits.valueBytesMax && isOfSystem(id);
+/** A lower limit is meant for clients' values: the records for undo and the history must still fit. So must a table's item, whose JSON can be several times its 400 KB. */
+function hasOwnLimit(id: Uint8Array, value: Uint8Array): boolean {
+  if (isOfSystem(id)) return value.length <= limits.valueBytesMax;
+  return (
+    value.length <= limits.valueBytesCeiling && isTableBucket(String.fromCharCode(...id.subarray(0, id.indexOf(SLASH))))
+  );
 }
 
 const SYSTEM_PREFIX = Array.from(`${SYSTEM_BUCKET}/`, (letter) => letter.charCodeAt(0));

@@ -150,8 +150,6 @@ export function returned(
   const item = returns === "ALL_OLD" || returns === "UPDATED_OLD" ? before : after;
   if (returns === "NONE" || item === undefined) return undefined;
   if (returns === "ALL_OLD" || returns === "ALL_NEW") return item;
-  // After a removal from a list, the path leads to another element.
-  const shown = returns === "UPDATED_NEW" ? update.filter(({ op }) => op !== "REMOVE") : update;
-  const touched = project(updatedPaths(shown), item);
+  const touched = project(updatedPaths(update), item);
   return Object.keys(touched).length === 0 ? undefined : touched;
 }

@@ -1,0 +1,201 @@
+/** Items when answers are lost, members die, the network splits and time passes. */
+import { describe, expect, it } from "vitest";
+import type { ConflictViews, Outcome } from "@kvorum/core";
+import { testPrimitives as primitives } from "../../../core/test/primitives.js";
+import { Expirer } from "../../src/doors/dynamodb/items/expirer.js";
+import { adding, at, N, S, VirtualTables } from "./virtual-tables.js";
+
+const NODES = ["n1", "n2", "n3"];
+const setting = (table: string, key: string, name: string, value: object): object => ({
+  ...at(table, key),
+  UpdateExpression: `SET ${name} = :v`,
+  ExpressionAttributeValues: { ":v": value },
+});
+
+function ownersOf(tables: VirtualTables, table: string, key: string): readonly string[] {
+  const node = tables.cluster.node("n1");
+  return node.place(node.keyOf(tables.catalogue.find(table)?.bucket ?? "", key).id).preferenceList;
+}
+
+describe("I465: the attempts of one call", () => {
+  const tables = new VirtualTables(4);
+  const { cluster } = tables;
+  const call = tables.call.bind(tables);
+  tables.define("once");
+  const large = S("x".repeat(5_000));
+
+  it("take effect once through any node, also if the first arrives last", async () => {
+    const request = { ...adding("once", "a"), ReturnValues: "UPDATED_NEW" };
+    const first = { Attributes: { n: N(1) } };
+    expect(await call("UpdateItem", request, { id: "x", attempt: 2, at: "n2" })).toEqual(first);
+    expect(await call("UpdateItem", request, { id: "y" })).toEqual({ Attributes: { n: N(2) } });
+    expect(await call("UpdateItem", request, { id: "x", attempt: 3, at: "n3" })).toEqual(first);
+    expect(await call("UpdateItem", request, { id: "x", attempt: 1, at: "n4" })).toEqual(first);
+    // The same id with another body is another write, and so is each request without one.
+    await call("UpdateItem", adding("once", "a", 10), { id: "x" });
+    await call("UpdateItem", request);
+    expect(await call("UpdateItem", request)).toEqual({ Attributes: { n: N(14) } });
+  });
+
+  it("do not run late after a retry was refused", async () => {
+    const put = { TableName: "once", Item: { pk: S("b") }, ConditionExpression: "attribute_not_exists(pk)" };
+    const refused = { error: "ConditionalCheckFailedException" };
+    await call("PutItem", put, { id: "winner" });
+    expect(await call("PutItem", put, { id: "winner", attempt: 2, at: "n2" })).toEqual({});
+    expect(await call("PutItem", put, { id: "loser", attempt: 2 })).toMatchObject(refused);
+    await call("DeleteItem", at("once", "b"));
+    expect(await call("PutItem", put, { id: "loser", attempt: 1, at: "n3" })).toMatchObject(refused);
+  });
+
+  it("write a batch once", async () => {
+    const batch = { RequestItems: { once: [{ PutRequest: { Item: { pk: S("c") } } }] } };
+    await call("BatchWriteItem", batch, { id: "batch" });
+    await call("DeleteItem", at("once", "c"));
+    expect(await call("BatchWriteItem", batch, { id: "batch", attempt: 2, at: "n2" })).toEqual({
+      UnprocessedItems: {},
+    });
+    expect(await call("GetItem", at("once", "c"))).toEqual({});
+  });
+
+  it("get a large answer from any owner that remembers it, and never a made-up one", async () => {
+    const [proposer, second, third] = ownersOf(tables, "once", "d") as [string, string, string];
+    const Item = { pk: S("d"), large };
+    const request = { ...at("once", "d"), ReturnValues: "ALL_OLD" };
+    await call("PutItem", { TableName: "once", Item });
+    expect(await call("DeleteItem", request, { id: "d" })).toEqual({ Attributes: Item });
+    await call("UpdateItem", adding("once", "d"));
+    const restart = (name: string): void => {
+      cluster.kill(name);
+      cluster.restart(name);
+      cluster.settle();
+    };
+    restart(proposer);
+    restart(second);
+    expect(await call("DeleteItem", request, { id: "d", attempt: 2, at: proposer })).toEqual({ Attributes: Item });
+    restart(third);
+    expect(await call("DeleteItem", request, { id: "d", attempt: 3 })).toMatchObject({ error: "InternalServerError" });
+    expect(await call("GetItem", at("once", "d"))).toEqual({ Item: { pk: S("d"), n: N(1) } });
+  });
+});
+
+describe("I473: a request", () => {
+  it("is held while no majority answers, and fails only at its deadline", async () => {
+    const tables = new VirtualTables();
+    const { cluster } = tables;
+    tables.define("held");
+    for (const name of ["n2", "n3"]) cluster.kill(name);
+    const lost = await tables.call("UpdateItem", adding("held", "lost"));
+    expect(lost).toMatchObject({ error: "quorum-not-met" });
+    const answers = Promise.all([
+      tables.begin("UpdateItem", { ...adding("held", "a"), ReturnValues: "UPDATED_NEW" }),
+      tables.begin("TransactWriteItems", { TransactItems: [{ Update: adding("held", "b") }] }),
+      tables.begin("GetItem", at("held", "c")),
+    ]);
+    await tables.pass(7_000);
+    cluster.restart("n2");
+    expect(await tables.wait(answers)).toEqual([{ Attributes: { n: N(1) } }, {}, {}]);
+  });
+});
+
+describe("an available table", () => {
+  const tables = new VirtualTables(5);
+  const { cluster } = tables;
+  const call = tables.call.bind(tables);
+  const all = [...NODES, "n4", "n5"];
+  tables.define("carts", { isAvailable: true });
+  const itemOf = async (key: string, node = "n1"): Promise<unknown> =>
+    (await call("GetItem", at("carts", key), { at: node }))["Item"];
+
+  it("I470: refuses conditions and transactions, and names its tag", async () => {
+    const refusal = { error: "ValidationException", message: expect.stringContaining("kvorum:writes") };
+    expect(await call("DeleteItem", { ...at("carts", "a"), Expected: { pk: { Exists: false } } })).toEqual(refusal);
+    expect(await call("TransactWriteItems", { TransactItems: [{ Delete: at("carts", "a") }] })).toEqual(refusal);
+    expect(await call("TransactGetItems", { TransactItems: [{ Get: at("carts", "a") }] })).toEqual(refusal);
+  });
+
+  it("I471: counts concurrent increments through all nodes, and a retried one once", async () => {
+    const add = (node: string, id: string, attempt: number): Promise<unknown> =>
+      tables.begin("UpdateItem", adding("carts", "n"), { at: node, id, attempt });
+    for (const round of ["a", "b", "c"]) await tables.wait(Promise.all(all.map((node) => add(node, round + node, 1))));
+    for (const node of all)
+      for (const round of ["a", "c"]) expect(await tables.wait(add(node, `${round}n2`, 2))).toEqual({});
+    expect(await itemOf("n")).toEqual({ pk: S("n"), n: N(15) });
+  });
+
+  it("I465: does not repeat a put over later writes", async () => {
+    const put = { TableName: "carts", Item: { pk: S("p"), v: N(0) } };
+    await call("PutItem", put, { id: "put" });
+    for (const n of [1, 2, 3]) await call("UpdateItem", setting("carts", "p", "v", N(n)));
+    for (const node of all) expect(await call("PutItem", put, { id: "put", attempt: 2, at: node })).toEqual({});
+    expect(await itemOf("p")).toEqual({ pk: S("p"), v: N(3) });
+  });
+
+  it("takes an item whose JSON is larger than a bucket's values may be", async () => {
+    const Item = { pk: S("large"), v: S("\u0001".repeat(200_000)) };
+    expect(await call("PutItem", { TableName: "carts", Item })).toEqual({});
+  });
+
+  it("I470: takes writes on each side of a split, merges them, and leaves the rest to the inbox", async () => {
+    const [owner, ...others] = ownersOf(tables, "carts", "k") as [string, string, string];
+    const stranger = all.find((name) => name !== owner && !others.includes(name)) as string;
+    await call("PutItem", { TableName: "carts", Item: { pk: S("k"), n: N(10) } });
+    await call("PutItem", { TableName: "carts", Item: { pk: S("gone") } });
+    await tables.pass(100);
+    const links = [owner, stranger].flatMap((a) => all.filter((b) => b !== a).map((b) => [a, b] as const));
+    for (const [a, b] of links) cluster.cut(a, b);
+    for (const [n, node] of [stranger, others[0], owner].entries()) {
+      const writes = [adding("carts", "k"), setting("carts", "k", `a${n}`, N(n)), setting("carts", "k", "c", N(n))];
+      for (const write of writes) expect(await call("UpdateItem", write, { at: node })).toEqual({});
+    }
+    expect(await call("DeleteItem", at("carts", "gone"), { at: others[0] })).toEqual({});
+    expect(await itemOf("k", owner)).toEqual({ pk: S("k"), n: N(11), a2: N(2), c: N(2) });
+    for (const [a, b] of links) cluster.heal(a, b);
+    await tables.pass(15_000);
+
+    const conflicts = (): unknown =>
+      cluster.wait<Outcome<ConflictViews>>((done) => cluster.node("n1").listConflicts({ limit: 10 }, 5_000, done));
+    await call("UpdateItem", adding("carts", "n"));
+    await call("UpdateItem", setting("carts", "k", "later", N(1)));
+    const Item = { pk: S("k"), n: N(13), a0: N(0), a1: N(1), a2: N(2), c: N(2), later: N(1) };
+    for (const node of all) expect([await itemOf("k", node), await itemOf("gone", node)]).toEqual([Item, undefined]);
+    expect(conflicts()).toMatchObject({ value: { conflicts: [{ key: "k" }] } });
+    await call("UpdateItem", setting("carts", "k", "c", N(7)));
+    expect(conflicts()).toMatchObject({ value: { conflicts: [] } });
+  });
+});
+
+describe("I472: expiry", () => {
+  const tables = new VirtualTables();
+  const { cluster, clock, catalogue } = tables;
+  for (const name of NODES)
+    new Expirer({ node: cluster.node(name), primitives, clock, catalogue, log: () => {}, timeoutMs: 5_000 }).start();
+
+  it.each([false, true])(
+    "deletes what is due, also from before it was switched on (available: %s)",
+    async (isAvailable) => {
+      const TableName = `expiring-${isAvailable}`;
+      tables.define(TableName, { isAvailable });
+      const now = Math.floor(clock.wallMs() / 1000);
+      const due = Array.from({ length: 70 }, (_, n) => [`due${n}`, N(now - n)] as const);
+      const times = { ancient: N(now - 6 * 365 * 86_400), text: S(String(now)), soon: N(now + 10.5), off: N(now + 16) };
+      const all = [...due, ...Object.entries(times)];
+      const put = ([key, ends]: readonly [string, object]): Promise<unknown> =>
+        tables.begin("PutItem", { TableName, Item: { pk: S(key), ends } });
+      await tables.wait(Promise.all(all.map(put)));
+      const left = async (): Promise<string[]> => {
+        const Keys = all.map(([key]) => ({ pk: S(key) }));
+        const { Responses } = await tables.call("BatchGetItem", { RequestItems: { [TableName]: { Keys } } });
+        return (Responses as Record<string, { pk: { S: string } }[]>)[TableName]?.map(({ pk }) => pk.S) ?? [];
+      };
+      await tables.pass(2_000);
+      expect(await left()).toHaveLength(all.length);
+      tables.define(TableName, { ttlAttribute: "ends" });
+      await tables.pass(6_000);
+      expect(await left()).toEqual(["ancient", "text", "soon", "off"]);
+      await tables.pass(6_000);
+      tables.define(TableName, { ttlAttribute: undefined });
+      await tables.pass(6_000);
+      expect(await left()).toEqual(["ancient", "text", "off"]);
+    },
+  );
+});

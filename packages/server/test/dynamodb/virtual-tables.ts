@@ -1,0 +1,131 @@
+/** Tables on whole nodes in virtual time. Requests go straight to the operations, without HTTP. */
+import { everyone, limits, tableBucket, type Clock, type Outcome } from "@kvorum/core";
+import { TestCluster } from "../../../core/test/node/cluster.js";
+import { testPrimitives as primitives } from "../../../core/test/primitives.js";
+import type { Context } from "../../src/doors/dynamodb/operation.js";
+import { operations } from "../../src/doors/dynamodb/operations/all.js";
+import { DynamoError } from "../../src/dynamodb/errors.js";
+import { indexDefinitionsOf } from "../../src/dynamodb/items/index-keys.js";
+import { ITEM_RULES } from "../../src/dynamodb/items/merging.js";
+import { tableFunctions } from "../../src/dynamodb/items/write-function.js";
+import type { Table } from "../../src/dynamodb/table.js";
+import { NodeFailure } from "../../src/inbox/node-keys.js";
+import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
+
+/** What an SDK says about a request, and the node that gets it. */
+export interface Sent {
+  readonly at?: string;
+  readonly id?: string;
+  readonly attempt?: number;
+}
+
+/** An operation's answer, or its error's members with its type as `error`. */
+export type Answer = Record<string, unknown>;
+
+const HELD_MS = 20_000;
+
+export class VirtualTables {
+  readonly cluster = new TestCluster(1);
+  /** All nodes learn of a table before its creation is answered, so here they share n1's catalogue. */
+  readonly catalogue = new Catalogue();
+  readonly clock: Clock;
+  #revision = 0;
+
+  constructor(members = 3) {
+    const { cluster, catalogue } = this;
+    const { timeline } = cluster;
+    cluster.more = { functions: tableFunctions, indexesOf: (bucket) => indexDefinitionsOf(catalogue.ofBucket(bucket)) };
+    for (let n = 1; n <= members; n++) cluster.start(`n${n}`);
+    cluster.settle();
+    catalogue.follow(cluster.node("n1").tableBuckets, () => {});
+    this.clock = {
+      monotonicMs: () => timeline.nowMs,
+      wallMs: () => 1_700_000_000_000 + timeline.nowMs,
+      after: (delayMs, run) => timeline.after(delayMs, run),
+    };
+  }
+
+  /** Creates the table, with the key `pk` by default, or changes it. */
+  define(name: string, settings: Partial<Table> = {}): void {
+    const { tableBuckets } = this.cluster.node("n1");
+    const revision = (this.#revision = tableBuckets.revisionAfter(this.#revision));
+    const table: Table = {
+      ...{ name, id: name, bucket: tableBucket(name, "0".repeat(12)), createdAtMs: 0, isAvailable: false },
+      ...{ key: { hash: [{ name: "pk", type: "S" }], range: [] }, localIndexes: [], globalIndexes: [], streams: [] },
+      ...{ isProtected: false, capacity: {}, attributeOrder: [], ...this.catalogue.find(name), ...settings, revision },
+    };
+    const kind = table.isAvailable ? { merge: ITEM_RULES } : { consistency: "consistent" as const };
+    const bucket = {
+      bucket: table.bucket,
+      settings: { ordered: true, ...kind },
+      definition: encodeTable(table),
+      revision,
+    };
+    const outcome = this.cluster.wait<Outcome<unknown>>((done) => tableBuckets.define(bucket, done));
+    if (!outcome.ok) throw new NodeFailure(outcome.failure);
+  }
+
+  call(operation: string, request: object, sent: Sent = {}): Promise<Answer> {
+    return this.wait(this.begin(operation, request, sent));
+  }
+
+  /** The answer comes only while time passes. */
+  async begin(operation: string, request: object, sent: Sent = {}): Promise<Answer> {
+    const body = Buffer.from(JSON.stringify(request));
+    try {
+      const answer = await operations[operation]?.(JSON.parse(String(body)), this.#contextOf(operation, body, sent));
+      return JSON.parse(answer instanceof Uint8Array ? String(answer) : JSON.stringify(answer)) as Answer;
+    } catch (error) {
+      if (error instanceof NodeFailure) return { error: error.problem.code, effect: error.problem.effect };
+      if (error instanceof DynamoError) return { error: error.type, message: error.message, ...error.members };
+      throw error;
+    }
+  }
+
+  /** Lets time pass until the promise is settled. */
+  async wait<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false;
+    const settle = (): boolean => (isSettled = true);
+    void promise.then(settle, settle);
+    for (let ms = 0; ms < 2 * HELD_MS; ms += 2) {
+      await new Promise(setImmediate);
+      if (isSettled) return promise;
+      this.cluster.timeline.run(2);
+    }
+    throw new Error("no answer");
+  }
+
+  pass(ms: number): Promise<void> {
+    return this.wait(new Promise((resolve) => this.clock.after(ms, resolve)));
+  }
+
+  #contextOf(operation: string, body: Uint8Array, { at = "n1", id, attempt = 1 }: Sent): Context {
+    const { clock, catalogue } = this;
+    const context: Partial<Context> = {
+      ...{ node: this.cluster.node(at), primitives, clock, catalogue, caller: everyone, operation, body },
+      ...{ accessKeyId: "key", invocationId: id, attempt, deadlineAtMs: clock.monotonicMs() + HELD_MS },
+      options: () => ({ door: "dynamodb", timeoutMs: limits.requestTimeoutMs }),
+      table(name) {
+        const table = catalogue.find(name);
+        if (table === undefined) throw new DynamoError("ResourceNotFoundException", "Requested resource not found");
+        return table;
+      },
+    };
+    return context as Context;
+  }
+}
+
+export const S = (text: string): { S: string } => ({ S: text });
+export const N = (number: number | string): { N: string } => ({ N: String(number) });
+
+/** The members that name an item of a table with the default key. */
+export const at = (TableName: string, pk: string): { TableName: string; Key: object } => ({
+  TableName,
+  Key: { pk: S(pk) },
+});
+
+export const adding = (table: string, pk: string, amount = 1): object => ({
+  ...at(table, pk),
+  UpdateExpression: "ADD n :amount",
+  ExpressionAttributeValues: { ":amount": N(amount) },
+});
