@@ -30,6 +30,7 @@ import { DataFolderError } from "../data-folder/errors.js";
 import { goneText, watchFolder } from "../data-folder/gone.js";
 import { readMemberKey, writeMemberKey } from "../data-folder/member-key.js";
 import { markLeft } from "../data-folder/left.js";
+import { Expirer } from "../doors/dynamodb/items/expirer.js";
 import { createRestDoor, type RestDoor } from "../doors/rest/door.js";
 import { HttpServer, type HttpDoor } from "../http/server.js";
 import { addCertificateMetrics } from "../observability/metrics/certificate-metrics.js";
@@ -266,6 +267,16 @@ async function startOn(
     httpAddress = whereabouts.http;
     if (isExposed(config)) log("warn", "other machines can use this node without a token, or read what it sends");
     first.begin({ ...whereabouts, isExposed: isExposed(config), version });
+    const expirer = new Expirer({
+      node,
+      primitives,
+      catalogue,
+      log,
+      clock: systemClock,
+      timeoutMs: config.requestTimeoutMs,
+    });
+    expirer.start();
+    watches.push(() => expirer.stop());
     const refused = await Promise.race([believed(first.node), fatal.received]);
     if (refused instanceof Error) throw refused;
     isStarted = true;

@@ -4,6 +4,7 @@ import { isGlobal, type Index, type Table } from "../table.js";
 import { keyText, type KeySchema } from "../values/keys.js";
 import type { Item, KeyValue } from "../values/value.js";
 import { isIndexed } from "./entries.js";
+import { expiryIndexId, expiryKeyOf } from "./expiry.js";
 import { attributesOf } from "./keys.js";
 import { decodeItem } from "./stored.js";
 
@@ -19,13 +20,19 @@ const definitions = new WeakMap<Table, readonly IndexDefinition[]>();
 
 export function indexDefinitionsOf(table: Table | undefined): readonly IndexDefinition[] {
   if (table === undefined) return [];
-  if (!definitions.has(table))
-    definitions.set(table, [...table.localIndexes, ...table.globalIndexes].map(definitionOf));
+  if (!definitions.has(table)) {
+    const own = [...table.localIndexes, ...table.globalIndexes].map(definitionOf);
+    definitions.set(table, table.ttlAttribute === undefined ? own : [...own, expiryDefinitionOf(table.ttlAttribute)]);
+  }
   return definitions.get(table) ?? [];
 }
 
 function definitionOf(index: Index): IndexDefinition {
   return { id: indexIdOf(index), keyOf: (stored) => indexKeyOf(index.key, parsedOnce(stored)) };
+}
+
+function expiryDefinitionOf(attribute: string): IndexDefinition {
+  return { id: expiryIndexId(attribute), keyOf: (stored) => expiryKeyOf(attribute, parsedOnce(stored)) };
 }
 
 let last: { readonly stored: Uint8Array; readonly item: Item } | undefined;

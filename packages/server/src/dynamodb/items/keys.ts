@@ -1,5 +1,7 @@
 /** The key of an item: checks it against its table's schema, and turns it into the names of a record. */
-import { DynamoError } from "../errors.js";
+import { DynamoError, invalid } from "../errors.js";
+import type { Path } from "../expressions/tree.js";
+import type { Table } from "../table.js";
 import { checkKeyValue, type KeyAttribute, type KeySchema, keyText, keyValueOf } from "../values/keys.js";
 import { attributeOf, type AttributeValue, type Item, setAttribute, typeOf } from "../values/value.js";
 
@@ -40,6 +42,20 @@ export function checkKeyIn(schema: KeySchema, item: Item): void {
 function checkValues({ hash, range }: KeySchema, item: Item): void {
   for (const { name } of hash) checkKeyValue(name, item[name] as AttributeValue, "hash");
   for (const { name } of range) checkKeyValue(name, item[name] as AttributeValue, "range");
+}
+
+/** Throws if one of an expression's paths leads into an attribute of a key. */
+export function checkKeysAreScalars(table: Table, paths: readonly Path[] = []): void {
+  for (const [name, step] of paths) {
+    if (step === undefined) continue;
+    const hasIt = ({ key }: Pick<Table, "key">): boolean => attributesOf(key).some((each) => each.name === name);
+    const owner = [table, ...table.localIndexes, ...table.globalIndexes].find(hasIt);
+    if (owner === undefined) continue;
+    const role = owner === table ? "Key" : "IndexKey";
+    throw invalid(
+      `Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: ${role}: ${name}`,
+    );
+  }
 }
 
 /** The item's attributes that belong to the schema. */

@@ -11,7 +11,7 @@ import { itemSize } from "../values/size.js";
 import type { Item } from "../values/value.js";
 import { type Usage, writeUsage } from "./capacity.js";
 import { checkIndexKeys } from "./entries.js";
-import { attributesOf, checkKey, checkKeyIn, keyOf } from "./keys.js";
+import { attributesOf, checkKey, checkKeyIn, checkKeysAreScalars, keyOf } from "./keys.js";
 import { decodeItem, encodeItem } from "./stored.js";
 
 export type ReturnValues = "NONE" | "ALL_OLD" | "ALL_NEW" | "UPDATED_OLD" | "UPDATED_NEW";
@@ -92,7 +92,7 @@ export function planWrite(table: Table, request: WriteRequest): PlannedWrite {
   } else {
     checkKey(table.key, given);
   }
-  if (update !== undefined) checkUpdate(table.key, indexes, update);
+  if (update !== undefined) checkUpdate(table, indexes, update);
   if (table.isAvailable && condition !== undefined && action !== "expire") throw needsConsistency(table, "A condition");
   const needsTable = isMetered === true || (update !== undefined && indexes.length > 0);
   const ofTable = needsTable ? { key: table.key, indexes } : undefined;
@@ -100,14 +100,15 @@ export function planWrite(table: Table, request: WriteRequest): PlannedWrite {
   return { table, key: keyOf(table.key, given), given: encodeItem(given), rules };
 }
 
-function checkUpdate(key: KeySchema, indexes: readonly Index[], update: Update): void {
+function checkUpdate(table: Table, indexes: readonly Index[], update: Update): void {
   for (const action of update) {
     const [name] = action.path;
-    if (attributesOf(key).some((attribute) => attribute.name === name))
+    if (attributesOf(table.key).some((attribute) => attribute.name === name))
       throw invalidParameter(`Cannot update attribute ${name}. This attribute is part of the key`);
     if (action.op === "SET" && action.path.length === 1 && "value" in action.term)
       checkIndexKeys(indexes, { [name]: action.term.value }, "update");
   }
+  checkKeysAreScalars(table, updatedPaths(update));
 }
 
 /** Throws if the condition fails, or if the update does not fit the item. Items are parsed only where that is needed. */

@@ -2,7 +2,7 @@
 import { invalid, invalidParameter } from "../errors.js";
 import { keyRangeOf, type KeyRange } from "../expressions/key-condition.js";
 import { pathsOf, type Condition, type KeyCondition, type Path, type Projection } from "../expressions/tree.js";
-import { attributesOf } from "../items/keys.js";
+import { attributesOf, checkKeysAreScalars } from "../items/keys.js";
 import { indexNamed, isGlobal, type Index, type Table } from "../table.js";
 import type { KeySchema } from "../values/keys.js";
 import type { Item } from "../values/value.js";
@@ -74,18 +74,6 @@ function needsTable(table: Table, index: Index, { isWhole, projection = [] }: As
   }
   if (missing.size === 0) return false;
   throw invalidParameter(`Global secondary index ${index.name} does not project [${[...missing].join(", ")}]`);
-}
-
-export function checkKeysAreScalars(table: Table, paths: readonly Path[]): void {
-  for (const [name, step] of paths) {
-    if (step === undefined) continue;
-    const owner = [table, ...table.localIndexes, ...table.globalIndexes].find(({ key }) => namesIn(key).includes(name));
-    if (owner === undefined) continue;
-    const role = owner === table ? "Key" : "IndexKey";
-    throw invalid(
-      `Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: ${role}: ${name}`,
-    );
-  }
 }
 
 const namesIn = (schema: KeySchema): string[] => attributesOf(schema).map(({ name }) => name);

@@ -3,7 +3,13 @@ import { type DynamoError, invalid } from "../../../dynamodb/errors.js";
 import { project } from "../../../dynamodb/expressions/project.js";
 import { readExpressions } from "../../../dynamodb/expressions/read.js";
 import { consumedByTable, isMetered, readUnits, unitsOf, type Usage } from "../../../dynamodb/items/capacity.js";
-import { checkKey, checkKeyIn, keyMismatch, SchemaMismatch } from "../../../dynamodb/items/keys.js";
+import {
+  checkKey,
+  checkKeyIn,
+  checkKeysAreScalars,
+  keyMismatch,
+  SchemaMismatch,
+} from "../../../dynamodb/items/keys.js";
 import { decodeItem } from "../../../dynamodb/items/stored.js";
 import { checkItemSize, planWrite, type PlannedWrite, type WriteRequest } from "../../../dynamodb/items/write.js";
 import { BATCH_BYTES_MAX, BATCH_KEYS_MAX, BATCH_WRITES_MAX } from "../../../dynamodb/limits.js";
@@ -55,6 +61,7 @@ export const batchGetItem: Operation = async (json, context) => {
   const reads = asked.flatMap((ofTable) => {
     const table = context.table(ofTable.name, "read");
     for (const key of ofTable.keys) checkKey(table.key, key);
+    checkKeysAreScalars(table, ofTable.projection);
     return ofTable.keys.map((key) => ({ ofTable, table, key }));
   });
   checkDistinct(context, reads);

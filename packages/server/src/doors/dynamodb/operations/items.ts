@@ -2,7 +2,7 @@
 import { invalid } from "../../../dynamodb/errors.js";
 import { readExpressions } from "../../../dynamodb/expressions/read.js";
 import { consumedCapacity, isMetered, readUnits, unitsOf } from "../../../dynamodb/items/capacity.js";
-import { checkKey } from "../../../dynamodb/items/keys.js";
+import { checkKey, checkKeysAreScalars } from "../../../dynamodb/items/keys.js";
 import { checkItemSize, planWrite, type WriteRequest } from "../../../dynamodb/items/write.js";
 import * as members from "../../../dynamodb/members.js";
 import { boolean, readRequest, required, structure, type Structure } from "../../../dynamodb/shapes.js";
@@ -40,6 +40,7 @@ export const getItem: Operation = async (json, context) => {
   const { projection } = readExpressions(request, "projection");
   const table = context.table(request.TableName, "read");
   checkKey(table.key, key);
+  checkKeysAreScalars(table, projection);
   const stored = await fetchItem(context, table, key);
   const metering = request.ReturnConsumedCapacity;
   if (!isMetered(metering)) {
