@@ -182,6 +182,17 @@ export const limits = /* @__PURE__ */ (() =>
     batchOperationsAtOnce: 128,
     /** The size of a batch as JSON, and of the values in its answer. */
     batchBytesMax: 16 * 1024 * 1024,
+    /** For how long a stream keeps a change, and how long a write waits for its change to be there before it is answered. */
+    streamRetentionMs: 24 * 3_600_000,
+    streamWaitMs: 200,
+    /** With so many changes of one key, or bytes of them, that are not in its stream yet, further writes of the key wait. */
+    outboxChangesMax: 1_024,
+    outboxBytesMax: 2 * 1024 * 1024,
+    /** The changes in one page of a stream, and their bytes; a single one may be larger. */
+    streamPageChangesMax: 1_000,
+    streamPageBytesMax: 1024 * 1024,
+    /** How many of a stream's last changes a node remembers, to skip repeats without reading pages. */
+    streamRememberedChangesMax: 32 * 1024,
     /** How many versions a condition may list. */
     conditionVersionsMax: 64,
     operationsRememberedMax: 512 * 1024,

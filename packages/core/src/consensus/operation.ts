@@ -8,6 +8,7 @@ import type { Primitives } from "../base/primitives.js";
 import type { Ballot } from "./ballot.js";
 import type { OperationName } from "./receipts.js";
 import type { Content, Register } from "./register.js";
+import type { Published } from "./streams/outbox.js";
 
 /** What a function may know beside the content and its argument. */
 export interface Occasion {
@@ -32,6 +33,10 @@ export type Step =
       readonly next?: Content | undefined;
       readonly result?: Uint8Array | undefined;
       readonly shows?: true;
+      /** These changes leave the outbox. */
+      readonly published?: Published;
+      /** For the key's stream: `next` deletes a value because it has expired. */
+      readonly isExpiry?: boolean | undefined;
     }
   | { readonly kind: "refused"; readonly failure: Failure }
   | { readonly kind: "blocked" | "shown" };

@@ -6,6 +6,7 @@ import { noText } from "../base/no-text.js";
 import { decodeText } from "../versions/text.js";
 import { compareBallots, NO_BALLOT, readBallot, writeBallot, type Ballot } from "./ballot.js";
 import { checkReceipts, newestSeconds, NO_RECEIPTS, type Place } from "./receipts.js";
+import { NO_CHANGES, readOutbox, writeOutbox, type Outbox } from "./streams/outbox.js";
 
 export interface Value {
   readonly bytes: Uint8Array;
@@ -37,6 +38,7 @@ export interface Register {
   readonly dropped: Place | undefined;
   /** Receipts of retries that were refused. They are a list of their own, so that they push no write's receipt out. */
   readonly refusals: Uint8Array;
+  readonly outbox: Outbox;
 }
 
 export const NO_CONTENT: Content = { version: NO_BALLOT, value: undefined, intent: undefined };
@@ -49,6 +51,7 @@ export const NO_REGISTER: Register = {
   receipts: NO_RECEIPTS,
   dropped: undefined,
   refusals: NO_RECEIPTS,
+  outbox: NO_CHANGES,
 };
 
 /** The first byte. Formats 1 to 3 are the states of available buckets, whose header this one shares. */
@@ -56,6 +59,7 @@ export const REGISTER_FORMAT = 4;
 
 const WITH_INTENT = 1;
 const WITH_DROPPED = 2;
+const WITH_OUTBOX = 4;
 
 /** Whether the value is due to be deleted. While a transaction claims the key, it stays. */
 export function hasExpired({ value, intent }: Content, nowMs: number): boolean {
@@ -63,11 +67,11 @@ export function hasExpired({ value, intent }: Content, nowMs: number): boolean {
 }
 
 /**
- * From when the record may be reaped, in milliseconds since the epoch: never while it has a value or an intent, and not
- * while a retry may still need one of its receipts.
+ * From when the record may be reaped, in milliseconds since the epoch: never while it has a value, an intent or changes
+ * to publish, and not while a retry may still need one of its receipts.
  */
-export function reapableAtMs({ content, receipts, refusals }: Register): number {
-  if (content.value !== undefined || content.intent !== undefined) return Infinity;
+export function reapableAtMs({ content, receipts, refusals, outbox }: Register): number {
+  if (content.value !== undefined || content.intent !== undefined || outbox.length > 0) return Infinity;
   const newest = Math.max(newestSeconds(receipts), newestSeconds(refusals));
   return newest === 0 ? 0 : newest * 1000 + limits.receiptLifeMs;
 }
@@ -77,14 +81,14 @@ export function isRegisterBody(body: Uint8Array): boolean {
 }
 
 export function encodeRegister(writer: Writer, register: Register): void {
-  const { content, dropped } = register;
+  const { content, dropped, outbox } = register;
   const { value, intent } = content;
   writer.u8(REGISTER_FORMAT);
   writer.u8(value === undefined ? 0 : 1);
   writer.u8(value?.expiresAtMs === undefined ? 0 : 1);
   if (value?.expiresAtMs !== undefined) writer.uvarint(value.expiresAtMs);
   writeBallot(writer, register.ballot);
-  writer.u8((intent === undefined ? 0 : WITH_INTENT) | (dropped === undefined ? 0 : WITH_DROPPED));
+  writer.u8((intent === undefined ? 0 : WITH_INTENT) | (dropped === undefined ? 0 : WITH_DROPPED) | (outbox.length === 0 ? 0 : WITH_OUTBOX));
   writeBallot(writer, content.version);
   writer.uvarint(register.stamp);
   if (value !== undefined) writeValue(writer, value);
@@ -95,6 +99,7 @@ export function encodeRegister(writer: Writer, register: Register): void {
   }
   writer.blob(register.receipts);
   writer.blob(register.refusals);
+  if (outbox.length > 0) writeOutbox(writer, outbox);
 }
 
 /** Value, intent and receipts are slices of `body`. @throws MalformedError */
@@ -103,7 +108,7 @@ export function decodeRegister(text: TextCodec, body: Uint8Array): Register {
   const expiresAtMs = readHeader(reader);
   const ballot = readBallot(reader);
   const flags = reader.u8();
-  if (flags > (WITH_INTENT | WITH_DROPPED)) throw new MalformedError(`a register with the flags ${flags}`);
+  if (flags > (WITH_INTENT | WITH_DROPPED | WITH_OUTBOX)) throw new MalformedError(`a register with the flags ${flags}`);
   const version = readBallot(reader);
   const stamp = readStamp(reader);
   const value = body[1] === 0 ? undefined : readValue(reader, expiresAtMs);
@@ -112,8 +117,9 @@ export function decodeRegister(text: TextCodec, body: Uint8Array): Register {
     (flags & WITH_DROPPED) === 0 ? undefined : { ballot: readBallot(reader), atSeconds: reader.uvarint() };
   const receipts = reader.blob();
   const refusals = reader.blob();
+  const outbox = (flags & WITH_OUTBOX) === 0 ? NO_CHANGES : readOutbox(reader);
   reader.finish();
-  return { ballot, content: { version, value, intent }, stamp, receipts, dropped, refusals };
+  return { ballot, content: { version, value, intent }, stamp, receipts, dropped, refusals, outbox };
 }
 
 /** Like {@link decodeRegister}, for bytes from another member: it checks the receipts too. @throws MalformedError */
@@ -138,10 +144,19 @@ export function expiryIn(body: Uint8Array): number | undefined {
 
 /** Reads no more than the flags. @throws MalformedError */
 export function hasIntent(body: Uint8Array): boolean {
+  return (flagsIn(body) & WITH_INTENT) !== 0;
+}
+
+/** Whether it has an intent or an outbox, which must not stay. @throws MalformedError */
+export function isUnfinished(body: Uint8Array): boolean {
+  return (flagsIn(body) & (WITH_INTENT | WITH_OUTBOX)) !== 0;
+}
+
+function flagsIn(body: Uint8Array): number {
   const reader = new Reader(noText, body);
   readHeader(reader);
   readBallot(reader);
-  return (reader.u8() & WITH_INTENT) !== 0;
+  return reader.u8();
 }
 
 /**

@@ -12,6 +12,14 @@ import type { Answer, Seen, Step } from "./operation.js";
 import { findReceipt, RESULT_BYTES_MAX, withReceipts, type OperationName, type Receipt } from "./receipts.js";
 import { hasExpired, type Content, type Register } from "./register.js";
 import { isBeyond, type Attempt, type Now } from "./retries.js";
+import { isFull, withFloors, without, type Outbox } from "./streams/outbox.js";
+
+/** Records the changes of a key's value for a stream. */
+export interface Recorder {
+  readonly shard: string;
+  /** A pure function. Undefined stands for no value; as the result, it says that nothing has changed. */
+  recordOf(before: Uint8Array | undefined, after: Uint8Array | undefined, isExpiry: boolean): Uint8Array | undefined;
+}
 
 export interface RoundSetting extends Now {
   /** Between these lies the true time. They differ from `wallMs` only while a clock is in doubt. */
@@ -23,6 +31,10 @@ export interface RoundSetting extends Now {
   /** What this owner remembers of the receipts that the state has dropped. It must lead to that state. */
   readonly archive: Archive | undefined;
   readonly receiptsMax: number;
+  /** If the key's bucket has a stream. */
+  readonly recorder?: Recorder | undefined;
+  /** A length that the shard has had a moment ago. */
+  readonly floorOf?: (shard: string) => number | undefined;
   readonly primitives: Primitives;
   readonly injectedBugs: ReadonlySet<string>;
 }
@@ -45,11 +57,21 @@ const TIME_IN_DOUBT = refused(
     "this key has expired by a clock that may be wrong: start the members that are down, or set the clocks right (docs/guide/clocks.md)",
   ),
 );
+/** No answer for a client: the operation is to be tried again. */
+export const OUTBOX_FULL = fail(
+  "overloaded",
+  "this key is written faster than its stream takes the changes, or the stream's owners are down",
+  "none",
+  { retryAfterMs: limits.writeRetryMs },
+).failure;
 
 export class Round {
   #ballot = NO_BALLOT;
   #content: Content;
   #stamp: Stamp;
+  #outbox: Outbox;
+  /** Whether an operation has added to the outbox. */
+  hasRecorded = false;
   readonly #receipts: Receipt[] = [];
   readonly #refusals: Receipt[] = [];
   /** How many attempts were answered from a receipt. */
@@ -63,6 +85,7 @@ export class Round {
     readonly setting: RoundSetting,
   ) {
     this.#content = base.content;
+    this.#outbox = setting.floorOf === undefined ? base.outbox : withFloors(base.outbox, setting.floorOf);
     this.#stamp = base.stamp || setting.stamp;
   }
 
@@ -71,9 +94,13 @@ export class Round {
     return this.#content !== this.base.content;
   }
 
+  get outbox(): Outbox {
+    return this.#outbox;
+  }
+
   /** Whether there is nothing to store: no change, and no receipt. */
   get isIdle(): boolean {
-    return !this.hasChanged && this.#receipts.length + this.#refusals.length === 0;
+    return !this.hasChanged && this.#outbox === this.base.outbox && this.#receipts.length + this.#refusals.length === 0;
   }
 
   /** Whether the attempt would be told that its outcome is unknown. A longer archive may settle it. */
@@ -87,7 +114,7 @@ export class Round {
     const { name } = operation;
     const { wallMs: nowMs, earliestMs, latestMs, primitives, injectedBugs } = this.setting;
     if (hasExpired(this.#content, earliestMs))
-      this.#change({ version: this.#next(), value: undefined, intent: undefined });
+      this.#change({ version: this.#next(), value: undefined, intent: undefined }, true);
     const ballot = this.#next();
     const repeated = name && this.#repeated(name);
     if (repeated !== undefined) {
@@ -102,7 +129,11 @@ export class Round {
       primitives,
       injectedBugs,
     });
-    if (step.kind === "done" && step.next !== undefined) this.#change(step.next);
+    if (step.kind === "done" && step.next !== undefined) {
+      if (!this.#hasRoomFor(step.next)) return { kind: "refused", failure: OUTBOX_FULL };
+      this.#change(step.next, step.isExpiry === true);
+    }
+    if (step.kind === "done" && step.published !== undefined) this.#outbox = without(this.#outbox, step.published);
     if (name !== undefined) this.#note(name, isRetry, ballot, step);
     if (step.kind === "refused") return step;
     if (step.kind !== "done") return { kind: step.kind, seen: this.#seen };
@@ -116,7 +147,7 @@ export class Round {
     const sinceSeconds = Math.floor((earliestMs - limits.receiptLifeMs) / 1000);
     const { receipts, dropped = base.dropped } = withReceipts(base.receipts, this.#receipts, receiptsMax, sinceSeconds);
     const refusals = withReceipts(base.refusals, this.#refusals, receiptsMax, sinceSeconds).receipts;
-    return { ballot: this.#ballot, content: this.#content, stamp: this.#stamp, receipts, dropped, refusals };
+    return { ballot: this.#ballot, content: this.#content, stamp: this.#stamp, receipts, dropped, refusals, outbox: this.#outbox };
   }
 
   get #seen(): Seen {
@@ -127,9 +158,23 @@ export class Round {
     return (this.#ballot = this.setting.nextBallot());
   }
 
-  #change(next: Content): void {
-    if (next.version !== this.#content.version) this.#stamp = this.setting.stamp;
+  #change(next: Content, isExpiry: boolean): void {
+    const before = this.#content;
     this.#content = next;
+    if (next.version === before.version) return;
+    const { stamp, recorder, floorOf } = this.setting;
+    this.#stamp = stamp;
+    const record = recorder?.recordOf(before.value?.bytes, next.value?.bytes, isExpiry);
+    if (recorder === undefined || record === undefined) return;
+    const { shard } = recorder;
+    this.#outbox = [...this.#outbox, { shard, version: next.version, floor: floorOf?.(shard), record }];
+    this.hasRecorded = true;
+  }
+
+  /** An intent can always be resolved: its transaction was let in while there was room, and may have committed. */
+  #hasRoomFor(next: Content): boolean {
+    const resolves = this.#content.intent !== undefined && next.intent === undefined;
+    return this.setting.recorder === undefined || resolves || !isFull(this.#outbox);
   }
 
   /** The answer that an earlier attempt has got. */

@@ -43,6 +43,7 @@ import { fencingStrays } from "./requests/stray-fence.js";
 import type { Calls } from "./rpc/calls.js";
 import { MessageCheck } from "./rpc/message-check.js";
 import type { SharedService } from "./fast-path/shared-service.js";
+import type { Streams } from "./streams/streams.js";
 import type { Notes } from "./tombstones/notes.js";
 import type { ReapService } from "./tombstones/reap-service.js";
 import type { OwnChanges } from "./watch/own-changes.js";
@@ -66,6 +67,7 @@ export interface DispatcherOptions {
   readonly notes: Notes;
   readonly registers: Registers;
   readonly changes: OwnChanges;
+  readonly streams: Streams;
   readonly reapService: ReapService;
   readonly antiEntropy: AntiEntropy;
   readonly rebalancing: Rebalancing;
@@ -161,6 +163,8 @@ export class Dispatcher {
       case "archive":
       case "result":
         return this.#options.registers.handle(message, link.hello.name, deadlineMs, answer);
+      case "append":
+        return this.#options.streams.handle(message, answer);
       case "outbid":
         return this.#options.outbidding.handle(message, link.hello.instance, answer);
       case "start":

@@ -30,6 +30,7 @@ import { TableAdmin } from "./admin/table-admin.js";
 import { MembersHistory } from "./admin/value-history.js";
 import { clusterView, digestsView, placeView, ringView } from "./admin/views.js";
 import type * as api from "./api/api.js";
+import type { StreamAccess } from "./api/streams.js";
 import type { Functions } from "./api/functions.js";
 import type { Request, RequestObserver, RequestOptions } from "./api/request.js";
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
@@ -66,6 +67,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   declare readonly indexes: api.NodeApi["indexes"];
   readonly tableBuckets: TableAdmin;
   readonly functions: Functions;
+  readonly streams: StreamAccess;
   afterDeletion = (_bucket: string, done: () => void): void => done();
   readonly #parts: NodeParts;
   readonly #intake: Intake;
@@ -91,6 +93,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const { states, stats, replica, rebalancing, reapService, reaper, antiEntropy, recordRepair, handoff } = parts;
     this.self = environment.self;
     this.#parts = parts;
+    this.streams = parts.streams;
 
     // requests
     const { intake, coordinator, replicaService, sharedService, lister } = composeRequests(parts, () =>
@@ -186,6 +189,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       outbidding: parts.outbidding,
       registers: parts.registers,
       changes: parts.changes,
+      streams: parts.streams,
       reapService,
       notes: parts.notes,
       antiEntropy,

@@ -17,6 +17,7 @@ import { reportMessages } from "./report-messages.js";
 import { ringMessages } from "./ring-messages.js";
 import { sharedMessages } from "./shared/shared-messages.js";
 import { startMessages } from "./start-messages.js";
+import { streamMessages } from "./stream-messages.js";
 import { transactionMessages } from "./transaction-messages.js";
 import { transferMessages } from "./transfer-messages.js";
 import { watchMessages } from "./watch-messages.js";
@@ -50,6 +51,7 @@ const topics = {
   ...sharedMessages,
   ...startMessages,
   ...transactionMessages,
+  ...streamMessages,
   ...transferMessages,
   ...watchMessages,
 };

@@ -17,6 +17,8 @@ import { Outbidding } from "../consensus/outbidding.js";
 import type { Promises } from "../consensus/promises.js";
 import type { Registers } from "../consensus/registers.js";
 import { OwnSuffrage } from "../consensus/suffrage.js";
+import type { RecorderOf } from "../api/streams.js";
+import { Streams } from "../streams/streams.js";
 import { Upkeep } from "../consensus/upkeep.js";
 import type { Environment } from "../environment.js";
 import { Handoff } from "../handoff/handoff.js";
@@ -64,6 +66,7 @@ export interface NodeOptions {
   readonly storage: WatchedStorage;
   readonly network: Network;
   readonly functions: readonly RegisterFunction<unknown>[];
+  readonly recorderOf: RecorderOf | undefined;
   /**
    * The record of this start, which is already on disk, and its random number, by which it differs from the start of a
    * copy of the data folder.
@@ -106,6 +109,7 @@ export class NodeParts {
   readonly outbidding: Outbidding;
   readonly registers: Registers;
   readonly upkeep: Upkeep;
+  readonly streams: Streams;
   readonly buckets: Buckets;
   readonly catchUp: CatchUp;
   readonly deleted: DeletedBuckets;
@@ -282,6 +286,7 @@ export class NodeParts {
     this.reapService = reaping.service;
     this.reaper = reaping.reaper;
     this.registers = composeRegisters(this, reaping.time);
+    this.streams = this.registers.outboxes = new Streams({ ...this, recorderOf: options.recorderOf });
     this.upkeep = new Upkeep({ environment, membership, placements, stats, registers: this.registers });
 
     const { overwritten } = this;
@@ -421,6 +426,7 @@ export class NodeParts {
     if (lateMs > settings.messageLifeMs / 2) this.epochs.stalled(clock.monotonicMs());
     if (lateMs > limits.clockWaitMs) this.catchUpWithOthers();
     this.registers.tick();
+    this.streams.tick();
     this.buckets.checkMirrors();
     this.boot.ask();
   }

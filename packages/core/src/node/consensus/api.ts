@@ -1,5 +1,8 @@
 /** What other parts of the node can ask of registers, and what registers ask of them. */
+import type { KeyId } from "../../base/key-id.js";
 import type { Answer, Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
+import type { Recorder } from "../../consensus/round.js";
+import type { Outbox } from "../../consensus/streams/outbox.js";
 import type { Reply } from "../api/api.js";
 
 /** Works at any node, whether it owns the key or not. `deadlineAtMs` is on the monotonic clock. */
@@ -18,6 +21,15 @@ export interface Intents {
   clear(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<void>): void;
   /** What a reader is shown of a register with an intent. */
   view(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<Seen>): void;
+}
+
+/** What a proposer needs of streams. */
+export interface Outboxes {
+  recorderOf(id: Uint8Array): Recorder | undefined;
+  /** A length that the shard has had a moment ago, if this node knows one. */
+  readonly floorOf: (shard: string) => number | undefined;
+  /** Takes an outbox that is chosen. `done` is called when its last change is in the stream, or after a short time. */
+  publish(key: KeyId, outbox: Outbox, done?: () => void): void;
 }
 
 /** Whether this node's copies of a partition count. An owner that may have lost votes or promises must abstain. */

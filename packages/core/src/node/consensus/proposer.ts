@@ -9,7 +9,7 @@ import { compareTerms, type Ballot } from "../../consensus/ballot.js";
 import type { Answer } from "../../consensus/operation.js";
 import { decodeRegister, NO_REGISTER, type Register } from "../../consensus/register.js";
 import type { Attempt } from "../../consensus/retries.js";
-import { Round } from "../../consensus/round.js";
+import { OUTBOX_FULL, Round } from "../../consensus/round.js";
 import { bodyIn } from "../../replication/record.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
@@ -18,7 +18,7 @@ import type { Membership } from "../membership/membership.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
-import type { TimeBounds } from "./api.js";
+import type { Outboxes, TimeBounds } from "./api.js";
 import type { Archives } from "./archives.js";
 import type { Phases } from "./phases.js";
 import { ownSetback, type Setback } from "./setback.js";
@@ -34,6 +34,7 @@ export interface ProposerOptions {
   readonly terms: Terms;
   readonly phases: Phases;
   readonly archives: Archives;
+  readonly outboxes: () => Outboxes;
   readonly stats: ConsensusStats;
   readonly time: (nowMs: number) => TimeBounds;
 }
@@ -52,6 +53,9 @@ interface Line {
   readonly key: KeyId;
   waiting: Job[];
 }
+
+/** As after a higher term, the errand pauses and then asks the same owner again. */
+const NO_ROOM: Setback = { failure: OUTBOX_FULL, isOutranked: true };
 
 export class Proposer {
   readonly #options: ProposerOptions;
@@ -133,7 +137,14 @@ export class Proposer {
     const { jobs, answers } = applyWaiting(line, round);
     if (jobs.length === 0) return this.#begin(line);
     stats.repeats += round.repeats;
-    const decided = (setback?: Setback): void => jobs.forEach((job, at) => job.end(setback ?? (answers[at] as Answer)));
+    const answer = (setback?: Setback): void => jobs.forEach((job, at) => job.end(setback ?? (answers[at] as Answer | Setback)));
+    const decided = (setback?: Setback): void => {
+      if (setback !== undefined || round.outbox.length === 0) return answer(setback);
+      // Writers wait for their records, so that they find them in the stream, and cannot outrun it.
+      this.#options.outboxes().publish(key, round.outbox, round.hasRecorded ? answer : undefined);
+      if (!round.hasRecorded) answer();
+    };
+    if (environment.injectedBugs.has("published-before-chosen")) this.#options.outboxes().publish(key, round.outbox);
     const goOn = (setback?: Setback): void => (setback === undefined ? this.#begin(line) : this.#fail(line, setback));
     const end = (setback?: Setback): void => {
       decided(setback);
@@ -164,6 +175,7 @@ export class Proposer {
     // An owner that has not heard of the deletion of the bucket may still have the key.
     const base = deleted.covers(key.id, found.stamp) ? NO_REGISTER : found;
     const wallMs = clock.wallMs();
+    const outboxes = this.#options.outboxes();
     const { earliestMs, latestMs } = time(wallMs);
     return new Round(base, {
       wallMs,
@@ -174,6 +186,8 @@ export class Proposer {
       stamp: membership.stamp(floor > base.stamp ? floor : base.stamp),
       archive: archives.of(key, base),
       receiptsMax: settings.receiptsMax,
+      recorder: outboxes.recorderOf(key.id),
+      floorOf: outboxes.floorOf,
       primitives,
       injectedBugs,
     });
@@ -186,15 +200,15 @@ function ignore(): void {}
 function applyWaiting(
   line: Line,
   round: Round,
-): { readonly jobs: readonly Job[]; readonly answers: readonly Answer[] } {
+): { readonly jobs: readonly Job[]; readonly answers: readonly (Answer | Setback)[] } {
   const jobs = line.waiting.filter(({ isGivenUp }) => !isGivenUp);
-  const answers: Answer[] = [];
+  const answers: (Answer | Setback)[] = [];
   let bytes = 0;
   for (const job of jobs) {
     if (answers.length === limits.roundOperationsMax || bytes > limits.roundBytesMax) break;
     const answer = round.apply(job);
     job.isProposed = answer.kind === "done";
-    answers.push(answer);
+    answers.push(answer.kind === "refused" && answer.failure === OUTBOX_FULL ? NO_ROOM : answer);
     if ("seen" in answer) bytes += answer.seen?.content.value?.bytes.length ?? 0;
     if (answer.kind === "done") bytes += answer.result.length;
   }

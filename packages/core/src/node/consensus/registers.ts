@@ -14,7 +14,7 @@ import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { CallRecord } from "../api/request.js";
 import type { Placements } from "../membership/placements.js";
 import { Acceptor, type AcceptorOptions } from "./acceptor.js";
-import type { Intents, RegisterAccess } from "./api.js";
+import type { Intents, Outboxes, RegisterAccess } from "./api.js";
 import { Archives } from "./archives.js";
 import { Errand, type ErrandParts } from "./errand.js";
 import { Forwarding } from "./forwarding.js";
@@ -26,7 +26,7 @@ import { Proposer, type ProposerOptions } from "./proposer.js";
 import { Reader } from "./reader.js";
 import { Terms, type TermsOptions } from "./terms.js";
 
-type Own = "acceptor" | "archives" | "longResults" | "owners" | "phases" | "proposers" | "stats" | "terms";
+type Own = "acceptor" | "archives" | "longResults" | "outboxes" | "owners" | "phases" | "proposers" | "stats" | "terms";
 export type RegistersOptions = Omit<
   AcceptorOptions & OwnersOptions & TermsOptions & PhasesOptions & ProposerOptions,
   Own
@@ -53,6 +53,7 @@ export class Registers implements RegisterAccess {
   };
   /** Set when the node is composed. */
   intents!: Intents;
+  outboxes!: Outboxes;
   readonly longResults: LongResults;
   readonly #options: RegistersOptions;
   readonly #acceptor: Acceptor;
@@ -74,6 +75,7 @@ export class Registers implements RegisterAccess {
     const proposer = new Proposer({
       ...options,
       terms,
+      outboxes: () => this.outboxes,
       phases: new Phases({ ...options, terms, owners }),
       archives,
       stats,
@@ -105,6 +107,11 @@ export class Registers implements RegisterAccess {
 
   read(id: Uint8Array, deadlineAtMs: number, done: Reply<Seen>): void {
     this.readKey(this.#options.placements.keyOf(id), deadlineAtMs, undefined, done);
+  }
+
+  /** The member that this node takes for the partition's proposer, other than those `passed`. */
+  proposerOf(partition: number, passed: readonly string[]): string | undefined {
+    return this.#parts.proposers.choose(partition, passed);
   }
 
   /** `ageMs`: of a retry, how long ago its first attempt began. */

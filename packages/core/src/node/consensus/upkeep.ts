@@ -1,6 +1,6 @@
 /**
- * Attends to registers that no client asks for: has expired values deleted, so that they can be reaped, and reports
- * intents that stay, so that their transactions are finished.
+ * Attends to registers that no client asks for: has expired values deleted, so that they can be reaped, reports
+ * intents that stay, so that their transactions are finished, and has the proposer publish outboxes that stay.
  */
 import { limits } from "../../base/limits.js";
 import { READ } from "../../consensus/functions.js";

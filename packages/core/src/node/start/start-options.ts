@@ -9,6 +9,7 @@ import type { Storage } from "../../ports/storage.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
 import type { IndexesOf } from "../api/ranges.js";
 import type { AdvertisedAddresses, NodeSettings } from "../api/settings.js";
+import type { RecorderOf } from "../api/streams.js";
 import type { Log } from "../environment.js";
 import type { Node } from "../node.js";
 
@@ -28,6 +29,8 @@ export interface StartOptions {
   readonly primitives: Primitives;
   /** The doors' own functions on registers. Any member may have to run them, so all must have the same. */
   readonly functions?: readonly RegisterFunction<unknown>[];
+  /** Says which buckets have a stream. */
+  readonly recorderOf?: RecorderOf;
   readonly clock: Clock;
   /** Random numbers for all purposes except secrets and ids, which come from `entropy`. */
   readonly rng: Rng;

@@ -423,6 +423,7 @@ export class Starter implements NetworkHandler {
       storage,
       network,
       functions: this.#options.functions ?? [],
+      recorderOf: this.#options.recorderOf,
       onDeparted: () => this.#options.onDeparted?.(),
       onFatal: (kind, reason) => this.#options.onFatal(kind, reason),
     });

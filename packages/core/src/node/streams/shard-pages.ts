@@ -1,0 +1,100 @@
+/** The registers of one shard (consensus/streams/shard.ts), as any node reaches them. They are items of one key in the system's bucket. */
+import { ok, type Outcome } from "../../base/failure.js";
+import { idOf } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { SYSTEM_BUCKET } from "../../base/names.js";
+import type { TextCodec } from "../../base/bytes.js";
+import type { RegisterFunction, Seen } from "../../consensus/operation.js";
+import { CREATE_PAGE, decodeAnchor, decodePage, RENEW_ANCHOR } from "../../consensus/streams/shard.js";
+import type { Anchor, Entry, Page } from "../../consensus/streams/shard.js";
+import type { Reply } from "../api/api.js";
+import type { RegisterAccess } from "../consensus/api.js";
+import type { Environment } from "../environment.js";
+
+export interface PagesParts {
+  readonly environment: Environment;
+  readonly registers: Pick<RegisterAccess, "read" | "run">;
+}
+
+/** A walk reads twice as many pages at each step, up to this number, while they are small. */
+const PAGES_AT_ONCE_MAX = 32;
+const SMALL_PAGE_BYTES = 64 * 1024;
+
+export class ShardPages {
+  readonly anchorId: Uint8Array;
+
+  constructor(
+    readonly parts: PagesParts,
+    readonly shard: string,
+  ) {
+    this.anchorId = this.#idOf("");
+  }
+
+  anchor(done: Reply<Anchor | undefined>): void {
+    this.parts.registers.read(this.anchorId, this.#deadlineAtMs, (read) => done(this.#decoded(read, decodeAnchor)));
+  }
+
+  renew(length: number, done: Reply<Anchor | undefined>): void {
+    this.#run(this.anchorId, RENEW_ANCHOR, length, (seen) => done(this.#decoded(seen, decodeAnchor)));
+  }
+
+  page(number: number, done: Reply<Page | undefined>): void {
+    this.parts.registers.read(this.#idOf(number), this.#deadlineAtMs, (read) => done(this.#decoded(read, decodePage)));
+  }
+
+  /** `done` gets the page that was there already, if any. */
+  create(number: number, entries: readonly Entry[], done: Reply<Page | undefined>): void {
+    this.#run(this.#idOf(number), CREATE_PAGE, entries, (seen) => done(this.#decoded(seen, decodePage)));
+  }
+
+  /** Visits the pages from `from` in the direction `step`, until one is absent or `visit` returns false. `done` gets that one's number. */
+  walk(from: number, step: 1 | -1, visit: (page: Page, number: number) => boolean, done: Reply<number>, count = 1): void {
+    this.#several(from, step, count, (pages) => {
+      let bytes = 0;
+      for (const [at, read] of pages.entries()) {
+        if (!read.ok) return done(read);
+        if (read.value === undefined || !visit(read.value, from + at * step)) return done(ok(from + at * step));
+        for (const { record } of read.value.entries) bytes += record.length;
+      }
+      const next = bytes > count * SMALL_PAGE_BYTES ? 1 : Math.min(2 * count, PAGES_AT_ONCE_MAX);
+      const goOn = (): void => this.walk(from + count * step, step, visit, done, next);
+      // Reads may end at once. A long walk must neither fill the stack nor hold up other requests.
+      if (next > count) goOn();
+      else this.parts.environment.clock.after(0, goOn);
+    });
+  }
+
+  #several(from: number, step: number, count: number, done: (pages: Outcome<Page | undefined>[]) => void): void {
+    const pages: Outcome<Page | undefined>[] = [];
+    let open = count;
+    for (let at = 0; at < count; at++) {
+      this.page(from + at * step, (read) => {
+        pages[at] = read;
+        if (--open === 0) done(pages);
+      });
+    }
+  }
+
+  #run<T>(id: Uint8Array, step: RegisterFunction<T>, argument: T, done: Reply<Seen | undefined>): void {
+    this.parts.registers.run(id, { function: step, argument }, this.#deadlineAtMs, (outcome) => {
+      if (!outcome.ok) return done(outcome);
+      const answer = outcome.value;
+      done(answer.kind === "refused" ? { ok: false, failure: answer.failure } : ok(answer.seen));
+    });
+  }
+
+  #decoded<T>(seen: Outcome<Seen | undefined>, decode: (text: TextCodec, bytes: Uint8Array) => T): Outcome<T | undefined> {
+    if (!seen.ok) return seen;
+    const value = seen.value?.content.value;
+    return ok(value && decode(this.parts.environment.primitives.text, value.bytes));
+  }
+
+  get #deadlineAtMs(): number {
+    return this.parts.environment.clock.monotonicMs() + limits.requestTimeoutMs;
+  }
+
+  #idOf(page: number | ""): Uint8Array {
+    const { primitives } = this.parts.environment;
+    return idOf(primitives, SYSTEM_BUCKET, `stream/${this.shard}`, "ordered-consistent", String(page));
+  }
+}

@@ -1,0 +1,59 @@
+/** Reads a shard at any node. Pages are registers, so a reader sees each record that was appended before it began. */
+import { fail, ok } from "../../base/failure.js";
+import type { Page } from "../../consensus/streams/shard.js";
+import type { Reply } from "../api/api.js";
+import type { StreamPosition, StreamQuery, StreamRead, StreamRecord } from "../api/streams.js";
+import type { ShardPages } from "./shard-pages.js";
+
+/** Before all pages, also those of a shard that has none yet. */
+const BEGINNING: StreamPosition = { page: 0, offset: 0 };
+
+export function readShard(pages: ShardPages, { from, limit, bytesMax }: StreamQuery, reply: Reply<StreamRead>): void {
+  pages.anchor((read) => {
+    if (!read.ok) return reply(read);
+    const anchor = read.value;
+    if (anchor === undefined) return reply(ok({ records: [], next: from }));
+    const records: StreamRecord[] = [];
+    let next = from.page > anchor.start ? from : { page: anchor.start + 1, offset: 0 };
+    let bytes = 0;
+    const first = next.page;
+    const visit = ({ atMs, entries }: Page, page: number): boolean => {
+      for (const { record } of entries.slice(next.offset)) {
+        bytes += record.length;
+        if (records.length === limit || (records.length > 0 && bytes > bytesMax)) return false;
+        records.push({ position: next, atMs, bytes: record });
+        next = { page, offset: next.offset + 1 };
+      }
+      next = { page: page + 1, offset: 0 };
+      return records.length < limit;
+    };
+    pages.walk(first, 1, visit, (walked) => {
+      if (records.length > 0) return reply(ok({ records, next }));
+      if (!walked.ok) return reply(walked);
+      const isGone = walked.value === first && next.page === first && first <= anchor.length;
+      reply(isGone ? fail("not-found", "these records of the stream have expired") : ok({ records, next }));
+    });
+  });
+}
+
+export function seekInShard(pages: ShardPages, atMs: number, reply: Reply<StreamPosition>): void {
+  const isEarlier = (page: Page): boolean => page.atMs < atMs;
+  const walkFrom = (first: number): void =>
+    pages.walk(first, 1, isEarlier, (walked) => reply(walked.ok ? ok({ page: walked.value, offset: 0 }) : walked));
+  /** The pages up to `earlier` are too old or have expired. `later` is not, or it is beyond the anchor's length. */
+  const bisect = (earlier: number, later: number, probe = earlier + Math.floor((later - earlier) / 2)): void => {
+    if (later - earlier <= 1) return walkFrom(later);
+    pages.page(probe, (read) => {
+      if (!read.ok) reply(read);
+      else if (read.value === undefined || isEarlier(read.value)) bisect(probe, later);
+      else bisect(earlier, probe);
+    });
+  };
+  pages.anchor((read) => {
+    if (!read.ok) return reply(read);
+    if (read.value === undefined) return reply(ok(BEGINNING));
+    const { start, length } = read.value;
+    // Most readers want the end, or all of a stream that is younger than a day.
+    bisect(atMs === Infinity ? length : start, length + 1, start + 1);
+  });
+}
