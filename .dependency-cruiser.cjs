@@ -12,6 +12,7 @@ const nodeOrder = [
   "access/",
   "replica/",
   "consensus/",
+  "streams/",
   "boot/",
   "handoff/",
   "tombstones/",

@@ -88,7 +88,11 @@ export function encodeRegister(writer: Writer, register: Register): void {
   writer.u8(value?.expiresAtMs === undefined ? 0 : 1);
   if (value?.expiresAtMs !== undefined) writer.uvarint(value.expiresAtMs);
   writeBallot(writer, register.ballot);
-  writer.u8((intent === undefined ? 0 : WITH_INTENT) | (dropped === undefined ? 0 : WITH_DROPPED) | (outbox.length === 0 ? 0 : WITH_OUTBOX));
+  writer.u8(
+    (intent === undefined ? 0 : WITH_INTENT) |
+      (dropped === undefined ? 0 : WITH_DROPPED) |
+      (outbox.length === 0 ? 0 : WITH_OUTBOX),
+  );
   writeBallot(writer, content.version);
   writer.uvarint(register.stamp);
   if (value !== undefined) writeValue(writer, value);
@@ -108,7 +112,8 @@ export function decodeRegister(text: TextCodec, body: Uint8Array): Register {
   const expiresAtMs = readHeader(reader);
   const ballot = readBallot(reader);
   const flags = reader.u8();
-  if (flags > (WITH_INTENT | WITH_DROPPED | WITH_OUTBOX)) throw new MalformedError(`a register with the flags ${flags}`);
+  if (flags > (WITH_INTENT | WITH_DROPPED | WITH_OUTBOX))
+    throw new MalformedError(`a register with the flags ${flags}`);
   const version = readBallot(reader);
   const stamp = readStamp(reader);
   const value = body[1] === 0 ? undefined : readValue(reader, expiresAtMs);

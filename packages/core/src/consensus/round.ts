@@ -147,7 +147,15 @@ export class Round {
     const sinceSeconds = Math.floor((earliestMs - limits.receiptLifeMs) / 1000);
     const { receipts, dropped = base.dropped } = withReceipts(base.receipts, this.#receipts, receiptsMax, sinceSeconds);
     const refusals = withReceipts(base.refusals, this.#refusals, receiptsMax, sinceSeconds).receipts;
-    return { ballot: this.#ballot, content: this.#content, stamp: this.#stamp, receipts, dropped, refusals, outbox: this.#outbox };
+    return {
+      ballot: this.#ballot,
+      content: this.#content,
+      stamp: this.#stamp,
+      receipts,
+      dropped,
+      refusals,
+      outbox: this.#outbox,
+    };
   }
 
   get #seen(): Seen {

@@ -549,6 +549,8 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
   }),
   result: fc.record({ kind: kind("result"), id: bytes(), ballot }),
   "result-said": fc.record({ kind: kind("result-said"), result: bytes() }),
+  append: fc.record({ kind: kind("append"), shard: text, floor: natural, entries: bytes() }),
+  appended: fc.record({ kind: kind("appended"), isDone: fc.boolean(), length: natural }),
   outbid: fc.record({ kind: kind("outbid"), partition: u16, epoch: u16, round: u16 }),
   "outbid-said": fc.record({ kind: kind("outbid-said"), epoch: u16, round: u16 }),
   "quiescence-said": fc.record({

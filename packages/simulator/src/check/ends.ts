@@ -13,6 +13,8 @@ const CLOCK_FAULTS: ReadonlySet<string> = new Set(["skew", "clock-right", "heal"
 export type EndsWorld = Pick<World, "nowMs" | "standing" | "isUp" | "clockErrorMs">;
 
 export class Ends {
+  /** The most by which a clock has been wrong. */
+  clockErrorMsMax = 0;
   #isSet = false;
   #changedMs = -Infinity;
   #doubtfulFromMs = Infinity;
@@ -55,6 +57,8 @@ export class Ends {
   }
 
   #look(): void {
+    const errorsMs = this.world.standing.map((name) => Math.abs(this.world.clockErrorMs(name)));
+    this.clockErrorMsMax = Math.max(this.clockErrorMsMax, ...errorsMs);
     const { world } = this;
     const wrong = world.standing.filter((name) => this.#isWrong(name)).length;
     if (wrong === 0 || this.#doubtfulFromMs < Infinity) return;

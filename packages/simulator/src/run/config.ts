@@ -101,9 +101,12 @@ function drawAny(rng: Rng): RunConfig {
   };
 }
 
-function drawContention(rng: Rng): Pick<RunConfig, "contention"> {
+function drawContention(rng: Rng): Pick<RunConfig, "contention" | "streams"> {
   if (!rng.chance(CONTENTION_SHARE)) return {};
-  return { contention: { clients: 4, programs: 16, transactionShare: rng.pick([0, 0.3, 0.6]) } };
+  return {
+    contention: { clients: 4, programs: 16, transactionShare: rng.pick([0, 0.3, 0.6]) },
+    streams: rng.chance(0.5),
+  };
 }
 
 /** How quick everything is, and how tight its limits are. */

@@ -13,6 +13,7 @@ import { repair } from "./repair.js";
 import { rings } from "./rings.js";
 import type { Scenario } from "./scenario.js";
 import { settings } from "./settings.js";
+import { streams } from "./streams.js";
 import { touches } from "./touches.js";
 import { transactions } from "./transactions.js";
 
@@ -30,6 +31,7 @@ export const scenarios: readonly Scenario[] = [
   ...repair,
   ...rings,
   ...settings,
+  ...streams,
   ...touches,
   ...transactions,
 ];

@@ -20,6 +20,7 @@ import { LogDiskStorage } from "./log-disk-storage.js";
 import { Endpoint } from "./endpoint.js";
 import type { SimNetwork } from "./network.js";
 import { Process } from "./process.js";
+import { recorderOf } from "./stream.js";
 import { settingsOf } from "./settings.js";
 import type { WorldShape } from "./shape.js";
 import { WallClock } from "./wall-clock.js";
@@ -254,6 +255,7 @@ export class Member {
     const starter: Starter = new Starter({
       ...{ primitives: world.network.options.primitives, clock: process.clock, storage, name },
       injectedBugs: world.plants,
+      ...(shape.streams === true && { recorderOf: recorderOf(world.network.options.primitives) }),
       rng,
       entropy: (count) => Uint8Array.from({ length: count }, () => rng.below(256)),
       network: {

@@ -33,6 +33,8 @@ export interface WorldShape {
   /** How far wall clocks differ at the founding, and how much faster or slower they may run. */
   readonly clockErrorMs: number;
   readonly clockDrift: number;
+  /** The consistent bucket has a stream. */
+  readonly streams?: boolean;
   /** One member has a wrong clock from its very first start on; `place` 0 is the founder. */
   readonly wrongFromStart?: { readonly place: number; readonly byMs: number };
 }

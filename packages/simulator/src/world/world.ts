@@ -79,7 +79,7 @@ export type WorldEvent =
 export type WorldListener = (event: WorldEvent) => void;
 
 export interface World {
-  readonly shape: Pick<WorldShape, "replicas">;
+  readonly shape: Pick<WorldShape, "streams" | "replicas">;
   readonly primitives: Primitives;
   /** The injected bugs, in nodes and in clients. */
   readonly plants: ReadonlySet<InjectedBug>;

@@ -85,7 +85,8 @@ export const injectedBugs = {
   "watch-without-reset": "a watcher goes on without a reset, however many of its cursors have broken (I426)",
   "published-before-chosen": "a proposer sends an outbox to its stream before a majority has voted for it (I477)",
   "stream-page-overwritten": "an appender writes a stream's next page although another one has written it (I478)",
-  "stream-repeats-not-skipped": "a change is appended again, although it is in a page that the appender has not read (I479)",
+  "stream-repeats-not-skipped":
+    "a change is appended again, although it is in a page that the appender has not read (I479)",
 } as const satisfies Readonly<Record<string, string>>;
 
 export type InjectedBug = keyof typeof injectedBugs;

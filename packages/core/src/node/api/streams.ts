@@ -6,8 +6,8 @@ type Reply<T> = (outcome: Outcome<T>) => void;
 
 export type { Recorder };
 
-/** Where the changes of a bucket's keys go now; undefined if it has no stream. Every member must give the same answer. */
-export type RecorderOf = (bucket: string) => Recorder | undefined;
+/** Where the changes of a key go now; undefined if its bucket has no stream. Every member must give the same answer. */
+export type RecorderOf = (bucket: string, id: Uint8Array) => Recorder | undefined;
 
 /** A place in a shard. Later records have a higher page, or the same page and a higher offset. */
 export interface StreamPosition {

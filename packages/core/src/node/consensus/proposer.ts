@@ -137,7 +137,8 @@ export class Proposer {
     const { jobs, answers } = applyWaiting(line, round);
     if (jobs.length === 0) return this.#begin(line);
     stats.repeats += round.repeats;
-    const answer = (setback?: Setback): void => jobs.forEach((job, at) => job.end(setback ?? (answers[at] as Answer | Setback)));
+    const answer = (setback?: Setback): void =>
+      jobs.forEach((job, at) => job.end(setback ?? (answers[at] as Answer | Setback)));
     const decided = (setback?: Setback): void => {
       if (setback !== undefined || round.outbox.length === 0) return answer(setback);
       // Writers wait for their records, so that they find them in the stream, and cannot outrun it.

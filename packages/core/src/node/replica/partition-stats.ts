@@ -22,8 +22,8 @@ export interface VersionSummary {
 export interface StateOutline extends LiveHeader {
   /** Whether it has a value and any other version. */
   readonly mayConflict: boolean;
-  /** Whether it is a register that a transaction claims. */
-  readonly hasIntent?: boolean;
+  /** Whether it is a register with an intent or an outbox. */
+  readonly needsUpkeep?: boolean;
 }
 
 /** What is counted of a state. */
@@ -68,7 +68,7 @@ export interface CountedKey {
   /** When the last of its values expires; undefined when nothing is held of the key any more. */
   readonly end: ExpiryTime | undefined;
   readonly several?: SeveralVersions | undefined;
-  /** The id of a register with an intent. */
+  /** The id of a register with an intent or an outbox. */
   readonly claimed?: Uint8Array | undefined;
 }
 
@@ -81,11 +81,17 @@ export function countedKey(
 ): CountedKey {
   const isSeveral = summary !== undefined && summary.versions.length > 1 && bucket !== SYSTEM_BUCKET;
   const several = isSeveral ? { id: id.slice(), hash, versions: summary.versions } : undefined;
-  return { hash, bucket, end: endIn(summary), several, claimed: summary?.hasIntent === true ? id.slice() : undefined };
+  return {
+    hash,
+    bucket,
+    end: endIn(summary),
+    several,
+    claimed: summary?.needsUpkeep === true ? id.slice() : undefined,
+  };
 }
 
-/** The records of transactions, which are no keys to users. */
-const OWN_REGISTERS = countedAs(SYSTEM_BUCKET, "consistent");
+/** The records of transactions and the pages of streams, which are no keys to users. */
+const OWN_REGISTERS = [countedAs(SYSTEM_BUCKET, "consistent"), countedAs(SYSTEM_BUCKET, "ordered-consistent")];
 
 /** The numbers of one partition. */
 class Tally {
@@ -175,7 +181,7 @@ export class PartitionStats {
    */
   changed({ partition, hash, id }: KeyId, before: StateOutline | undefined, after: StateSummary | undefined): void {
     const isSimple = before?.mayConflict !== true && after?.mayConflict !== true;
-    const isSameClaim = (before?.hasIntent === true) === (after?.hasIntent === true);
+    const isSameClaim = (before?.needsUpkeep === true) === (after?.needsUpkeep === true);
     if (isSimple && isSameClaim && endIn(before) === endIn(after)) return;
     const tally = this.#tallies.get(partition);
     const counting = this.#counting.get(partition);
@@ -199,7 +205,7 @@ export class PartitionStats {
   liveKeys(owned: (partition: number) => boolean, nowMs: number): number {
     let total = 0;
     for (const [, { lives }] of this.#owned(owned))
-      for (const [name, bucket] of lives) if (name !== OWN_REGISTERS) total += bucket.liveAt(nowMs);
+      for (const [name, bucket] of lives) if (!OWN_REGISTERS.includes(name)) total += bucket.liveAt(nowMs);
     return total;
   }
 
@@ -231,7 +237,7 @@ export class PartitionStats {
     return total;
   }
 
-  /** The ids of the registers that have an intent, by partition. An id is the same object until its record changes. */
+  /** The ids of the registers that have an intent or an outbox, by partition. An id is the same object until its record changes. */
   *claimed(): Iterable<readonly [number, readonly Uint8Array[]]> {
     for (const partition of this.#claiming) {
       const ids = [...(this.#tallies.get(partition)?.claimed.values() ?? [])];

@@ -476,11 +476,13 @@ export function treeDigest(record: LocalRecord): bigint {
 }
 
 /**
- * The number of values, for the index; MARK_MAX when some expire, one raced a delete or there is an intent, so that the
+ * The number of values, for the index; MARK_MAX when some expire, one raced a delete or a register needs upkeep, so that the
  * record must be read to know.
  */
-export function markOf({ valued, expiries, versions, hasIntent }: StateSummary): number {
-  return expiries.length > 0 || hasIntent === true || versions.length > valued ? MARK_MAX : Math.min(MARK_MAX, valued);
+export function markOf({ valued, expiries, versions, needsUpkeep }: StateSummary): number {
+  return expiries.length > 0 || needsUpkeep === true || versions.length > valued
+    ? MARK_MAX
+    : Math.min(MARK_MAX, valued);
 }
 
 function addressOf(key: KeyId): RecordKey {

@@ -8,7 +8,7 @@ import type { KeyId } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
 import {
   decodeRegister,
-  hasIntent,
+  isUnfinished,
   isRegisterBody,
   laterOf,
   reapableAtMs,
@@ -168,9 +168,9 @@ export class States {
     const reader = new Reader(this.primitives.text, body);
     const { valued: values, expiries } = peekLive(reader);
     if (isRegisterBody(body)) {
-      const isClaimed = hasIntent(body);
-      if (values === 1 && expiries.length === 0 && !isClaimed) return ONE_VALUE;
-      return { valued: values, expiries, mayConflict: false, versions: NO_VERSIONS, hasIntent: isClaimed };
+      const needsUpkeep = isUnfinished(body);
+      if (values === 1 && expiries.length === 0 && !needsUpkeep) return ONE_VALUE;
+      return { valued: values, expiries, mayConflict: false, versions: NO_VERSIONS, needsUpkeep };
     }
     const mayConflict = values > 1 || (values === 1 && peekSiblings(reader) > 1);
     if (values === 1 && expiries.length === 0 && !mayConflict) return ONE_VALUE;

@@ -124,7 +124,7 @@ export class Publisher {
     const sought = new Map([...this.#queue].filter(([, each]) => each.floor >= floor));
     const found: Queued[] = [];
     const visit = ({ entries }: { readonly entries: readonly Entry[] }, number: number): boolean => {
-      for (const entry of entries) found.push(...[sought.get(nameOf(entry)) ?? []].flat());
+      found.push(...entries.flatMap((entry) => sought.get(nameOf(entry)) ?? []));
       return number > floor + 1;
     };
     pages.walk(last, -1, visit, (walked) => {

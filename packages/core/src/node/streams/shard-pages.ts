@@ -48,7 +48,13 @@ export class ShardPages {
   }
 
   /** Visits the pages from `from` in the direction `step`, until one is absent or `visit` returns false. `done` gets that one's number. */
-  walk(from: number, step: 1 | -1, visit: (page: Page, number: number) => boolean, done: Reply<number>, count = 1): void {
+  walk(
+    from: number,
+    step: 1 | -1,
+    visit: (page: Page, number: number) => boolean,
+    done: Reply<number>,
+    count = 1,
+  ): void {
     this.#several(from, step, count, (pages) => {
       let bytes = 0;
       for (const [at, read] of pages.entries()) {
@@ -83,7 +89,10 @@ export class ShardPages {
     });
   }
 
-  #decoded<T>(seen: Outcome<Seen | undefined>, decode: (text: TextCodec, bytes: Uint8Array) => T): Outcome<T | undefined> {
+  #decoded<T>(
+    seen: Outcome<Seen | undefined>,
+    decode: (text: TextCodec, bytes: Uint8Array) => T,
+  ): Outcome<T | undefined> {
     if (!seen.ok) return seen;
     const value = seen.value?.content.value;
     return ok(value && decode(this.parts.environment.primitives.text, value.bytes));

@@ -46,7 +46,7 @@ export class Streams implements Outboxes, StreamAccess {
   }
 
   recorderOf(id: Uint8Array): Recorder | undefined {
-    return this.#options.recorderOf?.(this.#buckets.of(id));
+    return this.#options.recorderOf?.(this.#buckets.of(id), id);
   }
 
   readonly floorOf = (shard: string): number | undefined => this.#publishers.get(shard)?.floor;
@@ -63,10 +63,12 @@ export class Streams implements Outboxes, StreamAccess {
 
   /** @throws MalformedError */
   handle({ shard, floor, entries }: Append, answer: (reply: Message) => void): void {
-    const batch = { floor, entries: readEntries(new Reader(this.#options.environment.primitives.text, entries.slice())) };
+    const batch = { floor, entries: readEntries(new Reader(this.#options.environment.primitives.text, entries)) };
     const appender = this.#appenders.get(shard) ?? new Appender(new ShardPages(this.#options, shard));
     this.#appenders.set(shard, appender);
-    appender.append(batch, (outcome) => answer(outcome.ok ? outcome.value : { kind: "failed", failure: outcome.failure }));
+    appender.append(batch, (outcome) =>
+      answer(outcome.ok ? outcome.value : { kind: "failed", failure: outcome.failure }),
+    );
   }
 
   read(query: StreamQuery, reply: Reply<StreamRead>): void {
@@ -94,7 +96,9 @@ export class Streams implements Outboxes, StreamAccess {
       deadlines,
       appenderOf: (passed) => registers.proposerOf(partition, passed),
       ask: (member, message, done) =>
-        member === environment.self ? this.handle(message, done) : peers.askWithin(member, message, APPEND_TIMEOUT_MS, done),
+        member === environment.self
+          ? this.handle(message, done)
+          : peers.askWithin(member, message, APPEND_TIMEOUT_MS, done),
     });
     this.#publishers.set(shard, publisher);
     return publisher;

@@ -1,5 +1,5 @@
 /** Judges the consistent bucket of a simulated run: after the faults it must recover, and then its whole history must be free of contradictions. */
-import { decodeRecord, decodeRegister, isRegisterBody, laterOf, namesOf } from "@kvorum/core";
+import { decodeRecord, decodeRegister, isRegisterBody, laterOf, limits, namesOf } from "@kvorum/core";
 import { lostRegisters } from "../../heal/records.js";
 import { nameOf } from "../../history.js";
 import type { Callers } from "../../workload/consistent/callers.js";
@@ -7,6 +7,7 @@ import { AUDIT, BANK, type Asked } from "../../workload/consistent/programs.js";
 import type { Bench } from "../checker.js";
 import { contradictions } from "./all.js";
 import { described, explained, type Call } from "./calls.js";
+import { streamContradictions } from "./stream.js";
 
 /** Members finish an abandoned transaction well within this time. */
 const INTENTS_END_MS = 120_000;
@@ -20,17 +21,35 @@ const KEYS_AT_ONCE = 3;
 export function judgeRegisters(bench: Bench, callers: Callers): void {
   const { world } = bench;
   world.until(() => callers.isIdle, Infinity);
-  if (callers.calls.length === 0) return;
+  const stop = (): void => callers.followers.forEach((follower) => follower.stop());
+  if (callers.calls.length === 0) return stop();
   // Known gap: a damaged register without another owner stays unreadable, and holds up the transactions that use it.
   if (world.standing.every((name) => lostRegisters(bench, name) === 0)) {
     awaitNoIntents(bench);
     useEveryKey(bench, callers);
+    if (callers.followers.length > 0 && isStreamKept(bench)) judgeStream(bench, callers);
   }
+  stop();
   // A round is answered by a majority, and ends with the last vote.
   world.until(() => world.standing.every((name) => world.node(name)?.statesInFlight === 0), MANNER.timeoutMs);
   for (const found of contradictions(callers.calls, { expiry: bench.ends, bank: BANK })) {
     bench.report(found.invariant, explained(found));
   }
+}
+
+/** Known gap: by a clock that is most of a day wrong, the pages of a stream expire at once. */
+function isStreamKept({ ends }: Bench): boolean {
+  return ends.clockErrorMsMax < limits.streamRetentionMs / 4;
+}
+
+function judgeStream(bench: Bench, { calls, followers }: Callers): void {
+  const { world } = bench;
+  awaitNoIntents(bench);
+  const sinceMs = world.nowMs;
+  if (!world.until(() => followers.every(({ caughtUpAtMs }) => caughtUpAtMs > sinceMs), INTENTS_END_MS, LOOK_MS))
+    return bench.report("the-stream-equals-the-changes", "after healing, a reader does not get to the stream's end");
+  const changes = followers.flatMap((follower) => follower.changes);
+  for (const found of streamContradictions(calls, changes)) bench.report(found.invariant, explained(found));
 }
 
 function useEveryKey(bench: Bench, callers: Callers): void {
@@ -44,14 +63,15 @@ function useEveryKey(bench: Bench, callers: Callers): void {
   }
 }
 
-/** No client touches the keys meanwhile, so the members must find the intents by themselves. */
+/** No client touches the keys meanwhile, so the members must find the intents and outboxes by themselves. */
 function awaitNoIntents(bench: Bench): void {
   if (bench.world.until(() => intentsOf(bench).length === 0, INTENTS_END_MS, LOOK_MS)) return;
-  bench.report("no-intent-remains", `after healing, these hold an intent: ${intentsOf(bench).join(", ")}`);
+  bench.report("no-intent-remains", `after healing, these hold an intent or an outbox: ${intentsOf(bench).join(", ")}`);
 }
 
 /** The record of an unfinished transaction has an intent too. Only each key's latest state counts, because repair may be switched off. */
-function intentsOf({ world }: Bench): string[] {
+function intentsOf(bench: Bench): string[] {
+  const { world } = bench;
   const { primitives } = world;
   const latest = new Map<string, Uint8Array>();
   for (const { key, bytes } of world.standing.flatMap((name) => world.registers(name))) {
@@ -60,7 +80,10 @@ function intentsOf({ world }: Bench): string[] {
     const name = nameOf(namesOf(primitives, key.id));
     latest.set(name, laterOf(body, latest.get(name) ?? body));
   }
-  return [...latest].flatMap(([name, body]) => (decodeRegister(primitives.text, body).content.intent ? name : []));
+  return [...latest].flatMap(([name, body]) => {
+    const { content, outbox } = decodeRegister(primitives.text, body);
+    return content.intent !== undefined || (outbox.length > 0 && isStreamKept(bench)) ? name : [];
+  });
 }
 
 function demand(bench: Bench, callers: Callers, asked: readonly Asked[]): void {

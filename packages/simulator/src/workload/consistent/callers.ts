@@ -1,7 +1,9 @@
 /** Makes the calls of all clients of the consistent bucket, and keeps their history. Each attempt of a call goes to the next member. */
 import { onlyReads, type Call } from "../../check/consistent/calls.js";
+import { SHARDS } from "../../world/stream.js";
 import { REGISTERS } from "../../world/world.js";
 import type { Company } from "../company.js";
+import { Follower } from "./follower.js";
 import { answerIn, messageOf } from "./messages.js";
 import type { Asked } from "./programs.js";
 
@@ -31,6 +33,8 @@ const ASK_AGAIN_MS = 200;
 export class Callers {
   /** In the order of their end. */
   readonly calls: Call[] = [];
+  /** One for each shard, if the bucket has a stream. */
+  readonly followers: Follower[] = [];
   readonly #identities = new Map<string, Identity>();
   #begun = 0;
 
@@ -62,6 +66,7 @@ export class Callers {
       });
       return isCreated;
     };
+    if (world.shape.streams === true) this.followers.push(...SHARDS.map((shard) => new Follower(world, shard)));
     return world.until(ask, CREATE_MS);
   }
 
