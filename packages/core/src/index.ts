@@ -115,3 +115,4 @@ export type * from "./node/api/functions.js";
 export { rightsToWatch, type ClientWatched, type KeyChange, type WatchScope } from "./wire/watch-messages.js";
 export type { WatchQuery } from "./node/api/watch.js";
 export type * from "./node/api/streams.js";
+export { firstPageAt } from "./consensus/streams/shard.js";

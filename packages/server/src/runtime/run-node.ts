@@ -41,6 +41,7 @@ import { RequestMeter } from "../observability/metrics/request-meter.js";
 import { spanObserver } from "../observability/metrics/spans.js";
 import { watchUsage } from "../observability/metrics/usage.js";
 import { SlowRequests } from "../observability/traffic/slow-requests.js";
+import { recorderOf } from "../dynamodb/streams/records.js";
 import { tableFunctions } from "../dynamodb/items/write-function.js";
 import { openMigrated } from "../migration/migrate-folder.js";
 import { loadEngine, type OpenedStorage } from "../storage/open-storage.js";
@@ -178,6 +179,7 @@ async function startOn(
     ...{ primitives, storage, network, log, faults, clock: systemClock, name: config.name },
     functions: tableFunctions,
     indexesOf: (bucket) => indexDefinitionsOf(catalogue.ofBucket(bucket)),
+    recorderOf: (bucket) => recorderOf(catalogue.ofBucket(bucket)),
     rng: new Rng(randomInt(2 ** 32)),
     entropy: (count) => getRandomValues(new Uint8Array(count)),
     partitions: config.partitions,

@@ -39,6 +39,11 @@ const PAGE_LIFE_MS = limits.streamRetentionMs + 60 * 60_000;
 const PAGES_PER_MS = 1_000;
 const FORMAT = 1;
 
+/** A shard that begins at this time or later has only pages above this number. */
+export function firstPageAt(atMs: number): number {
+  return Math.floor(atMs) * PAGES_PER_MS;
+}
+
 export function nameOf({ hash, version: { epoch, round, n } }: Pick<Entry, "hash" | "version">): string {
   return `${hash}.${epoch}.${round}.${n}`;
 }
@@ -73,7 +78,7 @@ export const RENEW_ANCHOR: RegisterFunction<number> = {
   name: "stream-anchor",
   apply({ value }, length, occasion) {
     const old = value && decodeAnchor(occasion.primitives.text, value.bytes);
-    const start = old?.start ?? Math.max(length, Math.floor(occasion.nowMs) * PAGES_PER_MS, 1);
+    const start = old?.start ?? Math.max(length, firstPageAt(occasion.nowMs), 1);
     const step = stored(occasion, ANCHOR_LIFE_MS, (writer) => {
       writer.uvarint(start);
       writer.uvarint(Math.max(old?.length ?? start, length));

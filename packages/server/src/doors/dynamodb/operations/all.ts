@@ -3,6 +3,7 @@ import type { Operation } from "../operation.js";
 import { batchGetItem, batchWriteItem } from "./batches.js";
 import { deleteItem, getItem, putItem, updateItem } from "./items.js";
 import { query, scan } from "./pages.js";
+import { describeStream, getRecords, getShardIterator, listStreams } from "./streams.js";
 import { transactGetItems, transactWriteItems } from "./transactions.js";
 
 /** Those of the target `DynamoDB_20120810`. */
@@ -20,4 +21,9 @@ export const operations: Readonly<Record<string, Operation>> = {
 };
 
 /** Those of the target `DynamoDBStreams_20120810`. */
-export const streamOperations: Readonly<Record<string, Operation>> = {};
+export const streamOperations: Readonly<Record<string, Operation>> = {
+  ListStreams: listStreams,
+  DescribeStream: describeStream,
+  GetShardIterator: getShardIterator,
+  GetRecords: getRecords,
+};

@@ -1,0 +1,192 @@
+/** The four operations of DynamoDB Streams. */
+import { firstPageAt, limits, type StreamPosition, type StreamRead } from "@kvorum/core";
+import { parseArn, tableArn } from "../../../dynamodb/arn.js";
+import { DynamoError, invalid } from "../../../dynamodb/errors.js";
+import { tableName } from "../../../dynamodb/members.js";
+import { double, integer, oneOf, readRequest, required, structure, text } from "../../../dynamodb/shapes.js";
+import { iteratorText, positionOf, readIterator, sequenceNumberOf } from "../../../dynamodb/streams/positions.js";
+import { shardOf, shownRecord } from "../../../dynamodb/streams/records.js";
+import type { Stream, Table } from "../../../dynamodb/table.js";
+import { NodeFailure } from "../../../inbox/node-keys.js";
+import { held } from "../items/holding.js";
+import type { Context, Operation } from "../operation.js";
+
+const RIGHTS = ["read", "list"] as const;
+const STREAMS_MAX = 100;
+const RECORDS_MAX = 1_000;
+const RECORDS_BYTES_MAX = 1024 * 1024;
+/** The shard of a disabled stream stays open for so long, for the changes that are still on their way. */
+const CLOSING_MS = 5_000;
+
+const streamArn = text({ min: 37, max: 1024 });
+const shardId = text({ min: 28, max: 65 });
+
+const LIST = structure({ TableName: tableName, Limit: integer({ min: 1 }), ExclusiveStartStreamArn: streamArn });
+const DESCRIBE = structure({
+  StreamArn: required(streamArn),
+  Limit: integer({ min: 1 }),
+  ExclusiveStartShardId: shardId,
+  ShardFilter: structure({ Type: oneOf("CHILD_SHARDS"), ShardId: shardId }),
+});
+const GET_ITERATOR = structure({
+  StreamArn: required(streamArn),
+  ShardId: required(shardId),
+  ShardIteratorType: required(
+    oneOf("AFTER_SEQUENCE_NUMBER", "LATEST", "AT_SEQUENCE_NUMBER", "TRIM_HORIZON", "AT_TIMESTAMP"),
+  ),
+  SequenceNumber: text({ min: 21, max: 40 }),
+  Timestamp: double,
+});
+const GET_RECORDS = structure({
+  ShardIterator: required(text({ min: 1, max: 2048 })),
+  Limit: integer({ min: 1, max: RECORDS_MAX }),
+});
+
+/** A stream with its table. */
+interface Found extends Stream {
+  readonly table: Table;
+  readonly arn: string;
+  /** Of its only shard: the name in the cluster, and the id for clients. */
+  readonly shard: string;
+  readonly shardId: string;
+  /** Before all of its records. */
+  readonly start: StreamPosition;
+}
+
+export const listStreams: Operation = async (json, context) => {
+  const { TableName, Limit = STREAMS_MAX, ExclusiveStartStreamArn: after = "" } = readRequest(LIST, json);
+  const name = TableName && context.allowed(TableName, RIGHTS);
+  const streams = context.catalogue
+    .all()
+    .filter((table) => (name === undefined ? mayRead(context, table) : table.name === name))
+    .flatMap((table) => streamsOf(context, table))
+    .filter(({ arn }) => arn > after)
+    .sort((a, b) => (a.arn < b.arn ? -1 : 1));
+  const page = streams.slice(0, Math.min(Limit, STREAMS_MAX));
+  return {
+    Streams: page.map(({ arn, table, label }) => ({ StreamArn: arn, TableName: table.name, StreamLabel: label })),
+    LastEvaluatedStreamArn: page.length < streams.length ? page.at(-1)?.arn : undefined,
+  };
+};
+
+export const describeStream: Operation = async (json, context) => {
+  const { StreamArn, ExclusiveStartShardId: after = "", ShardFilter } = readRequest(DESCRIBE, json);
+  const stream = find(context, StreamArn);
+  const { table, start } = stream;
+  const end = stream.disabledAtMs === undefined ? undefined : await endOf(context, stream);
+  const SequenceNumberRange = {
+    StartingSequenceNumber: sequenceNumberOf(start),
+    EndingSequenceNumber: end && sequenceNumberOf(end),
+  };
+  const StreamDescription = {
+    StreamArn: stream.arn,
+    StreamLabel: stream.label,
+    StreamStatus: end === undefined ? "ENABLED" : "DISABLED",
+    StreamViewType: stream.viewType,
+    CreationRequestDateTime: stream.createdAtMs / 1000,
+    TableName: table.name,
+    KeySchema: [
+      ...table.key.hash.map(({ name }) => ({ AttributeName: name, KeyType: "HASH" })),
+      ...table.key.range.map(({ name }) => ({ AttributeName: name, KeyType: "RANGE" })),
+    ],
+    // The shard never splits, so it has no children.
+    Shards:
+      stream.shardId > after && ShardFilter === undefined ? [{ ShardId: stream.shardId, SequenceNumberRange }] : [],
+  };
+  return { StreamDescription };
+};
+
+export const getShardIterator: Operation = async (json, context) => {
+  const { StreamArn, ShardId, ShardIteratorType: type, SequenceNumber, Timestamp } = readRequest(GET_ITERATOR, json);
+  if (type.endsWith("_SEQUENCE_NUMBER") !== (SequenceNumber !== undefined))
+    throw invalid(
+      "A SequenceNumber must be given with AT_SEQUENCE_NUMBER and AFTER_SEQUENCE_NUMBER, and only with them",
+    );
+  if ((type === "AT_TIMESTAMP") !== (Timestamp !== undefined))
+    throw invalid("A Timestamp must be given with AT_TIMESTAMP, and only with it");
+  const stream = find(context, StreamArn);
+  if (ShardId !== stream.shardId) throw notFound("Shard does not exist");
+  const fromMs = type === "LATEST" ? Infinity : Math.max(horizonMs(context), (Timestamp ?? 0) * 1000);
+  const position = await (SequenceNumber === undefined
+    ? seek(context, stream, fromMs)
+    : placeOf(context, stream, SequenceNumber, type === "AFTER_SEQUENCE_NUMBER"));
+  return { ShardIterator: iteratorText({ arn: stream.arn, position }, context.clock.wallMs()) };
+};
+
+export const getRecords: Operation = async (json, context) => {
+  const { ShardIterator, Limit = RECORDS_MAX } = readRequest(GET_RECORDS, json);
+  const nowMs = context.clock.wallMs();
+  const { arn, position } = readIterator(ShardIterator, nowMs);
+  const stream = find(context, arn);
+  const { records, next } = await read(context, stream, position, Limit);
+  const shown = records.map((record) => shownRecord(stream.table, context.region, record));
+  const isOver = records.length === 0 && nowMs > (stream.disabledAtMs ?? Infinity) + CLOSING_MS;
+  const more = isOver ? "" : `,"NextShardIterator":${JSON.stringify(iteratorText({ arn, position: next }, nowMs))}`;
+  return Buffer.from(`{"Records":[${shown.join(",")}]${more}}`);
+};
+
+async function placeOf(context: Context, stream: Found, number: string, isAfter: boolean): Promise<StreamPosition> {
+  const position = positionOf(number);
+  if (position === undefined || position.page > (await endOf(context, stream)).page)
+    throw invalid(`Invalid SequenceNumber: ${number} does not belong to the shard ${stream.shardId}`);
+  if (position.page <= stream.start.page) return seek(context, stream, horizonMs(context));
+  // Only to tell the client now if the record has expired.
+  await read(context, stream, position, 1);
+  return isAfter ? { page: position.page, offset: position.offset + 1 } : position;
+}
+
+function read(context: Context, { shard }: Found, from: StreamPosition, limit: number): Promise<StreamRead> {
+  const query = { shard, from, limit, bytesMax: RECORDS_BYTES_MAX };
+  return held<StreamRead>(context, (reply) => context.node.streams.read(query, reply)).catch((error: unknown) => {
+    if (!(error instanceof NodeFailure) || error.problem.code !== "not-found") throw error;
+    throw new DynamoError("TrimmedDataAccessException", "The records at this position are older than 24 hours");
+  });
+}
+
+function seek(context: Context, { shard }: Found, atMs: number): Promise<StreamPosition> {
+  return held(context, (reply) => context.node.streams.seek(shard, atMs, reply));
+}
+
+/** Behind all records that the stream has now. */
+async function endOf(context: Context, stream: Found): Promise<StreamPosition> {
+  const end = await seek(context, stream, Infinity);
+  return end.page > stream.start.page ? end : stream.start;
+}
+
+function horizonMs({ clock }: Context): number {
+  return clock.wallMs() - limits.streamRetentionMs;
+}
+
+function streamsOf(context: Context, table: Table): Found[] {
+  return table.streams
+    .filter(({ disabledAtMs = Infinity }) => disabledAtMs > horizonMs(context))
+    .map((stream) => ({
+      ...stream,
+      table,
+      arn: `${tableArn(context, table.name)}/stream/${stream.label}`,
+      shard: shardOf(table, stream),
+      shardId: `shardId-${String(Math.floor(stream.createdAtMs)).padStart(20, "0")}-${table.id.slice(0, 8)}`,
+      start: { page: firstPageAt(stream.createdAtMs - limits.clockSkewMaxMs), offset: 0 },
+    }));
+}
+
+function find(context: Context, arn: string): Found {
+  const { table: name, part, account } = parseArn(arn) ?? {};
+  if (name === undefined || part?.startsWith("stream/") !== true) throw invalid("Invalid StreamArn");
+  const table = account === context.account ? context.catalogue.find(context.allowed(name, RIGHTS)) : undefined;
+  const found = table && streamsOf(context, table).find(({ label }) => part === `stream/${label}`);
+  if (found === undefined) throw notFound(`Stream: ${arn} not found`);
+  return found;
+}
+
+function mayRead(context: Context, { name }: Table): boolean {
+  try {
+    return context.allowed(name, RIGHTS) === name;
+  } catch {
+    return false;
+  }
+}
+
+function notFound(what: string): DynamoError {
+  return new DynamoError("ResourceNotFoundException", `Requested resource not found: ${what}`);
+}

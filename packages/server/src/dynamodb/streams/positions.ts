@@ -1,0 +1,42 @@
+/** Places in a stream as clients get them: sequence numbers and shard iterators. Any node understands those of any other. */
+import type { StreamPosition } from "@kvorum/core";
+import { DynamoError, invalid } from "../errors.js";
+
+const PAGE_DIGITS = 16;
+const OFFSET_DIGITS = 5;
+const ITERATOR_LIFE_MS = 15 * 60_000;
+const ITERATOR = /^(.+)\|1\|([\w-]+)$/;
+const PLACE = /^(\d{1,16}) (\d{1,6}) (\d{1,16})$/;
+
+export function sequenceNumberOf({ page, offset }: StreamPosition): string {
+  return String(page).padStart(PAGE_DIGITS, "0") + String(offset).padStart(OFFSET_DIGITS, "0");
+}
+
+/** Undefined for a text that is no number. */
+export function positionOf(sequenceNumber: string): StreamPosition | undefined {
+  if (!/^\d+$/.test(sequenceNumber)) return undefined;
+  return {
+    page: Number(sequenceNumber.slice(0, -OFFSET_DIGITS)),
+    offset: Number(sequenceNumber.slice(-OFFSET_DIGITS)),
+  };
+}
+
+export interface ShardIterator {
+  readonly arn: string;
+  readonly position: StreamPosition;
+}
+
+/** It needs no signature: each request that brings one is checked for its rights on the table. */
+export function iteratorText({ arn, position }: ShardIterator, nowMs: number): string {
+  return `${arn}|1|${Buffer.from(`${position.page} ${position.offset} ${Math.floor(nowMs)}`).toString("base64url")}`;
+}
+
+/** @throws DynamoError */
+export function readIterator(text: string, nowMs: number): ShardIterator {
+  const [, arn, place = ""] = ITERATOR.exec(text) ?? [];
+  const [, page = NaN, offset = 0, madeAtMs = 0] =
+    PLACE.exec(Buffer.from(place, "base64url").toString())?.map(Number) ?? [];
+  if (arn === undefined || !Number.isSafeInteger(page)) throw invalid("Invalid ShardIterator");
+  if (nowMs - madeAtMs > ITERATOR_LIFE_MS) throw new DynamoError("ExpiredIteratorException", "Iterator expired");
+  return { arn, position: { page, offset } };
+}
