@@ -12,7 +12,7 @@ export interface Conflict {
   readonly bucket: string;
   readonly key: string;
   /** In an ordered bucket. */
-  readonly sort?: string;
+  readonly sort?: string | undefined;
   readonly siblings: number;
   /** When the second version was written: milliseconds since the epoch. */
   readonly since: number;

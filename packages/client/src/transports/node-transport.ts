@@ -156,9 +156,10 @@ export class NodeTransport implements Transport {
       this.#options.api.listConflicts(asked, timeoutMs, reply),
     );
     // The same fields as over the network.
-    const conflicts = page.conflicts.map(({ bucket: name, key, siblings, since }) => ({
+    const conflicts = page.conflicts.map(({ bucket: name, key, sort, siblings, since }) => ({
       bucket: name,
       key,
+      ...(sort !== undefined && { sort }),
       siblings,
       since,
     }));

@@ -176,6 +176,11 @@ export function countedAs(bucket: string, kind: KeyKind): string {
   return bucket + COUNTED_AS[kind];
 }
 
+/** Whether a name that {@link countedAs} gave stands for items. */
+export function countsItems(name: string): boolean {
+  return name.includes("/item");
+}
+
 /** Those of all kinds, in the order of {@link keyKinds}. */
 export function allCountedAs(bucket: string): string[] {
   return keyKinds.map((kind) => countedAs(bucket, kind));

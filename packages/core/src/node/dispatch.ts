@@ -170,7 +170,7 @@ export class Dispatcher {
       case "start":
         return answer({ kind: "start-said", answer: membership.judgeStart(message, link) });
       case "risk":
-        return answer(this.#options.riskReport.own());
+        return this.#options.riskReport.own(answer);
       case "report":
         return answer(this.#options.doorReports.own(message.topic));
       case "facts-kept":

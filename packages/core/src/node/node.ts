@@ -17,6 +17,7 @@ import { operationTag } from "../wire/operation-tag.js";
 import { AdminQuorum } from "./admin/admin-quorum.js";
 import { Admission } from "./admin/admission.js";
 import { BucketAdmin } from "./admin/bucket-admin.js";
+import { Collections } from "./admin/collections.js";
 import { DoorReports } from "./admin/door-reports.js";
 import { Explainer } from "./admin/explainer.js";
 import { MembershipAdmin } from "./admin/membership-admin.js";
@@ -159,6 +160,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.valueHistory = new MembersHistory({ environment, peers, membership, placements, states, replicaService });
     this.#riskReport = new RiskReport({
       doorReports: this.doorReports,
+      collections: new Collections({ environment, placements, stats, replica, states }),
       strays: new Strays({ environment, buckets, stats, replica, states }),
       rebalancing: parts.rebalancing,
       environment,

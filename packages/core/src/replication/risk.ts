@@ -2,6 +2,7 @@
  * The risk report, which answers "what could I lose right now?": combines what each member reports of itself into one
  * view of the cluster (node/admin/risk-report.ts asks the members).
  */
+import { shownNames } from "../base/names.js";
 import { clockErrorText, durationText } from "../base/duration-text.js";
 import type { Fault } from "../base/failure.js";
 import { certificateLines, type MemberCertificate } from "./certificate-risk.js";
@@ -22,13 +23,26 @@ export interface MemberRisk {
   readonly compared: readonly { readonly name: string; readonly agoMs: number }[];
   /** What goes wrong on it, or did lately. */
   readonly faults: readonly Fault[];
-  /** Plain keys in consistent buckets, which a member has written that did not know of the bucket's creation yet. */
+  /** Keys of the wrong kind in consistent or ordered buckets, which a member has written that did not know of the bucket's creation yet. */
   readonly strays?: readonly { readonly bucket: string; readonly keys: number }[];
+  readonly collections?: readonly CollectionSize[];
 }
+
+/** A key of an ordered bucket. For more than a few hundred items, their number is an estimate. */
+export interface CollectionSize {
+  readonly bucket: string;
+  readonly key: string;
+  readonly items: number;
+}
+
+/** How many of the largest collections a report names, and from how many items on it has a line for them. */
+export const COLLECTIONS_NAMED = 5;
+const NOTABLE_ITEMS = 100;
 
 export interface OldestDead {
   readonly bucket: string;
   readonly key: string;
+  readonly sort?: string | undefined;
   /** Milliseconds since the epoch. */
   readonly since: number;
   readonly why: string;
@@ -87,6 +101,8 @@ export interface RiskView {
   readonly tombstones: { readonly count: number; readonly oldest: (OldestDead & { readonly on: string }) | null };
   /** Null when it could not be determined. */
   readonly conflicts: number | null;
+  /** The keys with the most items, the largest first. Absent if there are no items. */
+  readonly collections?: readonly CollectionSize[] | undefined;
   readonly damaged: number;
   /** What goes wrong on a member, or did within the last hour. */
   readonly faults: readonly (Fault & { readonly on: string })[];
@@ -103,6 +119,7 @@ export function assessRisk(facts: RiskFacts): RiskView {
   const compared = comparedOf(facts);
   const tombstones = tombstonesOf(facts);
   const damaged = sum(said.values(), (member) => member.damaged);
+  const collections = largestCollections(facts);
   const view = {
     membersDown,
     ...(facts.waiting && { waitingFor: facts.waiting.names }),
@@ -112,6 +129,7 @@ export function assessRisk(facts: RiskFacts): RiskView {
     compared,
     tombstones,
     conflicts: conflicts ?? null,
+    ...(collections.length > 0 && { collections }),
     damaged,
     faults: [...said].flatMap(([on, member]) => member.faults.map((fault) => ({ ...fault, on }))),
     certificates: facts.certificates ?? [],
@@ -126,7 +144,12 @@ export function assessRisk(facts: RiskFacts): RiskView {
   return {
     ok,
     verdict,
-    lines: [...(ok ? [allIsWell(facts, view)] : risks), ...strayLines(facts), ...conflictLine(view)],
+    lines: [
+      ...(ok ? [allIsWell(facts, view)] : risks),
+      ...strayLines(facts),
+      ...collectionLine(collections),
+      ...conflictLine(view),
+    ],
     ...view,
   };
 }
@@ -221,7 +244,7 @@ function linesOf(facts: RiskFacts, found: Findings): string[] {
   const { oldest } = tombstones;
   if (oldest !== null && nowMs - oldest.since > facts.tombstoneOldMs) {
     lines.push(
-      `a tombstone waits for ${durationText(nowMs - oldest.since)} to be reaped (${oldest.bucket}/${oldest.key}, on ${oldest.on}): ${oldest.why}`,
+      `a tombstone waits for ${durationText(nowMs - oldest.since)} to be reaped (${shownNames(oldest)}, on ${oldest.on}): ${oldest.why}`,
     );
   }
   if (conflicts === null) lines.push("how many keys are in conflict could not be told");
@@ -239,8 +262,24 @@ function strayLines({ said }: RiskFacts): string[] {
     most.set(bucket, Math.max(keys, most.get(bucket) ?? 0));
   return [...most].map(
     ([bucket, keys]) =>
-      `the consistent bucket ${bucket} has at least ${counted(keys, "key", "keys")} that no read shows, written through a member that was cut off when the bucket was created; the members' logs name them ("stray key")`,
+      `the bucket ${bucket} has at least ${counted(keys, "key", "keys")} that no read shows, written through a member that was cut off when the bucket was created; the members' logs name them ("stray key")`,
   );
+}
+
+function largestCollections({ said }: RiskFacts): CollectionSize[] {
+  const all = [...said.values()].flatMap(({ collections = [] }) => collections).sort((a, b) => a.items - b.items);
+  const byName = new Map(all.map((each) => [shownNames(each), each]));
+  return [...byName.values()].sort((a, b) => b.items - a.items).slice(0, COLLECTIONS_NAMED);
+}
+
+/** No risk either, but further members take none of their load. */
+function collectionLine(collections: readonly CollectionSize[]): string[] {
+  const named = collections
+    .filter(({ items }) => items >= NOTABLE_ITEMS)
+    .map(({ bucket, key, items }) => `${bucket}/${key.replace(/^(.{60}).+/su, "$1…")} (about ${items} items)`);
+  return named.length === 0
+    ? []
+    : [`the largest collections, which cannot be spread over more members: ${named.join(", ")}`];
 }
 
 function conflictLine({ conflicts }: Findings): string[] {

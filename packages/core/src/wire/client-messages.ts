@@ -13,7 +13,9 @@ import {
   readOneOf,
   readQuorum,
   writeFlags,
+  withSort,
   writeList,
+  writeSort,
   writeOneOf,
   writeQuorum,
 } from "./codec-parts.js";
@@ -71,6 +73,8 @@ export interface ClientConflicts {
 export interface ClientConflict {
   readonly bucket: string;
   readonly key: string;
+  /** In an ordered bucket. */
+  readonly sort?: string | undefined;
   readonly siblings: number;
   /** Milliseconds since the epoch. */
   readonly since: number;
@@ -274,18 +278,19 @@ export const clientMessages = {
       });
       writer.string(message.cursor);
       writer.uvarint(message.total);
+      // At the end, where release 0.1 ignores them.
+      for (const { sort } of message.conflicts) writeSort(writer, sort);
     },
-    read: (reader) => ({
-      kind: "client-conflicts-listed",
-      conflicts: readList(reader, () => ({
+    read(reader, protocol) {
+      const conflicts = readList(reader, () => ({
         bucket: reader.string(),
         key: reader.string(),
         siblings: reader.uvarint(),
         since: reader.uvarint(),
-      })),
-      cursor: reader.string(),
-      total: reader.uvarint(),
-    }),
+      }));
+      const page = { kind: "client-conflicts-listed", cursor: reader.string(), total: reader.uvarint() } as const;
+      return { ...page, conflicts: protocol === 1 ? conflicts : conflicts.map((each) => withSort(reader, each)) };
+    },
   }),
   "client-bucket": clientRequest<ClientBucket>({
     number: 84,

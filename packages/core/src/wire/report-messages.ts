@@ -1,6 +1,15 @@
 /** Messages by which a member collects the others' parts of a report: on risks, or on what their doors know. */
 import { faultKinds, type Fault } from "../base/failure.js";
-import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
+import {
+  readFlags,
+  readList,
+  readOneOf,
+  withSort,
+  writeFlags,
+  writeList,
+  writeOneOf,
+  writeSort,
+} from "./codec-parts.js";
 import { reply, request } from "./descriptor.js";
 
 /** Asks for a member's part of the risk report. */
@@ -18,12 +27,20 @@ export interface RiskSaid {
   readonly oldestHintAgeMs: number;
   readonly tombstones: number;
   readonly oldestTombstone:
-    | { readonly bucket: string; readonly key: string; readonly since: number; readonly why: string }
+    | {
+        readonly bucket: string;
+        readonly key: string;
+        readonly sort?: string | undefined;
+        readonly since: number;
+        readonly why: string;
+      }
     | undefined;
   readonly compared: readonly { readonly name: string; readonly agoMs: number }[];
   readonly faults: readonly Fault[];
-  /** How many plain keys it has in consistent buckets. */
+  /** How many keys it has that are not of their bucket's kind. */
   readonly strays: readonly { readonly bucket: string; readonly keys: number }[];
+  /** Its keys with the most items. */
+  readonly collections: readonly { readonly bucket: string; readonly key: string; readonly items: number }[];
 }
 
 /** Asks for what a member's doors know about a topic, such as their clients' requests. */
@@ -82,28 +99,46 @@ export const reportMessages = {
         writer.string(bucket);
         writer.uvarint(keys);
       });
+      writeList(writer, message.collections, ({ bucket, key, items }) => {
+        writer.string(bucket);
+        writer.string(key);
+        writer.uvarint(items);
+      });
+      if (oldestTombstone !== undefined) writeSort(writer, oldestTombstone.sort);
     },
-    read: (reader, protocol) => ({
-      kind: "risk-said",
-      upMs: reader.uvarint(),
-      filling: readList(reader, () => reader.u16()),
-      damaged: reader.uvarint(),
-      hints: reader.uvarint(),
-      oldestHintAgeMs: reader.uvarint(),
-      tombstones: reader.uvarint(),
-      oldestTombstone: readFlags(reader, 1)(0)
-        ? { bucket: reader.string(), key: reader.string(), since: reader.uvarint(), why: reader.string() }
-        : undefined,
-      compared: readList(reader, () => ({ name: reader.string(), agoMs: reader.uvarint() })),
-      faults: readList(reader, () => ({
-        kind: readOneOf(reader, faultKinds),
-        count: reader.uvarint(),
-        agoMs: reader.uvarint(),
-        id: reader.string(),
-        isLasting: readFlags(reader, 1)(0),
-      })),
-      strays: protocol === 1 ? [] : readList(reader, () => ({ bucket: reader.string(), keys: reader.uvarint() })),
-    }),
+    read(reader, protocol) {
+      const said = {
+        kind: "risk-said" as const,
+        upMs: reader.uvarint(),
+        filling: readList(reader, () => reader.u16()),
+        damaged: reader.uvarint(),
+        hints: reader.uvarint(),
+        oldestHintAgeMs: reader.uvarint(),
+        tombstones: reader.uvarint(),
+        oldestTombstone: readFlags(reader, 1)(0)
+          ? { bucket: reader.string(), key: reader.string(), since: reader.uvarint(), why: reader.string() }
+          : undefined,
+        compared: readList(reader, () => ({ name: reader.string(), agoMs: reader.uvarint() })),
+        faults: readList(reader, () => ({
+          kind: readOneOf(reader, faultKinds),
+          count: reader.uvarint(),
+          agoMs: reader.uvarint(),
+          id: reader.string(),
+          isLasting: readFlags(reader, 1)(0),
+        })),
+      };
+      if (protocol === 1) return { ...said, strays: [], collections: [] };
+      return {
+        ...said,
+        strays: readList(reader, () => ({ bucket: reader.string(), keys: reader.uvarint() })),
+        collections: readList(reader, () => ({
+          bucket: reader.string(),
+          key: reader.string(),
+          items: reader.uvarint(),
+        })),
+        oldestTombstone: said.oldestTombstone && withSort(reader, said.oldestTombstone),
+      };
+    },
   }),
   report: request<AskReport>({
     number: 78,

@@ -9,7 +9,7 @@ import { z } from "zod";
 import { eachOf } from "./at-once.js";
 import { KEPT_SECONDS, remember, readHistory, storedRule, type Resolution, type Rule } from "./history.js";
 import { mergerOf } from "./merging.js";
-import { NodeFailure, type Name, type NodeKeys } from "./node-keys.js";
+import { nameIn, NodeFailure, type Name, type NodeKeys } from "./node-keys.js";
 import { readNotes } from "./notes.js";
 import { resolve } from "./resolve.js";
 import { decide } from "./rules.js";
@@ -53,12 +53,12 @@ export interface BulkPage {
   readonly cursor: string | null;
 }
 
-/** A key that a rule resolved, and the id of that decision. */
-type Done = readonly [bucket: string, key: string, resolution: string];
+/** A key that a rule resolved, the id of that decision, and an item's sort key. */
+type Done = readonly [bucket: string, key: string, resolution: string, ...sort: string[]];
 
 const doneKind: DocumentKind<readonly Done[]> = {
   empty: [],
-  schema: z.array(z.tuple([z.string(), z.string(), z.string()])),
+  schema: z.array(z.tuple([z.string(), z.string(), z.string()], z.string())),
   merge: (a, b) => [...new Map([...a, ...b].map((done) => [done[2], done])).values()],
 };
 
@@ -85,10 +85,11 @@ type Wanted = Name & Partial<Previewed>;
 
 async function one(
   keys: NodeKeys,
-  { bucket, key, seen: previewed }: Wanted,
+  wanted: Wanted,
   { rule, dryRun, by, batch, done }: Omit<BulkOrder, "batch"> & { batch: { id: string; rule: Rule }; done: Done[] },
 ): Promise<BulkResult> {
-  const name = { bucket, key };
+  const { bucket, key, sort, seen: previewed } = wanted;
+  const name = nameIn(wanted);
   try {
     const { state, context } = await keys.read(name);
     const versions = live(state, keys.nowMs()).toSorted(compareAge);
@@ -102,7 +103,7 @@ async function one(
     }
     if (dryRun) return { ...result, outcome: "resolved", decided, seen };
     const { resolution } = await resolve(keys, name, { context, result: decided, how: `rule "${rule}"`, by, batch });
-    done.push([bucket, key, resolution.id]);
+    done.push([bucket, key, resolution.id, ...(sort === undefined ? [] : [sort])]);
     return { ...result, outcome: "resolved", decided };
   } catch (error) {
     if (!(error instanceof NodeFailure)) throw error;
@@ -119,8 +120,8 @@ function fingerprint(versions: readonly Sibling[], decided: WriteBack): string {
     .slice(0, 22);
 }
 
-/** So many keys fit into one value, even if JSON takes six bytes for each of their bytes. */
-const DONE_PER_DOCUMENT = 128;
+/** So many keys or items fit into one value, even if JSON takes six bytes for each of their bytes. */
+const DONE_PER_DOCUMENT = { keys: 128, items: 24 };
 
 /** The keys that each page has resolved are stored in documents of their own, so that no document becomes large. */
 async function recordPage(
@@ -132,8 +133,9 @@ async function recordPage(
   let pages = known?.pages ?? 0;
   // Later decisions may have pushed the rule out of the history.
   while ((await readPage(keys, id, pages)).length > 0) pages++;
-  for (let from = 0; from < done.length; from += DONE_PER_DOCUMENT) {
-    const to = (): readonly Done[] => done.slice(from, from + DONE_PER_DOCUMENT);
+  const size = DONE_PER_DOCUMENT[done.some((each) => each.length > 3) ? "items" : "keys"];
+  for (let from = 0; from < done.length; from += size) {
+    const to = (): readonly Done[] => done.slice(from, from + size);
     await changeDocument(keys, pageName(id, pages++), doneKind, { ttlSeconds: KEPT_SECONDS, to });
   }
   const entry: Resolution = {
@@ -161,9 +163,9 @@ export async function undoRule(
 ): Promise<UndonePage> {
   const [done, next] = await Promise.all([readPage(keys, id, page), readPage(keys, id, page + 1)]);
   if (done.length === 0) throw new UnknownResolution();
-  const results = await eachOf(done, async ([bucket, key, resolution]) => {
+  const results = await eachOf(done, async ([bucket, key, resolution, sort]) => {
     try {
-      await undo(keys.renewed(), { bucket, key }, resolution, by);
+      await undo(keys.renewed(), nameIn({ bucket, key, sort }), resolution, by);
       return true;
     } catch (error) {
       if (error instanceof ChangedSince || error instanceof UnknownResolution) return false;

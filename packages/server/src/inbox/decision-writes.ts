@@ -15,12 +15,13 @@ export function undoWrite(resolution: string, at: number): string {
 
 /** Returns a function that tells which of the writes with these names made a version; undefined if none did. */
 export function writeAmong(
-  { node }: NodeKeys,
-  { bucket, key }: Name,
+  keys: NodeKeys,
+  name: Name,
   writes: readonly string[],
 ): (version: Sibling) => number | undefined {
   const nothing = new Uint8Array();
-  const { id } = node.keyOf(bucket, key);
+  const { node } = keys;
+  const { id } = keys.keyOf(name);
   const write = { id, value: nothing, contentType: "", context: nothing, w: undefined, sloppy: true, ifAbsent: false };
   const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
   const places = new Map(writes.map((each, at) => [hex(node.operationOf(each, { ...write, hops: 0 }).id), at]));

@@ -4,13 +4,14 @@
  */
 import { forgetDecisions } from "./history.js";
 import type { NodeKeys } from "./node-keys.js";
-import { isEmptyNote, readNotes, setNote } from "./notes.js";
+import { isEmptyNote, namedBy, readNotes, setNote } from "./notes.js";
 
 export async function forgetBucket(keys: NodeKeys, bucket: string): Promise<void> {
   await forgetDecisions(keys, bucket);
-  for (const [name, note] of Object.entries(await readNotes(keys))) {
-    if (!name.startsWith(`${bucket}/`) || isEmptyNote(note)) continue;
+  for (const [text, note] of Object.entries(await readNotes(keys))) {
+    const name = namedBy(text);
+    if (name?.bucket !== bucket || isEmptyNote(note)) continue;
     const none = { postponed: null, assigned: null, by: null, at: keys.nowMs() };
-    await setNote(keys, { bucket, key: name.slice(bucket.length + 1) }, none);
+    await setNote(keys, name, none);
   }
 }

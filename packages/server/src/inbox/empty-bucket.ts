@@ -17,12 +17,13 @@ export async function emptyPage(
   bucket: string,
   { cursor, by }: { readonly cursor: string | undefined; readonly by: string | undefined },
 ): Promise<EmptiedPage> {
-  const query = { bucket, prefix: "", limit: KEYS_AT_A_TIME, ...(cursor !== undefined && { cursor }) };
+  const query = { bucket, prefix: "", items: true, limit: KEYS_AT_A_TIME, ...(cursor !== undefined && { cursor }) };
   const page = await keys.ask<KeyPage>((reply) => keys.node.listKeys(query, keys.leftMs(), reply));
-  const isDeleted = await eachOf(page.keys, async (key) => {
+  const names = page.keys.map((key, at) => ({ bucket, key, sort: page.sorts?.[at] }));
+  const isDeleted = await eachOf(names, async (name) => {
     try {
       // Without a context, a delete removes what a quorum sees now.
-      await keys.write({ bucket, key }, { value: undefined, context: new Uint8Array(), writer: by });
+      await keys.write(name, { value: undefined, context: new Uint8Array(), writer: by });
       return true;
     } catch (error) {
       if (error instanceof NodeFailure) return false;

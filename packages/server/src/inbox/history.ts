@@ -3,7 +3,7 @@
  */
 import { limits } from "@kvorum/core";
 import { z } from "zod";
-import type { NodeKeys } from "./node-keys.js";
+import { nameOf, type NodeKeys } from "./node-keys.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
 
 /** Release 0.1 discards a history in which `rule` has another value, so later rules are stored as `laterRule`. */
@@ -27,6 +27,8 @@ export interface Resolution {
   readonly bucket: string | null;
   /** Null if a rule resolved many keys. */
   readonly key: string | null;
+  /** Of an item in an ordered bucket. */
+  readonly sort?: string | undefined;
   /** In words: `took version B`. */
   readonly how: string;
   readonly rule: (typeof firstRules)[number] | null;
@@ -48,6 +50,7 @@ const person = z.string().nullable();
 export const storedResolution: z.ZodType<Resolution> = z.looseObject({
   ...{ id: z.string(), at: count, by: person, bucket: z.string().nullable(), key: z.string().nullable() },
   ...{ how: z.string(), rule: z.enum(firstRules).nullable(), batch: z.string().nullable() },
+  sort: z.string().optional(),
   laterRule: z.string().optional(),
   ...{ versions: count, count, pages: count },
   undone: z.looseObject({ at: count, by: person }).nullable(),
@@ -69,8 +72,8 @@ export interface HistoryLine extends Resolution {
 export function linesOf(entries: readonly Resolution[], nowMs: number): readonly HistoryLine[] {
   const decided = new Set<string>();
   return entries.map((entry) => {
-    const { id, bucket, key, at, undone } = entry;
-    const about = key === null ? id : `${bucket}/${key}`;
+    const { id, bucket, key, sort, at, undone } = entry;
+    const about = bucket === null || key === null ? id : nameOf({ bucket, key, sort });
     const undoable = undone === null && !decided.has(about) && nowMs - at < 1_000 * KEPT_SECONDS;
     decided.add(about);
     return { ...entry, undoable };

@@ -17,8 +17,8 @@ import { linesOf, type HistoryLine } from "./history.js";
 import { readRecord } from "./key-record.js";
 import { mergeView } from "./merge-view.js";
 import { mergerOf } from "./merging.js";
-import { NodeFailure, type Name, type NodeKeys } from "./node-keys.js";
-import { nameOf, readNotes, type Note, type Notes } from "./notes.js";
+import { NodeFailure, nameIn, nameOf, type Name, type NodeKeys } from "./node-keys.js";
+import { namedBy, readNotes, type Note, type Notes } from "./notes.js";
 import { asFirstWritten, restoredFrom } from "./undo.js";
 
 /** `open`: without conflicts that were postponed. */
@@ -58,16 +58,15 @@ export async function withQuestions(
   page: InboxPage,
   mayRead: (bucket: string) => boolean,
 ): Promise<InboxPage> {
-  const count = async ({ bucket, key }: Name): Promise<number | null> => {
-    const name = { bucket, key };
+  const count = async (name: Name): Promise<number | null> => {
     const { versions } = conflictStory((await keys.read(name)).state, keys.nowMs());
     if (versions.some(({ value }) => value.length > LISTED_BYTES_MAX)) return null;
-    return mergeView(mergerOf(keys, bucket), await asFirstWritten(keys, name, versions))?.questions ?? null;
+    return mergeView(mergerOf(keys, name.bucket), await asFirstWritten(keys, name, versions))?.questions ?? null;
   };
   const conflicts = await eachOf(page.conflicts, async (entry) => {
     const { bucket, deleted, kind } = entry;
     const isMerged = !deleted && (kind === "json" || kind === "text" || kind === "mixed") && mayRead(bucket);
-    return { ...entry, questions: isMerged ? await unless(count(entry), null) : null };
+    return { ...entry, questions: isMerged ? await unless(count(nameIn(entry)), null) : null };
   });
   return { ...page, conflicts };
 }
@@ -81,10 +80,7 @@ export async function countOpen(keys: NodeKeys): Promise<number> {
 export function postponedKeys(keys: NodeKeys, notes: Notes): readonly KeyId[] {
   const nowMs = keys.nowMs();
   const names = Object.entries(notes).filter(([, { postponed }]) => postponed !== null && postponed > nowMs);
-  return names.map(([name]) => {
-    const slash = name.indexOf("/");
-    return keys.node.keyOf(name.slice(0, slash), name.slice(slash + 1));
-  });
+  return names.map(([name]) => keys.keyOf(namedBy(name) as Name));
 }
 
 export interface ShownConflict {

@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import { MalformedError, SYSTEM_BUCKET, live, peekContext, type KeyState } from "@kvorum/core";
 import { z } from "zod";
 import { KEPT_SECONDS, newest, storedResolution, type Resolution } from "./history.js";
-import type { Name, NodeKeys } from "./node-keys.js";
+import { nameOf, type Name, type NodeKeys } from "./node-keys.js";
 import { parsed } from "./system-documents.js";
 
 const STORED = { contentType: "application/octet-stream", ttlSeconds: KEPT_SECONDS };
@@ -37,7 +37,7 @@ interface Header extends Name {
 }
 
 const headerSchema: z.ZodType<Header> = z.looseObject({
-  ...{ bucket: z.string(), key: z.string(), resolutions: z.array(storedResolution) },
+  ...{ bucket: z.string(), key: z.string(), sort: z.string().optional(), resolutions: z.array(storedResolution) },
   ...{ shown: z.string(), undoneWith: z.string().nullable() },
   wrote: z.enum(["value", "delete"]).optional(),
   replacedAll: z.boolean().optional(),
@@ -117,7 +117,7 @@ async function find(
 /** If two people resolved the key at the same time, its record has siblings. The later decision counts. */
 function recordIn(keys: NodeKeys, state: KeyState, name: Name): KeyRecord | undefined {
   const records = live(state, keys.nowMs()).flatMap(({ value }) => decode(keys, value) ?? []);
-  const ours = records.filter(({ bucket, key }) => bucket === name.bucket && key === name.key);
+  const ours = records.filter((record) => nameOf(record) === nameOf(name));
   const [last] = ours.toSorted((a, b) => (b.resolutions[0]?.at ?? 0) - (a.resolutions[0]?.at ?? 0));
   if (last === undefined || ours.length === 1) return last;
   const resolutions = ours.flatMap((each) => each.resolutions);
@@ -145,7 +145,7 @@ function isState(keys: NodeKeys, body: Uint8Array): boolean {
 }
 
 /** The record is named by a hash, because the key's own name may already have the greatest length. */
-function placeOf({ bucket, key }: Name): Name {
-  const hash = createHash("sha256").update(`${bucket}/${key}`).digest("hex");
+function placeOf(name: Name): Name {
+  const hash = createHash("sha256").update(nameOf(name)).digest("hex");
   return { bucket: SYSTEM_BUCKET, key: `key/${hash.slice(0, 32)}` };
 }

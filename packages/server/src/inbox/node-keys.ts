@@ -8,6 +8,7 @@ import {
   decodeState,
   type Clock,
   type Failure,
+  type KeyId,
   type KeyState,
   type Log,
   type NodeApi,
@@ -24,9 +25,21 @@ export class NodeFailure extends Error {
   }
 }
 
+/** `sort` is there exactly in an ordered bucket. */
 export interface Name {
   readonly bucket: string;
   readonly key: string;
+  readonly sort?: string | undefined;
+}
+
+/** Only the names of something that has more fields. */
+export function nameIn({ bucket, key, sort }: Name): Name {
+  return sort === undefined ? { bucket, key } : { bucket, key, sort };
+}
+
+/** A text that no other key or item has. It is stored. No bucket's name contains a space. */
+export function nameOf({ bucket, key, sort }: Name): string {
+  return sort === undefined ? `${bucket}/${key}` : `${bucket} ${JSON.stringify([key, sort])}`;
 }
 
 export interface ReadKey {
@@ -103,9 +116,13 @@ export class NodeKeys {
     return Math.max(1, this.#deadlineAtMs - this.#options.clock.monotonicMs());
   }
 
-  async read({ bucket, key }: Name): Promise<ReadKey> {
+  keyOf({ bucket, key, sort }: Name): KeyId {
+    return this.node.keyOf(bucket, key, undefined, sort);
+  }
+
+  async read(name: Name): Promise<ReadKey> {
     const { node } = this.#options;
-    const { id } = node.keyOf(bucket, key);
+    const { id } = this.keyOf(name);
     const { body, context } = await this.ask<Got>((reply) => {
       const request = node.request(id, { door: "http", timeoutMs: this.leftMs() });
       node.get(request, { kind: "get", id, r: undefined, sloppy: true, local: false, hops: 0 }, reply);
@@ -122,9 +139,9 @@ export class NodeKeys {
   }
 
   /** The context to use for the next write of the key. */
-  async write({ bucket, key }: Name, write: KeyWrite): Promise<Uint8Array> {
+  async write(name: Name, write: KeyWrite): Promise<Uint8Array> {
     const { node } = this.#options;
-    const { id } = node.keyOf(bucket, key);
+    const { id } = this.keyOf(name);
     const { value, contentType = "", context, ttlSeconds, expiresAtMs, writer, operation, isFirst = false } = write;
     const expiry = { ttlSeconds, expiresAtMs };
     const put = {

@@ -1,8 +1,8 @@
 /** Conflicts that a person has postponed or assigned to another: one document for the whole cluster. */
-import { bucketProblem, keyProblem } from "@kvorum/core";
+import { bucketProblem, keyProblem, limits, sortProblem } from "@kvorum/core";
 import { z } from "zod";
-import type { Name, NodeKeys } from "./node-keys.js";
-import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
+import { nameOf, type Name, type NodeKeys } from "./node-keys.js";
+import { changeDocument, parsed, readDocument, type DocumentKind } from "./system-documents.js";
 
 export interface Assigned {
   readonly to: string;
@@ -18,7 +18,7 @@ export interface Note {
   readonly at: number;
 }
 
-/** By `bucket/key`. */
+/** By {@link nameOf}. */
 export type Notes = Readonly<Record<string, Note>>;
 
 const NAME = "notes";
@@ -31,7 +31,7 @@ const NOTE_MS = 90 * 24 * 3_600_000;
 const notesKind: DocumentKind<Notes> = {
   empty: {},
   schema: z.record(
-    z.string().refine(isNameOfKey),
+    z.string().refine((name) => namedBy(name) !== undefined),
     z.looseObject({
       postponed: z.number().nullable(),
       assigned: z.looseObject({ to: z.string(), note: z.string() }).nullable(),
@@ -48,10 +48,15 @@ const notesKind: DocumentKind<Notes> = {
   },
 };
 
-function isNameOfKey(name: string): boolean {
-  const slash = name.indexOf("/");
-  const [bucket, key] = [name.slice(0, slash), name.slice(slash + 1)];
-  return slash > 0 && bucketProblem(bucket) === undefined && keyProblem(key) === undefined;
+const itemName = z.tuple([z.string(), z.string()]);
+
+/** The reverse of {@link nameOf}; undefined if the text names no key. */
+export function namedBy(text: string): Name | undefined {
+  const end = text.search(/[ /]/);
+  const [bucket, rest] = [text.slice(0, Math.max(0, end)), text.slice(end + 1)];
+  const [[key, sort] = [""]] = text[end] === " " ? (parsed(itemName, Buffer.from(rest)) ?? []) : [[rest]];
+  const problem = bucketProblem(bucket) ?? keyProblem(key, sort !== undefined) ?? sortProblem(sort ?? "");
+  return problem === undefined ? { bucket, key, sort } : undefined;
 }
 
 /** Orders notes by time, and those of the same millisecond by content. */
@@ -61,10 +66,6 @@ function orderOf(note: Note): string {
 
 export function isEmptyNote({ postponed, assigned }: Note): boolean {
   return postponed === null && assigned === null;
-}
-
-export function nameOf({ bucket, key }: Name): string {
-  return `${bucket}/${key}`;
 }
 
 export async function readNotes(keys: NodeKeys): Promise<Notes> {
@@ -79,9 +80,12 @@ export async function setNote(keys: NodeKeys, name: Name, note: Note): Promise<b
     to(notes) {
       const kept = Object.entries(notes).filter(([, each]) => isKept(each, note.at));
       const others = kept.filter(([each]) => each !== nameOf(name));
-      isTaken = isEmptyNote(note) || others.length < NOTES_MAX;
+      const changed = Object.fromEntries([...others, [nameOf(name), note]]);
+      // With long names, fewer notes fill the document.
+      const fits = others.length < NOTES_MAX && Buffer.byteLength(JSON.stringify(changed)) <= limits.valueBytesMax;
+      isTaken = isEmptyNote(note) || fits;
       const isNew = !isEmptyNote(note) || others.length < kept.length;
-      return isTaken && isNew ? Object.fromEntries([...others, [nameOf(name), note]]) : notes;
+      return isTaken && isNew ? changed : notes;
     },
   });
   return isTaken;

@@ -15,7 +15,7 @@ export class UnknownVersion extends Error {
 
 /** The newest first. The value that stands now is not among them. */
 export async function listOverwritten(keys: NodeKeys, name: Name): Promise<readonly Sibling[]> {
-  const { id } = keys.node.keyOf(name.bucket, name.key);
+  const { id } = keys.keyOf(name);
   const [versions, { state }] = await Promise.all([
     keys.ask<readonly Sibling[]>((reply) => keys.node.valueHistory.read(id, keys.leftMs(), reply)),
     keys.read(name),

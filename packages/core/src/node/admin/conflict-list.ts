@@ -52,11 +52,10 @@ export function mergeConflicts(
 }
 
 function viewOf(primitives: Primitives, entry: ConflictEntry): ConflictView {
-  const { bucket, key } = namesOf(primitives, entry.id);
   const { siblings, deleted, sinceMs, writers } = entry;
   const kind = contentKinds.find((known) => known === entry.content) ?? "mixed";
   const reason = conflictReasons.find((known) => known === entry.reason) ?? "unknown";
-  return { bucket, key, siblings, deleted, since: sinceMs, kind, writers, reason };
+  return { ...namesOf(primitives, entry.id), siblings, deleted, since: sinceMs, kind, writers, reason };
 }
 
 interface After {

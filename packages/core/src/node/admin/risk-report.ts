@@ -19,6 +19,7 @@ import type { Placements } from "../membership/placements.js";
 import type { Rebalancing } from "../rebalancing/rebalancing.js";
 import type { Gathered, Peers } from "../rpc/peers.js";
 import type { Reaper } from "../tombstones/reaper.js";
+import type { Collections } from "./collections.js";
 import type { Strays } from "./strays.js";
 
 export interface RiskReportOptions {
@@ -27,6 +28,7 @@ export interface RiskReportOptions {
   readonly membership: Membership;
   readonly placements: Placements;
   readonly strays: Strays;
+  readonly collections: Collections;
   readonly handoff: Handoff;
   readonly rebalancing: Pick<Rebalancing, "waitingFor">;
   readonly reaper: Reaper;
@@ -47,7 +49,11 @@ export class RiskReport {
   }
 
   /** This member's own answer. */
-  own(): MessageOf<"risk-said"> {
+  own(answer: (said: Message) => void): void {
+    this.#options.collections.largest((collections) => answer({ ...this.#known(), collections }));
+  }
+
+  #known(): Omit<MessageOf<"risk-said">, "collections"> {
     const { environment, placements, handoff, reaper, antiEntropy, recordRepair } = this.#options;
     const partitions = Array.from({ length: environment.identity.partitions }, (_, partition) => partition);
     const { hintsPending, oldestHintAgeMs } = handoff.stats();
@@ -74,7 +80,7 @@ export class RiskReport {
     const names = membership.memberTable.members().map(({ name }) => name);
     const reachable = names.filter((name) => name === self || membership.seemsAlive(name));
     const deadlineAtMs = clock.monotonicMs() + timeoutMs;
-    const answerSelf = (answer: (said: Message) => void): void => answer(this.own());
+    const answerSelf = (answer: (said: Message) => void): void => this.own(answer);
     // Both questions go out at once, so a silent member uses up the time only once.
     let certificates: readonly MemberCertificate[] | undefined;
     let gathered: { readonly replies: Gathered; readonly conflicts: number | undefined } | undefined;

@@ -131,6 +131,8 @@ export interface ClusterView {
 export interface OldestTombstone {
   readonly bucket: string;
   readonly key: string;
+  /** In an ordered bucket. */
+  readonly sort?: string | undefined;
   /** When it was written: milliseconds since the epoch. */
   readonly since: number;
   /** Why it cannot be removed yet, as text for people. */
@@ -213,6 +215,8 @@ export interface ConflictPage {
   readonly conflicts: readonly {
     readonly bucket: string;
     readonly key: string;
+    /** In an ordered bucket. */
+    readonly sort?: string | undefined;
     readonly siblings: number;
     /** Milliseconds since the epoch. */
     readonly since: number;
@@ -225,6 +229,8 @@ export interface ConflictPage {
 export interface ConflictView {
   readonly bucket: string;
   readonly key: string;
+  /** In an ordered bucket. */
+  readonly sort?: string | undefined;
   /** Versions with a value. */
   readonly siblings: number;
   /** Whether one more version is a delete that raced an update. */

@@ -3,9 +3,10 @@
  * each write, and as values expire.
  */
 import type { Primitives } from "../../base/primitives.js";
-import { BucketNames, allCountedAs, countedAs, type KeyId } from "../../base/key-id.js";
+import { high32 } from "../../base/bytes.js";
+import { BucketNames, allCountedAs, countsItems, countedAs, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
-import { expiryOf, LiveKeys, type ExpiryTime } from "../../replication/live-keys.js";
+import { expiryOf, LiveKeys, NO_VALUE, type ExpiryTime } from "../../replication/live-keys.js";
 import type { ConflictReason, ContentKind } from "../../versions/reading/conflict.js";
 import type { LiveHeader } from "../../versions/state-codec.js";
 
@@ -101,8 +102,16 @@ class Tally {
   /** The ids of registers with an intent, by hash. */
   readonly claimed = new Map<bigint, Uint8Array>();
 
-  changed(bucket: string, before: ExpiryTime | undefined, after: ExpiryTime | undefined): void {
+  /** The number of items with a value, expired or not, by the first 16 bits of their hashes. */
+  readonly items = new Map<number, number>();
+
+  changed(hash: bigint, bucket: string, before: ExpiryTime | undefined, after: ExpiryTime | undefined): void {
     if (before === after) return;
+    if (countsItems(bucket)) {
+      const block = high32(hash) >>> 16;
+      const gained = Number((after ?? NO_VALUE) !== NO_VALUE) - Number((before ?? NO_VALUE) !== NO_VALUE);
+      this.items.set(block, (this.items.get(block) ?? 0) + gained);
+    }
     const lives = this.lives.get(bucket) ?? new LiveKeys();
     this.lives.set(bucket, lives);
     if (before !== undefined) lives.add(before, -1);
@@ -165,7 +174,7 @@ export class PartitionStats {
     this.#counting.delete(partition);
     const tally = new Tally();
     const add = ({ hash, bucket, end, several, claimed }: CountedKey): void => {
-      tally.changed(bucket, undefined, end);
+      tally.changed(hash, bucket, undefined, end);
       if (claimed !== undefined) tally.claimed.set(hash, claimed);
       if (several !== undefined) tally.conflicts.set(textOf(several.id), several);
     };
@@ -190,7 +199,7 @@ export class PartitionStats {
     const counted = countedKey(hash, bucket, id, after);
     counting?.set(hash, counted);
     if (tally === undefined) return;
-    tally.changed(bucket, endIn(before), counted.end);
+    tally.changed(hash, bucket, endIn(before), counted.end);
     if (counted.claimed !== undefined) {
       tally.claimed.set(hash, counted.claimed);
       this.#claiming.add(partition);
@@ -217,6 +226,16 @@ export class PartitionStats {
     }
     for (const bucket of this.hidden) for (const name of allCountedAs(bucket)) totals.delete(name);
     return totals;
+  }
+
+  /** How many items with a value there are among the hashes that begin like `hash` (`hashesBeside`), the most first. */
+  fullestBlocks(owned: (partition: number) => boolean, count: number): { hash: bigint; items: number }[] {
+    let fullest: [block: number, items: number][] = [];
+    for (const [, { items }] of this.#owned(owned)) {
+      for (const entry of items) if (entry[1] > (fullest[count - 1]?.[1] ?? 0)) fullest.push(entry);
+      fullest = fullest.sort((a, b) => b[1] - a[1]).slice(0, count);
+    }
+    return fullest.map(([block, items]) => ({ hash: BigInt(block) << 48n, items }));
   }
 
   /** All records of the partition, dead or alive. */

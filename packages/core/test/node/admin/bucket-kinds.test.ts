@@ -125,7 +125,7 @@ test("a member that was cut off finds no quorum for plain keys, and those that i
   const counts = cluster.wait<Outcome<readonly BucketCount[]>>((done) => cluster.node("n1").listBuckets(1_000, done));
   expect(valueOf(counts)).toMatchObject([{ name: "b", total: 1 }]);
   const risk = valueOf(cluster.wait<Outcome<RiskView>>((done) => cluster.node("n1").risk(1_000, done)));
-  expect(risk.lines.join("\n")).toContain("the consistent bucket b has at least 2 keys that no read shows");
+  expect(risk.lines.join("\n")).toContain("the bucket b has at least 2 keys that no read shows");
   cluster.timeline.until(() => cluster.log.some((line) => /stray key.*"key":"stray"/.test(line)), 1_000, "its name");
 });
 

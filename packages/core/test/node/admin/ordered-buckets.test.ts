@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { hashesBeside, idOf, keyIdOf, namesOf } from "../../../src/base/key-id.js";
-import type { BucketChange, BucketCount, KeyPage } from "../../../src/node/api/api.js";
+import type { BucketChange, BucketCount, ConflictViews, KeyPage, RiskView } from "../../../src/node/api/api.js";
 import type { KeyQuery } from "../../../src/node/requests/key-lister.js";
 import { idProblem } from "../../../src/node/rpc/message-check.js";
 import { testPrimitives } from "../../primitives.js";
@@ -103,6 +103,44 @@ test.each<BucketChange>([{ ordered: true }, { ordered: true, consistency: "consi
     cluster.timeline.until(() => read().kind === "absent", 10_000, "the records are removed");
   },
 );
+
+test("items whose names are the same when joined are different conflicts", () => {
+  const { cluster, put } = setup(1);
+  const items = [
+    { key: "a", sort: "\uFFFDb" },
+    { key: "a\uFFFD", sort: "b" },
+  ];
+  for (const { key, sort } of [...items, ...items]) valueOf(put(key, sort, `${cluster.timeline.nowMs}`));
+  const page = cluster.wait<Outcome<ConflictViews>>((done) =>
+    cluster.node("n1").listConflicts({ limit: 10 }, 1_000, done),
+  );
+  expect(valueOf(page).conflicts.toSorted((a, b) => a.key.length - b.key.length)).toMatchObject(items);
+});
+
+test("the risk report names the largest collections, also after a start (I405)", () => {
+  const { cluster, put } = setup(2);
+  for (const [key, items] of [
+    ["large", 400],
+    ["small", 3],
+    ["emptied", 5],
+  ] as const)
+    for (let at = 0; at < items; at++) valueOf(put(key, `${at}`, "v"));
+  for (let at = 0; at < 5; at++) valueOf(put("emptied", `${at}`, undefined));
+  for (const isRestarted of [false, true]) {
+    for (const name of isRestarted ? ["n1", "n2"] : []) {
+      cluster.kill(name);
+      cluster.restart(name);
+      cluster.settle();
+    }
+    cluster.timeline.run(2_000);
+    const risk = valueOf(cluster.wait<Outcome<RiskView>>((done) => cluster.node("n2").risk(1_000, done)));
+    expect(risk.collections).toEqual([
+      { bucket: "b", key: "large", items: 400 },
+      { bucket: "b", key: "small", items: 3 },
+    ]);
+    expect(risk.lines.at(-1)).toMatch(/largest collections.*: b\/large \(about 400 items\)$/);
+  }
+});
 
 test("a member that has missed the creation finds no quorum for plain keys", () => {
   const { cluster, bucket } = setup(3, {});

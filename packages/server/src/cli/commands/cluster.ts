@@ -1,4 +1,5 @@
 /** `status`, `members`, `ring`: an overview of the cluster. */
+import { shownNames } from "@kvorum/core/checks";
 import type { ClusterView, MemberStatus } from "@kvorum/core";
 import type { Command } from "commander";
 import { addClientCommand, sortOption, type Cli, type ClientOptions, type KeyOptions } from "../cli.js";
@@ -113,8 +114,8 @@ function settledLine({ settled, isolated, node, waiting }: ClusterView): string 
 function tombstoneLine({ count, oldest }: ClusterView["tombstones"]): string {
   const line = `${plural(count, "tombstone")} here ${count === 1 ? "waits" : "wait"} to be reaped`;
   if (oldest === null) return line;
-  const { bucket, key, since, why } = oldest;
-  return `${line}; the oldest (${printable(bucket)}/${printable(key)}, ${formatTime(since)}): ${printable(why)}`;
+  const { since, why } = oldest;
+  return `${line}; the oldest (${printable(shownNames(oldest))}, ${formatTime(since)}): ${printable(why)}`;
 }
 
 function memberTable({ members }: ClusterView, colours: Colours): string {

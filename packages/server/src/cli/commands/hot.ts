@@ -1,4 +1,5 @@
 /** `hot`: the keys that clients read and write most, on each member. */
+import { shownNames } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
 import { printable } from "../output.js";
@@ -10,6 +11,7 @@ interface HotKeysDocument {
     readonly keys: readonly {
       readonly bucket: string;
       readonly key: string;
+      readonly sort?: string;
       readonly reads: number;
       readonly writes: number;
       readonly share: number;
@@ -36,9 +38,9 @@ function tableOf(cli: Cli, { members }: HotKeysDocument): string {
   if (keys.length === 0) return "no key has a notable share of the requests\n";
   const rows = keys
     .toSorted((a, b) => b.reads + b.writes - (a.reads + a.writes))
-    .map(({ node, bucket, key, reads, writes, share }) => [
+    .map(({ node, reads, writes, share, ...name }) => [
       printable(node),
-      printable(`${bucket}/${key}`),
+      printable(shownNames(name)),
       rate(reads),
       rate(writes),
       `${(100 * share).toFixed(1)}%`,

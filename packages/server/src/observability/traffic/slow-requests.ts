@@ -14,6 +14,7 @@ export interface SlowRequest {
   readonly operation: string;
   readonly bucket: string;
   readonly key: string;
+  readonly sort?: string | undefined;
   readonly door: string;
   /** `ok`, or the problem's name. */
   readonly result: string;
@@ -36,9 +37,9 @@ export class SlowRequests {
   }
 
   #add(about: Readonly<Record<string, unknown>>): void {
-    const { operation, bucket, key, door, result, ...trace } = about as unknown as SlowRequest & Trace;
+    const { operation, bucket, key, sort, door, result, ...trace } = about as unknown as SlowRequest & Trace;
     const at = Math.round(this.clock.wallMs());
-    this.list.push({ id: `${at}-${++this.#count}`, at, operation, bucket, key, door, result, trace });
+    this.list.push({ id: `${at}-${++this.#count}`, at, operation, bucket, key, sort, door, result, trace });
     if (this.list.length > REQUESTS_MAX) this.list.shift();
   }
 }

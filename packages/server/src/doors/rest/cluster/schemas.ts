@@ -62,7 +62,7 @@ export const cluster = z.object({
     count: count.meta({ description: "Tombstones and expired values that the answering node holds as an owner" }),
     reaped: count.meta({ description: "Removed by proof since it was started" }),
     oldest: z
-      .object({ bucket: name, key: z.string(), since: timestamp, why: z.string() })
+      .object({ bucket: name, key: z.string(), sort: z.string().optional(), since: timestamp, why: z.string() })
       .nullable()
       .meta({ description: "Of those that it is to reap, with what it waits for" }),
   }),
@@ -80,7 +80,13 @@ export const digests = z.object({
 }) satisfies z.ZodType<DigestsView>;
 
 const age = count.meta({ description: "Milliseconds" });
-const oldestTombstone = z.object({ bucket: name, key: z.string(), since: timestamp, why: z.string() });
+const oldestTombstone = z.object({
+  bucket: name,
+  key: z.string(),
+  sort: z.string().optional(),
+  since: timestamp,
+  why: z.string(),
+});
 
 export const risk = z.object({
   ok: z.boolean().meta({ description: "Everything below is as it should be" }),
@@ -116,6 +122,12 @@ export const risk = z.object({
     oldest: oldestTombstone.extend({ on: name }).nullable(),
   }),
   conflicts: count.nullable().meta({ description: "Keys with several values; null when that could not be told" }),
+  collections: z
+    .array(z.object({ bucket: name, key: z.string(), items: count }))
+    .optional()
+    .meta({
+      description: "The keys of ordered buckets with the most items, the largest first. Large numbers are estimates",
+    }),
   damaged: count.meta({ description: "Records that failed their checksum and wait to be healed" }),
   faults: z
     .array(

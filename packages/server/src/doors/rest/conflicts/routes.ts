@@ -18,7 +18,7 @@ import type { Exchange } from "../exchange.js";
 import { keysOf, order, SMALL, work } from "../keys/key-work.js";
 import {
   checkedBucket,
-  checkedKey,
+  checkedNames,
   flag,
   keyNamesOf,
   oneOf,
@@ -130,7 +130,7 @@ function note(exchange: Exchange, target: Target): void {
   order(exchange, target, noteChange, SMALL, async (keys, { postponed, assigned }, by) => {
     const taken = { postponed, assigned, by: by ?? null, at: keys.nowMs() };
     if (await setNote(keys, name, taken)) return documents.noteDocument(taken);
-    const detail = `${NOTES_MAX} conflicts are put off or assigned, and no more can be; resolve some of them first`;
+    const detail = `at most ${NOTES_MAX} conflicts can be put off or assigned, and fewer with very long names; resolve some of them first`;
     throw new ProblemError("overloaded", detail);
   });
 }
@@ -156,10 +156,10 @@ function applyToMany(exchange: Exchange, target: Target): void {
     const ageMs = 1_000 * age;
     const allowed = (name: string | undefined): string | undefined =>
       scoped(exchange, ["read", "write"], name === undefined ? undefined : checkedBucket(name));
-    for (const each of asked.keys ?? []) {
+    const previewed = asked.keys?.map((each) => {
       allowed(each.bucket);
-      checkedKey(each.key);
-    }
+      return { ...checkedNames(exchange.door, each), seen: each.seen };
+    });
     const [only, other] = new Set(asked.keys?.map((each) => each.bucket));
     if (bucket !== undefined && only !== undefined && (only !== bucket || other !== undefined)) {
       throw new ProblemError("bad-parameter", `"keys" names a key outside of the bucket ${bucket}`);
@@ -168,7 +168,7 @@ function applyToMany(exchange: Exchange, target: Target): void {
     const most = Math.min(limit, BULK_MAX);
     const page = {
       rule,
-      previewed: asked.keys,
+      previewed,
       bucket: named,
       ageMs,
       limit: most,

@@ -30,11 +30,14 @@ const noted = {
   assigned: assigned.extend({ by: z.string().nullable(), at: timestamp }).nullable(),
 };
 
+const sort = z.string().optional().meta({ description: "In an ordered bucket: the item's sort key" });
+
 export const conflictPage = z.object({
   conflicts: z.array(
     z.object({
       bucket: z.string(),
       key: z.string(),
+      sort,
       siblings: count.meta({ description: "Versions with a value" }),
       deleted: z.boolean().meta({ description: "One more version is a delete" }),
       since: timestamp,
@@ -60,6 +63,7 @@ const resolution = z.object({
   by: z.string().nullable(),
   bucket: z.string().nullable(),
   key: z.string().nullable().meta({ description: "Null for a rule that was applied to many keys" }),
+  sort,
   how: z.string(),
   rule: rule.nullable(),
   batch: z.string().nullable().meta({ description: "The id of the rule's own entry" }),
@@ -122,6 +126,7 @@ const merge = z.object({
 export const conflict = z.object({
   bucket: z.string(),
   key: z.string(),
+  sort,
   context: envelope.shape.context,
   siblings: z.array(sibling).meta({ description: "The oldest first" }),
   since: timestamp.nullable(),
@@ -176,6 +181,7 @@ export const resolved = z.object({
 export const valueHistory = z.object({
   bucket: z.string(),
   key: z.string(),
+  sort,
   versions: z
     .array(envelope.shape.siblings.element.extend({ bytes: count }))
     .meta({ description: "The newest first, without the value that stands now" }),
@@ -199,7 +205,7 @@ export const bulkOrder = z.strictObject({
   age: count.optional().meta({ description: "Seconds: only conflicts at least so old" }),
   dryRun: z.boolean().optional().meta({ description: "Shows what would be written, and writes nothing" }),
   keys: z
-    .array(z.strictObject({ bucket: z.string(), key: z.string(), seen: z.string().max(64) }))
+    .array(z.strictObject({ bucket: z.string(), key: z.string(), sort, seen: z.string().max(64) }))
     .max(500)
     .optional()
     .meta({ description: "Results of a dry run. Exactly these keys are decided, unless they have changed since" }),
@@ -214,6 +220,7 @@ export const bulkResult = z.object({
     z.object({
       bucket: z.string(),
       key: z.string(),
+      sort,
       versions: count,
       outcome: z.enum(["resolved", "skipped", "failed"]),
       why: z.string().optional(),

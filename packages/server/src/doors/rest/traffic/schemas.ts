@@ -28,6 +28,7 @@ export const memberHotKeys = z.object({
       z.object({
         bucket: z.string(),
         key: z.string(),
+        sort: z.string().optional(),
         reads: rate,
         writes: rate,
         share: z.number().min(0).max(1).meta({ description: "Of this member's reads and writes" }),
@@ -43,6 +44,7 @@ export const memberSlowRequests = z.array(
     operation: z.enum(["get", "put", "patch", "delete"]),
     bucket: z.string(),
     key: z.string(),
+    sort: z.string().optional(),
     door: z.string().meta({ description: "How it came: http, client, embedded, member" }),
     result: z.string().meta({ description: "ok, or the problem's name" }),
     trace: explainedWrite.shape.trace,
