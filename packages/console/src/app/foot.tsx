@@ -6,7 +6,7 @@ import { Ago, clockTime } from "../parts/time.js";
 import { sentence } from "../parts/states.js";
 import { commands, lettersOn, type KeyCommand } from "./keys.js";
 import { keyListOpen } from "./key-list.js";
-import { link } from "./router.js";
+import { linkTo } from "./router.js";
 import { notice, undoLast } from "./undo.js";
 
 export function Foot() {
@@ -30,7 +30,7 @@ function LastDone() {
         {state === "failed" ? `Can't undo: ${why}` : done}
       </span>
       {state === "failed" && decision?.bucket && decision.key && (
-        <a href={link("data", [decision.bucket, decision.key])}>Open it</a>
+        <a href={linkTo("data", { bucket: decision.bucket, key: decision.key, sort: decision.sort })}>Open it</a>
       )}
       {state === "done" && <Ago at={atMs} suffix=" ago" />}
       {undo !== undefined && (state === "done" || state === "undoing") && (

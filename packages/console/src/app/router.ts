@@ -1,5 +1,6 @@
 /** Where the user is: `#/page/part/part?name=value`. After the `#`, so that a node serves one page, and a proxy may serve it below any path. */
 import { computed, signal } from "@preact/signals";
+import type { KeyName } from "../data/names.js";
 
 export interface Route {
   /** The page's first word, as `cluster`; empty at the start. */
@@ -29,6 +30,21 @@ export function link(
   const path = [page, ...parts].map(encodeURIComponent).join("/");
   const text = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== "")).toString();
   return `#/${path}${text === "" ? "" : `?${text}`}`;
+}
+
+/** The address of a key or an item on a page. */
+export function linkTo(
+  page: string,
+  { bucket, key, sort }: KeyName,
+  query: Readonly<Record<string, string>> = {},
+): string {
+  const to = link(page, [bucket, key], query);
+  return sort === undefined ? to : `${to}${to.includes("?") ? "&" : "?"}sort=${encodeURIComponent(sort)}`;
+}
+
+/** The reverse of {@link linkTo}. Bucket and key are empty if the address names none. */
+export function nameIn({ parts: [bucket = "", key = ""], query }: Route): KeyName {
+  return { bucket, key, sort: query.get("sort") ?? undefined };
 }
 
 /** Goes to an address made by {@link link}. `replace`: the new page takes the current one's place in the browser's history. */

@@ -38,8 +38,8 @@ function storedNotice(): Notice | undefined {
   return last === null ? undefined : noticeOf(last.done, last.decision, last.atMs);
 }
 
-function noticeOf(done: string, { id, bucket, key }: DecisionName, atMs: number): Notice {
-  const decision = { id, bucket, key };
+function noticeOf(done: string, { id, bucket, key, sort }: DecisionName, atMs: number): Notice {
+  const decision = { id, bucket, key, sort };
   const undo = async (): Promise<string | undefined> => {
     const left = await undoDecision(decision);
     return left === 0 ? undefined : `the rule, except for ${count(left, "key")} that changed since.`;

@@ -71,7 +71,7 @@ export async function send(method: string, to: string, ask: Ask = {}): Promise<R
     isChange && userName.value !== "" ? { "Kvorum-Writer": encodeURIComponent(userName.value) } : {};
   // Behind a proxy, this shows the node that the path is unchanged. It also shows that the request is from the node's own
   // page, because browsers let no other page send this header.
-  const forProxies = { "Kvorum-Path": `/${to}` };
+  const forProxies = { "Kvorum-Path": `/${to.replace(/\?.*/, "")}` };
   let answer: Response;
   try {
     answer = await fetch(url, {

@@ -1,11 +1,7 @@
 /** Every change of a key that a person makes is a decision: the node stores what it replaces, and can undo it. */
 import type { WriteBack } from "@kvorum/core/checks";
 import { ask, path } from "./api.js";
-
-export interface KeyName {
-  readonly bucket: string;
-  readonly key: string;
-}
+import { keyPath, type KeyName } from "./names.js";
 
 export interface Shown extends KeyName {
   /** Null for a key that was never written. */
@@ -17,6 +13,8 @@ export interface DecisionName {
   readonly id: string;
   readonly bucket: string | null;
   readonly key: string | null;
+  readonly sort?: string | undefined;
+  readonly table?: KeyName["table"];
 }
 
 export interface Resolution extends DecisionName {
@@ -41,6 +39,11 @@ export interface Resolved {
   readonly overwritten: number;
 }
 
+/** Undefined for the decision of a rule about many keys. */
+export function keyDecidedBy({ bucket, key, sort, table }: DecisionName): KeyName | undefined {
+  return bucket === null || key === null ? undefined : { bucket, key, sort, table };
+}
+
 /** A large conflict takes many writes, and the node limits the time of each. */
 const PATIENCE_MS = 300_000;
 
@@ -49,8 +52,8 @@ export function post<T>(to: string, body: object, method = "POST"): Promise<T> {
   return ask<T>(method, to, { headers, body: JSON.stringify(body), timeoutMs: PATIENCE_MS });
 }
 
-export function conflictPath({ bucket, key }: KeyName, ...more: readonly string[]): string {
-  return path("v1", "conflicts", bucket, key, ...more);
+export function conflictPath(name: KeyName, ...more: readonly string[]): string {
+  return keyPath("conflicts", name, ...more);
 }
 
 /** Writes `result` in the place of what was shown. `how`: for the history. */
@@ -59,9 +62,9 @@ export function decide(shown: Shown, result: WriteBack, how: string): Promise<Re
 }
 
 /** Returns the number of keys that a rule had decided, and that stay as they are because they were written since. */
-export async function undoDecision({ id, bucket, key }: DecisionName): Promise<number> {
+export async function undoDecision({ id, bucket, key, sort }: DecisionName): Promise<number> {
   if (bucket !== null && key !== null) {
-    await post(conflictPath({ bucket, key }, "undo"), { resolution: id });
+    await post(conflictPath({ bucket, key, sort }, "undo"), { resolution: id });
     return 0;
   }
   let [cursor, left] = [null as string | null, 0];

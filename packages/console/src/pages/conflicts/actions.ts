@@ -2,9 +2,10 @@
 import { letterOf, writeBack, type Choice } from "@kvorum/core/checks";
 import { tell, tellDecided } from "../../app/undo.js";
 import { get } from "../../data/api.js";
-import { conflictPath, decide, post, type KeyName } from "../../data/decisions.js";
+import { conflictPath, decide, post } from "../../data/decisions.js";
+import { titleOf, type KeyName } from "../../data/names.js";
 import { count } from "../../parts/text.js";
-import { idOf, type Assigned, type Conflict } from "./types.js";
+import type { Assigned, Conflict } from "./types.js";
 
 /**
  * Writes the choice in the place of the shown versions. Returns how many versions were written in the meantime; these
@@ -13,7 +14,7 @@ import { idOf, type Assigned, type Conflict } from "./types.js";
 export async function save(shown: Conflict, choice: Choice, how = ""): Promise<number> {
   const words = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : how;
   const { resolution, newer } = await decide(shown, writeBack(shown.siblings, choice), words);
-  tellDecided(`Saved ${idOf(shown)}.`, resolution);
+  tellDecided(`Saved ${titleOf(shown)}.`, resolution);
   return newer;
 }
 
@@ -72,7 +73,9 @@ export async function applyRule(order: RuleOrder, shown: readonly Ruling[]): Pro
   const left: Ruling[] = [];
   let batch: string | null = null;
   for (let from = 0; from < shown.length; from += KEYS_AT_ONCE) {
-    const keys = shown.slice(from, from + KEYS_AT_ONCE).map(({ bucket, key, seen }) => ({ bucket, key, seen }));
+    const keys = shown
+      .slice(from, from + KEYS_AT_ONCE)
+      .map(({ bucket, key, sort, seen }) => ({ bucket, key, sort, seen }));
     const page: RulePage = await post("v1/resolutions", { ...orderOf(order), keys, batch });
     batch = page.batch;
     left.push(...page.results.filter(({ outcome }) => outcome !== "resolved"));

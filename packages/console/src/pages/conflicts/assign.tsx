@@ -1,8 +1,9 @@
 /** Assigns a conflict to a person, with a note. */
+import { titleOf } from "../../data/names.js";
 import { typed } from "../../parts/dialog.js";
 import { FormDialog } from "../../parts/form-dialog.js";
 import { setNote } from "./actions.js";
-import { idOf, type Conflict } from "./types.js";
+import type { Conflict } from "./types.js";
 
 interface Props {
   readonly conflict: Conflict;
@@ -16,7 +17,7 @@ export function Assign({ conflict, close, changed }: Props) {
     await setNote(
       conflict,
       { postponed: conflict.postponed, assigned },
-      `${idOf(conflict)} is for ${assigned.to} now.`,
+      `${titleOf(conflict)} is for ${assigned.to} now.`,
     );
     changed();
   };

@@ -1,9 +1,9 @@
 /** One conflict: how it happened, what each writer changed, and the result that the person saves. */
-import type { Choice } from "@kvorum/core/checks";
+import { type Choice, letterOf } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
-import { letterOf } from "@kvorum/core/checks";
 import { useKeys } from "../../app/keys.js";
-import { link } from "../../app/router.js";
+import { linkTo } from "../../app/router.js";
+import { idOf } from "../../data/names.js";
 import { Icon } from "../../parts/icon.js";
 import { KeyTitle } from "../../parts/key-name.js";
 import { Empty, Trouble } from "../../parts/states.js";
@@ -16,7 +16,7 @@ import { drafts, setDraft } from "./draft-store.js";
 import type { Draft } from "./draft.js";
 import { KeyHistory } from "./history.js";
 import { MergeChoice } from "./merge-choice.js";
-import { idOf, type Conflict, type ChoiceProps } from "./types.js";
+import type { ChoiceProps, Conflict } from "./types.js";
 import { WholeChoice } from "./whole-choice.js";
 
 const DAY_MS = 86_400_000;
@@ -92,7 +92,7 @@ export function ConflictDetail({ newest, changed, done }: Props) {
   return (
     <article class="conflict">
       <header class="head">
-        <KeyTitle bucket={shown.bucket} name={shown.key} />
+        <KeyTitle of={shown} />
         {!isOver && (
           <div class="acts">
             <button type="button" class="btn" onClick={postpone}>
@@ -156,7 +156,7 @@ function Versions(props: ChoiceProps) {
 }
 
 /** The key has no conflict any more. A text that the person had begun is not dropped for that. */
-function Settled({ shown: { bucket, key, siblings }, notes, draft, setDraft: set }: ChoiceProps) {
+function Settled({ shown: { siblings, ...name }, notes, draft, setDraft: set }: ChoiceProps) {
   const [only] = siblings;
   return (
     <>
@@ -165,7 +165,7 @@ function Settled({ shown: { bucket, key, siblings }, notes, draft, setDraft: set
       ) : (
         <Empty title="The key has one version">
           Saved by {only.origin.writer ?? "an unnamed user or program"} at {clockTime(only.timestamp)}.{" "}
-          <a href={link("data", [bucket, key])}>Open it</a>
+          <a href={linkTo("data", name)}>Open it</a>
         </Empty>
       )}
       {notes}

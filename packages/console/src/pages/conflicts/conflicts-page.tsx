@@ -1,12 +1,13 @@
 /** The inbox: the conflicts on the left, and the selected one on the right. A phone shows one of the two at a time. */
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
-import { go, link, route } from "../../app/router.js";
+import { go, link, linkTo, nameIn, route } from "../../app/router.js";
 import { notice } from "../../app/undo.js";
 import { get } from "../../data/api.js";
-import { conflictPath, type KeyName } from "../../data/decisions.js";
+import { conflictPath, keyDecidedBy } from "../../data/decisions.js";
 import { askAhead, forget } from "../../data/kept.js";
 import { conflictChanges } from "../../data/live.js";
+import { idOf, type KeyName } from "../../data/names.js";
 import { nameOf, useResource } from "../../data/resource.js";
 import { Empty, Loaded } from "../../parts/states.js";
 import { count } from "../../parts/text.js";
@@ -16,7 +17,7 @@ import { LastDecisions } from "./history.js";
 import { InboxList } from "./inbox-list.js";
 import { Rules } from "./rules.js";
 import { useSteadyRows } from "./steady-rows.js";
-import { idOf, type Conflict, type Filter, type InboxPage } from "./types.js";
+import type { Conflict, Filter, InboxPage } from "./types.js";
 import { isWide } from "./width.js";
 
 const LIST = { order: "newest", deletes: "true", questions: "true", limit: 100 };
@@ -29,12 +30,14 @@ const KEPT_AS = "conflict";
 
 /** Loads a conflict that the user will probably open next. */
 function foresee(name: KeyName | undefined): void {
-  if (name !== undefined) askAhead(nameOf(KEPT_AS, [name.bucket, name.key]), () => get(conflictPath(name)));
+  if (name !== undefined) askAhead(nameOf(KEPT_AS, [idOf(name)]), () => get(conflictPath(name)));
 }
 
 export function ConflictsPage() {
-  const { parts, query } = route.value;
-  const [bucket = "", key = ""] = parts;
+  const { query } = route.value;
+  const opened = nameIn(route.value);
+  const { key } = opened;
+  const id = idOf(opened);
   const showsHistory = key === "" && query.get("show") === "history";
   const [isRule, setRule] = useState(false);
   const filter: Filter = {
@@ -53,21 +56,21 @@ export function ConflictsPage() {
   );
   const openBytes = useRef(0);
   const open = useResource(
-    async (signal) => (key === "" ? undefined : await get<Conflict>(conflictPath({ bucket, key }), { signal })),
-    [bucket, key],
+    async (signal) => (key === "" ? undefined : await get<Conflict>(conflictPath(opened), { signal })),
+    [id],
     { everyMs: LOOK_EVERY_MS + openBytes.current / LOOK_BYTES_PER_MS, keepAs: KEPT_AS },
   );
   openBytes.current = open.value?.siblings.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0;
 
   const { rows, waiting, showAll } = useSteadyRows(list.value, JSON.stringify(filter));
-  const found = rows.findIndex((each) => each.bucket === bucket && each.key === key);
+  const found = rows.findIndex((each) => idOf(each) === id);
   // If another person has decided the open conflict, the next one stands in its place now.
   const lastPlace = useRef(-1);
   if (found >= 0 || key === "") lastPlace.current = found;
   const next = rows[found >= 0 ? found + 1 : Math.max(0, lastPlace.current)];
   const previous = rows[Math.max(0, (found >= 0 ? found : lastPlace.current) - 1)];
   const show = (name: KeyName | undefined, replace = false): void =>
-    go(link("conflicts", name === undefined ? [] : [name.bucket, name.key], filter), replace);
+    go(name === undefined ? link("conflicts", [], filter) : linkTo("conflicts", name, filter), replace);
 
   const first = key === "" && !showsHistory ? rows[0] : undefined;
   useLayoutEffect(() => {
@@ -77,7 +80,7 @@ export function ConflictsPage() {
     // The one before had its own place on the page.
     scrollTo(0, 0);
     if (key !== "") foresee(next);
-  }, [bucket, key]);
+  }, [id]);
 
   const pane = useRef<HTMLDivElement>(null);
   const changed = (): void => {
@@ -87,12 +90,12 @@ export function ConflictsPage() {
   };
   /** The open conflict has left the list. The answer may arrive when the person has gone elsewhere. */
   const done = (): void => {
-    const isOther = (each: KeyName): boolean => idOf(each) !== idOf({ bucket, key });
-    forget(nameOf(KEPT_AS, [bucket, key]));
+    const isOther = (each: KeyName): boolean => idOf(each) !== id;
+    forget(nameOf(KEPT_AS, [id]));
     if (list.value !== undefined && found >= 0)
       list.replace({ ...list.value, conflicts: list.value.conflicts.filter(isOther), total: list.value.total - 1 });
     list.again();
-    if (route.peek().parts.join("/") !== parts.join("/")) return;
+    if (idOf(nameIn(route.peek())) !== id) return;
     show(next ?? rows.findLast(isOther));
     // The button that had the focus is gone.
     pane.current?.focus({ preventScroll: true });
@@ -168,8 +171,7 @@ function useUndone(react: (name: KeyName | undefined) => void): void {
   const last = notice.value;
   const known = useRef(last);
   useLayoutEffect(() => {
-    const { bucket, key } = last?.decision ?? {};
-    if (last !== known.current && last?.state === "undone") react(bucket && key ? { bucket, key } : undefined);
+    if (last !== known.current && last?.state === "undone") react(last.decision && keyDecidedBy(last.decision));
     known.current = last;
   }, [last]);
 }

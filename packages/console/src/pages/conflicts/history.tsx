@@ -1,8 +1,9 @@
 /** Who decided what: about one key, or lately in the whole cluster. A line that can still be undone has its button. */
-import { link } from "../../app/router.js";
+import { linkTo } from "../../app/router.js";
 import { notice, tellDecided, undoLast } from "../../app/undo.js";
 import { get } from "../../data/api.js";
-import type { Resolution } from "../../data/decisions.js";
+import { keyDecidedBy, type Resolution } from "../../data/decisions.js";
+import { titleOf } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
 import { Loaded } from "../../parts/states.js";
 import { count } from "../../parts/text.js";
@@ -45,17 +46,18 @@ function Lines({ of, namesKeys }: { readonly of: readonly Resolution[]; readonly
   return (
     <ul class="lines history">
       {of.map((each) => {
-        const { id, at, by, bucket, key, how } = each;
+        const { id, at, by, how } = each;
+        const name = keyDecidedBy(each);
         return (
           <li key={id}>
             <Ago at={at} suffix=" ago" />
             <span class="what">
-              {namesKeys && bucket !== null && key !== null && (
-                <a class="mono" href={link("conflicts", [bucket, key])}>
+              {namesKeys && name !== undefined && (
+                <a class="mono" href={linkTo("conflicts", name)}>
                   {subjectOf(each)}
                 </a>
               )}
-              {key === null && <strong>{subjectOf(each)}</strong>}
+              {name === undefined && <strong>{subjectOf(each)}</strong>}
               <span>{by ?? "an unnamed user"}</span>
               <span class="dim">{how || "wrote a new value"}</span>
             </span>
@@ -83,7 +85,9 @@ function Undo({ of }: { readonly of: Resolution }) {
   );
 }
 
-function subjectOf({ bucket, key, count: keys }: Resolution): string {
-  if (key !== null) return `${bucket}/${key}`;
+function subjectOf(resolution: Resolution): string {
+  const { bucket, count: keys } = resolution;
+  const name = keyDecidedBy(resolution);
+  if (name !== undefined) return titleOf(name);
   return `${count(keys, "key")}${bucket === null ? "" : ` of ${bucket}`}`;
 }

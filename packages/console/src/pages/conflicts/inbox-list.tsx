@@ -1,11 +1,13 @@
 /** The list of conflicts, the newest first. */
 import { useEffect, useRef } from "preact/hooks";
-import { link } from "../../app/router.js";
+import { link, linkTo } from "../../app/router.js";
+import { idOf, titleOf } from "../../data/names.js";
+import { KeyLabel } from "../../parts/key-name.js";
 import { Empty } from "../../parts/states.js";
 import { count, names } from "../../parts/text.js";
 import { Ago } from "../../parts/time.js";
 import { drafts } from "./draft-store.js";
-import { idOf, type Filter, type InboxPage, type ListedConflict } from "./types.js";
+import type { Filter, InboxPage, ListedConflict } from "./types.js";
 
 interface Props extends Pick<InboxPage, "total" | "postponed"> {
   readonly rows: readonly ListedConflict[];
@@ -26,15 +28,14 @@ export function InboxList({ rows, total, postponed, filter, open, foresee }: Pro
         {rows.map((conflict) => (
           <li key={idOf(conflict)}>
             <a
-              href={link("conflicts", [conflict.bucket, conflict.key], filter)}
+              href={linkTo("conflicts", conflict, filter)}
               ref={conflict === open ? current : null}
               aria-current={conflict === open ? "true" : undefined}
               onPointerEnter={() => foresee(conflict)}
               onFocus={() => foresee(conflict)}
             >
-              <span class="mono cut">
-                <span class="dim">{conflict.bucket}/</span>
-                {conflict.key}
+              <span class="mono cut" title={titleOf(conflict)}>
+                <KeyLabel of={conflict} />
               </span>
               <Ago at={conflict.since} />
               <About of={conflict} />

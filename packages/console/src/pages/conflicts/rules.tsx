@@ -1,13 +1,13 @@
 /** Resolves many conflicts by a rule. Shows first what the rule would write, and then writes that and nothing else. */
-import { useState } from "preact/hooks";
 import { jsonProblem } from "@kvorum/core/checks";
+import { useState } from "preact/hooks";
+import { idOf, titleOf } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
 import { Dialog } from "../../parts/dialog.js";
 import { Loaded, Trouble } from "../../parts/states.js";
 import { count } from "../../parts/text.js";
 import { applyRule, tryRule, type RulePage, type Ruling } from "./actions.js";
 import { PartText } from "./part-text.js";
-import { idOf } from "./types.js";
 
 const rules = [
   ["merge", "Merge the changes", "and leave each key that has a question"],
@@ -46,7 +46,7 @@ export function Rules({ bucket, age, close, changed }: Props) {
     const [first] = left;
     if (first === undefined) return close();
     trial.replace(await tryRule(order));
-    throw new Error(`The rule left ${count(left.length, "key")} of those shown; ${idOf(first)}: ${first.why}`);
+    throw new Error(`The rule left ${count(left.length, "key")} of those shown; ${titleOf(first)}: ${first.why}`);
   };
   return (
     <Dialog title={`Settle conflicts of ${bucket === "" ? "all buckets" : bucket} by a rule`} close={close} isWide>
@@ -101,7 +101,7 @@ function Rulings({ title, of }: { readonly title: string; readonly of: readonly 
       <ul>
         {of.map((ruling) => (
           <li key={idOf(ruling)}>
-            <span class="mono">{idOf(ruling)}</span>
+            <span class="mono">{titleOf(ruling)}</span>
             <Outcome {...ruling} />
           </li>
         ))}

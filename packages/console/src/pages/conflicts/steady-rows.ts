@@ -3,7 +3,8 @@
  * and one that an undo brings back returns to its old place.
  */
 import { useReducer, useRef } from "preact/hooks";
-import { idOf, type InboxPage, type ListedConflict } from "./types.js";
+import { idOf } from "../../data/names.js";
+import type { InboxPage, ListedConflict } from "./types.js";
 
 export interface SteadyRows {
   readonly rows: readonly ListedConflict[];

@@ -2,6 +2,7 @@
 import { letterOf, type Choice, type MergeView } from "@kvorum/core/checks";
 import type { ComponentChildren } from "preact";
 import type { Resolution } from "../../data/decisions.js";
+import type { KeyName } from "../../data/names.js";
 import type { Draft } from "./draft.js";
 
 export type Kind = "json" | "text" | "image" | "binary" | "mixed";
@@ -11,9 +12,7 @@ export interface Assigned {
   readonly note: string;
 }
 
-export interface ListedConflict {
-  readonly bucket: string;
-  readonly key: string;
+export interface ListedConflict extends KeyName {
   readonly siblings: number;
   readonly deleted: boolean;
   /** Milliseconds since the epoch. */
@@ -52,9 +51,7 @@ export interface Version {
   readonly base: number;
 }
 
-export interface Conflict {
-  readonly bucket: string;
-  readonly key: string;
+export interface Conflict extends KeyName {
   /** Null for a key that was never written. */
   readonly context: string | null;
   readonly siblings: readonly Version[];
@@ -66,11 +63,6 @@ export interface Conflict {
   readonly postponed: number | null;
   readonly assigned: (Assigned & { readonly by: string | null }) | null;
   readonly history: readonly Resolution[];
-}
-
-/** Names a conflict in a list. */
-export function idOf({ bucket, key }: Pick<ListedConflict, "bucket" | "key">): string {
-  return `${bucket}/${key}`;
 }
 
 /** The versions A to D have a key of the keyboard; E opens the editor. */

@@ -1,10 +1,11 @@
 /** Reads and changes of keys and buckets, as requests. A change of a key can be taken back while nothing follows it. */
 import type { WrittenValue } from "@kvorum/core/checks";
 import { tellDecided } from "../../app/undo.js";
-import { ask, get, path, send } from "../../data/api.js";
-import { decide, post, type KeyName, type Resolved } from "../../data/decisions.js";
+import { ask, get, path, send, type Ask } from "../../data/api.js";
+import { decide, post, type Resolved } from "../../data/decisions.js";
+import { keyPath, titleOf, type KeyName } from "../../data/names.js";
 import { writeRegister } from "./register-writes.js";
-import type { BucketChange, BucketConfig, KeyPage, Preview, StoredKey, Version } from "./types.js";
+import type { BucketChange, BucketConfig, Entry, KeyPage, Page, Preview, StoredKey, Version } from "./types.js";
 
 const ENVELOPE = "application/vnd.kvorum+json";
 const JSON_TYPE = { "Content-Type": "application/json" };
@@ -12,9 +13,9 @@ const JSON_TYPE = { "Content-Type": "application/json" };
 const LIST_WITHIN_MS = 100;
 
 /** All versions of a key; none if it has no value. */
-export async function readKey({ bucket, key }: KeyName, signal?: AbortSignal): Promise<StoredKey> {
+export async function readKey(name: KeyName, signal?: AbortSignal): Promise<StoredKey> {
   const options = { headers: { Accept: ENVELOPE }, signal, statuses: [404] };
-  return (await (await send("GET", path("v1", "kv", bucket, key), options)).json()) as StoredKey;
+  return (await (await send("GET", keyPath("kv", name), options)).json()) as StoredKey;
 }
 
 export function readConfig(bucket: string, signal?: AbortSignal): Promise<BucketConfig> {
@@ -30,12 +31,36 @@ export function listKeys(
   return get(path("v1", "kv", bucket), { query: { ...query, within: LIST_WITHIN_MS }, signal });
 }
 
+export async function readRange(
+  { bucket, key }: KeyName,
+  query: NonNullable<Ask["query"]>,
+  signal?: AbortSignal,
+): Promise<Page<Entry>> {
+  const page = await get<{ items: Entry[]; cursor: string | null }>(path("v1", "ranges", bucket, key), {
+    query,
+    signal,
+  });
+  return { rows: page.items.map((item) => ({ ...item, key })), cursor: page.cursor };
+}
+
+export async function readEntries(
+  bucket: string,
+  query: NonNullable<Ask["query"]>,
+  signal: AbortSignal,
+): Promise<Page<Entry>> {
+  const options = { query: { ...query, values: "true" }, signal };
+  const { entries, cursor } = await get<{ entries: Entry[]; cursor: string | null }>(path("v1", "kv", bucket), options);
+  return { rows: entries, cursor };
+}
+
 export async function readPreviews(
   bucket: string,
-  keys: readonly string[],
+  names: readonly KeyName[],
   signal?: AbortSignal,
 ): Promise<readonly Preview[]> {
-  const options = { headers: JSON_TYPE, body: JSON.stringify({ keys }), signal };
+  const keys = names.map(({ key }) => key);
+  const sorts = names[0]?.sort === undefined ? undefined : names.map(({ sort }) => sort);
+  const options = { headers: JSON_TYPE, body: JSON.stringify({ keys, sorts }), signal };
   return (await ask<{ previews: Preview[] }>("POST", path("v1", "buckets", bucket, "previews"), options)).previews;
 }
 
@@ -56,12 +81,11 @@ export async function deleteKey(shown: StoredKey): Promise<void> {
 
 /** Writes an overwritten version again, in the place of what was shown. */
 export async function restoreVersion(shown: StoredKey, { dot }: Version): Promise<void> {
-  const { bucket, key, context } = shown;
-  tellOf(shown, "Restored", await post<Resolved>(path("v1", "kv", bucket, key, "restore"), { dot, context }));
+  tellOf(shown, "Restored", await post<Resolved>(keyPath("kv", shown, "restore"), { dot, context: shown.context }));
 }
 
 function tellOf(name: KeyName, what: string, resolved: Resolved): void {
-  const done = `${what} ${name.bucket}/${name.key}`;
+  const done = `${what} ${titleOf(name)}`;
   const { newer, overwritten, resolution } = resolved;
   if (newer > 0) return tellDecided(`${done}. What was written meanwhile stays.`, resolution);
   tellDecided(overwritten > 0 ? `${done}, over a newer value. Undo brings that back.` : `${done}.`, resolution);

@@ -45,7 +45,7 @@ export function BucketSettings({ bucket, close, changed }: Props) {
     const edited = Object.entries(entered).filter(
       ([setting, value]) => JSON.stringify(value) !== JSON.stringify(shown[setting as keyof typeof shown]),
     );
-    await setBucket(name, Object.fromEntries(edited));
+    await setBucket(name, { ...Object.fromEntries(edited), ...(form.has("ordered") && { ordered: true }) });
     tell({ done: bucket === undefined ? `Made the bucket ${name}.` : `Changed the bucket ${name}.` });
     changed();
     go(link("data", [name]));
@@ -59,6 +59,16 @@ export function BucketSettings({ bucket, close, changed }: Props) {
           Name
           <input name="name" required maxLength={64} autocomplete="off" />
         </label>
+      )}
+      {bucket?.config.ordered === true ? (
+        <p>This bucket is ordered, and stays so until it is deleted.</p>
+      ) : (
+        bucket?.isEmpty !== false && (
+          <label class="check">
+            <input type="checkbox" name="ordered" />
+            Ordered: each key has many items, by sort keys. This can't be changed later
+          </label>
+        )
       )}
       {wasConsistent ? (
         <p>This bucket is consistent, and stays so until it is deleted.</p>

@@ -1,35 +1,34 @@
 /** One bucket: its settings in a sentence, and its keys by prefix. */
 import { useState } from "preact/hooks";
-import { go, link, route } from "../../app/router.js";
-import { useResource } from "../../data/resource.js";
+import { route } from "../../app/router.js";
 import { Empty, Loading, Trouble } from "../../parts/states.js";
 import { count } from "../../parts/text.js";
 import { duration } from "../../parts/time.js";
-import { readConfig } from "./actions.js";
 import { BucketSettings } from "./bucket-settings.js";
 import { DeleteBucket, EmptyBucket } from "./destroy-bucket.js";
 import { useKeySearch, type KeySearch } from "./key-search.js";
 import { KeyTable } from "./key-table.js";
 import { MergeSummary } from "./merge-settings.js";
 import { NewKey } from "./new-key.js";
+import { QueryField } from "./paging.js";
 import type { Bucket, BucketConfig } from "./types.js";
 
 interface Props {
   readonly bucket: string;
   /** Undefined for a bucket without keys and settings. */
   readonly counted: Bucket | undefined;
+  readonly config: BucketConfig;
   readonly changed: () => void;
 }
 
-export function BucketView({ bucket, counted, changed }: Props) {
+export function BucketView({ bucket, counted, config, changed }: Props) {
   const prefix = route.value.query.get("prefix") ?? "";
   const [open, setOpen] = useState<"settings" | "empty" | "delete" | "key">();
-  const config = useResource((signal) => readConfig(bucket, signal), [bucket]);
+  const isOrdered = config.ordered === true;
   const search = useKeySearch(bucket, prefix);
   const close = (): void => setOpen(undefined);
   const isChanged = (): void => {
     changed();
-    config.again();
     search.again();
   };
   return (
@@ -39,9 +38,9 @@ export function BucketView({ bucket, counted, changed }: Props) {
         {counted !== undefined && <p class="dim">{keysIn(counted)}</p>}
         <div class="acts">
           <button type="button" class="btn" onClick={() => setOpen("key")}>
-            New key…
+            {isOrdered ? "New item…" : "New key…"}
           </button>
-          <button type="button" class="btn" disabled={config.value === undefined} onClick={() => setOpen("settings")}>
+          <button type="button" class="btn" onClick={() => setOpen("settings")}>
             Settings…
           </button>
           <button type="button" class="btn" onClick={() => setOpen("empty")}>
@@ -52,42 +51,37 @@ export function BucketView({ bucket, counted, changed }: Props) {
           </button>
         </div>
       </header>
-      {open === "settings" && config.value !== undefined && (
+      {open === "settings" && (
         <BucketSettings
-          bucket={{ name: bucket, config: config.value, isEmpty: (counted?.total ?? 0) === 0 }}
+          bucket={{ name: bucket, config, isEmpty: (counted?.total ?? 0) === 0 }}
           close={close}
           changed={isChanged}
         />
       )}
       {open === "empty" && <EmptyBucket bucket={bucket} close={close} changed={isChanged} />}
       {open === "delete" && <DeleteBucket bucket={bucket} close={close} changed={changed} />}
-      {open === "key" && <NewKey bucket={bucket} close={close} />}
-      <Settings of={config.value} />
-      <label class="prefix">
-        <span class="dim">Keys that begin with</span>
-        <input
-          value={prefix}
-          onInput={(event) => go(link("data", [bucket], { prefix: event.currentTarget.value }), true)}
-        />
-      </label>
-      <Keys bucket={bucket} prefix={prefix} search={search} />
+      {open === "key" && <NewKey bucket={bucket} isOrdered={isOrdered} close={close} />}
+      <Settings of={config} />
+      <QueryField name="prefix" label="Keys that begin with" />
+      <Keys bucket={bucket} isOrdered={isOrdered} prefix={prefix} search={search} />
     </article>
   );
 }
 
 interface KeysProps {
   readonly bucket: string;
+  readonly isOrdered: boolean;
   readonly prefix: string;
   readonly search: KeySearch;
 }
 
-function Keys({ bucket, prefix, search: { keys, isSearching, hasMore, error, more } }: KeysProps) {
+function Keys({ bucket, isOrdered, prefix, search: { keys, isSearching, hasMore, error, more } }: KeysProps) {
   if (keys.length === 0 && isSearching) return <Loading what="keys" />;
   if (keys.length === 0 && error === undefined)
     return <Empty title={prefix === "" ? "This bucket has no keys" : "No key begins so"} />;
   return (
     <>
-      {keys.length > 0 && <KeyTable names={keys.map((key) => ({ bucket, key }))} />}
+      {keys.length > 0 && <KeyTable names={keys.map((key) => ({ bucket, key, isCollection: isOrdered }))} />}
       {error !== undefined && <Trouble error={error} again={more} />}
       {isSearching && (
         <p class="dim" role="status">
@@ -103,26 +97,26 @@ function Keys({ bucket, prefix, search: { keys, isSearching, hasMore, error, mor
   );
 }
 
-export function keysIn({ total, estimated }: Bucket): string {
-  return `${estimated && total > 0 ? "about " : ""}${count(total, "key")}`;
+export function keysIn({ total, estimated, ordered }: Bucket): string {
+  return `${estimated && total > 0 ? "about " : ""}${count(total, ordered === true ? "item" : "key")}`;
 }
 
-/** It has its height before the settings arrive, so that the table does not move. */
-function Settings({ of: config }: { readonly of: BucketConfig | undefined }) {
+function Settings({ of: config }: { readonly of: BucketConfig }) {
   return (
     <p class="settings">
-      {config !== undefined && inWords(config)}
-      {config?.conflicts === "siblings" && config.consistency !== "consistent" && (
+      {config.ordered === true && "Ordered: each key has items, by their sort keys. "}
+      {inWords(config)}
+      {config.conflicts === "siblings" && config.consistency !== "consistent" && (
         <MergeSummary merge={config.merge} changes={config.changes} />
       )}
     </p>
   );
 }
 
-function inWords({ consistency, conflicts, r, w, ttl }: BucketConfig): string {
+function inWords({ consistency, ordered, conflicts, r, w, ttl }: BucketConfig): string {
   if (consistency === "consistent") {
     const life = ttl === undefined ? "" : ` Values stay for ${duration(1_000 * ttl)}.`;
-    return `Consistent: a key has one value, and of two writers only one wins. Reads and writes need most copies.${life}`;
+    return `Consistent: ${ordered === true ? "an item" : "a key"} has one value, and of two writers only one wins. Reads and writes need most copies.${life}`;
   }
   const kept = conflicts === "siblings" ? "Keeps all versions until they are merged" : "Keeps the newest version";
   const life = ttl === undefined ? "" : `, each for ${duration(1_000 * ttl)}`;

@@ -1,20 +1,25 @@
 /** Buckets on the left; on the right the keys of one, a key with its value, or what "Find" has found. On a phone they take turns. */
 import { useState } from "preact/hooks";
-import { go, link, route } from "../../app/router.js";
 import { useKeys } from "../../app/keys.js";
+import { go, link, nameIn, route } from "../../app/router.js";
 import { get } from "../../data/api.js";
+import { idOf, type KeyName } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
 import { Empty, Loaded } from "../../parts/states.js";
+import { readConfig } from "./actions.js";
 import { BucketSettings } from "./bucket-settings.js";
 import { BucketView, keysIn } from "./bucket-view.js";
+import { CollectionView } from "./collection-view.js";
 import { FindView } from "./find-view.js";
 import { KeyView } from "./key-view.js";
+import { ItemView } from "./tables/item-view.js";
+import { TableView } from "./tables/table-view.js";
 import type { Bucket } from "./types.js";
 
 const EVERY_MS = 10_000;
 
 export function DataPage() {
-  const [chosen = "", key = ""] = route.value.parts;
+  const { bucket: chosen, key, sort } = nameIn(route.value);
   const find = route.value.query.get("find") ?? "";
   const [isNew, setNew] = useState(false);
   const buckets = useResource(
@@ -23,10 +28,16 @@ export function DataPage() {
     [find],
     { everyMs: EVERY_MS },
   );
-  const all = buckets.value ?? [];
+  const all = (buckets.value ?? []).toSorted((a, b) => Number(a.table !== undefined) - Number(b.table !== undefined));
   const isLoaded = buckets.value !== undefined || buckets.error !== undefined;
   const bucket = chosen || (find === "" ? (all[0]?.name ?? "") : "");
-  useKeys([{ keys: "Escape", label: "back", run: () => go(key === "" ? link("data") : link("data", [bucket])) }]);
+  useKeys([
+    {
+      keys: "Escape",
+      label: "back",
+      run: () => go(link("data", key === "" ? [] : sort === undefined ? [bucket] : [bucket, key])),
+    },
+  ]);
   return (
     <div class={`inbox data ${chosen === "" && find === "" ? "shows-list" : "shows-one"}`}>
       <aside aria-label="Buckets">
@@ -42,9 +53,9 @@ export function DataPage() {
               {all.map((each) => (
                 <li key={each.name}>
                   <a href={link("data", [each.name])} aria-current={each.name === bucket ? "true" : undefined}>
-                    <span class="mono cut">{each.name}</span>
+                    <span class="mono cut">{each.table ?? each.name}</span>
                     <span class="dim">{keysIn(each)}</span>
-                    {each.consistency === "consistent" && <small class="dim">consistent</small>}
+                    {kindOf(each) !== "" && <small class="dim">{kindOf(each)}</small>}
                   </a>
                 </li>
               ))}
@@ -54,11 +65,10 @@ export function DataPage() {
         {isNew && <BucketSettings close={() => setNew(false)} changed={buckets.again} />}
       </aside>
       <div class="one">
-        {key !== "" && <KeyView key={`${bucket}/${key}`} bucket={bucket} name={key} />}
-        {key === "" && bucket !== "" && (
-          <BucketView
+        {bucket !== "" && (
+          <Chosen
             key={bucket}
-            bucket={bucket}
+            name={{ bucket, key, sort }}
             counted={all.find(({ name }) => name === bucket)}
             changed={buckets.again}
           />
@@ -71,4 +81,40 @@ export function DataPage() {
       </div>
     </div>
   );
+}
+
+function kindOf({ table, ordered, consistency }: Bucket): string {
+  if (table !== undefined) return consistency === "consistent" ? "table" : "table, available";
+  return [ordered === true && "ordered", consistency === "consistent" && "consistent"].filter(Boolean).join(", ");
+}
+
+interface ChosenProps {
+  /** Its key is empty for the whole bucket. */
+  readonly name: KeyName;
+  readonly counted: Bucket | undefined;
+  readonly changed: () => void;
+}
+
+/** What an address shows depends on the bucket's kind. */
+function Chosen({ name, counted, changed }: ChosenProps) {
+  const { bucket, key, sort } = name;
+  const settings = useResource((signal) => readConfig(bucket, signal), [bucket], { everyMs: EVERY_MS });
+  const isChanged = (): void => {
+    settings.again();
+    changed();
+  };
+  const config = settings.value;
+  if (config === undefined)
+    return (
+      <Loaded of={settings} what="the bucket">
+        {() => null}
+      </Loaded>
+    );
+  const { table } = config;
+  if (table !== undefined && key !== "" && sort !== undefined)
+    return <ItemView key={idOf(name)} table={table} name={name} />;
+  if (table !== undefined) return <TableView table={table} counted={counted} of={key} />;
+  if (key === "") return <BucketView bucket={bucket} counted={counted} config={config} changed={isChanged} />;
+  const View = config.ordered === true && sort === undefined ? CollectionView : KeyView;
+  return <View key={idOf(name)} name={name} />;
 }

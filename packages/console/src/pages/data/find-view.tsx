@@ -1,18 +1,17 @@
 /** What "Find" has found. A name that only one key or bucket has is opened at once. */
 import { useEffect, useState } from "preact/hooks";
 import { go, link } from "../../app/router.js";
-import type { KeyName } from "../../data/decisions.js";
+import { idOf } from "../../data/names.js";
 import { Empty, Trouble } from "../../parts/states.js";
 import { count, number } from "../../parts/text.js";
 import { asWholeName, keysLike, keysNamed, SMALL_BUCKET_KEYS } from "./find.js";
 import { KeyTable } from "./key-table.js";
-import { idOf } from "./previews.js";
-import type { Bucket } from "./types.js";
+import type { Bucket, Listed } from "./types.js";
 
 const SHOWN_MAX = 200;
 
 export function FindView({ text, buckets }: { readonly text: string; readonly buckets: readonly Bucket[] }) {
-  const [names, setNames] = useState<readonly KeyName[]>([]);
+  const [names, setNames] = useState<readonly Listed[]>([]);
   const [end, setEnd] = useState<true | Error>();
   const bucket = buckets.find(({ name }) => name === text || `${name}/` === text)?.name;
   useEffect(() => {

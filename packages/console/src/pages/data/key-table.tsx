@@ -1,41 +1,49 @@
 /** Keys as a table: the beginning of each value, its size, its age, and when it expires. */
 import { useRef } from "preact/hooks";
-import { link } from "../../app/router.js";
-import type { KeyName } from "../../data/decisions.js";
+import { linkTo } from "../../app/router.js";
+import { idOf, type KeyName } from "../../data/names.js";
 import { Icon } from "../../parts/icon.js";
+import { SortKey } from "../../parts/key-name.js";
 import { sentence } from "../../parts/states.js";
 import { bytes } from "../../parts/text.js";
 import { Ago, Until } from "../../parts/time.js";
-import { idOf, usePreviews } from "./previews.js";
-import type { Preview } from "./types.js";
+import { usePreviews } from "./previews.js";
+import type { Listed, Preview } from "./types.js";
 
 export function KeyTable({
   names,
   withBuckets = false,
 }: {
-  readonly names: readonly KeyName[];
+  readonly names: readonly Listed[];
   readonly withBuckets?: boolean;
 }) {
   const rows = useRef<HTMLTableSectionElement>(null);
   const previewOf = usePreviews(names, rows);
+  const areCollections = names.every(({ isCollection }) => isCollection);
   return (
     <table class="grid keys-list">
       <thead>
         <tr>
-          <th>Key</th>
-          <th>Value</th>
-          <th class="num">Size</th>
-          <th class="num">Age</th>
-          <th class="num">Expires</th>
+          <th>{names[0]?.sort === undefined ? "Key" : "Sort key"}</th>
+          {areCollections ? (
+            <th colSpan={4}>Its first sort keys</th>
+          ) : (
+            <>
+              <th>Value</th>
+              <th class="num">Size</th>
+              <th class="num">Age</th>
+              <th class="num">Expires</th>
+            </>
+          )}
         </tr>
       </thead>
       <tbody ref={rows}>
         {names.map((name) => (
           <tr key={idOf(name)}>
             <th scope="row" class="mono">
-              <a href={link("data", [name.bucket, name.key])} title={name.key}>
+              <a href={linkTo("data", name)} title={name.sort ?? name.key}>
                 {withBuckets && <span class="dim">{name.bucket}/</span>}
-                {name.key}
+                {name.sort === undefined ? name.key : <SortKey of={name.sort} />}
               </a>
             </th>
             <Cells name={name} preview={previewOf(name)} />
@@ -47,6 +55,19 @@ export function KeyTable({
 }
 
 function Cells({ name, preview }: { readonly name: KeyName; readonly preview: Preview | undefined }) {
+  if (preview?.items !== undefined) {
+    const { sorts, hasMore } = preview.items;
+    return (
+      <td colSpan={4} class="dim sorts">
+        {sorts.map((sort) => (
+          <a key={sort} class="mono" href={linkTo("data", { ...name, sort })}>
+            <SortKey of={sort} />
+          </a>
+        ))}
+        {hasMore ? "…" : sorts.length === 0 && "It has no items any more."}
+      </td>
+    );
+  }
   if (preview?.newest === undefined) {
     return (
       <td colSpan={4} class="dim">
@@ -59,7 +80,7 @@ function Cells({ name, preview }: { readonly name: KeyName; readonly preview: Pr
     <>
       <td class="dim">
         {preview.siblings > 1 && (
-          <a class="versions" href={link("conflicts", [name.bucket, name.key])}>
+          <a class="versions" href={linkTo("conflicts", name)}>
             <Icon shape="open" /> {preview.siblings} versions
           </a>
         )}

@@ -1,7 +1,8 @@
 /** One key: its value to view and change, when it expires, and what each replica holds. */
 import { useState } from "preact/hooks";
-import { link } from "../../app/router.js";
+import { linkTo } from "../../app/router.js";
 import { notice } from "../../app/undo.js";
+import { idOf, type KeyName } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
 import { Icon } from "../../parts/icon.js";
 import { KeyTitle } from "../../parts/key-name.js";
@@ -17,19 +18,20 @@ import { ValueEditor, type EditorProps } from "./value-editor.js";
 
 const EVERY_MS = 5_000;
 
-export function KeyView({ bucket, name }: { readonly bucket: string; readonly name: string }) {
+/** Its parent gives it another `key` for each name. */
+export function KeyView({ name }: { readonly name: KeyName }) {
   // An undo at the foot of the page changes the key, too.
   const now = notice.value?.state === "undone" ? notice.value.atMs : 0;
-  const stored = useResource((signal) => readKey({ bucket, key: name }, signal), [bucket, name], {
+  const stored = useResource((signal) => readKey(name, signal), [idOf(name)], {
     everyMs: EVERY_MS,
     now,
   });
   const [error, setError] = useState<Error>();
   // What was shown first stays while the person changes it, also if another client writes the key.
   const [held, setHeld] = useState<StoredKey>();
-  const shown = held?.bucket === bucket && held.key === name ? held : stored.value;
+  const shown = held ?? stored.value;
   // If the read fails, the page's own read says why.
-  const look = (): Promise<void> => readKey({ bucket, key: name }).then(stored.replace, () => {});
+  const look = (): Promise<void> => readKey(name).then(stored.replace, () => {});
   const changed = async (): Promise<void> => {
     // The next change must begin with the result of this one.
     await look();
@@ -50,7 +52,7 @@ export function KeyView({ bucket, name }: { readonly bucket: string; readonly na
   return (
     <article class="key">
       <header class="head">
-        <KeyTitle bucket={bucket} name={name} />
+        <KeyTitle of={name} />
         {shown !== undefined && shown.siblings.length > 0 && (
           <div class="acts">
             <button type="button" class="btn" onClick={() => void remove(shown)}>
@@ -66,31 +68,21 @@ export function KeyView({ bucket, name }: { readonly bucket: string; readonly na
         )}
       </Loaded>
       {shown !== undefined && <Overwritten shown={shown} changed={changed} />}
-      <Replicas bucket={bucket} name={name} versions={stored.value?.siblings.map(({ dot }) => dot).join() ?? ""} />
-      <TracedRead bucket={bucket} name={name} />
+      <Replicas name={name} versions={stored.value?.siblings.map(({ dot }) => dot).join() ?? ""} />
+      <TracedRead name={name} />
     </article>
   );
 }
 
 function Value(props: EditorProps) {
-  const { bucket, key, version, siblings } = props.shown;
+  const { version, siblings, sort } = props.shown;
   const [only, ...others] = siblings;
-  if (others.length > 0) {
-    return (
-      <p class="news">
-        <Icon shape="open" />
-        <span>
-          <strong>This key has {siblings.length} versions.</strong> Decide which is right.
-        </span>
-        <a href={link("conflicts", [bucket, key])}>Compare them</a>
-      </p>
-    );
-  }
+  if (others.length > 0) return <SeveralVersions of={props.shown} />;
   return (
     <>
       <p class="about dim">
         {only === undefined
-          ? "This key has no value."
+          ? `This ${sort === undefined ? "key" : "item"} has no value.`
           : `Saved by ${only.origin.writer ?? "a program without a name"}${version === undefined ? ` on ${only.origin.node}` : ""}, ${clockTime(only.timestamp)}.`}
         {version !== undefined && (
           <span class="version">
@@ -98,7 +90,22 @@ function Value(props: EditorProps) {
           </span>
         )}
       </p>
-      <ValueEditor {...props} key={`${bucket}/${key} ${version ?? only?.dot ?? ""}`} />
+      <ValueEditor {...props} key={version ?? only?.dot ?? ""} />
     </>
+  );
+}
+
+export function SeveralVersions({ of: stored }: { readonly of: StoredKey }) {
+  return (
+    <p class="news">
+      <Icon shape="open" />
+      <span>
+        <strong>
+          This {stored.sort === undefined ? "key" : "item"} has {stored.siblings.length} versions.
+        </strong>{" "}
+        Decide which is right.
+      </span>
+      <a href={linkTo("conflicts", stored)}>Compare them</a>
+    </p>
   );
 }

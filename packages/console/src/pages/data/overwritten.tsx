@@ -1,6 +1,7 @@
 /** What was overwritten in a last-write-wins bucket and is still kept: to view, and to restore. */
 import { useState } from "preact/hooks";
-import { get, path } from "../../data/api.js";
+import { get } from "../../data/api.js";
+import { idOf, keyPath } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
 import { Content } from "../../parts/content.js";
 import { Trouble } from "../../parts/states.js";
@@ -15,11 +16,10 @@ const PREVIEW_CHARS = 200;
 
 /** Nothing is shown for a key without such values: most buckets keep none. */
 export function Overwritten({ shown, changed }: { readonly shown: StoredKey; readonly changed: () => Promise<void> }) {
-  const { bucket, key, siblings } = shown;
+  const { key, siblings } = shown;
   const history = useResource(
-    (signal) =>
-      get<{ readonly versions: readonly PastVersion[] }>(`${path("v1", "kv", bucket, key)}/history`, { signal }),
-    [bucket, key],
+    (signal) => get<{ readonly versions: readonly PastVersion[] }>(keyPath("kv", shown, "history"), { signal }),
+    [idOf(shown)],
     { now: siblings.map(({ dot }) => dot).join() },
   );
   const [error, setError] = useState<Error>();

@@ -1,32 +1,38 @@
 /** Previews for the rows of a table. Each is a read in the cluster, so only rows that come near the screen get one. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { KeyName } from "../../data/decisions.js";
-import { readPreviews } from "./actions.js";
-import type { Preview } from "./types.js";
+import { idOf, type KeyName } from "../../data/names.js";
+import { readPreviews, readRange } from "./actions.js";
+import type { Listed, Preview } from "./types.js";
 
-const AT_ONCE = 50;
+/** So many of the longest names fit into one request. */
+const AT_ONCE = 32;
+const SORTS_SHOWN = 5;
 
 /** `rows`: the element whose children are the rows of `names`. */
-export function usePreviews(names: readonly KeyName[], rows: { readonly current: HTMLElement | null }) {
+export function usePreviews(names: readonly Listed[], rows: { readonly current: HTMLElement | null }) {
   const [, setArrived] = useState(0);
   /** Undefined while the answer is on its way. */
   const known = useRef(new Map<string, Preview | undefined>()).current;
-  const load = async (bucket: string, keys: readonly string[]): Promise<void> => {
-    for (const key of keys) known.set(idOf({ bucket, key }), undefined);
-    const previews = await readPreviews(bucket, keys).catch((error: unknown) =>
-      keys.map((key) => ({ key, siblings: 0, problem: (error as Error).message })),
+  const load = async (wanted: readonly Listed[], read: () => Promise<readonly Preview[]>): Promise<void> => {
+    for (const name of wanted) known.set(idOf(name), undefined);
+    const previews = await read().catch((error: unknown) =>
+      wanted.map(() => ({ siblings: 0, problem: (error as Error).message })),
     );
-    for (const preview of previews) known.set(idOf({ bucket, key: preview.key }), preview);
+    for (const [at, name] of wanted.entries()) known.set(idOf(name), previews[at]);
     setArrived((count) => count + 1);
   };
   useEffect(() => {
-    const nameOf = new Map([...(rows.current?.children ?? [])].map((row, at) => [row, names[at] as KeyName]));
+    const nameOf = new Map([...(rows.current?.children ?? [])].map((row, at) => [row, names[at] as Listed]));
     const seen = (entries: readonly IntersectionObserverEntry[]): void => {
       const near = entries.flatMap(({ target, isIntersecting }) => (isIntersecting ? (nameOf.get(target) ?? []) : []));
       const wanted = near.filter((name) => !known.has(idOf(name)));
+      for (const name of wanted) if (name.isCollection === true) void load([name], () => previewItems(name));
       for (const bucket of new Set(wanted.map((name) => name.bucket))) {
-        const keys = wanted.filter((name) => name.bucket === bucket).map(({ key }) => key);
-        for (let at = 0; at < keys.length; at += AT_ONCE) void load(bucket, keys.slice(at, at + AT_ONCE));
+        const left = wanted.filter((name) => name.bucket === bucket && name.isCollection !== true);
+        while (left.length > 0) {
+          const some = left.splice(0, AT_ONCE);
+          void load(some, () => readPreviews(bucket, some));
+        }
       }
     };
     const observer = new IntersectionObserver(seen, { rootMargin: "400px" });
@@ -36,6 +42,8 @@ export function usePreviews(names: readonly KeyName[], rows: { readonly current:
   return (name: KeyName): Preview | undefined => known.get(idOf(name));
 }
 
-export function idOf({ bucket, key }: KeyName): string {
-  return `${bucket}/${key}`;
+async function previewItems(name: KeyName): Promise<Preview[]> {
+  const { rows, cursor } = await readRange(name, { limit: SORTS_SHOWN + 1 });
+  const sorts = rows.slice(0, SORTS_SHOWN).map(({ sort }) => sort);
+  return [{ siblings: 0, items: { sorts, hasMore: rows.length > SORTS_SHOWN || cursor !== null } }];
 }

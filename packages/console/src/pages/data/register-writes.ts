@@ -1,7 +1,8 @@
 /** Changes of keys in consistent buckets. Each holds only if the key is still as it was shown, and so does its undo. */
 import type { WrittenValue } from "@kvorum/core/checks";
 import { tell } from "../../app/undo.js";
-import { ApiError, path, send } from "../../data/api.js";
+import { ApiError, send } from "../../data/api.js";
+import { keyPath, titleOf } from "../../data/names.js";
 import { bytesOf } from "../../parts/content.js";
 import type { StoredKey } from "./types.js";
 
@@ -16,7 +17,7 @@ export async function writeRegister(shown: StoredKey, value: WrittenValue | unde
       },
     );
   };
-  tell({ done: `${value === undefined ? "Deleted" : "Saved"} ${shown.bucket}/${shown.key}.`, undo });
+  tell({ done: `${value === undefined ? "Deleted" : "Saved"} ${titleOf(shown)}.`, undo });
 }
 
 /** Whether a write was refused because another one came first. */
@@ -25,13 +26,10 @@ export function isOvertaken(error: unknown): boolean {
 }
 
 /** Returns the new version; undefined after a delete. */
-async function replace(
-  { bucket, key, version }: StoredKey,
-  value: WrittenValue | undefined,
-): Promise<string | undefined> {
+async function replace({ version, ...name }: StoredKey, value: WrittenValue | undefined): Promise<string | undefined> {
   const headers: Record<string, string> =
     version === undefined ? { "If-None-Match": "*" } : { "If-Match": `"${version}"` };
-  const to = path("v1", "kv", bucket, key);
+  const to = keyPath("kv", name);
   if (value === undefined) return send("DELETE", to, { headers }).then(() => undefined);
   const { contentType, expires } = value;
   if (expires === null) headers["Kvorum-TTL"] = "none";

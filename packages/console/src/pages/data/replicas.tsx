@@ -1,5 +1,6 @@
 /** What each replica of a key holds, as it stands on its disk. Those that lack a version are marked. */
-import { get, path } from "../../data/api.js";
+import { get } from "../../data/api.js";
+import { idOf, keyPath, type KeyName } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
 import type { Explanation } from "../../data/types.js";
 import { Icon } from "../../parts/icon.js";
@@ -8,18 +9,17 @@ import { count } from "../../parts/text.js";
 import { clockTime } from "../../parts/time.js";
 
 interface Props {
-  readonly bucket: string;
-  readonly name: string;
+  readonly name: KeyName;
   /** Asks again when the key has other versions. */
   readonly versions: string;
 }
 
 type Replica = Explanation["replicas"][number];
 
-export function Replicas({ bucket, name, versions }: Props) {
+export function Replicas({ name, versions }: Props) {
   const explanation = useResource(
-    (signal) => get<Explanation>(`${path("v1", "kv", bucket, name)}/explain`, { signal }),
-    [bucket, name],
+    (signal) => get<Explanation>(keyPath("kv", name, "explain"), { signal }),
+    [idOf(name)],
     { now: versions },
   );
   return (

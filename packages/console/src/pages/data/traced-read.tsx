@@ -1,17 +1,18 @@
 /** Reads the key once more, and shows the way of that request through the cluster. */
 import type { Trace } from "@kvorum/core";
 import { useState } from "preact/hooks";
-import { path, send } from "../../data/api.js";
+import { send } from "../../data/api.js";
+import { keyPath, type KeyName } from "../../data/names.js";
 import { Trouble } from "../../parts/states.js";
 import { Timeline } from "../traffic/timeline.js";
 import { storyOf } from "../traffic/trace-story.js";
 
-export function TracedRead({ bucket, name }: { readonly bucket: string; readonly name: string }) {
+export function TracedRead({ name }: { readonly name: KeyName }) {
   const [trace, setTrace] = useState<Trace>();
   const [error, setError] = useState<Error>();
   const read = async (): Promise<void> => {
     try {
-      const answer = await send("GET", path("v1", "kv", bucket, name), { query: { explain: "true" }, statuses: [404] });
+      const answer = await send("GET", keyPath("kv", name), { query: { explain: "true" }, statuses: [404] });
       setTrace(((await answer.json()) as { readonly trace: Trace }).trace);
       setError(undefined);
     } catch (failure) {

@@ -1,9 +1,31 @@
 /** The documents about buckets and keys. */
-import type { BucketConfig, BucketCount, ContentKind } from "@kvorum/core";
+import type { BucketConfig as Settings, BucketCount, ContentKind } from "@kvorum/core";
+import type { KeyName } from "../../data/names.js";
+import type { Table } from "./tables/types.js";
 
-export type { BucketChange, BucketConfig } from "@kvorum/core";
+export type { BucketChange } from "@kvorum/core";
 
-export type Bucket = BucketCount & Pick<BucketConfig, "consistency">;
+export type BucketConfig = Settings & { readonly table?: Table };
+
+export interface Bucket extends BucketCount, Pick<Settings, "consistency" | "ordered"> {
+  /** The name of the DynamoDB table whose items it holds. */
+  readonly table?: string;
+}
+
+/** A row of a list. `isCollection`: it stands for all items of a key. */
+export type Listed = KeyName & { readonly isCollection?: boolean | undefined };
+
+/** An item, as a range or a list with values has it. */
+export interface Entry {
+  readonly key: string;
+  readonly sort: string;
+  readonly siblings: readonly Version[];
+}
+
+export interface Page<T> {
+  readonly rows: readonly T[];
+  readonly cursor: string | null;
+}
 
 export interface KeyPage {
   readonly keys: readonly string[];
@@ -11,9 +33,10 @@ export interface KeyPage {
 }
 
 export interface Preview {
-  readonly key: string;
   /** Versions with a value. */
   readonly siblings: number;
+  /** Of a collection: its first sort keys, and whether there are more. */
+  readonly items?: { readonly sorts: readonly string[]; readonly hasMore: boolean };
   readonly newest?: Pick<Version, "contentType" | "timestamp" | "expires"> & {
     readonly kind: ContentKind;
     readonly text: string;
@@ -34,9 +57,7 @@ export interface Version {
   readonly origin: { readonly node: string; readonly writer?: string };
 }
 
-export interface StoredKey {
-  readonly bucket: string;
-  readonly key: string;
+export interface StoredKey extends KeyName {
   /** Null for a key that was never written, and in a consistent bucket. */
   readonly context: string | null;
   /** Of the value in a consistent bucket. */

@@ -1,5 +1,6 @@
 /** The keys that clients ask for most. */
-import { link } from "../../app/router.js";
+import { linkTo } from "../../app/router.js";
+import { idOf, titleOf } from "../../data/names.js";
 import { Empty } from "../../parts/states.js";
 import { figure, names } from "../../parts/text.js";
 import type { HotKey } from "./hour.js";
@@ -19,17 +20,17 @@ export function HotKeys({ keys }: { readonly keys: readonly HotKey[] }) {
           </tr>
         </thead>
         <tbody>
-          {keys.map(({ bucket, key, reads, writes, share, nodes }) => (
-            <tr key={`${bucket}/${key}`}>
+          {keys.map(({ reads, writes, share, nodes, ...name }) => (
+            <tr key={idOf(name)}>
               <td class="mono">
-                <a class="cut" href={link("data", [bucket, key])}>
-                  {bucket}/{key}
+                <a class="cut" href={linkTo("data", name)}>
+                  {titleOf(name)}
                 </a>
               </td>
               <td class="num">{figure(reads)}</td>
               <td class="num">{figure(writes)}</td>
               <td>
-                <meter value={share} aria-label={`Share of ${bucket}/${key}`} /> {Math.round(100 * share)} %
+                <meter value={share} aria-label={`Share of ${titleOf(name)}`} /> {Math.round(100 * share)} %
               </td>
               <td>{names(nodes, 3)}</td>
             </tr>

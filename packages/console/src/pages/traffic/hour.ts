@@ -1,4 +1,5 @@
 /** Adds up what the members report of the last hour. Without a page, so that it can be tested alone. */
+import { idOf, type KeyName } from "../../data/names.js";
 import type { HotKeysDocument, MemberTraffic } from "./types.js";
 
 /** Three minutes until there is more to show, then fifteen, then the whole hour: a chart of a new cluster would be almost empty. */
@@ -55,9 +56,7 @@ export function totalOf({ everyMs, of }: Hour, figure: Figure): number {
   return of[figure].reduce<number>((sum, rate) => sum + ((rate ?? 0) * everyMs) / 1_000, 0);
 }
 
-export interface HotKey {
-  readonly bucket: string;
-  readonly key: string;
+export interface HotKey extends KeyName {
   readonly reads: number;
   readonly writes: number;
   /** Of all requests that reached the shown members. */
@@ -71,11 +70,11 @@ export function hotKeysOf({ members }: HotKeysDocument, most: number): readonly 
   const total = members.reduce((sum, { requests }) => sum + requests, 0);
   const keys = new Map<string, HotKey>();
   for (const { node, keys: own } of members)
-    for (const { bucket, key, reads, writes } of own) {
-      const known = keys.get(`${bucket}/${key}`);
+    for (const { reads, writes, ...name } of own) {
+      const known = keys.get(idOf(name));
       const sum = { reads: (known?.reads ?? 0) + reads, writes: (known?.writes ?? 0) + writes };
       const share = total === 0 ? 0 : Math.min(1, (sum.reads + sum.writes) / total);
-      keys.set(`${bucket}/${key}`, { bucket, key, ...sum, share, nodes: [...(known?.nodes ?? []), node] });
+      keys.set(idOf(name), { ...name, ...sum, share, nodes: [...(known?.nodes ?? []), node] });
     }
   return [...keys.values()].sort((a, b) => b.share - a.share).slice(0, most);
 }

@@ -1,5 +1,6 @@
 /** The slow requests, the newest first. */
 import { link } from "../../app/router.js";
+import { titleOf } from "../../data/names.js";
 import { milliseconds } from "../../parts/text.js";
 import { Ago } from "../../parts/time.js";
 import type { SlowRequest } from "./types.js";
@@ -16,7 +17,7 @@ export function SlowList({ requests, isOpen }: Props) {
         <li key={`${request.node} ${request.id}`}>
           <a href={link("traffic", [request.node, request.id])} aria-current={isOpen(request) ? "true" : undefined}>
             <span class="mono cut">
-              <span class="dim">{request.operation.toUpperCase()}</span> {request.bucket}/{request.key}
+              <span class="dim">{request.operation.toUpperCase()}</span> {titleOf(request)}
             </span>
             <span>{milliseconds(request.trace.answeredMs)}</span>
             <small class="cut">

@@ -1,5 +1,6 @@
 /** One slow request: why it was slow, and when each member answered. */
-import { link } from "../../app/router.js";
+import { linkTo } from "../../app/router.js";
+import { KeyLabel } from "../../parts/key-name.js";
 import { milliseconds, names } from "../../parts/text.js";
 import { clockTime } from "../../parts/time.js";
 import { Timeline } from "./timeline.js";
@@ -7,19 +8,17 @@ import { storyOf } from "./trace-story.js";
 import type { SlowRequest } from "./types.js";
 
 export function SlowRequestDetail({ of: request }: { readonly of: SlowRequest }) {
-  const { operation, bucket, key, at, trace, result, door, node } = request;
+  const { operation, at, trace, result, door, node } = request;
   return (
     <article>
       <header class="head">
         <h1 class="mono">
-          <span class="dim">
-            {operation.toUpperCase()} {bucket}/
-          </span>
-          {key}
+          <span class="dim">{operation.toUpperCase()} </span>
+          <KeyLabel of={request} />
         </h1>
         <span class="dim">{clockTime(at)}</span>
         <div class="acts">
-          <a class="btn" href={link("data", [bucket, key])}>
+          <a class="btn" href={linkTo("data", request)}>
             Open the key
           </a>
         </div>

@@ -32,6 +32,7 @@ export interface HotKeysDocument {
     readonly keys: readonly {
       readonly bucket: string;
       readonly key: string;
+      readonly sort?: string;
       readonly reads: number;
       readonly writes: number;
     }[];
@@ -45,6 +46,7 @@ export interface SlowRequest {
   readonly operation: "get" | "put" | "patch" | "delete";
   readonly bucket: string;
   readonly key: string;
+  readonly sort?: string;
   readonly door: string;
   readonly result: string;
   readonly trace: Trace;

@@ -1,0 +1,63 @@
+/** The attributes of a table's items, which are stored as DynamoDB's JSON, as text for people. */
+import type { KeyName } from "../../../data/names.js";
+import type { Version } from "../types.js";
+import type { KeyAttribute, Table } from "./types.js";
+
+/** One member, whose name is the type: `{ "N": "4.5" }`. */
+type AttributeValue = Readonly<Record<string, unknown>>;
+export type Item = ReadonlyMap<string, AttributeValue>;
+
+/** The item in the newest version; empty if there is none. */
+export function itemIn(siblings: readonly Version[]): Item {
+  const newest = siblings.toSorted((a, b) => a.timestamp - b.timestamp).at(-1);
+  return new Map(Object.entries(JSON.parse(newest?.value ?? "{}") as Record<string, AttributeValue>));
+}
+
+export function typeOf(value: AttributeValue): string {
+  return Object.keys(value)[0] ?? "";
+}
+
+/** Strings have quotes only within a list, a set or a map. Numbers keep all their digits. */
+export function textOf(value: AttributeValue | undefined, isInner = false): string {
+  const [type, content] = Object.entries(value ?? {})[0] ?? [];
+  switch (type) {
+    case undefined:
+      return "";
+    case "S":
+      return isInner ? JSON.stringify(content) : (content as string);
+    case "NULL":
+      return "null";
+    case "L":
+      return `[${(content as AttributeValue[]).map((each) => textOf(each, true)).join(", ")}]`;
+    case "M": {
+      const members = Object.entries(content as Record<string, AttributeValue>);
+      return `{${members.map(([name, each]) => `${name}: ${textOf(each, true)}`).join(", ")}}`;
+    }
+    case "SS":
+    case "NS":
+    case "BS":
+      return `{${(content as string[]).map((each) => textOf({ [type.charAt(0)]: each }, true)).join(", ")}}`;
+    default:
+      return String(content);
+  }
+}
+
+/** The stored names of numbers and bytes are not readable, so they are taken from the item. */
+export function withTable(name: KeyName, { name: table, key }: Table, item: Item): KeyName {
+  const read = ([attribute]: readonly KeyAttribute[], stored: string | undefined): string | undefined =>
+    attribute && stored !== undefined
+      ? item.has(attribute.name)
+        ? textOf(item.get(attribute.name))
+        : stored
+      : undefined;
+  return { ...name, table: { name: table, key: read(key.hash, name.key) ?? "", sort: read(key.range, name.sort) } };
+}
+
+/** The key attributes, then those that most of the items have. */
+export function columnsOf({ key }: Table, items: readonly Item[], most: number): string[] {
+  const keys = [...key.hash, ...key.range].map(({ name }) => name);
+  const counts = new Map<string, number>();
+  for (const item of items) for (const name of item.keys()) counts.set(name, (counts.get(name) ?? 0) + 1);
+  const others = [...counts].filter(([name]) => !keys.includes(name)).sort((a, b) => b[1] - a[1]);
+  return [...keys, ...others.map(([name]) => name)].slice(0, most);
+}

@@ -1,0 +1,64 @@
+/** One item of a DynamoDB table: its attributes, and what each replica holds. */
+import { idOf, type KeyName } from "../../../data/names.js";
+import { useResource } from "../../../data/resource.js";
+import { KeyTitle } from "../../../parts/key-name.js";
+import { Loaded } from "../../../parts/states.js";
+import { clockTime } from "../../../parts/time.js";
+import { readKey } from "../actions.js";
+import { SeveralVersions } from "../key-view.js";
+import { Replicas } from "../replicas.js";
+import { TracedRead } from "../traced-read.js";
+import type { StoredKey } from "../types.js";
+import { columnsOf, itemIn, textOf, typeOf, withTable } from "./attributes.js";
+import type { Table } from "./types.js";
+
+const EVERY_MS = 5_000;
+
+export function ItemView({ table, name }: { readonly table: Table; readonly name: KeyName }) {
+  const stored = useResource((signal) => readKey(name, signal), [idOf(name)], { everyMs: EVERY_MS });
+  const siblings = stored.value?.siblings ?? [];
+  return (
+    <article class="key">
+      <header class="head">
+        <KeyTitle of={withTable(name, table, itemIn(siblings))} />
+      </header>
+      <Loaded of={stored} what="the item">
+        {(found) => <Attributes table={table} of={found} />}
+      </Loaded>
+      <Replicas name={name} versions={siblings.map(({ dot }) => dot).join()} />
+      <TracedRead name={name} />
+    </article>
+  );
+}
+
+function Attributes({ table, of: stored }: { readonly table: Table; readonly of: StoredKey }) {
+  const [only, other] = stored.siblings;
+  if (only === undefined) return <p class="about dim">There is no such item.</p>;
+  if (other !== undefined) return <SeveralVersions of={stored} />;
+  const item = itemIn([only]);
+  return (
+    <>
+      <p class="about dim">Written {clockTime(only.timestamp)}. Programs change it through DynamoDB's API.</p>
+      <table class="grid attributes">
+        <thead>
+          <tr>
+            <th>Attribute</th>
+            <th>Type</th>
+            <th>Value</th>
+          </tr>
+        </thead>
+        <tbody>
+          {columnsOf(table, [item], Infinity).map((name) => (
+            <tr key={name}>
+              <th scope="row" class="mono">
+                {name}
+              </th>
+              <td class="dim">{typeOf(item.get(name) ?? {})}</td>
+              <td class="mono">{textOf(item.get(name))}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </>
+  );
+}

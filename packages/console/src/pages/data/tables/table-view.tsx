@@ -1,0 +1,132 @@
+/** A DynamoDB table: its definition, and its items or those of one partition key. Programs change both through DynamoDB's API. */
+import { link, linkTo, route } from "../../../app/router.js";
+import { Icon } from "../../../parts/icon.js";
+import { readEntries, readRange } from "../actions.js";
+import { keysIn } from "../bucket-view.js";
+import { PAGE_ROWS, Pages, QueryField, ReverseField } from "../paging.js";
+import type { Bucket, Entry } from "../types.js";
+import { columnsOf, itemIn, textOf } from "./attributes.js";
+import type { Index, KeySchema, Table } from "./types.js";
+
+const COLUMNS_MAX = 12;
+const TYPES = { S: "string", N: "number", B: "binary" };
+
+interface Props {
+  readonly table: Table;
+  readonly counted: Bucket | undefined;
+  /** The stored text of the partition key whose items are shown; empty for all. */
+  readonly of: string;
+}
+
+export function TableView({ table, counted, of: key }: Props) {
+  const { bucket } = table;
+  const [prefix, reverse] = ["prefix", "reverse"].map((each) => route.value.query.get(each) ?? "");
+  const [narrowed] = key === "" ? table.key.hash : table.key.range;
+  const query = { prefix, limit: PAGE_ROWS };
+  return (
+    <article>
+      <header class="head">
+        <h1 class="mono">{table.name}</h1>
+        <p class="dim">DynamoDB table{counted !== undefined && `, ${keysIn(counted)}`}</p>
+      </header>
+      <Definition of={table} />
+      <div class="range">
+        {key !== "" && <a href={link("data", [bucket])}>‹ All items</a>}
+        {narrowed?.type === "S" && <QueryField name="prefix" label={`${narrowed.name} begins with`} />}
+        {key !== "" && <ReverseField />}
+      </div>
+      <Pages
+        key={JSON.stringify([key, prefix, reverse])}
+        load={(cursor, signal) =>
+          key === ""
+            ? readEntries(bucket, { ...query, cursor }, signal)
+            : readRange({ bucket, key }, { ...query, reverse, cursor }, signal)
+        }
+        empty={prefix === "" && key === "" ? "This table has no items" : "No item has such a key"}
+      >
+        {(entries) => <Items table={table} entries={entries} />}
+      </Pages>
+    </article>
+  );
+}
+
+function Definition({ of: table }: { readonly of: Table }) {
+  const stream = table.streams.at(-1);
+  const facts = [
+    ["Key", keyInWords(table.key)],
+    [
+      "Writes",
+      table.isAvailable
+        ? "Available: taken also in a split, and merged by attribute. Conflicts wait for a decision."
+        : "Consistent: of two writers only one wins. Reads and writes need most copies.",
+    ],
+    ...table.localIndexes.map((index) => ["Local index", indexInWords(index)]),
+    ...table.globalIndexes.map((index) => ["Global index", indexInWords(index)]),
+    ...(table.ttlAttribute === undefined ? [] : [["Expiry", `At the time in ${table.ttlAttribute}`]]),
+    ...(stream === undefined || stream.disabledAtMs !== undefined ? [] : [["Stream", stream.viewType]]),
+    ...(table.isProtected ? [["Protection", "The table can't be deleted"]] : []),
+    ["Bucket", table.bucket],
+  ];
+  return (
+    <dl class="definition">
+      {facts.map(([name, text]) => (
+        <div key={`${name} ${text}`}>
+          <dt class="dim">{name}</dt>
+          <dd>{text}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+function keyInWords({ hash, range }: KeySchema): string {
+  const list = (attributes: KeySchema["hash"]): string =>
+    attributes.map(({ name, type }) => `${name} (${TYPES[type]})`).join(" and ");
+  return range.length === 0 ? list(hash) : `${list(hash)}, sorted by ${list(range)}`;
+}
+
+function indexInWords({ name, key, projection: { type, attributes }, status }: Index): string {
+  const held = { ALL: "all attributes", KEYS_ONLY: "only the keys", INCLUDE: `the keys and ${attributes.join(", ")}` };
+  return `${name}: ${keyInWords(key)}, with ${held[type]}${status === "CREATING" ? ". It is being built" : ""}`;
+}
+
+function Items({ table, entries }: { readonly table: Table; readonly entries: readonly Entry[] }) {
+  const { bucket, key: schema } = table;
+  const items = entries.map(({ siblings }) => itemIn(siblings));
+  const columns = columnsOf(table, items, COLUMNS_MAX);
+  return (
+    <div class="scroll" tabIndex={0} role="region" aria-label="Table of items">
+      <table class="grid items">
+        <thead>
+          <tr>
+            {columns.map((name) => (
+              <th key={name}>{name}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {entries.map(({ key, sort, siblings }, row) => (
+            <tr key={JSON.stringify([key, sort])}>
+              {columns.map((name, at) => {
+                const text = textOf(items[row]?.get(name)).slice(0, 200);
+                // The last key attribute leads to the item, and one before it to all items of that partition key.
+                const isItem = at === schema.range.length;
+                const to = linkTo("data", { bucket, key, sort: isItem ? sort : undefined });
+                return (
+                  <td key={name} class="mono" title={text}>
+                    {at <= schema.range.length ? <a href={to}>{text}</a> : text}
+                    {isItem && siblings.length > 1 && (
+                      <a class="versions" href={linkTo("conflicts", { bucket, key, sort })}>
+                        <Icon shape="open" /> {siblings.length} versions
+                      </a>
+                    )}
+                  </td>
+                );
+              })}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
