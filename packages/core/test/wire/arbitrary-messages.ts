@@ -371,7 +371,12 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
   "client-conflicts": fc.record({ kind: kind("client-conflicts"), bucket: text, limit: natural, cursor: text }),
   "client-conflicts-listed": fc.record({
     kind: kind("client-conflicts-listed"),
-    conflicts: list(fc.record({ bucket: text, key: text, siblings: natural, since: natural })),
+    conflicts: list(
+      fc.record(
+        { bucket: text, key: text, sort: text, siblings: natural, since: natural },
+        { requiredKeys: ["bucket", "key", "siblings", "since"] },
+      ),
+    ),
     ...{ cursor: text, total: natural },
   }),
   "client-bucket": fc.record({ kind: kind("client-bucket"), bucket: text }),
@@ -502,7 +507,13 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
   "risk-said": fc.record({
     ...{ kind: kind("risk-said"), upMs: natural, filling: list(u16), damaged: natural, hints: natural },
     ...{ oldestHintAgeMs: natural, tombstones: natural },
-    oldestTombstone: fc.option(fc.record({ bucket: text, key: text, since: natural, why: text }), { nil: undefined }),
+    oldestTombstone: fc.option(
+      fc.record(
+        { bucket: text, key: text, sort: text, since: natural, why: text },
+        { requiredKeys: ["bucket", "key", "since", "why"] },
+      ),
+      { nil: undefined },
+    ),
     compared: list(fc.record({ name: text, agoMs: natural })),
     faults: list(
       fc.record({
@@ -511,6 +522,7 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
       }),
     ),
     strays: list(fc.record({ bucket: text, keys: natural })),
+    collections: list(fc.record({ bucket: text, key: text, items: natural })),
   }),
   prepare: fc.record({ kind: kind("prepare"), partition: u16, term }),
   surveys: fc.record({ kind: kind("surveys"), keys: list(fc.record({ id: bytes(), term, known: ballot })) }),

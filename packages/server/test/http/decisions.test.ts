@@ -302,3 +302,50 @@ describe("every conflict that the store accepts can be resolved and undone", () 
     expect([resolved, undone]).toEqual([500, 500]);
   });
 });
+
+describe("the items of an ordered bucket (I406)", () => {
+  const at = (sort: string, more = ""): string => `orders/ada${more}?sort=${encodeURIComponent(sort)}`;
+  const listed = async (query = ""): Promise<unknown[]> => {
+    const { conflicts } = (await door.ask("GET", `/v1/conflicts${query}`)).json() as { conflicts: { sort: string }[] };
+    return conflicts.map(({ sort }) => sort);
+  };
+  const sorts = ["", "2026/1", "2026/2"];
+  beforeEach(async () => {
+    await post("/v1/buckets/orders", { ordered: true }, "PUT");
+    for (const sort of sorts) for (const value of ["a", "b"]) await put(at(sort), value + sort);
+  });
+
+  test("are resolved, put off and undone one by one", async () => {
+    expect(await listed()).toEqual(sorts);
+    const undos = [];
+    for (const sort of ["", "2026/1"]) {
+      const { context } = await show(at(sort));
+      const { resolution } = (await post(`/v1/conflicts/${at(sort, "/resolve")}`, { context, value: "c" })).json();
+      expect(resolution).toMatchObject({ key: "ada", sort });
+      undos.push({ resolution: (resolution as { id: string }).id });
+    }
+    const { resolutions } = (await door.ask("GET", "/v1/resolutions")).json();
+    expect(resolutions).toMatchObject([{ undoable: true }, { undoable: true }]);
+    expect((await post(`/v1/conflicts/${at("2026/1", "/undo")}`, undos[0] as object)).status).toBe(404);
+    expect((await post(`/v1/conflicts/${at("", "/undo")}`, undos[0] as object)).status).toBe(200);
+    expect(await Promise.all(sorts.map(async (sort) => (await values(at(sort))).length))).toEqual([2, 1, 2]);
+
+    await post(`/v1/conflicts/${at("2026/2", "/note")}`, { postponed: Date.now() + HOUR_MS, assigned: null }, "PUT");
+    expect([await listed("?state=open"), await listed("?state=postponed")]).toEqual([[""], ["2026/2"]]);
+  });
+
+  test("are decided by a rule after its preview, come back with its undo, and go when the bucket is emptied", async () => {
+    const { results } = (await post("/v1/resolutions", { rule: "newest", dryRun: true })).json();
+    const keys = (results as Record<string, string>[]).map(({ bucket, key, sort, seen }) => ({
+      bucket,
+      key,
+      sort,
+      seen,
+    }));
+    const { batch } = (await post("/v1/resolutions", { rule: "newest", keys: keys.slice(1) })).json();
+    expect([await listed(), await values(at("2026/2"))]).toEqual([[""], ["b2026/2"]]);
+    expect((await post(`/v1/resolutions/${batch as string}/undo`, {})).json()).toMatchObject({ undone: 2 });
+    expect(await listed()).toEqual(sorts);
+    expect((await post("/v1/buckets/orders/empty", {})).json()).toEqual({ deleted: 3, failed: 0, cursor: null });
+  });
+});
