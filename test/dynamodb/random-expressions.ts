@@ -21,7 +21,17 @@ export const KEY_TYPES: readonly KeyType[] = ["S", "N", "B"];
 export const COMPARATORS = ["=", "<>", "<", "<=", ">", ">="];
 
 /** Each attribute mostly has the type that its name suggests. */
-const USUAL: Record<string, string> = { s: "S", n: "N", b: "B", ss: "SS", ns: "NS", bs: "BS", l: "L", m: "M", t: "BOOL" };
+const USUAL: Record<string, string> = {
+  s: "S",
+  n: "N",
+  b: "B",
+  ss: "SS",
+  ns: "NS",
+  bs: "BS",
+  l: "L",
+  m: "M",
+  t: "BOOL",
+};
 export const NAMES = Object.keys(USUAL);
 const TYPES = [...Object.values(USUAL), "NULL"];
 const OLDER_OPERATORS = ["EQ", "NE", "LT", "LE", "GT", "GE", "NULL", "NOT_NULL", "CONTAINS", "BEGINS_WITH", "IN"];
@@ -131,7 +141,8 @@ export class RandomExpressions {
     const given = (): string => this.mark(this.value(type));
     const present = (): string => (this.oneIn(3) ? path : `if_not_exists(${path}, ${given()})`);
     if (this.oneIn(6)) return ["REMOVE", path];
-    if (this.oneIn(3)) return ["SET", `${path} = ${this.oneIn(4) ? this.path(last)[0] : this.mark(this.valueFor(last))}`];
+    if (this.oneIn(3))
+      return ["SET", `${path} = ${this.oneIn(4) ? this.path(last)[0] : this.mark(this.valueFor(last))}`];
     if (type in MEMBERS) return [this.rng.pick(["ADD", "DELETE"]), `${path} ${given()}`];
     if (type === "L") return ["SET", `${path} = list_append(${present()}, ${given()})`];
     if (type !== "N") return ["SET", `${path} = ${present()}`];
@@ -142,7 +153,9 @@ export class RandomExpressions {
   /** For `Expected`, `QueryFilter` and `ScanFilter`. */
   protected olderConditions(member: string): Json {
     const conditions = this.some(["s", "n", "b"], 2).map((name) => {
-      const ComparisonOperator = this.rng.pick(OLDER_OPERATORS.filter((each) => name !== "n" || each !== "BEGINS_WITH"));
+      const ComparisonOperator = this.rng.pick(
+        OLDER_OPERATORS.filter((each) => name !== "n" || each !== "BEGINS_WITH"),
+      );
       const count = ComparisonOperator.endsWith("NULL") ? 0 : ComparisonOperator === "IN" ? 2 : 1;
       const AttributeValueList = Array.from({ length: count }, () => this.value(USUAL[name] as string));
       return [name, { ComparisonOperator, AttributeValueList }];

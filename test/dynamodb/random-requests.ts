@@ -31,7 +31,9 @@ export class RandomRequests extends RandomExpressions {
 
   createTable(): Json {
     const schema = (names: readonly string[]): Json[] =>
-      names.filter((name) => name in this.types).map((name, at) => ({ AttributeName: name, KeyType: at ? "RANGE" : "HASH" }));
+      names
+        .filter((name) => name in this.types)
+        .map((name, at) => ({ AttributeName: name, KeyType: at ? "RANGE" : "HASH" }));
     const index = (IndexName: "local" | "global"): Json[] => {
       const ProjectionType = this.rng.pick(["ALL", "KEYS_ONLY", "INCLUDE"]);
       const Projection = { ProjectionType, ...(ProjectionType === "INCLUDE" && { NonKeyAttributes: ["n", "m"] }) };
@@ -40,7 +42,10 @@ export class RandomRequests extends RandomExpressions {
     return {
       TableName: this.TableName,
       BillingMode: "PAY_PER_REQUEST",
-      AttributeDefinitions: Object.entries(this.types).map(([AttributeName, AttributeType]) => ({ AttributeName, AttributeType })),
+      AttributeDefinitions: Object.entries(this.types).map(([AttributeName, AttributeType]) => ({
+        AttributeName,
+        AttributeType,
+      })),
       KeySchema: schema(KEYS.table),
       GlobalSecondaryIndexes: index("global"),
       ...(this.hasSortKey && { LocalSecondaryIndexes: index("local") }),
@@ -49,7 +54,18 @@ export class RandomRequests extends RandomExpressions {
 
   next(): Request {
     const { rng } = this;
-    const kinds = ["PutItem", "PutItem", "UpdateItem", "UpdateItem", "UpdateItem", "GetItem", "DeleteItem", "Query", "Query", "Scan"] as const;
+    const kinds = [
+      "PutItem",
+      "PutItem",
+      "UpdateItem",
+      "UpdateItem",
+      "UpdateItem",
+      "GetItem",
+      "DeleteItem",
+      "Query",
+      "Query",
+      "Scan",
+    ] as const;
     if (this.oneIn(10)) return this.oneIn(2) ? this.batchWrite() : this.batchGet();
     const operation = rng.pick(kinds);
     const members = { TableName: this.TableName, ...this[operation](this.oneIn(5)), ...this.placeholders() };
@@ -76,11 +92,15 @@ export class RandomRequests extends RandomExpressions {
   }
 
   private conditional(isOlder: boolean): Json {
-    return this.maybe(3, () => (isOlder ? this.olderConditions("Expected") : { ConditionExpression: this.condition() }));
+    return this.maybe(3, () =>
+      isOlder ? this.olderConditions("Expected") : { ConditionExpression: this.condition() },
+    );
   }
 
   private projected(isOlder: boolean): Json {
-    return this.maybe(3, () => (isOlder ? { AttributesToGet: this.some(NAMES, 3) } : { ProjectionExpression: this.projection() }));
+    return this.maybe(3, () =>
+      isOlder ? { AttributesToGet: this.some(NAMES, 3) } : { ProjectionExpression: this.projection() },
+    );
   }
 
   PutItem(isOlder: boolean): Json {
@@ -107,14 +127,18 @@ export class RandomRequests extends RandomExpressions {
   }
 
   private page(source: keyof typeof KEYS, olderFilter: string | undefined): Json {
-    const filter = (): Json => (olderFilter ? this.olderConditions(olderFilter) : { FilterExpression: this.condition() });
+    const filter = (): Json =>
+      olderFilter ? this.olderConditions(olderFilter) : { FilterExpression: this.condition() };
     // Dynalite does not fetch what a local index lacks, and does not refuse to project what a global one lacks.
     const shown = source === "table" ? this.projected(olderFilter !== undefined) : { IndexName: source };
     return {
       ...shown,
       ...(source === "local" ? {} : this.maybe(2, filter)),
       ...this.maybe(2, () => ({ Limit: 1 + this.rng.below(4) })),
-      ...this.maybe(8, () => ({ Select: "COUNT" , ...(source !== "table" || Object.keys(shown).length === 0 ? {} : { Select: "SPECIFIC_ATTRIBUTES" }) })),
+      ...this.maybe(8, () => ({
+        Select: "COUNT",
+        ...(source !== "table" || Object.keys(shown).length === 0 ? {} : { Select: "SPECIFIC_ATTRIBUTES" }),
+      })),
     };
   }
 
@@ -172,7 +196,13 @@ export class RandomRequests extends RandomExpressions {
     const mistakes: Json[] = [
       { TableName: rng.pick(["missing", "ab", "a b c", null, 7]) },
       { ReturnConsumedCapacity: "SOME" },
-      { ExpressionAttributeNames: rng.pick([{}, { a: "a" }, { ...(members["ExpressionAttributeNames"] as Json), "#unused": "a" }]) },
+      {
+        ExpressionAttributeNames: rng.pick([
+          {},
+          { a: "a" },
+          { ...(members["ExpressionAttributeNames"] as Json), "#unused": "a" },
+        ]),
+      },
     ];
     for (const [member, given] of Object.entries(members)) {
       const withMember = (name: string, value: unknown): Json => ({ [member]: { ...(given as Json), [name]: value } });

@@ -30,7 +30,7 @@ export class Page {
 
   /** How many more items may be read. */
   get room(): number {
-    if (this.#bytes + this.#unsizedBytes >= PAGE_BYTES_MAX && this.#size() >= PAGE_BYTES_MAX) return 0;
+    if (this.#bytes + this.#unsizedBytes >= PAGE_BYTES_MAX && this.size >= PAGE_BYTES_MAX) return 0;
     return (this.selection.limit ?? Infinity) - this.#count;
   }
 
@@ -41,7 +41,7 @@ export class Page {
 
   get usage(): Usage {
     const { index, isConsistent } = this.selection;
-    return sumOf([unitsOf(readUnits(this.#size(), isConsistent), index), unitsOf(this.#fetchUnits)]);
+    return sumOf([unitsOf(readUnits(this.size, isConsistent), index), unitsOf(this.#fetchUnits)]);
   }
 
   add(stored: Uint8Array): void {
@@ -63,7 +63,8 @@ export class Page {
     this.shown.push(projection === undefined ? (isWhole === true ? item : entry) : project(projection, seen));
   }
 
-  #size(): number {
+  /** Of the items that were read, by Amazon's rules. */
+  get size(): number {
     for (const stored of this.#unsized) this.#bytes += itemSize(decodeItem(stored));
     this.#unsized = [];
     this.#unsizedBytes = 0;

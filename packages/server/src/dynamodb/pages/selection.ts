@@ -61,19 +61,24 @@ function readableIndex(table: Table, { indexName, isConsistent }: Asked): Index 
   return index;
 }
 
+/** The attributes among these paths that the index does not hold. */
+export function missingIn(table: Table, index: Index, paths: readonly Path[]): string[] {
+  if (index.projection.type === "ALL") return [];
+  const held = new Set([...namesIn(table.key), ...namesIn(index.key), ...index.projection.attributes]);
+  return [...new Set(paths.map(([name]) => name))].filter((name) => !held.has(name));
+}
+
 function needsTable(table: Table, index: Index, { isWhole, projection = [] }: Asked, tested: readonly Path[]): boolean {
   if (index.projection.type === "ALL") return false;
-  const held = new Set([...namesIn(table.key), ...namesIn(index.key), ...index.projection.attributes]);
-  const missingOf = (paths: readonly Path[]): string[] => paths.map(([name]) => name).filter((name) => !held.has(name));
-  const missing = new Set(missingOf(projection));
-  if (!isGlobal(index)) return isWhole === true || missing.size > 0 || missingOf(tested).length > 0;
+  const missing = missingIn(table, index, projection);
+  if (!isGlobal(index)) return isWhole === true || missing.length > 0 || missingIn(table, index, tested).length > 0;
   if (isWhole === true) {
     throw invalidParameter(
       `Select type ALL_ATTRIBUTES is not supported for global secondary index ${index.name} because its projection type is not ALL`,
     );
   }
-  if (missing.size === 0) return false;
-  throw invalidParameter(`Global secondary index ${index.name} does not project [${[...missing].join(", ")}]`);
+  if (missing.length === 0) return false;
+  throw invalidParameter(`Global secondary index ${index.name} does not project [${missing.join(", ")}]`);
 }
 
 const namesIn = (schema: KeySchema): string[] => attributesOf(schema).map(({ name }) => name);

@@ -1,5 +1,6 @@
 /** The record of an item. */
 import { idOf } from "@kvorum/core";
+import { invalid } from "../../../dynamodb/errors.js";
 import { namesOfKey } from "../../../dynamodb/items/keys.js";
 import type { Table } from "../../../dynamodb/table.js";
 import type { Item } from "../../../dynamodb/values/value.js";
@@ -13,4 +14,10 @@ export function itemId({ primitives }: Pick<Context, "primitives">, table: Table
 
 export function areDistinct(ids: readonly Uint8Array[]): boolean {
   return new Set(ids.map((id) => Buffer.from(id).toString("latin1"))).size === ids.length;
+}
+
+/** For a batch. */
+export function checkDistinct(context: Context, items: readonly { readonly table: Table; readonly key: Item }[]): void {
+  if (!areDistinct(items.map(({ table, key }) => itemId(context, table, key))))
+    throw invalid("Provided list of item keys contains duplicates");
 }

@@ -4,6 +4,7 @@ import { batchGetItem, batchWriteItem } from "./batches.js";
 import { deleteItem, getItem, putItem, updateItem } from "./items.js";
 import { query, scan } from "./pages.js";
 import { describeStream, getRecords, getShardIterator, listStreams } from "./streams.js";
+import { batchExecuteStatement, executeStatement, executeTransaction } from "./statements.js";
 import { transactGetItems, transactWriteItems } from "./transactions.js";
 
 /** Those of the target `DynamoDB_20120810`. */
@@ -18,6 +19,9 @@ export const operations: Readonly<Record<string, Operation>> = {
   BatchWriteItem: batchWriteItem,
   TransactGetItems: transactGetItems,
   TransactWriteItems: transactWriteItems,
+  ExecuteStatement: executeStatement,
+  BatchExecuteStatement: batchExecuteStatement,
+  ExecuteTransaction: executeTransaction,
 };
 
 /** Those of the target `DynamoDBStreams_20120810`. */

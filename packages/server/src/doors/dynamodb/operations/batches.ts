@@ -21,7 +21,7 @@ import { itemSize } from "../../../dynamodb/values/size.js";
 import type { Item } from "../../../dynamodb/values/value.js";
 import { NodeFailure } from "../../../inbox/node-keys.js";
 import { collectionMetricsByTable } from "../items/answers.js";
-import { areDistinct, itemId } from "../items/ids.js";
+import { checkDistinct } from "../items/ids.js";
 import { earlierAttemptsMs } from "../items/invocations.js";
 import { fetchItem, writeItem } from "../items/single.js";
 import type { Context, Operation } from "../operation.js";
@@ -141,11 +141,6 @@ function planned(table: Table, change: WriteRequest): PlannedWrite {
     throw error instanceof SchemaMismatch ? keyMismatch() : error;
   }
   return planWrite(table, change);
-}
-
-function checkDistinct(context: Context, items: readonly { readonly table: Table; readonly key: Item }[]): void {
-  if (!areDistinct(items.map(({ table, key }) => itemId(context, table, key))))
-    throw invalid("Provided list of item keys contains duplicates");
 }
 
 function mayHaveRun(context: Context, error: unknown): boolean {

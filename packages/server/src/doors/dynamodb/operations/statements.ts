@@ -1,0 +1,212 @@
+/** PartiQL's operations: ExecuteStatement, BatchExecuteStatement and ExecuteTransaction. */
+import { DynamoError, invalid, rewording } from "../../../dynamodb/errors.js";
+import { holds } from "../../../dynamodb/expressions/evaluate.js";
+import { consumedByTable, consumedCapacity, isMetered, readUnits, unitsOf } from "../../../dynamodb/items/capacity.js";
+import type { Metering, Usage } from "../../../dynamodb/items/capacity.js";
+import { decodeItem } from "../../../dynamodb/items/stored.js";
+import type { PlannedWrite, Written } from "../../../dynamodb/items/write.js";
+import { BATCH_WRITES_MAX, STATEMENT_LENGTH_MAX, TRANSACTION_ACTIONS_MAX } from "../../../dynamodb/limits.js";
+import * as members from "../../../dynamodb/members.js";
+import { parseStatement } from "../../../dynamodb/partiql/parser.js";
+import { keyOfSelect, planStatement, rowOf } from "../../../dynamodb/partiql/plan.js";
+import type { Select, Statement, Write } from "../../../dynamodb/partiql/statement.js";
+import { boolean, integer, list, readRequest, required, structure, text } from "../../../dynamodb/shapes.js";
+import type { Structure } from "../../../dynamodb/shapes.js";
+import type { Table } from "../../../dynamodb/table.js";
+import type { Item } from "../../../dynamodb/values/value.js";
+import { rightsToWrite, sizeOf } from "../items/answers.js";
+import { checkDistinct } from "../items/ids.js";
+import { fetchItem, writeItem } from "../items/single.js";
+import { cancelled, fetchTogether, planEach, type Reason, writeTogether } from "../items/together.js";
+import type { Context, Operation } from "../operation.js";
+import { readRows } from "../partiql/select.js";
+
+const GIVEN = {
+  Statement: required(text({ min: 1, max: STATEMENT_LENGTH_MAX })),
+  Parameters: list(members.attributeValue, { min: 1 }),
+  ReturnValuesOnConditionCheckFailure: members.returnValuesOnConditionCheckFailure,
+};
+type Given = Structure<typeof GIVEN> & { readonly ConsistentRead?: boolean };
+const ReturnConsumedCapacity = members.returnConsumedCapacity;
+
+const SINGLE = structure({
+  ...GIVEN,
+  ConsistentRead: boolean,
+  NextToken: text({ min: 1, max: 32_768 }),
+  Limit: integer({ min: 1 }),
+  ReturnConsumedCapacity,
+});
+const BATCH = structure({
+  Statements: required(list(structure({ ...GIVEN, ConsistentRead: boolean }), { min: 1, max: BATCH_WRITES_MAX })),
+  ReturnConsumedCapacity,
+});
+const TRANSACTION = structure({
+  TransactStatements: required(list(structure(GIVEN), { min: 1, max: TRANSACTION_ACTIONS_MAX })),
+  ClientRequestToken: text({ min: 1, max: 36 }),
+  ReturnConsumedCapacity,
+});
+
+const DUPLICATE = "Duplicate primary key exists in table";
+
+const isSelect = (statement: Statement): statement is Select => statement.kind === "select";
+
+function parseAlone({ Statement, Parameters }: Given): Statement {
+  const statement = parseStatement(Statement, Parameters);
+  if (statement.kind === "exists") throw invalid("EXISTS can only be used in ExecuteTransaction write requests.");
+  return statement;
+}
+
+function plan(context: Context, statement: Write, given: Given | undefined, metering: Metering): PlannedWrite {
+  const showsFailed = given?.ReturnValuesOnConditionCheckFailure === "ALL_OLD";
+  const rights = statement.kind === "exists" ? "read" : rightsToWrite({ returns: statement.returning, showsFailed });
+  const table = context.table(statement.table, rights);
+  return planStatement(table, statement, { showsFailed, isMetered: isMetered(metering) });
+}
+
+/** The only condition of a put is that of an INSERT. */
+async function write(context: Context, planned: PlannedWrite): Promise<Written> {
+  try {
+    return await writeItem(context, planned);
+  } catch (error) {
+    const hasFailed = error instanceof DynamoError && error.type === "ConditionalCheckFailedException";
+    throw hasFailed && planned.rules.action === "put" ? new DynamoError("DuplicateItemException", DUPLICATE) : error;
+  }
+}
+
+function rowIn(select: Select, stored: Uint8Array | undefined): Item | undefined {
+  const item = stored && decodeItem(stored);
+  return item && (select.where === undefined || holds(select.where, item)) ? rowOf(select, item) : undefined;
+}
+
+export const executeStatement: Operation = async (json, context) => {
+  const request = readRequest(SINGLE, json);
+  const { ReturnConsumedCapacity: metering, ConsistentRead: isConsistent = false, Limit, NextToken } = request;
+  const statement = parseAlone(request);
+  const capacity = (usage: Usage | undefined): unknown => usage && consumedCapacity(metering, statement.table, usage);
+  if (isSelect(statement)) {
+    const read = await readRows(context, statement, { isConsistent, limit: Limit, nextToken: NextToken });
+    return { Items: read.rows, NextToken: read.nextToken, ConsumedCapacity: capacity(read.usage) };
+  }
+  const { attributes, usage } = await write(context, plan(context, statement, request, metering));
+  return { Items: attributes === undefined ? [] : [attributes], ConsumedCapacity: capacity(usage) };
+};
+
+/** A statement of a batch that has passed its checks. */
+interface Step {
+  readonly table: Table;
+  readonly key: Item;
+  run(): Promise<Written>;
+}
+
+function stepOf(context: Context, statement: Statement, given: Given, metering: Metering): Step {
+  if (!isSelect(statement)) {
+    const planned = plan(context, statement, given, metering);
+    return { table: planned.table, key: planned.key, run: () => write(context, planned) };
+  }
+  const table = context.table(statement.table, "read");
+  const key = keyOfSelect(table, statement, context.operation);
+  const run = async (): Promise<Written> => {
+    const stored = await fetchItem(context, table, key);
+    const usage = unitsOf(readUnits(sizeOf(stored), given.ConsistentRead === true));
+    return { attributes: rowIn(statement, stored), usage };
+  };
+  return { table, key, run };
+}
+
+/** A statement's own error. A failure of the cluster ends the batch: the SDK repeats it, and no write runs twice. */
+function ownError(error: unknown): DynamoError {
+  if (error instanceof DynamoError && error.status === 400 && error.type !== "SerializationException") return error;
+  throw error;
+}
+
+function orError<T>(make: () => T): T | DynamoError {
+  try {
+    return make();
+  } catch (error) {
+    return ownError(error);
+  }
+}
+
+function shownError({ type, message, members: more }: DynamoError): object {
+  const Code = type === "ValidationException" ? "ValidationError" : type.replace(/Exception$/, "");
+  return { Code, Message: message, ...more };
+}
+
+export const batchExecuteStatement: Operation = async (json, context) => {
+  const { Statements, ReturnConsumedCapacity: metering } = readRequest(BATCH, json);
+  const kinds = new Set<boolean>();
+  const steps = Statements.map((given) =>
+    orError(() => {
+      const statement = parseAlone(given);
+      kinds.add(isSelect(statement));
+      return stepOf(context, statement, given, metering);
+    }),
+  );
+  if (kinds.size > 1) throw invalid("Read and write requests together in the same batch is not supported.");
+  checkDistinct(
+    context,
+    steps.filter((step): step is Step => !(step instanceof DynamoError)),
+  );
+  const usages: [string, Usage | undefined][] = [];
+  const responses = steps.map(async (step) => {
+    if (step instanceof DynamoError) return { Error: shownError(step) };
+    const TableName = step.table.name;
+    const done = await step.run().catch(ownError);
+    if (done instanceof DynamoError) return { TableName, Error: shownError(done) };
+    usages.push([TableName, done.usage]);
+    return { TableName, Item: done.attributes };
+  });
+  return { Responses: await Promise.all(responses), ConsumedCapacity: consumedByTable(metering, usages) };
+};
+
+const inStatement = <T>(at: number, check: () => T): T =>
+  rewording((problem) => `Validation failed in TransactStatements[${at}]: ${problem}`, check);
+
+function parseInTransaction({ Statement, Parameters }: Given): Statement {
+  const statement = parseStatement(Statement, Parameters);
+  if (isSelect(statement)) {
+    if (statement.index !== undefined) throw invalid("Reads on indices are not supported within transactions.");
+  } else if (statement.returning !== undefined) {
+    throw invalid("RETURNING clause is not supported in ExecuteTransaction.");
+  }
+  return statement;
+}
+
+export const executeTransaction: Operation = async (json, context) => {
+  const request = readRequest(TRANSACTION, json);
+  const { TransactStatements: given, ReturnConsumedCapacity: metering } = request;
+  const statements = given.map((each, at) => inStatement(at, () => parseInTransaction(each)));
+  if (statements.every(isSelect)) return selectTogether(context, statements, metering);
+  if (statements.some(isSelect)) {
+    throw invalid("ExecuteTransaction API does not support both read and write operations in the same request.");
+  }
+  const writes = planEach([...statements.entries()], ([at, each]) => plan(context, each as Write, given[at], metering));
+  const { usages, isReplayed } = await writeTogether(context, writes, request.ClientRequestToken).catch(
+    (error: unknown) => rethrowNamingDuplicates(error, writes),
+  );
+  const byTable = writes.map(({ table }, at) => [table.name, usages[at]] as const);
+  const kind = isReplayed ? "ReadCapacityUnits" : "WriteCapacityUnits";
+  return { Responses: [], ConsumedCapacity: consumedByTable(metering, byTable, kind) };
+};
+
+function rethrowNamingDuplicates(error: unknown, writes: readonly PlannedWrite[]): never {
+  if (!(error instanceof DynamoError) || error.type !== "TransactionCanceledException") throw error;
+  const reasons = (error.members["CancellationReasons"] as readonly Reason[]).map((reason, at) => {
+    const isDuplicate = reason.Code === "ConditionalCheckFailed" && writes[at]?.rules.action === "put";
+    return isDuplicate ? { ...reason, Code: "DuplicateItem", Message: DUPLICATE } : reason;
+  });
+  throw cancelled(reasons);
+}
+
+async function selectTogether(context: Context, selects: readonly Select[], metering: Metering): Promise<object> {
+  const reads = selects.map((select, at) => {
+    const table = context.table(select.table, "read");
+    return { table, key: inStatement(at, () => keyOfSelect(table, select, context.operation)) };
+  });
+  const items = await fetchTogether(context, reads);
+  const usages = reads.map(({ table }, at) => [table.name, unitsOf(2 * readUnits(sizeOf(items[at]), true))] as const);
+  return {
+    Responses: selects.map((select, at) => ({ Item: rowIn(select, items[at]) })),
+    ConsumedCapacity: consumedByTable(metering, usages, "ReadCapacityUnits"),
+  };
+}

@@ -1,0 +1,99 @@
+/** Reads one page of a SELECT, which may span several ranges of keys, and says where the next page begins. */
+import { invalid } from "../../../dynamodb/errors.js";
+import { sumOf, type Usage } from "../../../dynamodb/items/capacity.js";
+import { attributesOf } from "../../../dynamodb/items/keys.js";
+import { decodeItem } from "../../../dynamodb/items/stored.js";
+import { PAGE_BYTES_MAX } from "../../../dynamodb/limits.js";
+import { Page } from "../../../dynamodb/pages/page.js";
+import type { Selection } from "../../../dynamodb/pages/selection.js";
+import { checkStartKey } from "../../../dynamodb/pages/start-key.js";
+import { planSelect, type PlannedSelect, rowOf } from "../../../dynamodb/partiql/plan.js";
+import type { Select } from "../../../dynamodb/partiql/statement.js";
+import { readItem } from "../../../dynamodb/values/read.js";
+import type { Item } from "../../../dynamodb/values/value.js";
+import { fetchItem } from "../items/single.js";
+import type { Context } from "../operation.js";
+import { type PageRead, readPage } from "../pages/read-page.js";
+
+export interface Paging {
+  readonly isConsistent: boolean;
+  readonly limit: number | undefined;
+  readonly nextToken: string | undefined;
+}
+
+export interface Rows {
+  readonly rows: readonly Item[];
+  readonly usage: Usage;
+  readonly nextToken: string | undefined;
+}
+
+/** What a `NextToken` holds, as JSON in base64. */
+interface Position {
+  /** A hash of the statement with its parameters, and of its table's id. */
+  readonly of: string;
+  /** Which of the statement's ranges. */
+  readonly at: number;
+  readonly after?: Item | undefined;
+}
+
+export async function readRows(context: Context, select: Select, paging: Paging): Promise<Rows> {
+  const table = context.table(select.table, "read");
+  const planned = planSelect(table, select, paging.isConsistent);
+  const { selection, ranges } = planned;
+  if (ranges[0] === undefined) context.allowed(select.table, "list");
+  const of = context.primitives.hash64(Buffer.from(JSON.stringify([table.id, select]))).toString(16);
+  let { at, after } =
+    paging.nextToken === undefined ? { at: 0, after: undefined } : positionIn(paging.nextToken, of, planned);
+  let room = paging.limit ?? Infinity;
+  let bytes = 0;
+  const pages: Page[] = [];
+  do {
+    const { page, lastKey } = await readRange(context, {
+      ...selection,
+      range: ranges[at],
+      startKey: after,
+      limit: room,
+    });
+    pages.push(page);
+    room -= page.scannedCount;
+    bytes += page.size;
+    after = lastKey;
+    if (after === undefined) at++;
+  } while (after === undefined && at < ranges.length && room > 0 && bytes < PAGE_BYTES_MAX);
+  const next: Position = { of, at, after };
+  return {
+    rows: pages.flatMap(({ shown }) =>
+      shown.map((item) => rowOf(select, item instanceof Uint8Array ? decodeItem(item) : item)),
+    ),
+    usage: sumOf(pages.map(({ usage }) => usage)),
+    nextToken: at < ranges.length ? Buffer.from(JSON.stringify(next)).toString("base64") : undefined,
+  };
+}
+
+/** A range that fixes the table's whole key is read like a GetItem, which is cheaper and leaves no page behind it. */
+async function readRange(context: Context, selection: Selection): Promise<PageRead> {
+  const { table, index, range } = selection;
+  const values = range === undefined || index !== undefined ? [] : [...range.hash, ...range.equal];
+  const attributes = attributesOf(table.key);
+  if (values.length < attributes.length) return readPage(context, selection);
+  const key = Object.fromEntries(attributes.map(({ name }, at) => [name, values[at]])) as Item;
+  const stored = await fetchItem(context, table, key);
+  const page = new Page(selection);
+  if (stored !== undefined) page.add(stored);
+  return { page, lastKey: undefined };
+}
+
+/** A client can forge a token, so it gets the checks of an `ExclusiveStartKey`. */
+function positionIn(token: string, of: string, { selection, ranges }: PlannedSelect): Position {
+  let position: Position;
+  try {
+    const json = JSON.parse(Buffer.from(token, "base64").toString()) as Position;
+    position = { of: json.of, at: json.at, after: json.after === undefined ? undefined : readItem(json.after) };
+  } catch {
+    throw invalid("Invalid NextToken");
+  }
+  const { at, after } = position;
+  if (position.of !== of || !Number.isInteger(at) || !(at in ranges)) throw invalid("NextToken does not match request");
+  if (after !== undefined) checkStartKey(after, { ...selection, range: ranges[at] });
+  return position;
+}
