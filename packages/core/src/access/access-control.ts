@@ -1,6 +1,6 @@
 /** What the parts of a node and its doors use of access control. `node/access/access.ts` implements it. */
 import { fail, type Outcome } from "../base/failure.js";
-import { everyone, type Authorizer } from "./rights.js";
+import { everyone, type Authorizer, type Caller } from "./rights.js";
 import type { TokenRecord } from "./token-record.js";
 
 type Reply<T> = (outcome: Outcome<T>) => void;
@@ -26,6 +26,8 @@ export interface AccessControl extends Authorizer {
   onQuorum: <T>(make: (done: Reply<T>) => void, reply: Reply<T>, isUrgent: boolean) => void;
   /** By which members know each other; undefined if they don't prove anything. A new member gets it with its welcome. */
   readonly memberKey: Uint8Array | undefined;
+  /** The usable token with this id, for a door that checks a signature itself. The id alone proves nothing. */
+  holderOf(id: string): { readonly caller: Caller; readonly record: TokenRecord } | undefined;
   /** Why a node may not join; undefined if it may. `isFinal`: no other member would say otherwise later. */
   joinProblem(joiner: Joiner): { readonly why: string; readonly isFinal: boolean } | undefined;
   /** Writes to disk that the joiner has used its token, so that no other node can. */
@@ -53,6 +55,7 @@ export const openAccess: AccessControl & TokenAdmin = {
   onQuorum: (make, reply) => make(reply),
   memberKey: undefined,
   identify: () => everyone,
+  holderOf: () => undefined,
   joinProblem: () => undefined,
   useJoinToken: (_joiner, done) => done(true),
   denied: () => {},

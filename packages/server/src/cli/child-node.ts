@@ -12,6 +12,7 @@ export interface ChildNodePlan {
   readonly name: string;
   readonly http: string;
   readonly peer: string;
+  readonly dynamodb?: string;
   /** Arguments of `kvorum start`. */
   readonly args: readonly string[];
 }

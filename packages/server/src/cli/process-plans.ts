@@ -78,7 +78,7 @@ export function processPlans(resolved: ResolvedConfig, env: Env, cores: number):
 type Settings = Partial<Record<SettingName, string | undefined>>;
 
 /** The settings in which the members differ, for the member at `index`, from 0. */
-function memberAt(index: number, { name, http, listen, advertise, httpAdvertise }: NodeConfig, data: string) {
+function memberAt(index: number, { name, http, listen, dynamodb, advertise, httpAdvertise }: NodeConfig, data: string) {
   const own = `${name}-${index + 1}`;
   return {
     index,
@@ -86,6 +86,7 @@ function memberAt(index: number, { name, http, listen, advertise, httpAdvertise 
     data: join(data, own),
     http: nextAddress(http, index),
     listen: nextAddress(listen, index),
+    dynamodb: dynamodb && nextAddress(dynamodb, index),
     advertise: advertise && nextAddress(advertise, index),
     "http-advertise": httpAdvertise && nextAddress(httpAdvertise, index),
   };
@@ -115,7 +116,9 @@ function countOf(asked: number | undefined, cores: number, data: string, name: s
 function nextAddress({ host, port }: Address, index: number): string {
   const next = port + PORTS_PER_NODE * index;
   if (port === 0)
-    throw usageError("with --processes, --http and --listen need a port: the others are counted up from it");
+    throw usageError(
+      "with --processes, --http, --listen and --dynamodb need a port: the others are counted up from it",
+    );
   if (next > PORT_MAX) throw usageError(`${index + 1} processes from port ${port} need ports up to ${next}`);
   return formatAddress({ host, port: next });
 }

@@ -6,7 +6,7 @@ import { formatAddress, isLoopback, type Address } from "./address.js";
 import { ConfigError } from "./config-error.js";
 import type { NodeConfig } from "./node-config.js";
 
-type Exposure = Pick<NodeConfig, "auth" | "joinToken" | "tls" | "tlsOptional" | "insecure"> & {
+type Exposure = Pick<NodeConfig, "dynamodb" | "auth" | "joinToken" | "tls" | "tlsOptional" | "insecure"> & {
   readonly http: Address | undefined;
   readonly listen: Address | undefined;
 };
@@ -26,8 +26,8 @@ export function refuseExposure(config: Exposure): void {
   );
 }
 
-function addressForOthers({ http, listen }: Exposure): Address | undefined {
-  return [http, listen].find((address) => address !== undefined && !isLoopback(address));
+function addressForOthers({ http, listen, dynamodb }: Exposure): Address | undefined {
+  return [http, listen, dynamodb].find((address) => address !== undefined && !isLoopback(address));
 }
 
 function missing({ auth, joinToken, tls, tlsOptional }: Exposure): readonly string[] {

@@ -13,6 +13,8 @@ export interface NodeConfig {
   readonly changesZone?: boolean;
   readonly http: Address;
   readonly listen: Address;
+  /** Where DynamoDB's API is served, if it is. */
+  readonly dynamodb?: Address;
   /** The address that this node tells others; undefined for the one it listens on. */
   readonly advertise: Address | undefined;
   readonly httpAdvertise: Address | undefined;

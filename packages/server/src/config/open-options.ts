@@ -27,6 +27,8 @@ export interface NodeOptions {
   readonly listen?: string | undefined;
   /** The address for HTTP, including metrics. Without it the node does not serve HTTP. */
   readonly http?: string | undefined;
+  /** The address for DynamoDB's API. Without it the node does not serve that. */
+  readonly dynamodb?: string | undefined;
   /**
    * Addresses of members through which a new node joins their cluster. Without seeds, a node with a new folder founds a
    * cluster.

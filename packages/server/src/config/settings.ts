@@ -30,6 +30,11 @@ export const settings = {
   data: { argument: "<dir>", help: "the data folder; made when missing", own: true },
   http: { argument: address, help: "where HTTP is served", fallback: "127.0.0.1:7400", own: true },
   listen: { argument: address, help: "where peers and clients are served", fallback: "127.0.0.1:7401", own: true },
+  dynamodb: {
+    argument: address,
+    help: "where DynamoDB's API is served, such as 127.0.0.1:7402; without it, it is not",
+    own: true,
+  },
   seeds: {
     argument: "<host:port,…>",
     help: "peer addresses to join through; without any a new folder founds a cluster, and new nodes that all have the same list found one together",

@@ -1,14 +1,5 @@
 /** A table's definition: all that a node must know to serve it. It is plain JSON, and is replaced whole by each change. */
-
-export interface KeyAttribute {
-  readonly name: string;
-  readonly type: "S" | "N" | "B";
-}
-
-export interface KeySchema {
-  readonly hash: readonly KeyAttribute[];
-  readonly range: readonly KeyAttribute[];
-}
+import type { KeySchema } from "./values/keys.js";
 
 export interface Table {
   readonly name: string;
@@ -33,7 +24,6 @@ export interface Table {
   /** The rest is only repeated to clients: nothing is throttled or billed. */
   readonly capacity: Capacity;
   readonly tableClass?: string | undefined;
-  readonly attributeOrder: readonly string[];
 }
 
 export interface Index {

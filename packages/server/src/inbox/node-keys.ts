@@ -25,6 +25,16 @@ export class NodeFailure extends Error {
   }
 }
 
+/** The node's answer as a promise. @throws NodeFailure */
+export function asked<T>(question: (reply: Reply<T>) => void): Promise<T> {
+  return new Promise((resolve, reject) => {
+    question((outcome: Outcome<T>) => {
+      if (outcome.ok) resolve(outcome.value);
+      else reject(new NodeFailure(outcome.failure));
+    });
+  });
+}
+
 /** `sort` is there exactly in an ordered bucket. */
 export interface Name {
   readonly bucket: string;
@@ -178,11 +188,6 @@ export class NodeKeys {
 
   /** @throws NodeFailure */
   ask<T>(question: (reply: Reply<T>) => void): Promise<T> {
-    return new Promise((resolve, reject) => {
-      question((outcome: Outcome<T>) => {
-        if (outcome.ok) resolve(outcome.value);
-        else reject(new NodeFailure(outcome.failure));
-      });
-    });
+    return asked(question);
   }
 }

@@ -31,6 +31,7 @@ import { goneText, watchFolder } from "../data-folder/gone.js";
 import { readMemberKey, writeMemberKey } from "../data-folder/member-key.js";
 import { markLeft } from "../data-folder/left.js";
 import { Expirer } from "../doors/dynamodb/items/expirer.js";
+import { createDynamoDoor } from "../doors/dynamodb/door.js";
 import { createRestDoor, type RestDoor } from "../doors/rest/door.js";
 import { HttpServer, type HttpDoor } from "../http/server.js";
 import { addCertificateMetrics } from "../observability/metrics/certificate-metrics.js";
@@ -47,6 +48,7 @@ import { openMigrated } from "../migration/migrate-folder.js";
 import { loadEngine, type OpenedStorage } from "../storage/open-storage.js";
 import { indexDefinitionsOf } from "../dynamodb/items/index-keys.js";
 import { Catalogue } from "../tables/catalogue.js";
+import { Registry } from "../tables/registry.js";
 import { reinstateCommand } from "../tools/reinstate-folder.js";
 import { FolderSnapshots } from "../tools/snapshots.js";
 import { Certificates } from "../tls/certificates.js";
@@ -70,6 +72,8 @@ export interface RunningNode {
   /** The address at which HTTP is served, as `host:port`; empty if it is not. */
   readonly httpAddress: string;
   readonly peerAddress: string;
+  /** The address of DynamoDB's API; undefined if it is not served. */
+  readonly dynamodbAddress?: string | undefined;
   /** Whether clients must use TLS, so that URLs begin with `https:`. */
   readonly isSecure: boolean;
   /** Refuses new requests, waits for running ones, then closes everything. */
@@ -238,7 +242,7 @@ async function startOn(
   };
   try {
     const peer = config.listen && (await bound(config.listen, "listen", (host, port) => tcp.listen(host, port)));
-    if (config.http !== undefined) await refuseTaken(config.http);
+    for (const setting of ["http", "dynamodb"] as const) await refuseTaken(config[setting], setting);
     starter.start();
     const first = await Promise.race([composed.received, fatal.received]);
     if (first instanceof Error) throw first;
@@ -259,9 +263,17 @@ async function startOn(
       ...{ ...doors, snapshots, slowRequests, usage: usage.now },
       certificate: certificates && (() => certificates.report),
     });
-    const open = (door: HttpDoor, setting: "http"): Promise<Address> | undefined =>
+    const open = (door: HttpDoor, setting: "http" | "dynamodb"): Promise<Address> | undefined =>
       config[setting] && bound(config[setting], setting, (host, port) => server.listen(door, host, port));
     const http = await open(rest, "http");
+    const registry = new Registry({
+      node,
+      primitives,
+      catalogue,
+      clock: systemClock,
+      timeoutMs: config.requestTimeoutMs,
+    });
+    const dynamodb = await open(createDynamoDoor(server.context, { ...doors, catalogue, registry }), "dynamodb");
     const whereabouts = {
       address: addressText(config.advertise ?? (peer && reachable(peer))),
       http: addressText(config.httpAdvertise ?? (http && reachable(http))),
@@ -285,6 +297,7 @@ async function startOn(
     log("info", "started", { version, ...whereabouts, data: folder.path });
     return {
       ...{ httpAddress: addressText(http), peerAddress: addressText(peer), api: meter.api(node), access, primitives },
+      dynamodbAddress: dynamodb && formatAddress(dynamodb),
       isSecure: certificates !== undefined,
       ...{ stop, failed: fatal.received, departed: departed.received },
     };
@@ -339,8 +352,8 @@ function errorOf(kind: Parameters<StartOptions["onFatal"]>[0], reason: string, d
 }
 
 /** The host names that HTTP clients may use for this node. Requests to others are refused (I120). */
-function hostsOf({ http, listen, advertise, httpAdvertise, httpHosts }: RunConfig): readonly string[] {
-  const hosts = [http, listen, advertise, httpAdvertise].flatMap((address) => address?.host ?? []);
+function hostsOf({ http, dynamodb, listen, advertise, httpAdvertise, httpHosts }: RunConfig): readonly string[] {
+  const hosts = [http, dynamodb, listen, advertise, httpAdvertise].flatMap((address) => address?.host ?? []);
   return [...hosts, hostname(), ...httpHosts];
 }
 
@@ -385,9 +398,10 @@ async function believed(node: Node): Promise<void> {
  * has already founded or joined a cluster: if it failed then, the data folder would no longer be empty at the next
  * attempt.
  */
-async function refuseTaken(address: Address): Promise<void> {
+async function refuseTaken(address: Address | undefined, setting: string): Promise<void> {
+  if (address === undefined) return;
   const probe = createServer();
-  await bound(address, "http", async (host, port) => {
+  await bound(address, setting, async (host, port) => {
     probe.listen({ host, port });
     await once(probe, "listening");
     return { port };

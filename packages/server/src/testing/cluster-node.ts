@@ -17,6 +17,8 @@ export interface ClusterNodePlan {
   readonly address: string;
   /** The HTTP address as `host:port`. */
   readonly http: string;
+  /** The address of DynamoDB's API as `host:port`. */
+  readonly dynamodb: string;
   /** Arguments of `kvorum start`. */
   readonly args: readonly string[];
 }
@@ -25,14 +27,16 @@ export class ClusterNode {
   readonly name: string;
   readonly address: string;
   readonly http: string;
+  readonly dynamodb: string;
   readonly #args: readonly string[];
   readonly #words: string[] = [];
   #child: ChildProcess | undefined;
 
-  constructor({ name, address, http, args }: ClusterNodePlan) {
+  constructor({ name, address, http, dynamodb, args }: ClusterNodePlan) {
     this.name = name;
     this.address = address;
     this.http = http;
+    this.dynamodb = dynamodb;
     this.#args = args;
   }
 

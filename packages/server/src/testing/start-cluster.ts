@@ -46,6 +46,11 @@ export class LocalCluster implements AsyncDisposable {
     return this.nodes.map(({ http }) => `http://${http}`);
   }
 
+  /** The addresses of DynamoDB's API on all nodes, for the `endpoint` of an SDK. */
+  get dynamodbUrls(): readonly string[] {
+    return this.nodes.map(({ dynamodb }) => `http://${dynamodb}`);
+  }
+
   /**
    * Starts another node, which joins the cluster. Resolves when it accepts requests. Its share of the data may still be
    * moving: call `settled` to wait for that.
@@ -61,13 +66,15 @@ export class LocalCluster implements AsyncDisposable {
    * that exist.
    */
   async plan(count: number): Promise<ClusterNode[]> {
-    const ports = await freePorts(2 * count);
+    const ports = await freePorts(3 * count);
     return Array.from({ length: count }, (_, place) => {
-      const [http, address] = [`127.0.0.1:${ports[2 * place]}`, `127.0.0.1:${ports[2 * place + 1]}`];
+      const on = (offset: number): string => `127.0.0.1:${ports[3 * place + offset]}`;
+      const [http, address, dynamodb] = [on(0), on(1), on(2)];
       const name = `n${this.#nodes.length + 1}`;
       const seeds = this.#nodes.length === 0 ? [] : ["--seeds", this.seeds.join(",")];
       const own = ["--name", name, "--data", join(this.#folder, name), "--http", http, "--listen", address];
-      const node = new ClusterNode({ name, address, http, args: [...own, ...seeds, ...this.#flags] });
+      const args = [...own, "--dynamodb", dynamodb, ...seeds, ...this.#flags];
+      const node = new ClusterNode({ name, address, http, dynamodb, args });
       this.#nodes.push(node);
       return node;
     });

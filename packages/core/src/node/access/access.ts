@@ -93,6 +93,12 @@ export class Access implements AccessControl, TokenAdmin {
     return record?.kind === "access" && this.#isUsable(record) ? new TokenHolder(this, record) : undefined;
   }
 
+  holderOf(id: string): ReturnType<AccessControl["holderOf"]> {
+    const record = this.#records.get(id);
+    if (record?.kind !== "access" || !this.#isUsable(record)) return undefined;
+    return { caller: new TokenHolder(this, record), record };
+  }
+
   /** Whether a token that was valid is still so. */
   isStillValid(id: string): boolean {
     const record = this.#records.get(id);

@@ -15,6 +15,7 @@ interface TokenOptions extends ClientOptions {
   readonly right?: string;
   readonly bucket?: string;
   readonly expires?: number;
+  readonly dynamodb?: boolean;
 }
 
 interface TokenView {
@@ -25,9 +26,12 @@ interface TokenView {
   readonly buckets: readonly string[] | null;
   readonly expires: number | null;
   readonly token?: string;
+  readonly accessKeyId?: string;
+  readonly secretAccessKey?: string;
 }
 
 const TOKEN_BYTES = 26;
+const TABLE_RIGHTS = "read,list,write,configure";
 
 export function addAccessCommands(program: Command, cli: Cli): void {
   addCommand(program, "login", "save a token for this user; later commands send it to the same URL")
@@ -42,8 +46,9 @@ export function addAccessCommands(program: Command, cli: Cli): void {
     .addArgument(new Argument("<action>").choices(["create", "list", "revoke"]))
     .argument("[name]", "of the token; revoke also takes its id")
     .option("--right <right,…>", "read, list, write, configure; observe, operate, administer, backup", gathered)
-    .option("--bucket <bucket,…>", "the buckets on which it has its rights (default: all)", gathered)
+    .option("--bucket <bucket,…>", "the buckets or tables on which it has its rights (default: all)", gathered)
     .option("--expires <duration>", "such as 12h or 30d (default: never)", duration)
+    .option("--dynamodb", `create an access key for DynamoDB's API (default rights: ${TABLE_RIGHTS})`)
     .action((action: string, name: string | undefined, options: TokenOptions) => token(cli, action, name, options));
 
   addClientCommand(program, "join-token", "a token with which one new member may join, once")
@@ -84,10 +89,12 @@ async function token(cli: Cli, action: string, name: string | undefined, options
   if (name === undefined || !["create", "revoke"].includes(action))
     throw usageError("token takes list, create NAME or revoke NAME");
   if (action === "revoke") return revoke(cli, name, options);
-  if (options.right === undefined) throw usageError("--right is missing, such as --right read,write");
+  const { dynamodb, right = dynamodb ? TABLE_RIGHTS : undefined } = options;
+  if (right === undefined) throw usageError("--right is missing, such as --right read,write");
   const order = {
     name,
-    rights: itemsOf(options.right.toLowerCase()),
+    rights: itemsOf(right.toLowerCase()),
+    ...(dynamodb && { dynamodb }),
     ...(options.bucket !== undefined && { buckets: itemsOf(options.bucket) }),
     ...ttlOf(options),
   };
@@ -96,8 +103,10 @@ async function token(cli: Cli, action: string, name: string | undefined, options
 
 async function create(cli: Cli, api: KvorumApi, path: string, order: object, options: ClientOptions): Promise<void> {
   const created = await api.submit<TokenView>("POST", path, order, 201);
-  if (options.json === true) return await cli.printJson(created);
-  await cli.print(`${created.token}\n`);
+  const { token: text, accessKeyId, secretAccessKey } = created;
+  const isKey = accessKeyId !== undefined;
+  if (options.json === true) return await cli.printJson(isKey ? { accessKeyId, secretAccessKey } : created);
+  await cli.print(isKey ? `AWS_ACCESS_KEY_ID=${accessKeyId}\nAWS_SECRET_ACCESS_KEY=${secretAccessKey}\n` : `${text}\n`);
   cli.say("This is shown only now. The other members know it within seconds");
 }
 

@@ -75,7 +75,7 @@ export function addDevCommand(program: Command, cli: Cli): void {
     .option("--data <dir>", "keep the data here (default: a temporary folder, removed at the end)")
     .option(
       "--port-base <port>",
-      "HTTP of node i on base + 10·i, its peer port on the next",
+      "HTTP of node i on base + 10·i, its peer port on the next, DynamoDB's API on the one after",
       wholeNumber(1, PORT_MAX),
       7400,
     )
@@ -84,7 +84,7 @@ export function addDevCommand(program: Command, cli: Cli): void {
   addSettings(dev, handedOn).action(async (given: DevFlags) => {
     refuseWindows();
     const options = { ...given, nodes: nodesOf(given, availableParallelism()) };
-    const last = options.portBase + PORTS_PER_NODE * (options.nodes - 1) + 1;
+    const last = options.portBase + PORTS_PER_NODE * (options.nodes - 1) + 2;
     if (last > PORT_MAX)
       throw usageError(`${options.nodes} nodes from port ${options.portBase} need ports up to ${last}`);
     cli.exit = await runDev(cli, options, handedOnArgs(dev));
@@ -161,7 +161,8 @@ export function plansOf(
 ): ChildNodePlan[] {
   const at = Array.from({ length: options.nodes }, (_, index) => {
     const port = options.portBase + PORTS_PER_NODE * index;
-    return { name: `n${index + 1}`, http: `127.0.0.1:${port}`, peer: `127.0.0.1:${port + 1}` };
+    const on = (offset: number): string => `127.0.0.1:${port + offset}`;
+    return { name: `n${index + 1}`, http: on(0), peer: on(1), dynamodb: on(2) };
   });
   const founding = [
     ...(options.partitions === undefined ? [] : ["--partitions", options.partitions]),
@@ -172,7 +173,7 @@ export function plansOf(
     const asked = seedsAmong(peers, index, founded);
     const seeds = asked.length === 0 ? [] : ["--seeds", asked.join(",")];
     const own = ["--name", node.name, "--data", join(data, node.name), "--http", node.http, "--listen", node.peer];
-    return { ...node, args: [...own, ...seeds, ...founding, ...args] };
+    return { ...node, args: [...own, "--dynamodb", node.dynamodb, ...seeds, ...founding, ...args] };
   });
 }
 
@@ -211,7 +212,9 @@ async function watch(cli: Cli, nodes: readonly ChildNode[], { data, stop, again 
   }
   const addresses = nodes.map(({ plan: { name, http, peer } }) => ({ name, http, peer }));
   writeFileSync(join(data, FOUNDED), `${JSON.stringify({ nodes: addresses })}\n`);
-  const lines = nodes.map(({ plan, pid }) => `${plan.name} http://${plan.http} peer ${plan.peer} pid ${pid}`);
+  const lines = nodes.map(
+    ({ plan, pid }) => `${plan.name} http://${plan.http} peer ${plan.peer} dynamodb http://${plan.dynamodb} pid ${pid}`,
+  );
   await cli.print(`${lines.join("\n")}\n`);
   cli.say(`console http://${addresses[0]?.http}/console`);
   const token = join(data, ADMIN_TOKEN);

@@ -133,9 +133,9 @@ async function serve(cli: Cli, config: NodeConfig, stop: StopRequest): Promise<E
     await Promise.race([stopped.catch(() => undefined), sleep(START_GRACE_MS, undefined, { ref: false })]);
     return exitCodes.done;
   }
-  await cli.print(
-    `ready ${config.name} ${node.isSecure ? "https" : "http"}://${node.httpAddress} peer ${node.peerAddress}\n`,
-  );
+  const scheme = node.isSecure ? "https" : "http";
+  const dynamodb = node.dynamodbAddress === undefined ? "" : ` dynamodb ${scheme}://${node.dynamodbAddress}`;
+  await cli.print(`ready ${config.name} ${scheme}://${node.httpAddress} peer ${node.peerAddress}${dynamodb}\n`);
   const end = await Promise.race([node.failed, node.departed, stop.requested]);
   if (end instanceof Error) throw end;
   await node.stop();

@@ -1,8 +1,10 @@
 /** An operation of DynamoDB's API, and what it knows of its request beside the members. */
-import type { Caller, Clock, Log, Node, Primitives, RequestOptions, Right } from "@kvorum/core";
+import type { AccessControl, Caller, Clock, Log, Node, Primitives, RequestOptions, Right } from "@kvorum/core";
 import type { Home } from "../../dynamodb/arn.js";
 import type { Table } from "../../dynamodb/table.js";
 import type { Catalogue } from "../../tables/catalogue.js";
+import type { ItemCounts } from "../../tables/item-counts.js";
+import type { Registry } from "../../tables/registry.js";
 
 /**
  * Gets the request's JSON, unchecked. Returns the answer's members, or its finished JSON as bytes.
@@ -10,13 +12,22 @@ import type { Catalogue } from "../../tables/catalogue.js";
  */
 export type Operation = (request: unknown, context: Context) => Promise<object | Uint8Array>;
 
-export interface Context extends Home {
+/** What all requests share. */
+export interface Served extends Pick<Home, "account"> {
   readonly node: Node;
   readonly primitives: Primitives;
+  readonly catalogue: Catalogue;
+  readonly registry: Registry;
+  readonly itemCounts: ItemCounts;
+  readonly access: AccessControl;
+}
+
+export interface Context extends Home, Omit<Served, "access"> {
   readonly clock: Clock;
   readonly log: Log;
-  readonly catalogue: Catalogue;
   readonly caller: Caller;
+  /** The name and port by which the client has addressed this node. */
+  readonly host: string;
   /** Its name, such as `PutItem`. */
   readonly operation: string;
   readonly accessKeyId: string;

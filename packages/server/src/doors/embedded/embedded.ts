@@ -14,6 +14,7 @@ export interface EmbeddedNode {
   /** The node's addresses as `host:port`; empty if it does not listen. */
   readonly peerAddress: string;
   readonly httpAddress: string;
+  readonly dynamodbAddress?: string | undefined;
   stop(): Promise<void>;
   readonly failed: Promise<Error>;
   readonly departed: Promise<"departed">;
@@ -25,6 +26,8 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
   readonly address: string | undefined;
   /** The HTTP address; undefined if the node does not serve HTTP. */
   readonly http: string | undefined;
+  /** The address of DynamoDB's API; undefined if the node does not serve it. */
+  readonly dynamodb: string | undefined;
   readonly #failed: Promise<Error | undefined>;
   readonly #departed: Promise<"departed" | undefined>;
 
@@ -40,6 +43,7 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
     this.#departed = Promise.race([node.departed, node.failed.then(() => undefined), closed]);
     this.address = node.peerAddress === "" ? undefined : node.peerAddress;
     this.http = node.httpAddress === "" ? undefined : node.httpAddress;
+    this.dynamodb = node.dynamodbAddress;
   }
 
   /**

@@ -36,7 +36,9 @@ export type Operation =
   | "leave"
   | "remove"
   | "tokens"
-  | "other";
+  | "other"
+  /** Those of DynamoDB's API have Amazon's names, such as `GetItem`. */
+  | Capitalize<string>;
 
 /** From 100 microseconds, the time of a local read, to the longest timeout. */
 const SECONDS = [

@@ -20,7 +20,7 @@ export function spanObserver(self: string, primitives: Primitives): RequestObser
   return (request) => {
     const { operation, door, key, startedAtMs } = request;
     // The peer protocol carries no trace context. What is active when its bytes arrive belongs to another request.
-    const hasParent = door === "http" || door === "embedded";
+    const hasParent = door === "http" || door === "dynamodb" || door === "embedded";
     const kind = hasParent ? SpanKind.INTERNAL : SpanKind.SERVER;
     const span = tracer.startSpan(
       `kvorum ${operation}`,

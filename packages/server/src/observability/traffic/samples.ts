@@ -48,8 +48,8 @@ export interface TrafficReport extends SampleColumns {
   readonly since: number;
 }
 
-const reads: readonly Operation[] = ["get"];
-const writes: readonly Operation[] = ["put", "patch", "delete"];
+const reads: readonly Operation[] = ["get", "GetItem"];
+const writes: readonly Operation[] = ["put", "patch", "delete", "PutItem", "UpdateItem", "DeleteItem"];
 const BLANK = Object.fromEntries(sampleFields.map((field) => [field, null])) as Sample;
 
 export class TrafficSamples {

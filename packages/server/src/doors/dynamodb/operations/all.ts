@@ -5,10 +5,25 @@ import { deleteItem, getItem, putItem, updateItem } from "./items.js";
 import { query, scan } from "./pages.js";
 import { describeStream, getRecords, getShardIterator, listStreams } from "./streams.js";
 import { batchExecuteStatement, executeStatement, executeTransaction } from "./statements.js";
+import * as tables from "./tables.js";
+import * as tags from "./tags.js";
 import { transactGetItems, transactWriteItems } from "./transactions.js";
 
 /** Those of the target `DynamoDB_20120810`. */
 export const operations: Readonly<Record<string, Operation>> = {
+  CreateTable: tables.createTable,
+  DescribeTable: tables.describeTable,
+  ListTables: tables.listTables,
+  UpdateTable: tables.updateTable,
+  DeleteTable: tables.deleteTable,
+  UpdateTimeToLive: tables.updateTimeToLive,
+  DescribeTimeToLive: tables.describeTimeToLive,
+  DescribeContinuousBackups: tables.describeContinuousBackups,
+  DescribeLimits: tables.describeLimits,
+  DescribeEndpoints: tables.describeEndpoints,
+  TagResource: tags.tagResource,
+  UntagResource: tags.untagResource,
+  ListTagsOfResource: tags.listTagsOfResource,
   GetItem: getItem,
   PutItem: putItem,
   UpdateItem: updateItem,

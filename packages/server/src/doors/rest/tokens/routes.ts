@@ -10,6 +10,7 @@ import {
   type TokenRecord,
 } from "@kvorum/core";
 import type { z } from "zod";
+import { accessKeyOf } from "../../../dynamodb/access-keys.js";
 import { readBody } from "../../../http/body.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument } from "../json-body.js";
@@ -43,8 +44,8 @@ function list(exchange: Exchange, { query }: Target): void {
 }
 
 function create(exchange: Exchange, target: Target): void {
-  order(exchange, target, tokenOrder, ({ name, rights, buckets = [], ttl }) => ({
-    ...{ kind: "access", name, rights, buckets },
+  order(exchange, target, tokenOrder, ({ name, rights, buckets = [], ttl, dynamodb }) => ({
+    ...{ kind: "access", name, rights, buckets, dynamodb },
     expiresAtMs: ttl === undefined ? 0 : exchange.door.clock.wallMs() + 1_000 * ttl,
   }));
 }
@@ -60,15 +61,17 @@ function order<S extends z.ZodType>(
   exchange: Exchange,
   { query }: Target,
   schema: S,
-  tokenFor: (asked: z.infer<S>) => Parameters<typeof newToken>[1],
+  tokenFor: (asked: z.infer<S>) => Parameters<typeof newToken>[1] & { readonly dynamodb?: boolean | undefined },
 ): void {
   parseQuery(query, []);
   const { access, primitives, limits } = exchange.door;
   readBody(exchange, limits.httpDocumentBytesMax, (body) => {
-    const { text, record } = newToken(primitives, tokenFor(readDocument(schema, body)));
+    const { dynamodb, ...asked } = tokenFor(readDocument(schema, body));
+    const { text, record } = newToken(primitives, asked);
+    const key = dynamodb === true ? access.memberKey && accessKeyOf(access.memberKey, record) : undefined;
     exchange.ask<TokenRecord>(
       (reply) => access.addToken(record, reply),
-      (added) => exchange.json(201, { ...documentOf(added), token: text }),
+      (added) => exchange.json(201, { ...documentOf(added), token: text, ...key }),
     );
   });
 }

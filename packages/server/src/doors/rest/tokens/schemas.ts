@@ -19,6 +19,10 @@ export const tokenOrder = z.strictObject({
     .optional()
     .meta({ description: "The buckets on which it has its rights; left out: all" }),
   ttl: ttl.optional().meta({ description: "Seconds until it expires; left out: never" }),
+  dynamodb: z
+    .boolean()
+    .optional()
+    .meta({ description: "Also make an access key for DynamoDB's API; its buckets are tables there" }),
 });
 
 export const joinTokenOrder = z.strictObject({
@@ -38,6 +42,8 @@ const token = z.object({
 
 const newToken = token.extend({
   token: z.string().meta({ description: "Shown this once: members store only its hash" }),
+  accessKeyId: z.string().optional().meta({ description: "If the order says dynamodb" }),
+  secretAccessKey: z.string().optional().meta({ description: "Shown this once" }),
 });
 
 export const tokenDocuments = {

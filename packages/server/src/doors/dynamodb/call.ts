@@ -1,0 +1,67 @@
+/** The {@link Context} of one request. */
+import { refusalOf, type RequestOptions, type Right } from "@kvorum/core";
+import { parseArn, tableArn } from "../../dynamodb/arn.js";
+import { DynamoError, echo, invalid } from "../../dynamodb/errors.js";
+import type { Table } from "../../dynamodb/table.js";
+import type { HttpExchange } from "../../http/exchange.js";
+import type { Sender } from "./callers.js";
+import type { Context, Served } from "./operation.js";
+
+/** A request is held for so many timeouts of the node: a member that hangs takes one, and must be noticed. */
+const TIMEOUTS_HELD = 4;
+const ATTEMPT = /attempt=(\d{1,6})/;
+
+export function contextOf(
+  served: Served,
+  exchange: HttpExchange,
+  { caller, accessKeyId, region }: Sender,
+  { operation, body }: Pick<Context, "operation" | "body">,
+): Context {
+  const { node, primitives, catalogue, registry, itemCounts, access, account } = served;
+  const { clock, log, limits } = exchange.door;
+  const { headers, socket } = exchange.request;
+  const attempt = ATTEMPT.exec(String(headers["amz-sdk-request"]))?.[1];
+  const deadlineAtMs = clock.monotonicMs() + TIMEOUTS_HELD * limits.requestTimeoutMs;
+
+  const options = (kind?: "read" | "write"): RequestOptions => ({
+    door: "dynamodb",
+    timeoutMs: Math.max(1, Math.min(limits.requestTimeoutMs, deadlineAtMs - clock.monotonicMs())),
+    requestId: exchange.id,
+    caller: caller.name === "" ? undefined : caller.name,
+    hangup: kind === "read" ? exchange.connection.hangup : undefined,
+  });
+
+  const allowed = (nameOrArn: string, needs: Right | readonly Right[]): string => {
+    const arn = nameOrArn.startsWith("arn:") ? parseArn(nameOrArn) : { table: nameOrArn, account, part: undefined };
+    if (arn === undefined || arn.part !== undefined)
+      throw invalid(`Invalid TableArn: Invalid ResourceArn provided as input ${echo(nameOrArn)}`);
+    const about = (): Record<string, unknown> => {
+      return { door: "dynamodb", by: caller.name, from: socket.remoteAddress, operation, table: arn.table };
+    };
+    if (arn.account === account && refusalOf(caller, needs, arn.table) === undefined) {
+      if (needs === "configure") log("info", "audit", about());
+      return arn.table;
+    }
+    access.denied({ ...about(), why: "forbidden" });
+    const resource = arn.account === account ? tableArn({ region, account }, arn.table) : echo(nameOrArn);
+    const action = `dynamodb:${operation} on resource: ${resource}`;
+    const user = `arn:aws:iam::${account}:user/${caller.name || "anonymous"}`;
+    throw new DynamoError("AccessDeniedException", `User: ${user} is not authorized to perform: ${action}`);
+  };
+
+  const table = (nameOrArn: string, needs: Right | readonly Right[]): Table => {
+    const found = catalogue.find(allowed(nameOrArn, needs));
+    if (found === undefined) throw new DynamoError("ResourceNotFoundException", "Requested resource not found");
+    return found;
+  };
+
+  // One literal without spreads: every request builds it.
+  // prettier-ignore
+  return {
+    node, primitives, clock, log, catalogue, registry, itemCounts, account, region, caller, accessKeyId, operation, body,
+    deadlineAtMs, options, allowed, table,
+    host: headers.host ?? "",
+    invocationId: headers["amz-sdk-invocation-id"] as string | undefined,
+    attempt: attempt === undefined ? undefined : Number(attempt),
+  };
+}

@@ -1,0 +1,112 @@
+/** DynamoDB's API: every request is a POST of JSON, and a header names its operation. */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { promisify } from "node:util";
+import { gunzip } from "node:zlib";
+import { accountOf } from "../../dynamodb/arn.js";
+import { DynamoError, echo } from "../../dynamodb/errors.js";
+import { unreadable } from "../../dynamodb/json.js";
+import { readBody } from "../../http/body.js";
+import type { HttpContext } from "../../http/context.js";
+import { begin } from "../../http/exchange.js";
+import type { CorsRules } from "../../http/origins.js";
+import { Refusal } from "../../http/refusal.js";
+import type { HttpDoor } from "../../http/server.js";
+import { ItemCounts } from "../../tables/item-counts.js";
+import { contextOf } from "./call.js";
+import { authenticate } from "./callers.js";
+import { answerTo, Exchange } from "./exchange.js";
+import type { Operation, Served } from "./operation.js";
+import { operations, streamOperations } from "./operations/all.js";
+
+interface Target {
+  readonly name: Capitalize<string>;
+  readonly run: Operation;
+  readonly isGrouped: boolean;
+}
+
+const REQUEST_BYTES_MAX = 16 * 1024 * 1024;
+const OF_ONE_ITEM = ["GetItem", "PutItem", "UpdateItem", "DeleteItem"];
+const CORS: CorsRules = {
+  methods: "POST",
+  requestHeaders:
+    "Amz-Sdk-Invocation-Id, Amz-Sdk-Request, Authorization, Content-Encoding, Content-Type, X-Amz-Content-Sha256, X-Amz-Date, X-Amz-Security-Token, X-Amz-Target, X-Amz-User-Agent",
+  answerHeaders: "Date, X-Amz-Crc32, X-Amzn-RequestId",
+};
+
+/** By the value of `X-Amz-Target`. */
+const targets = new Map<unknown, Target>(
+  Object.entries({ DynamoDB_20120810: operations, DynamoDBStreams_20120810: streamOperations }).flatMap(([api, all]) =>
+    Object.entries(all).map(([name, run]) => {
+      const target = { name: name as Capitalize<string>, run, isGrouped: OF_ONE_ITEM.includes(name) };
+      return [`${api}.${name}`, target] as const;
+    }),
+  ),
+);
+
+export function createDynamoDoor(http: HttpContext, options: Omit<Served, "account" | "itemCounts">): HttpDoor {
+  const { node } = options;
+  const served = {
+    ...options,
+    account: accountOf(node.cluster().cluster),
+    itemCounts: new ItemCounts(node, http.clock),
+  };
+  return { answerTo, serve: (request, response) => serve(http, served, request, response) };
+}
+
+function serve(http: HttpContext, served: Served, request: IncomingMessage, response: ServerResponse): void {
+  const { method, headers } = request;
+  const target = method === "POST" ? targets.get(headers["x-amz-target"]) : undefined;
+  const isProbe = method === "GET" || method === "HEAD";
+  const operation = isProbe ? undefined : (target?.name ?? "other");
+  begin(Exchange, http, { request, response, operation, isGrouped: target?.isGrouped === true }, (exchange) => {
+    if (!exchange.admitsPage("", CORS)) return;
+    exchange.refuseIfStopping();
+    if (isProbe) return answerProbe(served, exchange);
+    if (target === undefined) throw unknown(String(headers["x-amz-target"] ?? ""));
+    const senderOf = authenticate(served.access, request);
+    readBody(exchange, REQUEST_BYTES_MAX, (arrived) => {
+      const sender = senderOf(arrived);
+      const run = (body: Uint8Array): Promise<object> => {
+        const json = parsed(body);
+        exchange.asking();
+        return target.run(json, contextOf(served, exchange, sender, { operation: target.name, body }));
+      };
+      const encoding = headers["content-encoding"]?.toLowerCase() ?? "identity";
+      const running = encoding === "identity" ? run(arrived) : unpacked(exchange, encoding, arrived).then(run);
+      running.then((answer) => exchange.succeed(answer)).catch((error: unknown) => exchange.caught(error));
+    });
+  });
+}
+
+/** Load balancers ask this way, as they do at Amazon. */
+function answerProbe({ node }: Served, exchange: Exchange): void {
+  if (!node.ready() || exchange.door.connections.isLeaving)
+    throw new Refusal("stopping", "this node takes no requests now; ask another one");
+  exchange.send(200, { "Content-Type": "text/plain" }, Buffer.from("healthy: kvorum "));
+}
+
+function unknown(target: string): DynamoError {
+  const message = `Kvorum does not serve the operation "${echo(target)}": see docs/guide/from-dynamodb.md`;
+  return new DynamoError("UnknownOperationException", message);
+}
+
+/** The result counts towards the connection's memory, like a body that has arrived at that size. */
+async function unpacked(exchange: Exchange, encoding: string, body: Uint8Array): Promise<Uint8Array> {
+  if (encoding !== "gzip") throw unreadable(`The Content-Encoding ${echo(encoding)} is not supported`);
+  const plain = await promisify(gunzip)(body, { maxOutputLength: REQUEST_BYTES_MAX }).catch((error: unknown) => {
+    if (error instanceof RangeError) throw new Refusal("too-large", exchange.tooLarge("more", REQUEST_BYTES_MAX));
+    throw unreadable("The request's body is not gzip");
+  });
+  exchange.received(plain.length);
+  return plain;
+}
+
+const utf8 = new TextDecoder("utf-8", { fatal: true });
+
+function parsed(body: Uint8Array): unknown {
+  try {
+    return JSON.parse(utf8.decode(body));
+  } catch {
+    throw unreadable("The request's body is not JSON in UTF-8");
+  }
+}

@@ -1,0 +1,155 @@
+/** The operations on tables. Those that only describe one are answered from memory, also in a split. */
+import { createHash, randomUUID } from "node:crypto";
+import { bucketRights } from "@kvorum/core";
+import { DynamoError, invalid } from "../../../dynamodb/errors.js";
+import { indexName as plainName, tableName } from "../../../dynamodb/members.js";
+import { boolean, integer, readRequest, required, structure } from "../../../dynamodb/shapes.js";
+import type { Table } from "../../../dynamodb/table.js";
+import { named, newTable } from "../../../dynamodb/tables/create.js";
+import { describeTable as description } from "../../../dynamodb/tables/describe.js";
+import { CREATE_TABLE, keyAttributeName, UPDATE_TABLE, type Occasion } from "../../../dynamodb/tables/members.js";
+import { checkUpdate, updatedTable, withTtl } from "../../../dynamodb/tables/update.js";
+import type { Entry, Named } from "../../../tables/registry.js";
+import type { Context, Operation } from "../operation.js";
+
+const OF_TABLE = structure({ TableName: required(tableName) });
+const LIST_TABLES = structure({ Limit: integer({ min: 1, max: 100 }), ExclusiveStartTableName: plainName });
+const UPDATE_TTL = structure({
+  TableName: required(tableName),
+  TimeToLiveSpecification: required(
+    structure({ Enabled: required(boolean), AttributeName: required(keyAttributeName) }),
+  ),
+});
+
+/** Amazon's first quota. Each table is also one of the cluster's buckets with settings. */
+const TABLES_MAX = 2_500;
+
+export const createTable: Operation = async (json, context) => {
+  const request = readRequest(CREATE_TABLE, json);
+  const { table, tags } = newTable(request, occasionOf(context));
+  const name = context.allowed(request.TableName, "configure");
+  if (name !== request.TableName) readRequest(OF_TABLE, { TableName: name });
+  const entry = await change(context, name, (before) => {
+    if (before.table !== undefined) throw new DynamoError("ResourceInUseException", `Table already exists: ${name}`);
+    if (context.catalogue.size >= TABLES_MAX)
+      throw new DynamoError(
+        "LimitExceededException",
+        `Subscriber limit exceeded: There is a limit of ${TABLES_MAX} tables`,
+      );
+    return { table: named(table, name), tags };
+  });
+  return { TableDescription: description(lastOf(entry, name), context, { status: "CREATING" }) };
+};
+
+export const updateTable: Operation = async (json, context) => {
+  const request = readRequest(UPDATE_TABLE, json);
+  checkUpdate(request);
+  const name = context.allowed(request.TableName, "configure");
+  const indexesBefore = context.catalogue.find(name)?.globalIndexes ?? [];
+  const table = await redefine(context, name, (before) => updatedTable(before, request, occasionOf(context)));
+  const deleted = indexesBefore.filter((index) => !table.globalIndexes.some(({ id }) => id === index.id));
+  const itemCount = await context.itemCounts.of(table.bucket);
+  return { TableDescription: description(table, context, { status: "UPDATING", deleted, itemCount }) };
+};
+
+export const deleteTable: Operation = async (json, context) => {
+  const name = context.allowed(readRequest(OF_TABLE, json).TableName, "configure");
+  const { dropped } = await change(context, name, ({ table }) => {
+    if (found(table, name).isProtected)
+      throw invalid(
+        "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.",
+      );
+    return { table: undefined, tags: [] };
+  });
+  const table = { ...found(dropped, name), localIndexes: [], globalIndexes: [] };
+  return { TableDescription: description(table, context, { status: "DELETING" }) };
+};
+
+export const describeTable: Operation = async (json, context) => {
+  const table = described(json, context);
+  const itemCount = await context.itemCounts.of(table.bucket);
+  return { Table: description(table, context, { status: "ACTIVE", itemCount }) };
+};
+
+export const listTables: Operation = async (json, { catalogue, caller }) => {
+  const { Limit: limit = 100, ExclusiveStartTableName: after = "" } = readRequest(LIST_TABLES, json);
+  const names = catalogue.all().map(({ name }) => name);
+  const shown = names.filter((name) => name > after && bucketRights.some((right) => caller.may(right, name)));
+  return {
+    TableNames: shown.slice(0, limit),
+    LastEvaluatedTableName: shown.length > limit ? shown[limit - 1] : undefined,
+  };
+};
+
+export const updateTimeToLive: Operation = async (json, context) => {
+  const { TableName, TimeToLiveSpecification } = readRequest(UPDATE_TTL, json);
+  const { AttributeName, Enabled } = TimeToLiveSpecification;
+  await redefine(context, context.allowed(TableName, "configure"), (table) => withTtl(table, AttributeName, Enabled));
+  return { TimeToLiveSpecification };
+};
+
+export const describeTimeToLive: Operation = async (json, context) => {
+  const { ttlAttribute: AttributeName } = described(json, context);
+  return {
+    TimeToLiveDescription: { TimeToLiveStatus: AttributeName === undefined ? "DISABLED" : "ENABLED", AttributeName },
+  };
+};
+
+/** Terraform asks for it. Amazon's first status is `ENABLED` for every table, and only the second one means something. */
+export const describeContinuousBackups: Operation = async (json, context) => {
+  const name = visible(context, readRequest(OF_TABLE, json).TableName);
+  if (context.catalogue.find(name) === undefined)
+    throw new DynamoError("TableNotFoundException", `Table not found: ${name}`);
+  const PointInTimeRecoveryDescription = { PointInTimeRecoveryStatus: "DISABLED" };
+  return { ContinuousBackupsDescription: { ContinuousBackupsStatus: "ENABLED", PointInTimeRecoveryDescription } };
+};
+
+/** Amazon's first quotas. Nothing is throttled here. */
+export const describeLimits: Operation = async () => ({
+  AccountMaxReadCapacityUnits: 80_000,
+  AccountMaxWriteCapacityUnits: 80_000,
+  TableMaxReadCapacityUnits: 40_000,
+  TableMaxWriteCapacityUnits: 40_000,
+});
+
+/** The address by which the client has reached this node, which may be that of a load balancer. */
+export const describeEndpoints: Operation = async (_json, { host }) => ({
+  Endpoints: [{ Address: host, CachePeriodInMinutes: 1_440 }],
+});
+
+/** The name of a table that the caller may see: one on which it has any right. */
+export function visible(context: Context, nameOrArn: string): string {
+  const name = context.allowed(nameOrArn, []);
+  return bucketRights.some((right) => context.caller.may(right, name)) ? name : context.allowed(name, "read");
+}
+
+/** Changes the table of that name or its tags, once for all attempts of the request. */
+export function change(context: Context, name: string, edit: (before: Named) => Named): Promise<Entry> {
+  const { registry, invocationId, accessKeyId, operation, body, deadlineAtMs } = context;
+  const hash = createHash("sha256").update(`${accessKeyId}\n${invocationId}\n${operation}\n`).update(body);
+  const id = invocationId === undefined ? undefined : hash.digest("base64").slice(0, 22);
+  return registry.change(name, { id, deadlineAtMs }, edit);
+}
+
+async function redefine(context: Context, name: string, edit: (table: Table) => Table): Promise<Table> {
+  return lastOf(await change(context, name, ({ table, tags }) => ({ table: edit(found(table, name)), tags })), name);
+}
+
+/** A retry may find that another client has deleted the table meanwhile. */
+function lastOf({ table, dropped }: Entry, name: string): Table {
+  return found(table ?? dropped, name);
+}
+
+function described(json: unknown, context: Context): Table {
+  const name = visible(context, readRequest(OF_TABLE, json).TableName);
+  return found(context.catalogue.find(name), name);
+}
+
+function found(table: Table | undefined, name: string): Table {
+  if (table !== undefined) return table;
+  throw new DynamoError("ResourceNotFoundException", `Requested resource not found: Table: ${name} not found`);
+}
+
+function occasionOf({ clock }: Context): Occasion {
+  return { nowMs: clock.wallMs(), unique: randomUUID() };
+}

@@ -1,0 +1,51 @@
+/** The operations on tags. These are only in the register of the table's name, so reading them needs a majority too. */
+import { DynamoError, invalid } from "../../../dynamodb/errors.js";
+import { list, readRequest, required, structure, text } from "../../../dynamodb/shapes.js";
+import { tagKey, tagList } from "../../../dynamodb/tables/members.js";
+import { keepingWrites, tagsOf, withTags, type Tags } from "../../../dynamodb/tables/tags.js";
+import type { Named } from "../../../tables/registry.js";
+import type { Context, Operation } from "../operation.js";
+import { change, visible } from "./tables.js";
+
+const ResourceArn = required(text({ min: 1, max: 1283 }));
+const TAG = structure({ ResourceArn, Tags: required(tagList) });
+const UNTAG = structure({ ResourceArn, TagKeys: required(list(tagKey)) });
+const LIST_TAGS = structure({ ResourceArn, NextToken: text() });
+
+export const tagResource: Operation = async (json, context) => {
+  const { ResourceArn: arn, Tags: members } = readRequest(TAG, json);
+  if (members.length === 0) throw invalid("Atleast one Tag needs to be provided as Input.");
+  const added = tagsOf(members);
+  return await retag(context, arn, (tags) => withTags(tags, added));
+};
+
+export const untagResource: Operation = async (json, context) => {
+  const { ResourceArn: arn, TagKeys: keys } = readRequest(UNTAG, json);
+  if (keys.length === 0) throw invalid("Atleast one Tag Key needs to be provided as Input.");
+  return await retag(context, arn, (tags) => tags.filter(([key]) => !keys.includes(key)));
+};
+
+export const listTagsOfResource: Operation = async (json, context) => {
+  const { ResourceArn: arn } = readRequest(LIST_TAGS, json);
+  const entry = await context.registry.read(visible(context, onlyArn(arn)), context);
+  return { Tags: tagsIn(entry, arn).map(([Key, Value]) => ({ Key, Value })) };
+};
+
+async function retag(context: Context, arn: string, edit: (tags: Tags) => Tags): Promise<object> {
+  await change(context, context.allowed(onlyArn(arn), "configure"), (before) => {
+    const tags = tagsIn(before, arn);
+    return { table: before.table, tags: keepingWrites(tags, edit(tags)) };
+  });
+  return {};
+}
+
+/** The other operations also take a table's name. */
+function onlyArn(arn: string): string {
+  if (arn.startsWith("arn:")) return arn;
+  throw invalid(`Invalid TableArn: Invalid ResourceArn provided as input ${arn}`);
+}
+
+function tagsIn({ table, tags }: Named, arn: string): Tags {
+  if (table !== undefined) return tags;
+  throw new DynamoError("ResourceNotFoundException", `Requested resource not found: ResourceArn: ${arn} not found`);
+}

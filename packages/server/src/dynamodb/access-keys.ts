@@ -1,0 +1,23 @@
+/**
+ * The access key of a token. A signature can be checked only with the secret itself, and members store no secrets. So
+ * each derives it from the token's hash and the members' key, which is in no backup and in no fact (I450).
+ */
+import { createHmac } from "node:crypto";
+import type { TokenRecord } from "@kvorum/core";
+
+export interface AccessKey {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+}
+
+const KEY_ID = /^KVORUM([0-9A-F]{12})$/;
+const SECRET_LENGTH = 40;
+
+export function accessKeyOf(memberKey: Uint8Array, { id, hash }: Pick<TokenRecord, "id" | "hash">): AccessKey {
+  const digest = createHmac("sha256", memberKey).update(`kvorum access key ${id}`).update(hash).digest("hex");
+  return { accessKeyId: `KVORUM${id.toUpperCase()}`, secretAccessKey: digest.slice(0, SECRET_LENGTH) };
+}
+
+export function tokenIdOfKey(accessKeyId: string): string | undefined {
+  return KEY_ID.exec(accessKeyId)?.[1]?.toLowerCase();
+}

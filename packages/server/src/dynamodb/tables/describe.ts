@@ -1,0 +1,100 @@
+/** A table as Amazon's `TableDescription`. Members that are undefined are left out of the JSON. */
+import { tableArn, type Home } from "../arn.js";
+import { enabledStream, type Capacity, type GlobalIndex, type Index, type Table } from "../table.js";
+import type { KeySchema } from "../values/keys.js";
+import { keyAttributesOf } from "./schema.js";
+
+export interface Moment {
+  /** A table is `ACTIVE` as soon as a change is answered. Only that answer names the change, as Amazon's does. */
+  readonly status: "CREATING" | "ACTIVE" | "UPDATING" | "DELETING";
+  readonly itemCount?: number;
+  /** The global indexes that this change has deleted. */
+  readonly deleted?: readonly GlobalIndex[];
+}
+
+/** What Amazon says of a new table that is paid per request. */
+const WARM = { read: 12_000, write: 4_000 };
+
+export function describeTable(table: Table, home: Home, { status, itemCount = 0, deleted = [] }: Moment): object {
+  const arn = tableArn(home, table.name);
+  const created = table.createdAtMs / 1000;
+  const [enabled, latest] = [enabledStream(table), table.streams.at(-1)];
+  const globalIndexes = [
+    ...table.globalIndexes.map((index) => describeGlobal(index, arn, status === "CREATING" ? status : index.status)),
+    ...deleted.map((index) => describeGlobal(index, arn, "DELETING")),
+  ];
+  return {
+    AttributeDefinitions: keyAttributesOf(table).map(({ name, type }) => ({
+      AttributeName: name,
+      AttributeType: type,
+    })),
+    TableName: table.name,
+    KeySchema: describeKey(table.key),
+    TableStatus: status,
+    CreationDateTime: created,
+    ...describeCapacity(table.capacity),
+    TableSizeBytes: 0,
+    ItemCount: itemCount,
+    TableArn: arn,
+    TableId: table.id,
+    BillingModeSummary: table.capacity.provisioned
+      ? undefined
+      : { BillingMode: "PAY_PER_REQUEST", LastUpdateToPayPerRequestDateTime: created },
+    LocalSecondaryIndexes: unlessEmpty(table.localIndexes.map((index) => describeIndex(index, arn))),
+    GlobalSecondaryIndexes: unlessEmpty(globalIndexes),
+    StreamSpecification: enabled && { StreamEnabled: true, StreamViewType: enabled.viewType },
+    LatestStreamLabel: latest?.label,
+    LatestStreamArn: latest && `${arn}/stream/${latest.label}`,
+    TableClassSummary: table.tableClass && { TableClass: table.tableClass },
+    DeletionProtectionEnabled: table.isProtected,
+  };
+}
+
+export function describeKey({ hash, range }: KeySchema): object[] {
+  return [
+    ...hash.map(({ name }) => ({ AttributeName: name, KeyType: "HASH" })),
+    ...range.map(({ name }) => ({ AttributeName: name, KeyType: "RANGE" })),
+  ];
+}
+
+function describeIndex({ name, key, projection }: Index, arn: string): object {
+  return {
+    IndexName: name,
+    KeySchema: describeKey(key),
+    Projection: { ProjectionType: projection.type, NonKeyAttributes: unlessEmpty(projection.attributes) },
+    IndexSizeBytes: 0,
+    ItemCount: 0,
+    IndexArn: `${arn}/index/${name}`,
+  };
+}
+
+function describeGlobal(index: GlobalIndex, arn: string, status: Moment["status"]): object {
+  return {
+    ...describeIndex(index, arn),
+    IndexStatus: status,
+    Backfilling: index.status === "CREATING" ? true : undefined,
+    ...describeCapacity(index.capacity),
+  };
+}
+
+function describeCapacity({ provisioned, onDemand, warm }: Capacity): object {
+  const usual = provisioned ?? WARM;
+  return {
+    ProvisionedThroughput: {
+      NumberOfDecreasesToday: 0,
+      ReadCapacityUnits: provisioned?.read ?? 0,
+      WriteCapacityUnits: provisioned?.write ?? 0,
+    },
+    OnDemandThroughput: onDemand && { MaxReadRequestUnits: onDemand.read, MaxWriteRequestUnits: onDemand.write },
+    // Terraform waits for this status.
+    WarmThroughput: {
+      ReadUnitsPerSecond: warm?.read ?? usual.read,
+      WriteUnitsPerSecond: warm?.write ?? usual.write,
+      Status: "ACTIVE",
+    },
+  };
+}
+
+function unlessEmpty<T>(all: readonly T[]): readonly T[] | undefined {
+  return all.length > 0 ? all : undefined;
+}

@@ -1,0 +1,86 @@
+/** The members of CreateTable and UpdateTable, with their bounds. */
+import { indexName, tableName } from "../members.js";
+import { boolean, integer, list, oneOf, required, structure, text, type Read } from "../shapes.js";
+import { projectionTypes, streamViewTypes } from "../table.js";
+
+export const keyAttributeName = text({ min: 1, max: 255 });
+
+const AttributeDefinitions = list(
+  structure({ AttributeName: required(keyAttributeName), AttributeType: required(oneOf("B", "N", "S")) }),
+);
+const keyElement = structure({ AttributeName: required(keyAttributeName), KeyType: required(oneOf("HASH", "RANGE")) });
+const KeySchema = required(list(keyElement, { min: 1, max: 2 }));
+const Projection = required(
+  structure({
+    ProjectionType: oneOf(...projectionTypes),
+    NonKeyAttributes: list(keyAttributeName, { min: 1, max: 20 }),
+  }),
+);
+
+const units = required(integer({ min: 1 }));
+const CAPACITY = {
+  ProvisionedThroughput: structure({ WriteCapacityUnits: units, ReadCapacityUnits: units }),
+  OnDemandThroughput: structure({ MaxReadRequestUnits: integer(), MaxWriteRequestUnits: integer() }),
+  WarmThroughput: structure({ ReadUnitsPerSecond: integer(), WriteUnitsPerSecond: integer() }),
+};
+const capacity = structure(CAPACITY);
+
+const IndexName = required(indexName);
+const localIndex = structure({ IndexName, KeySchema, Projection });
+const globalIndex = structure({
+  IndexName,
+  KeySchema: required(list(keyElement, { min: 1 })),
+  Projection,
+  ...CAPACITY,
+});
+const StreamSpecification = structure({ StreamEnabled: required(boolean), StreamViewType: oneOf(...streamViewTypes) });
+
+export const tagKey = text({ min: 1, max: 128 });
+export const tagList = list(structure({ Key: required(tagKey), Value: required(text({ max: 256 })) }));
+
+const SETTINGS = {
+  BillingMode: oneOf("PROVISIONED", "PAY_PER_REQUEST"),
+  ...CAPACITY,
+  StreamSpecification,
+  SSESpecification: structure({ Enabled: boolean }),
+  TableClass: oneOf("STANDARD", "STANDARD_INFREQUENT_ACCESS"),
+  DeletionProtectionEnabled: boolean,
+};
+
+export const CREATE_TABLE = structure({
+  AttributeDefinitions: required(AttributeDefinitions),
+  TableName: required(tableName),
+  ...SETTINGS,
+  KeySchema,
+  LocalSecondaryIndexes: list(localIndex),
+  GlobalSecondaryIndexes: list(globalIndex),
+  Tags: tagList,
+  ResourcePolicy: text(),
+});
+
+export const UPDATE_TABLE = structure({
+  AttributeDefinitions,
+  TableName: required(tableName),
+  ...SETTINGS,
+  GlobalSecondaryIndexUpdates: list(
+    structure({ Update: structure({ IndexName, ...CAPACITY }), Create: globalIndex, Delete: structure({ IndexName }) }),
+  ),
+  ReplicaUpdates: list(structure({})),
+});
+
+export type CreateTable = Read<typeof CREATE_TABLE>;
+export type UpdateTable = Read<typeof UPDATE_TABLE>;
+export type Definitions = Read<typeof AttributeDefinitions>;
+export type KeyElements = Read<typeof KeySchema>;
+export type IndexMembers = Read<typeof localIndex>;
+export type GlobalIndexMembers = Read<typeof globalIndex>;
+export type CapacityMembers = Read<typeof capacity>;
+export type StreamMembers = Read<typeof StreamSpecification>;
+export type TagMembers = Read<typeof tagList>;
+
+/** What a change of a table gets from outside, so that it is a pure function. */
+export interface Occasion {
+  readonly nowMs: number;
+  /** A random UUID. */
+  readonly unique: string;
+}

@@ -1,0 +1,32 @@
+/** Turns a table's stream on and off. */
+import { invalid, invalidParameter } from "../errors.js";
+import { enabledStream, WRITES_TAG, type Stream, type Table } from "../table.js";
+import type { StreamMembers } from "./members.js";
+
+/** A disabled stream can be read for a day. */
+const KEPT_MS = 24 * 3_600_000;
+const STREAMS_MAX = 10;
+
+export function checkStreamMembers({ StreamEnabled, StreamViewType }: StreamMembers): void {
+  if (StreamEnabled && StreamViewType === undefined)
+    throw invalidParameter("StreamViewType must be specified when StreamEnabled is true");
+  if (!StreamEnabled && StreamViewType !== undefined)
+    throw invalidParameter("Table is being created with a stream disabled, UpdateViewType should not be specified");
+}
+
+export function streamsAfter(table: Table, { StreamViewType: viewType }: StreamMembers, nowMs: number): Stream[] {
+  const { name, streams } = table;
+  const enabled = enabledStream(table);
+  if (viewType === undefined) {
+    if (enabled === undefined) throw invalid(`Table has no enabled stream to disable: TableName: ${name}`);
+    return [...streams.slice(0, -1), { ...enabled, disabledAtMs: nowMs }];
+  }
+  if (enabled !== undefined) throw invalid(`Table already has an enabled stream: TableName: ${name}`);
+  if (table.isAvailable)
+    throw invalid(`A table with the tag ${WRITES_TAG}=available has no stream: its changes have no single order`);
+  // The label is the time, and must differ from all earlier ones.
+  const createdAtMs = Math.max(nowMs, (streams.at(-1)?.createdAtMs ?? 0) + 1);
+  const kept = streams.filter(({ disabledAtMs = nowMs }) => nowMs - disabledAtMs < KEPT_MS);
+  const label = new Date(createdAtMs).toISOString().slice(0, -1);
+  return [...kept, { label, viewType, createdAtMs }].slice(-STREAMS_MAX);
+}

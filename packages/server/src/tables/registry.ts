@@ -1,0 +1,174 @@
+/**
+ * Orders the changes of tables. Each name has a register with the table of that name and its tags, so of two
+ * simultaneous creations one wins (I446). What the register has decided is then published for all catalogues.
+ */
+import { randomInt, randomUUID } from "node:crypto";
+import { Reader, SYSTEM_BUCKET, decodeState, valued } from "@kvorum/core";
+import type { Clock, FailureCode, Got, Node, Primitives, PutDone, Reply, TableBucket } from "@kvorum/core";
+import type { Table } from "../dynamodb/table.js";
+import type { Tags } from "../dynamodb/tables/tags.js";
+import { asked, NodeFailure } from "../inbox/node-keys.js";
+import { encodeTable, type Catalogue } from "./catalogue.js";
+
+export interface Named {
+  readonly table: Table | undefined;
+  readonly tags: Tags;
+}
+
+/** What a register holds. */
+export interface Entry extends Named {
+  /** The last table of this name that was deleted, with the revision of its deletion. */
+  readonly dropped: Table | undefined;
+  /** The ids of the last changes, so that a retry finds its first attempt (I447). */
+  readonly receipts: readonly string[];
+}
+
+export interface Errand {
+  /** The same for each attempt of one change. */
+  readonly id?: string | undefined;
+  /** Until then, on the monotonic clock, failures that may pass are waited out. */
+  readonly deadlineAtMs: number;
+}
+
+export interface RegistryOptions {
+  readonly node: Node;
+  readonly primitives: Primitives;
+  readonly clock: Clock;
+  readonly catalogue: Catalogue;
+  /** For each request to the node. */
+  readonly timeoutMs: number;
+}
+
+const NO_ENTRY: Entry = { table: undefined, tags: [], dropped: undefined, receipts: [] };
+const RECEIPTS_MAX = 64;
+/** A register without a table is kept for retries, and then goes. */
+const DROPPED_SECONDS = 600;
+const PAUSE_MS_MAX = 50;
+/** A lost race for the register, or a cluster that may recover. */
+const PASSING: readonly FailureCode[] = [
+  "exists",
+  "condition-failed",
+  "outcome-unknown",
+  "quorum-not-met",
+  "overloaded",
+  "not-owner",
+];
+const NOTHING = new Uint8Array();
+
+export class Registry {
+  readonly #options: RegistryOptions;
+
+  constructor(options: RegistryOptions) {
+    this.#options = options;
+  }
+
+  read(name: string, errand: Errand): Promise<Entry> {
+    return this.#held(errand, async () => (await this.#read(name)).entry);
+  }
+
+  /**
+   * Applies `edit` to the newest state of the name, and resolves when all members that are up know the result. `edit`
+   * may run several times. It may throw to refuse, or return its argument to change nothing.
+   */
+  change(name: string, errand: Errand, edit: (before: Named) => Named): Promise<Entry> {
+    const id = errand.id ?? randomUUID();
+    return this.#held(errand, async () => {
+      const { entry, version } = await this.#read(name);
+      if (entry.receipts.includes(id)) return await this.#publish(entry, entry.table, entry.dropped);
+      await this.#finish(name, entry);
+      const edited = edit(entry);
+      if (edited === entry) return entry;
+      const next = this.#following(entry, edited, id);
+      await this.#write(name, next, version);
+      const [isDefined, isDropped] = [next.table !== entry.table, next.dropped !== entry.dropped];
+      return await this.#publish(next, isDefined ? next.table : undefined, isDropped ? next.dropped : undefined);
+    });
+  }
+
+  /** @throws NodeFailure if no member could publish it */
+  #following(before: Entry, { table, tags }: Named, id: string): Entry {
+    const { tableBuckets } = this.#options.node;
+    const next = { ...before, tags, receipts: [...before.receipts, id].slice(-RECEIPTS_MAX) };
+    if (table === before.table) return next;
+    const revision = tableBuckets.revisionAfter(revisionOf(before));
+    if (table === undefined) return { ...next, table, dropped: before.table && { ...before.table, revision } };
+    const refusal = tableBuckets.refusalOf(bucketOf({ ...table, revision }));
+    if (refusal?.ok === false) throw new NodeFailure(refusal.failure);
+    return { ...next, table: { ...table, revision } };
+  }
+
+  /** Publishes what another node has decided, if this one has not heard of it: that node may have died in between. */
+  async #finish(name: string, entry: Entry): Promise<void> {
+    const { table } = entry;
+    const known = this.#options.catalogue.allNamed(name);
+    const isUnknown = table !== undefined && !known.some(({ revision }) => revision >= table.revision);
+    if (isUnknown) await this.#publish(entry, table, undefined);
+    for (const each of known)
+      if (each.bucket !== table?.bucket && each.revision < revisionOf(entry))
+        await this.#publish(entry, undefined, each);
+  }
+
+  async #publish(entry: Entry, defined: Table | undefined, dropped: Table | undefined): Promise<Entry> {
+    const { tableBuckets } = this.#options.node;
+    if (defined !== undefined) await asked((reply) => tableBuckets.define(bucketOf(defined), reply));
+    if (dropped !== undefined) await asked((reply) => tableBuckets.drop(dropped.bucket, revisionOf(entry), reply));
+    return entry;
+  }
+
+  async #read(name: string): Promise<{ readonly entry: Entry; readonly version: string | undefined }> {
+    const { node, primitives, catalogue } = this.#options;
+    const known = catalogue.find(name);
+    const { body, version } = await this.#ask<Got>(name, (request, id, reply) =>
+      node.get(request, { kind: "get", id, r: undefined, sloppy: false, local: false, hops: 0 }, reply),
+    );
+    const [stored] = body.length === 0 ? [] : valued(decodeState(new Reader(primitives.text, body)));
+    const entry = { ...NO_ENTRY, ...(stored && (JSON.parse(Buffer.from(stored.value).toString()) as Entry)) };
+    // A register that was lost, or restored from an older backup, must not cost a table its items.
+    const isLost = known !== undefined && known.revision > revisionOf(entry) && catalogue.find(name) === known;
+    return { entry: isLost ? { ...entry, table: known } : entry, version };
+  }
+
+  async #write(name: string, entry: Entry, version: string | undefined): Promise<void> {
+    const put = {
+      ...{ value: Buffer.from(JSON.stringify(entry)), contentType: "application/json" },
+      ...{ ifAbsent: version === undefined, ifMatch: version === undefined ? undefined : [version] },
+      ttlSeconds: entry.table === undefined ? DROPPED_SECONDS : 0,
+      ...{ context: NOTHING, w: undefined, sloppy: false, operation: undefined, hops: 0 },
+    };
+    await this.#ask<PutDone>(name, (request, id, reply) =>
+      this.#options.node.put(request, { kind: "put", id, ...put }, reply),
+    );
+  }
+
+  #ask<T>(
+    name: string,
+    question: (request: ReturnType<Node["request"]>, id: Uint8Array, reply: Reply<T>) => void,
+  ): Promise<T> {
+    const { node, timeoutMs } = this.#options;
+    const { id } = node.keyOf(SYSTEM_BUCKET, `table/${name}`, "consistent");
+    return asked<T>((reply) => question(node.request(id, { door: "node", timeoutMs }), id, reply));
+  }
+
+  async #held<T>({ deadlineAtMs }: Errand, attempt: () => Promise<T>): Promise<T> {
+    const { clock } = this.#options;
+    for (;;) {
+      try {
+        return await attempt();
+      } catch (error) {
+        const isPassing = error instanceof NodeFailure && PASSING.includes(error.problem.code);
+        if (!isPassing || clock.monotonicMs() >= deadlineAtMs) throw error;
+        await new Promise<void>((resolve) => clock.after(randomInt(PAUSE_MS_MAX), resolve));
+      }
+    }
+  }
+}
+
+function revisionOf({ table, dropped }: Entry): number {
+  return Math.max(table?.revision ?? 0, dropped?.revision ?? 0);
+}
+
+function bucketOf(table: Table): TableBucket {
+  const settings = table.isAvailable ? {} : { consistency: "consistent" as const };
+  const { bucket, revision } = table;
+  return { bucket, revision, settings: { ...settings, ordered: true }, definition: encodeTable(table) };
+}
