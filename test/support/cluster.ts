@@ -31,6 +31,8 @@ export interface ClusterOptions {
   readonly count?: number;
   /** Flags of every node. */
   readonly flags?: readonly string[];
+  /** Opens DynamoDB's door on every node. */
+  readonly hasDynamodb?: boolean;
   /** The beginning of the nodes' names, to tell two clusters of one file apart. */
   readonly prefix?: string;
   /** A machine for each node, by its name; without it all run on this one. */
@@ -48,6 +50,7 @@ const LOG_LINES_SHOWN = 60;
 const QUICK = ["--gossip-interval", "200ms"];
 
 export class Cluster {
+  #hasDynamodb = false;
   readonly nodes: KvorumNode[] = [];
 
   private constructor(
@@ -63,6 +66,7 @@ export class Cluster {
     const { count = 3, flags = [], prefix = "n", hosts = [], env, isSecure = false, program } = options;
     const folder = await mkdtemp(join(tmpdir(), "kvorum-outside-"));
     const cluster = new Cluster(folder, [...QUICK, ...flags], hosts, env, isSecure, program);
+    cluster.#hasDynamodb = options.hasDynamodb === true;
     try {
       if (isSecure) await cluster.certify("init");
       if (isSecure) await cluster.certify("node", ...Array.from({ length: count }, (_, at) => `${prefix}${at + 1}`));
@@ -88,6 +92,7 @@ export class Cluster {
       data: join(this.folder, name),
       httpPort: await freePort(),
       peerPort: await freePort(),
+      dynamodbPort: this.#hasDynamodb ? await freePort() : undefined,
       seeds: first === undefined ? [] : [first.peer],
       flags: [...this.flags, ...(this.isSecure ? ["--tls", join(this.folder, "certs", name)] : [])],
       ...(this.env && { env: this.env(name) }),

@@ -15,6 +15,7 @@ export interface NodeOptions {
   readonly host?: string;
   readonly httpPort: number;
   readonly peerPort: number;
+  readonly dynamodbPort?: number | undefined;
   readonly seeds?: readonly string[];
   readonly flags?: readonly string[];
   /** Replaces all arguments that would follow from the options above. */
@@ -47,10 +48,16 @@ export class KvorumNode {
     return `${this.http.host}:${this.options.peerPort}`;
   }
 
+  /** The URL of DynamoDB's API, in a cluster with `hasDynamodb`. */
+  get dynamodb(): string {
+    return `${this.options.flags?.includes("--tls") ? "https" : "http"}://${this.http.host}:${this.options.dynamodbPort}`;
+  }
+
   get args(): readonly string[] {
     if (this.options.args !== undefined) return this.options.args;
-    const { name, data, httpPort, seeds = [], flags = [] } = this.options;
+    const { name, data, httpPort, dynamodbPort, seeds = [], flags = [] } = this.options;
     const addresses = ["--http", `${this.http.host}:${httpPort}`, "--listen", this.peer];
+    if (dynamodbPort !== undefined) addresses.push("--dynamodb", `${this.http.host}:${dynamodbPort}`);
     const joining = seeds.length > 0 ? ["--seeds", seeds.join(",")] : [];
     // The machines of a test are network namespaces, which no other process reaches.
     const open = this.http.host === LOOPBACK ? [] : ["--insecure"];

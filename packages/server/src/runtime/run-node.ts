@@ -48,6 +48,7 @@ import { openMigrated } from "../migration/migrate-folder.js";
 import { loadEngine, type OpenedStorage } from "../storage/open-storage.js";
 import { indexDefinitionsOf } from "../dynamodb/items/index-keys.js";
 import { Catalogue } from "../tables/catalogue.js";
+import { activateIndexes } from "../tables/index-activation.js";
 import { Registry } from "../tables/registry.js";
 import { reinstateCommand } from "../tools/reinstate-folder.js";
 import { FolderSnapshots } from "../tools/snapshots.js";
@@ -273,6 +274,7 @@ async function startOn(
       clock: systemClock,
       timeoutMs: config.requestTimeoutMs,
     });
+    watches.push(activateIndexes({ node, catalogue, registry, log, clock: systemClock }));
     const dynamodb = await open(createDynamoDoor(server.context, { ...doors, catalogue, registry }), "dynamodb");
     const whereabouts = {
       address: addressText(config.advertise ?? (peer && reachable(peer))),

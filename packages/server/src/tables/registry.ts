@@ -5,6 +5,7 @@
 import { randomInt, randomUUID } from "node:crypto";
 import { Reader, SYSTEM_BUCKET, decodeState, valued } from "@kvorum/core";
 import type { Clock, FailureCode, Got, Node, Primitives, PutDone, Reply, TableBucket } from "@kvorum/core";
+import { ITEM_RULES } from "../dynamodb/items/merging.js";
 import type { Table } from "../dynamodb/table.js";
 import type { Tags } from "../dynamodb/tables/tags.js";
 import { asked, NodeFailure } from "../inbox/node-keys.js";
@@ -168,7 +169,7 @@ function revisionOf({ table, dropped }: Entry): number {
 }
 
 function bucketOf(table: Table): TableBucket {
-  const settings = table.isAvailable ? {} : { consistency: "consistent" as const };
+  const settings = table.isAvailable ? { merge: ITEM_RULES } : { consistency: "consistent" as const };
   const { bucket, revision } = table;
   return { bucket, revision, settings: { ...settings, ordered: true }, definition: encodeTable(table) };
 }

@@ -232,9 +232,9 @@ describe("kvorum dev", () => {
     await vi.waitFor(() => expect(process.out).toMatch(/ready\n$/), 60_000);
     const lines = process.out.trimEnd().split("\n");
     expect(lines.map((line) => line.replace(/ pid \d+$/, ""))).toEqual([
-      "n1 http://127.0.0.1:9000 peer 127.0.0.1:9001",
-      "n2 http://127.0.0.1:9010 peer 127.0.0.1:9011",
-      "n3 http://127.0.0.1:9020 peer 127.0.0.1:9021",
+      "n1 http://127.0.0.1:9000 peer 127.0.0.1:9001 dynamodb http://127.0.0.1:9002",
+      "n2 http://127.0.0.1:9010 peer 127.0.0.1:9011 dynamodb http://127.0.0.1:9012",
+      "n3 http://127.0.0.1:9020 peer 127.0.0.1:9021 dynamodb http://127.0.0.1:9022",
       "ready",
     ]);
     expect(process.err.split("\n")).toContain('{"time":"now","node":"n2"}');

@@ -1,0 +1,77 @@
+/** Tables on several members: who knows them when, and what creating and deleting them leaves behind. */
+import { expect, test } from "vitest";
+import { tableInput, useDoors } from "./door.js";
+
+const doors = useDoors({ count: 4 });
+const KEY = { pk: { S: "a" }, sk: { S: "b" } };
+const members = [0, 1, 2, 3];
+
+test("I445: every member knows a table as soon as it is created, changed or deleted", async () => {
+  const clients = members.map((at) => doors.client(at));
+  for (const [at, client] of clients.entries()) {
+    const TableName = "again";
+    await client.createTable(tableInput(TableName));
+    // A name that is used again inherits nothing.
+    for (const other of clients) expect((await other.getItem({ TableName, Key: KEY })).Item).toBeUndefined();
+    await clients.at(at - 1)?.putItem({ TableName, Item: KEY });
+    await clients
+      .at(at - 2)
+      ?.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: "t" } });
+    for (const other of clients)
+      expect((await other.describeTimeToLive({ TableName })).TimeToLiveDescription?.AttributeName).toBe("t");
+    await clients.at(at - 3)?.deleteTable({ TableName });
+    for (const other of clients) await expect(other.describeTable({ TableName })).rejects.toThrow("not found");
+  }
+});
+
+test("I446: of simultaneous creations of one name one wins, and simultaneous changes all apply", async () => {
+  const answers = await Promise.all(members.map((at) => doors.raw("CreateTable", tableInput("raced"), {}, at)));
+  const [won, ...others] = answers.sort((a, b) => a.status - b.status);
+  expect(others.map(({ json }) => json["message"])).toEqual(Array(3).fill("Table already exists: raced"));
+  const { TableId, TableArn: ResourceArn } = won?.json["TableDescription"] as Record<string, string>;
+  for (const at of members)
+    expect((await doors.client(at).describeTable({ TableName: "raced" })).Table).toMatchObject({ TableId });
+  await Promise.all([
+    doors.client(0).updateTable({ TableName: "raced", TableClass: "STANDARD_INFREQUENT_ACCESS" }),
+    doors.client(1).updateTable({ TableName: "raced", DeletionProtectionEnabled: true }),
+    ...members.map((at) => doors.client(at).tagResource({ ResourceArn, Tags: [{ Key: `k${at}`, Value: "" }] })),
+  ]);
+  expect((await doors.client(2).listTagsOfResource({ ResourceArn })).Tags).toHaveLength(4);
+  expect((await doors.client(3).describeTable({ TableName: "raced" })).Table).toMatchObject({
+    TableClassSummary: { TableClass: "STANDARD_INFREQUENT_ACCESS" },
+    DeletionProtectionEnabled: true,
+  });
+});
+
+test("I447: a retry through any member succeeds, and does not touch a later table of the name", async () => {
+  const send = async (operation: string, id: string, at: number): Promise<unknown> => {
+    const body = operation === "CreateTable" ? tableInput("retried") : { TableName: "retried" };
+    const { json } = await doors.raw(operation, body, { "amz-sdk-invocation-id": id }, at);
+    return (json["TableDescription"] as { TableId: string } | undefined)?.TableId ?? json["message"];
+  };
+  const [first, ...repeated] = await Promise.all(members.map((at) => send("CreateTable", "c1", at)));
+  expect(repeated).toEqual([first, first, first]);
+  expect(await send("CreateTable", "c2", 0)).toBe("Table already exists: retried");
+  expect([await send("DeleteTable", "d1", 1), await send("DeleteTable", "d1", 2)]).toEqual([first, first]);
+  expect(await send("CreateTable", "c1", 3)).toBe(first);
+  expect((await doors.client().listTables({})).TableNames).not.toContain("retried");
+  const second = await send("CreateTable", "c3", 3);
+  expect(await send("DeleteTable", "d1", 0)).toBe(first);
+  expect((await doors.client().describeTable({ TableName: "retried" })).Table?.TableId).toBe(second);
+});
+
+test("I445: tables change while a member is down; it learns of that, and later knows them without any other", async () => {
+  const gone = await doors.table();
+  await doors.stop(3);
+  await doors.client(1).deleteTable({ TableName: gone });
+  const TableName = await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
+  await doors.start(3);
+  await doors.settled();
+  const { TableNames } = await doors.client(3).listTables({});
+  expect(TableNames).toContain(TableName);
+  expect(TableNames).not.toContain(gone);
+  await Promise.all(members.map((at) => doors.stop(at)));
+  await doors.start(3);
+  expect((await doors.client(3).listTables({})).TableNames).toEqual(TableNames);
+  expect(doors.errors).toEqual([]);
+});
