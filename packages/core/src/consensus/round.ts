@@ -116,19 +116,18 @@ export class Round {
     if (hasExpired(this.#content, earliestMs))
       this.#change({ version: this.#next(), value: undefined, intent: undefined }, true);
     const ballot = this.#next();
+    const occasion = { ballot, nowMs, primitives, injectedBugs };
     const repeated = name && this.#repeated(name);
     if (repeated !== undefined) {
       this.repeats++;
-      return repeated;
+      if (repeated.kind !== "refused") return repeated;
+      // A receipt has only the code of its refusal. If the function still refuses like that, its words say more.
+      const again = operation.function.apply(this.#content, operation.argument, occasion);
+      return again.kind === "refused" && again.failure.code === repeated.failure.code ? again : repeated;
     }
     if (name !== undefined && !this.#mayRun(attempt)) return UNSETTLED;
     if (hasExpired(this.#content, latestMs)) return TIME_IN_DOUBT;
-    const step = operation.function.apply(this.#content, operation.argument, {
-      ballot,
-      nowMs,
-      primitives,
-      injectedBugs,
-    });
+    const step = operation.function.apply(this.#content, operation.argument, occasion);
     if (step.kind === "done" && step.next !== undefined) {
       if (!this.#hasRoomFor(step.next)) return { kind: "refused", failure: OUTBOX_FULL };
       this.#change(step.next, step.isExpiry === true);

@@ -43,6 +43,9 @@ describe("I465: the attempts of one call", () => {
     await call("PutItem", put, { id: "winner" });
     expect(await call("PutItem", put, { id: "winner", attempt: 2, at: "n2" })).toEqual({});
     expect(await call("PutItem", put, { id: "loser", attempt: 2 })).toMatchObject(refused);
+    const showing = { ...put, ReturnValuesOnConditionCheckFailure: "ALL_OLD" };
+    for (const attempt of [2, 3])
+      expect(await call("PutItem", showing, { id: "shown", attempt })).toHaveProperty("Item");
     await call("DeleteItem", at("once", "b"));
     expect(await call("PutItem", put, { id: "loser", attempt: 1, at: "n3" })).toMatchObject(refused);
   });
@@ -72,6 +75,7 @@ describe("I465: the attempts of one call", () => {
     restart(proposer);
     restart(second);
     expect(await call("DeleteItem", request, { id: "d", attempt: 2, at: proposer })).toEqual({ Attributes: Item });
+    expect(await call("DeleteItem", request, { id: "d", attempt: 1, at: second })).toEqual({ Attributes: Item });
     restart(third);
     expect(await call("DeleteItem", request, { id: "d", attempt: 3 })).toMatchObject({ error: "InternalServerError" });
     expect(await call("GetItem", at("once", "d"))).toEqual({ Item: { pk: S("d"), n: N(1) } });

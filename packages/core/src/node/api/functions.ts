@@ -8,7 +8,7 @@ type Reply<T> = (outcome: Outcome<T>) => void;
 
 /** An operation that has taken effect, in this attempt or an earlier one. */
 export interface Ran {
-  /** The function's. It is empty for a retry if it was long, and no owner remembers it any more. */
+  /** The function's, which must have one. It is empty for a retry if it was long, and no owner remembers it any more. */
   readonly result: Uint8Array;
 }
 

@@ -59,7 +59,7 @@ export class FunctionCalls implements Functions {
       const errand = registers.errand(key, operation, ageMs, deadlineAtMs);
       errand.calls = callsOf(request);
       runPastIntents(registers, errand, (outcome) => {
-        if (!outcome.ok || outcome.value.result.length > 0 || !errand.isRetry) return answer(outcome);
+        if (!outcome.ok || outcome.value.result.length > 0) return answer(outcome);
         registers.longResults.recall(key, outcome.value.ballot, (result) => answer(ok({ result })));
       });
     });

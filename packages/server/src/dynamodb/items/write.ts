@@ -75,18 +75,20 @@ export const needsConsistency = ({ name }: Table, what: string): DynamoError =>
     `${what} needs a consistent table, but ${name} was created with the tag ${WRITES_TAG}=available, and takes writes that no majority has seen`,
   );
 
-/** Amazon says this before it looks for the table. */
-export function checkItemSize(item: Item): void {
-  if (itemSize(item) > ITEM_BYTES_MAX) throw invalid("Item size has exceeded the maximum allowed size");
+/** Amazon says this before it looks for the table. No item is larger than a `json` that contains it, so few are measured. */
+export function checkItemSize(item: Item, json: Uint8Array): void {
+  if (json.length > ITEM_BYTES_MAX && itemSize(item) > ITEM_BYTES_MAX)
+    throw invalid("Item size has exceeded the maximum allowed size");
 }
 
 /** Throws the errors that do not depend on the stored item. */
 export function planWrite(table: Table, request: WriteRequest): PlannedWrite {
   const { action, condition, update, returns, showsFailed, isMetered } = request;
-  const indexes = [...table.globalIndexes, ...table.localIndexes];
+  const indexes = table.localIndexes.concat(table.globalIndexes);
   const given = request.action === "put" ? request.item : request.key;
+  const encoded = encodeItem(given);
   if (action === "put") {
-    checkItemSize(given);
+    checkItemSize(given, encoded);
     checkKeyIn(table.key, given);
     checkIndexKeys(indexes, given, "put");
   } else {
@@ -97,7 +99,7 @@ export function planWrite(table: Table, request: WriteRequest): PlannedWrite {
   const needsTable = isMetered === true || (update !== undefined && indexes.length > 0);
   const ofTable = needsTable ? { key: table.key, indexes } : undefined;
   const rules = { action, condition, update, returns, showsFailed, isMetered, table: ofTable };
-  return { table, key: keyOf(table.key, given), given: encodeItem(given), rules };
+  return { table, key: keyOf(table.key, given), given: encoded, rules };
 }
 
 function checkUpdate(table: Table, indexes: readonly Index[], update: Update): void {

@@ -95,7 +95,7 @@ export const batchWriteItem: Operation = async (json, context) => {
   const { RequestItems, ReturnConsumedCapacity: metering, ReturnItemCollectionMetrics } = readRequest(WRITE, json);
   const requests = Object.entries(RequestItems).flatMap(([name, all]) => all.map((request) => ({ name, request })));
   if (requests.length > BATCH_WRITES_MAX) throw tooMany("BatchWriteItem");
-  const asked = requests.map((each) => ({ ...each, change: changeOf(each.request, isMetered(metering)) }));
+  const asked = requests.map((each) => ({ ...each, change: changeOf(context, each.request, isMetered(metering)) }));
   const writes = asked.map((each) => ({ ...each, write: planned(context.table(each.name, "write"), each.change) }));
   checkDistinct(
     context,
@@ -120,7 +120,11 @@ export const batchWriteItem: Operation = async (json, context) => {
   };
 };
 
-function changeOf({ PutRequest, DeleteRequest }: Read<typeof WRITE_REQUEST>, isMetered: boolean): WriteRequest {
+function changeOf(
+  { body }: Context,
+  { PutRequest, DeleteRequest }: Read<typeof WRITE_REQUEST>,
+  isMetered: boolean,
+): WriteRequest {
   if (DeleteRequest !== undefined && PutRequest === undefined)
     return { action: "delete", key: readItem(DeleteRequest.Key), isMetered };
   if (PutRequest === undefined || DeleteRequest !== undefined) {
@@ -129,7 +133,7 @@ function changeOf({ PutRequest, DeleteRequest }: Read<typeof WRITE_REQUEST>, isM
     );
   }
   const item = readItem(PutRequest.Item);
-  checkItemSize(item);
+  checkItemSize(item, body);
   return { action: "put", item, isMetered };
 }
 

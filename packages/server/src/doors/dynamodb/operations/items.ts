@@ -58,7 +58,7 @@ export const putItem: Operation = async (json, context) => {
   const request = readRequest(PUT, json);
   const item = readItem(request.Item);
   checkReturnsOld(request);
-  checkItemSize(item);
+  checkItemSize(item, context.body);
   return write(context, request, { action: "put", item, condition: readExpressions(request, "condition").condition });
 };
 

@@ -10,7 +10,7 @@ import { list, type Read, readRequest, required, structure, text } from "../../.
 import { readItem } from "../../../dynamodb/values/read.js";
 import { collectionMetricsByTable, rightsToWrite, shownItem, sizeOf } from "../items/answers.js";
 import { fetchTogether, planEach, writeTogether } from "../items/together.js";
-import type { Operation } from "../operation.js";
+import type { Context, Operation } from "../operation.js";
 
 const ACTIONS = { min: 1, max: TRANSACTION_ACTIONS_MAX };
 const TableName = required(members.tableName);
@@ -45,7 +45,7 @@ const GET = structure({
 export const transactWriteItems: Operation = async (json, context) => {
   const request = readRequest(WRITE, json);
   const metering = request.ReturnConsumedCapacity;
-  const actions = request.TransactItems.map((action) => actionOf(action, isMetered(metering)));
+  const actions = request.TransactItems.map((action) => actionOf(context, action, isMetered(metering)));
   const steps = actions.map(({ name, change }) => {
     const rights = change.action === "check" ? "read" : rightsToWrite(change);
     return { table: context.table(name, rights), change };
@@ -60,13 +60,17 @@ export const transactWriteItems: Operation = async (json, context) => {
   };
 };
 
-function actionOf(action: Read<typeof ACTION>, isMetered: boolean): { name: string; change: WriteRequest } {
+function actionOf(
+  { body }: Context,
+  action: Read<typeof ACTION>,
+  isMetered: boolean,
+): { name: string; change: WriteRequest } {
   const { ConditionCheck, Put, Delete, Update } = action;
   const request = Put ?? Update ?? Delete ?? ConditionCheck;
   if (request === undefined || Object.keys(action).length > 1)
     throw invalid("TransactItems can only contain one of Check, Put, Update or Delete");
   const given = readItem("Item" in request ? request.Item : request.Key);
-  if (Put !== undefined) checkItemSize(given);
+  if (Put !== undefined) checkItemSize(given, body);
   const { condition, update } = readExpressions(request, Update === undefined ? "condition" : "update");
   const options = {
     condition,
