@@ -1,5 +1,5 @@
 /** Who may import whom (ARCHITECTURE.md). Types count as imports. `test/structure.test.ts` shows that each rule can fail. */
-const rooms = "access|ring|replication|quorum|versions|gossip|merkle";
+const rooms = "access|ring|replication|quorum|versions|gossip|merkle|ordering";
 /** The one place where ports get their adapters. */
 const composition = "^packages/server/src/runtime/run-node\\.ts$";
 
@@ -20,6 +20,8 @@ const nodeOrder = [
   "rebalancing/",
   "fast-path/",
   "requests/",
+  "ranges/",
+  "indexes/",
   "transactions/",
   "watch/",
   "admin/",

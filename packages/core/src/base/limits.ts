@@ -427,6 +427,17 @@ export const limits = /* @__PURE__ */ (() =>
     /** How many pages of lists a node collects at once for its clients, and how many more may wait. */
     pagesAtOnceMax: 4,
     pagesWaitingMax: 64,
+    /** A page of a range, a scan or an index ends with the item at which it reaches this size. Above the second size of all pages together, a node begins no further one. */
+    pageBytesMax: 4 * 1024 * 1024,
+    pagesBytesMax: 128 * 1024 * 1024,
+    /** A bound of a range or of an index query, with its key. */
+    boundBytesMax: 64 * 1024,
+    /** Into how many segments a scan can be divided. */
+    segmentsMax: 1_000_000,
+    /** The memory in which a node keeps the sorted keys of collections, unless `--order-cache-bytes` says otherwise. */
+    orderCacheBytesMax: 256 * 1024 * 1024,
+    /** When a read may be repeated that has failed because a collection was still being sorted, or an index built. */
+    sortingRetryMs: 1_000,
 
     /** Watchers that wait at one node, and buckets that are watched. */
     watchersMax: 20_000,

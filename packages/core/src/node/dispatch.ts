@@ -32,6 +32,8 @@ import type { Buckets } from "./membership/buckets.js";
 import type { Fence } from "./membership/fence.js";
 import type { Membership } from "./membership/membership.js";
 import type { Placements } from "./membership/placements.js";
+import type { OwnIndexes } from "./indexes/own-indexes.js";
+import type { RangeService } from "./ranges/range-service.js";
 import type { Rebalancing } from "./rebalancing/rebalancing.js";
 import type { TransferService } from "./rebalancing/transfer-service.js";
 import type { States } from "./replica/states.js";
@@ -63,6 +65,8 @@ export interface DispatcherOptions {
   readonly fence: Fence;
   readonly replicaService: ReplicaService;
   readonly sharedService: SharedService;
+  readonly rangeService: RangeService;
+  readonly ownIndexes: OwnIndexes;
   readonly outbidding: Outbidding;
   readonly notes: Notes;
   readonly registers: Registers;
@@ -136,6 +140,10 @@ export class Dispatcher {
       case "digests":
       case "stores":
         return this.#options.sharedService.handle(message, link.hello.name, fencingStrays(buckets, message, answer));
+      case "range":
+        return this.#options.rangeService.handle(message, answer);
+      case "candidates":
+        return this.#options.ownIndexes.handle(message, answer);
       case "compare":
       case "branch":
       case "recheck":

@@ -33,9 +33,11 @@ import { clusterView, digestsView, placeView, ringView } from "./admin/views.js"
 import type * as api from "./api/api.js";
 import type { StreamAccess } from "./api/streams.js";
 import type { Functions } from "./api/functions.js";
+import type { IndexReads, RangeReads } from "./api/ranges.js";
 import type { Request, RequestObserver, RequestOptions } from "./api/request.js";
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
 import { NodeParts, type NodeOptions } from "./compose/parts.js";
+import { composeRanges, type RangeParts } from "./compose/ranges.js";
 import { composeRequests } from "./compose/requests.js";
 import { composeFunctions, composeTransactions } from "./compose/transactions.js";
 import { composeWatch, type WatchParts } from "./compose/watch.js";
@@ -64,8 +66,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
   readonly doorReports: DoorReports;
   readonly valueHistory: MembersHistory;
-  declare readonly ranges: api.NodeApi["ranges"];
-  declare readonly indexes: api.NodeApi["indexes"];
+  readonly ranges: RangeReads;
+  readonly indexes: IndexReads;
   readonly tableBuckets: TableAdmin;
   readonly functions: Functions;
   readonly streams: StreamAccess;
@@ -75,6 +77,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly #coordinator: Coordinator;
   readonly #transactions: Transactions;
   readonly #watch: WatchParts;
+  readonly #rangeParts: RangeParts;
   readonly #explainer: Explainer;
   readonly #lister: KeyLister;
   readonly #overview: Overview;
@@ -105,6 +108,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#lister = lister;
     this.#transactions = composeTransactions(parts);
     this.#watch = composeWatch(parts, { intake, coordinator, replicaService }, () => this.#refusal());
+    this.#rangeParts = composeRanges(parts, { intake, coordinator }, options.indexesOf);
+    this.ranges = this.#rangeParts.ranges;
+    this.indexes = this.#rangeParts.indexes;
     this.functions = composeFunctions(parts, intake, this.#transactions, options.functions);
 
     // admin
@@ -176,6 +182,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const hasEnded = (): boolean => this.#stopping || parts.ended;
     this.#roomWatch = new RoomWatch({ environment, peers, membership, storage, hasEnded });
     this.dispatcher = new Dispatcher({
+      rangeService: this.#rangeParts.rangeService,
+      ownIndexes: this.#rangeParts.ownIndexes,
       states: parts.states,
       buckets,
       environment,
@@ -237,6 +245,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     scrub.start();
     reaper.start();
     this.#parts.upkeep.start();
+    this.#rangeParts.ownIndexes.start();
   }
 
   /** Refuses new requests, waits for running ones, delivers hints, and records on disk whether the stop was clean. */
@@ -255,6 +264,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const { storage, environment } = this.#parts;
     this.#parts.quiet();
     this.#bucketAdmin.stop();
+    this.#rangeParts.orders.stop();
+    this.#rangeParts.ownIndexes.stop();
     // Wait for all flushes first. If the disk had no space for a write, actors are retired, and the record must contain
     // that.
     storage.apply({}, () => {

@@ -29,6 +29,8 @@ type Problem = string | undefined;
 export interface ValueChecks {
   id(id: Uint8Array): Problem;
   ids(items: readonly { readonly id: Uint8Array }[]): Problem;
+  /** The beginning of ids, with at least their bucket. */
+  idPrefix(prefix: Uint8Array): Problem;
   idIn(partition: number, id: Uint8Array): Problem;
   bucket(name: string): Problem;
   member(name: string): Problem;

@@ -1,8 +1,18 @@
 /** Reading many items at once: what a client asks of any node, and what that node asks of the owners. */
+import type { Reader, Writer } from "../base/bytes.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
-import { readFlags, readList, readQuorum, writeFlags, writeList, writeQuorum } from "./codec-parts.js";
+import {
+  readFlags,
+  readList,
+  readOneOf,
+  readQuorum,
+  writeFlags,
+  writeList,
+  writeOneOf,
+  writeQuorum,
+} from "./codec-parts.js";
 import { commandMessages, type Got } from "./command-messages.js";
-import { clientRequest, unserved } from "./descriptor.js";
+import { clientRequest, reply, request, unserved } from "./descriptor.js";
 
 /** Asks for a page of one key's items. An empty cursor means the first page. */
 export interface ClientRange {
@@ -39,6 +49,93 @@ export interface ClientEntriesSaid {
   readonly entries: readonly { readonly key: string; readonly sort: string | undefined; readonly got: Got }[];
   /** The cursor of the next page; empty if this was the last one. */
   readonly cursor: string;
+}
+
+/** The first `limit` positions from `from` up to `to`, or in reverse (docs/formats/range.md). */
+interface Asked {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array;
+  readonly reverse: boolean;
+  readonly limit: number;
+}
+
+/** Asks an owner for its items in some partitions, in the order of these. */
+export interface AskRange extends Asked {
+  readonly kind: "range";
+  /** What the ids begin with: at least bucket and kind. */
+  readonly prefix: Uint8Array;
+  readonly bytesMax: number;
+  readonly parts: readonly { readonly partition: number; readonly epoch: number; readonly withStates: boolean }[];
+}
+
+/**
+ * `unknown`: the owner may lack items. `sorting`: it is still reading the ids of a large collection. `too-large`: they
+ * do not fit into its memory for orders.
+ */
+export const rangeRefusals = ["unknown", "sorting", "too-large"] as const;
+const rangeStatuses = ["ok", "fenced", ...rangeRefusals] as const;
+
+export type PartSaid =
+  | {
+      readonly status: "ok";
+      readonly entries: Uint8Array;
+      readonly states: Uint8Array;
+      readonly cut: Uint8Array | undefined;
+    }
+  | { readonly status: "fenced"; readonly records: Uint8Array }
+  | { readonly status: (typeof rangeRefusals)[number] };
+
+/** In the order of the partitions. It ends early when the limits are reached, but not before the first. */
+export interface RangeSaid {
+  readonly kind: "range-said";
+  readonly parts: readonly PartSaid[];
+}
+
+/** Asks a member for positions in its index. */
+export interface AskCandidates extends Asked {
+  readonly kind: "candidates";
+  readonly bucket: string;
+  readonly index: string;
+}
+
+export interface CandidatesSaid {
+  readonly kind: "candidates-said";
+  /** A bit for each partition whose items are all in the member's index. Empty until the index is built. */
+  readonly covered: Uint8Array;
+  readonly positions: readonly Uint8Array[];
+  readonly more: boolean;
+}
+
+function writeAsked(writer: Writer, { from, to, reverse, limit }: Asked): void {
+  writer.blob(from);
+  writer.blob(to);
+  writeFlags(writer, reverse);
+  writer.uvarint(limit);
+}
+
+function readAsked(reader: Reader): Asked {
+  return { from: reader.blob(), to: reader.blob(), reverse: readFlags(reader, 1)(0), limit: reader.uvarint() };
+}
+
+function writePart(writer: Writer, part: PartSaid): void {
+  writeOneOf(writer, rangeStatuses, part.status);
+  if (part.status === "fenced") writer.blob(part.records);
+  if (part.status !== "ok") return;
+  writer.blob(part.entries);
+  writer.blob(part.states);
+  writeFlags(writer, part.cut !== undefined);
+  if (part.cut !== undefined) writer.blob(part.cut);
+}
+
+function readPart(reader: Reader): PartSaid {
+  const status = readOneOf(reader, rangeStatuses);
+  if (status !== "ok") return status === "fenced" ? { status, records: reader.blob() } : { status };
+  return {
+    status,
+    entries: reader.blob(),
+    states: reader.blob(),
+    cut: readFlags(reader, 1)(0) ? reader.blob() : undefined,
+  };
 }
 
 export const rangeMessages = {
@@ -116,6 +213,71 @@ export const rangeMessages = {
       kind: "client-range-said",
       items: readList(reader, () => ({ sort: reader.string(), got: commandMessages.got.read(reader, 2) })),
       cursor: reader.string(),
+    }),
+  }),
+  range: request<AskRange>({
+    number: 162,
+    size: "list",
+    // The states in the answer are shown, but never stored.
+    carries: "no-state",
+    check: ({ prefix, parts, limit }, valid) =>
+      valid.idPrefix(prefix) ??
+      valid.count(limit, "listLimitMax") ??
+      valid.each(parts, ({ partition }) => valid.partition(partition)),
+    write(writer, message) {
+      writeAsked(writer, message);
+      writer.blob(message.prefix);
+      writer.uvarint(message.bytesMax);
+      writeList(writer, message.parts, ({ partition, epoch, withStates }) => {
+        writer.u16(partition);
+        writer.uvarint(epoch);
+        writeFlags(writer, withStates);
+      });
+    },
+    read(reader) {
+      const { from, to, reverse, limit } = readAsked(reader);
+      const [prefix, bytesMax] = [reader.blob(), reader.uvarint()];
+      const parts = readList(reader, () => ({
+        partition: reader.u16(),
+        epoch: reader.uvarint(),
+        withStates: readFlags(reader, 1)(0),
+      }));
+      return { kind: "range", from, to, reverse, limit, prefix, bytesMax, parts };
+    },
+  }),
+  "range-said": reply<RangeSaid>({
+    number: 163,
+    size: "any",
+    check: ({ parts }, valid) =>
+      valid.each(parts, (part) => (part.status === "fenced" ? valid.assignments(part.records) : undefined)),
+    write: (writer, { parts }) => writeList(writer, parts, (part) => writePart(writer, part)),
+    read: (reader) => ({ kind: "range-said", parts: readList(reader, () => readPart(reader)) }),
+  }),
+  candidates: request<AskCandidates>({
+    number: 164,
+    size: "list",
+    carries: "no-state",
+    check: ({ bucket, limit }, valid) => valid.bucket(bucket) ?? valid.count(limit, "listLimitMax"),
+    write(writer, message) {
+      writeAsked(writer, message);
+      writer.string(message.bucket);
+      writer.string(message.index);
+    },
+    read: (reader) => ({ kind: "candidates", ...readAsked(reader), bucket: reader.string(), index: reader.string() }),
+  }),
+  "candidates-said": reply<CandidatesSaid>({
+    number: 165,
+    size: "list",
+    write(writer, message) {
+      writer.blob(message.covered);
+      writeList(writer, message.positions, (position) => writer.blob(position));
+      writeFlags(writer, message.more);
+    },
+    read: (reader) => ({
+      kind: "candidates-said",
+      covered: reader.blob(),
+      positions: readList(reader, () => reader.blob()),
+      more: readFlags(reader, 1)(0),
     }),
   }),
 };

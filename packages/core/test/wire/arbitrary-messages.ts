@@ -434,6 +434,31 @@ export const messagesByKind: { readonly [K in MessageKind]: fc.Arbitrary<Message
     ...{ kind: kind("client-entries-said"), cursor: text },
     entries: list(fc.record({ key: text, sort: optional(text), got: fc.constant(0).chain(() => messagesByKind.got) })),
   }),
+  range: fc.record({
+    ...{ kind: kind("range"), from: bytes(), to: bytes(), reverse: fc.boolean(), limit: natural },
+    ...{ prefix: bytes(), bytesMax: natural },
+    parts: list(fc.record({ partition: u16, epoch: u32, withStates: fc.boolean() })),
+  }),
+  "range-said": fc.record({
+    kind: kind("range-said"),
+    parts: list(
+      fc.oneof(
+        fc.record({ status: fc.constant("ok"), entries: bytes(), states: bytes(), cut: optional(bytes()) }),
+        fc.record({ status: kind("fenced"), records: bytes() }),
+        fc.record({ status: fc.constantFrom("unknown", "sorting", "too-large") }),
+      ),
+    ),
+  }),
+  candidates: fc.record({
+    ...{ kind: kind("candidates"), from: bytes(), to: bytes(), reverse: fc.boolean(), limit: natural },
+    ...{ bucket: text, index: text },
+  }),
+  "candidates-said": fc.record({
+    kind: kind("candidates-said"),
+    covered: bytes(),
+    positions: list(bytes()),
+    more: fc.boolean(),
+  }),
   "client-range": fc.record({
     ...{ kind: kind("client-range"), bucket: text, key: text, prefix: text, start: text, end: optional(text) },
     ...{ reverse: fc.boolean(), limit: natural, r: quorum, cursor: text },

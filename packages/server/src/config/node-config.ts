@@ -49,6 +49,7 @@ export interface NodeConfig {
   readonly messageLifeMs: number;
   /** How long overwritten values of last-write-wins buckets are kept; 0: not at all. */
   readonly lwwHistoryMs: number;
+  readonly orderCacheBytesMax: number;
   readonly requestTimeoutMs: number;
   readonly valueBytesMax: number;
   readonly siblingsMax: number;

@@ -139,6 +139,11 @@ export const settings = {
     help: "how long values that were overwritten in last-write-wins buckets can be viewed and restored; 0 keeps none",
     fallback: "24h",
   },
+  "order-cache-bytes": {
+    argument: "<bytes>",
+    help: "memory for the sorted keys of collections, of which each must fit: about 40 bytes for an item",
+    fallback: "256MiB",
+  },
   "request-timeout": { argument: interval, help: "how long a request may take unless it says so", fallback: "5s" },
   "value-bytes-max": {
     argument: "<bytes>",

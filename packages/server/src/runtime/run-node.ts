@@ -333,6 +333,7 @@ function settingsOf(config: RunConfig): ConstructorParameters<typeof Starter>[0]
     antiEntropyIntervalMs: config.antiEntropyIntervalMs,
     reapIntervalMs: config.reapIntervalMs,
     messageLifeMs: config.messageLifeMs,
+    orderCacheBytesMax: config.orderCacheBytesMax,
     lwwHistoryMs: config.lwwHistoryMs,
   };
 }

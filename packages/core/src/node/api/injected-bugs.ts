@@ -87,6 +87,15 @@ export const injectedBugs = {
   "stream-page-overwritten": "an appender writes a stream's next page although another one has written it (I478)",
   "stream-repeats-not-skipped":
     "a change is appended again, although it is in a page that the appender has not read (I479)",
+  "pages-merged-past-shortest":
+    "the pages of owners are merged beyond the end of the shortest one that has more (I410)",
+  "tombstones-left-out": "a range ignores tombstones, and shows each value that one owner has (I410)",
+  "range-takes-copy-for-vote": "a range counts each record of a register as a vote of the present owners (I410)",
+  "range-while-filled": "an owner answers for a range while it is being filled (I414)",
+  "candidate-not-checked":
+    "an index keeps former entries, and a query shows their items without checking the index key (I415)",
+  "partition-covered-twice": "an index query shows an item once for each member that names it (I417)",
+  "partition-not-covered": "an index query believes the first members, whichever partitions they answer for (I417)",
 } as const satisfies Readonly<Record<string, string>>;
 
 export type InjectedBug = keyof typeof injectedBugs;

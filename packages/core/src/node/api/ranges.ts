@@ -1,6 +1,5 @@
 /** Reading many items at once: a range of one key's items, a scan of a bucket, and a query of an index. */
 import type { Outcome } from "../../base/failure.js";
-import type { KeyNames } from "../../base/key-id.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
 import type { Got } from "../../wire/messages.js";
 import type { RequestOptions } from "./request.js";
@@ -17,7 +16,11 @@ export interface Bounds {
 }
 
 /** The names of an item in its bucket. It need not exist. */
-export type ItemNames = Omit<KeyNames, "bucket">;
+export interface ItemNames {
+  readonly key: string;
+  /** Only in an ordered bucket. */
+  readonly sort?: string | undefined;
+}
 
 /** One of `total` disjoint parts of a bucket, from 0. The items of one key are in one part. */
 export interface Segment {

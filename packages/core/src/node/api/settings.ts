@@ -46,6 +46,8 @@ export interface NodeSettings {
   readonly messageLifeMs: number;
   /** How long overwritten values of last-write-wins buckets are kept; 0: not at all. */
   readonly lwwHistoryMs: number;
+  /** The memory for the sorted keys of collections. */
+  readonly orderCacheBytesMax: number;
   /** How many receipts a register's state has, and how many bytes of dropped ones the node remembers. Only tests lower them. */
   readonly receiptsMax: number;
   readonly archivedReceiptBytesMax: number;
@@ -74,6 +76,7 @@ export const defaultSettings: NodeSettings = {
   reapIntervalMs: limits.reapIntervalMs,
   messageLifeMs: limits.messageLifeMs,
   lwwHistoryMs: limits.lwwHistoryMs,
+  orderCacheBytesMax: limits.orderCacheBytesMax,
   receiptsMax: limits.receiptsMax,
   archivedReceiptBytesMax: limits.archivedReceiptBytesMax,
   watchBufferBytes: limits.watchBufferBytes,

@@ -12,6 +12,7 @@ import { AntiEntropy } from "../anti-entropy/anti-entropy.js";
 import { RecordRepair } from "../anti-entropy/record-repair.js";
 import { Scrub } from "../anti-entropy/scrub.js";
 import { TreeKeeper } from "../anti-entropy/tree-keeper.js";
+import type { IndexesOf } from "../api/ranges.js";
 import { Boot, startsToReport } from "../boot/boot.js";
 import { Outbidding } from "../consensus/outbidding.js";
 import type { Promises } from "../consensus/promises.js";
@@ -65,6 +66,7 @@ export interface NodeOptions {
   readonly environment: Environment;
   readonly storage: WatchedStorage;
   readonly network: Network;
+  readonly indexesOf: IndexesOf | undefined;
   readonly functions: readonly RegisterFunction<unknown>[];
   readonly recorderOf: RecorderOf | undefined;
   /**

@@ -155,17 +155,18 @@ export class Acceptor {
     const record = replica.glance(key);
     if (record === "absent") return say(this.#said(key, survey, undefined, false));
     if (record !== undefined)
-      return say(this.#said(key, survey, bodyIn(record), votedIn(record) && this.#isFlushed(key), true));
+      return say(this.#said(key, survey, bodyIn(record), votedIn(record) && this.isFlushed(key), true));
     // The record that the disk returns is that of now. A vote may be flushed or undone until then.
-    const wasFlushed = this.#isFlushed(key);
+    const wasFlushed = this.isFlushed(key);
     replica.readRaw(key, (held) => {
       const stored = recordOf(held);
-      const isVote = stored?.voted === true && wasFlushed && this.#isFlushed(key);
+      const isVote = stored?.voted === true && wasFlushed && this.isFlushed(key);
       say(isDamaged(held) ? ABSTAINS : this.#said(key, survey, stored?.body, isVote));
     });
   }
 
-  #isFlushed({ hash }: KeyId): boolean {
+  /** Whether all votes for the key are on disk. */
+  isFlushed({ hash }: KeyId): boolean {
     return !this.#unflushed.has(hash) || this.#options.environment.injectedBugs.has("unflushed-vote-is-read");
   }
 

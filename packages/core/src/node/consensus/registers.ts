@@ -179,6 +179,11 @@ export class Registers implements RegisterAccess {
     return time(environment.clock.wallMs()).earliestMs;
   }
 
+  /** Whether all of this node's votes for the key are on its disk. */
+  isFlushed(key: KeyId): boolean {
+    return this.#acceptor.isFlushed(key);
+  }
+
   /** Must be called at each round of gossip. A gap between two shows that the process was stalled. */
   tick(): void {
     const nowMs = this.#options.environment.clock.monotonicMs();

@@ -79,6 +79,14 @@ export interface ReplicaOptions {
 }
 
 type Stored = (status: StoredStatus) => void;
+/** Keeps something in memory that is derived from this node's records. */
+export interface Follower {
+  /** Called before a record is stored or removed. `before` is undefined if none could be read, and valid only during the call. */
+  changed(key: KeyId, before: Uint8Array | undefined, after: Uint8Array | undefined): void;
+  /** The disk had no space for a change, so the key has an earlier record again. */
+  undone(key: KeyId): void;
+}
+
 type Turn = () => void;
 
 const NO_META: readonly MetaWrite[] = [];
@@ -100,6 +108,7 @@ export class Replica {
   /** What this replica remembers of writes whose versions were replaced. */
   readonly operations = new OperationMemory();
   readonly recent = new RecentStates();
+  readonly followers: Follower[] = [];
   damagedRecords = 0;
   /** How often the store went back to earlier states, because the disk was full. Otherwise a state only grows. */
   setbacks = 0;
@@ -139,6 +148,7 @@ export class Replica {
     const bodyBefore = before === "absent" ? undefined : bodyIn(before);
     const summaryBefore = bodyBefore && states.outline(bodyBefore);
     if (bodyBefore !== undefined) this.recent.replaced(key.hash, bodyBefore, body);
+    this.#tellFollowers(key, bodyBefore, body);
     const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
     trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
     const stored = this.#options.onChange(key, undefined, body, digest, done);
@@ -156,7 +166,9 @@ export class Replica {
     const { primitives, trees, states, stats } = this.#options;
     const digest = digestOf(primitives, key.hash, body);
     const summary = states.summary(body);
-    stats.changed(key, before === "absent" ? undefined : states.outline(bodyIn(before)), summary);
+    const bodyBefore = before === "absent" ? undefined : bodyIn(before);
+    this.#tellFollowers(key, bodyBefore, body);
+    stats.changed(key, bodyBefore && states.outline(bodyBefore), summary);
     trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
     this.#apply(
       key,
@@ -164,7 +176,7 @@ export class Replica {
       markOf(summary),
       NO_RECORDS,
       NO_META,
-      this.#options.onChange(key, before === "absent" ? undefined : bodyIn(before), body, digest, done),
+      this.#options.onChange(key, bodyBefore, body, digest, done),
     );
   }
 
@@ -383,6 +395,7 @@ export class Replica {
     const isReplaced = !sameBody && before !== undefined && !isRegisterBody(body);
     if (isReplaced) this.recent.replaced(key.hash, before.body, body);
     const kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
+    if (!sameBody) this.#tellFollowers(key, before?.body, body);
     const stored = sameBody ? done : this.#options.onChange(key, before?.body, body, digest, done);
     this.#apply(key, record, markOf(summary), kept, meta, stored);
     if (!sameBody) stats.changed(key, before && states.outline(before.body), summary);
@@ -407,7 +420,7 @@ export class Replica {
     const records = kept.length === 0 ? [write] : [write, ...kept];
     storage.apply({ records, meta: fact === undefined ? meta : [...meta, fact] }, (error) => {
       if (error === undefined && fact !== undefined) tags.proven(tag);
-      this.#applied(key.partition, error);
+      this.#applied(key, error);
       if (!isEarly) done(error ?? "durable");
     });
     if (isEarly) done("durable");
@@ -418,22 +431,28 @@ export class Replica {
     const before = recordOf(held);
     this.#damaged.delete(key.hash);
     this.#tellTree(key, held, NO_DIGEST);
+    this.#tellFollowers(key, before?.body, undefined);
     const { partition, hash, id } = key;
     storage.apply({ records: [{ partition, hash, key: id, value: undefined }], meta }, (error) => {
-      this.#applied(key.partition, error);
+      this.#applied(key, error);
       done(error ?? "durable");
     });
     stats.changed(key, before && states.outline(before.body), undefined);
   }
 
-  #applied(partition: number, error: StorageError | undefined): void {
+  #tellFollowers(key: KeyId, before: Uint8Array | undefined, after: Uint8Array | undefined): void {
+    for (const follower of this.followers) follower.changed(key, before, after);
+  }
+
+  #applied(key: KeyId, error: StorageError | undefined): void {
     const { actors, trees, onFull } = this.#options;
     if (error !== "full") return;
     this.setbacks++;
     // The store went back to the earlier record. Other members may have a dot already that it does not know (I5).
     actors.retireAll();
-    trees.doubt(partition);
-    onFull(partition);
+    trees.doubt(key.partition);
+    for (const follower of this.followers) follower.undone(key);
+    onFull(key.partition);
   }
 
   /**

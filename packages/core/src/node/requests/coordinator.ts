@@ -7,6 +7,7 @@ import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
+import { decodeRegister } from "../../consensus/register.js";
 import { IdempotencyMemory } from "../../replication/idempotency-memory.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, PutCommand, PutDone } from "../../wire/messages.js";
@@ -155,6 +156,12 @@ export class Coordinator {
   show(key: KeyId, held: Copy | undefined, counted: Counted, expiredAtMs: number): Got {
     const nowMs = Math.max(this.node.clock.wallMs(), expiredAtMs);
     return this.#got(key, held, counted, { wallMs: () => nowMs });
+  }
+
+  /** What a read answers if `needed` owners have this state. A register must be chosen, and have no intent. */
+  gotOf(key: KeyId, held: Copy, needed: number): Got {
+    if (isRegister(key.id)) return this.#registers.got(needed, decodeRegister(this.node.primitives.text, held.body));
+    return this.#got(key, held, { needed, received: needed, fallbacks: 0 });
   }
 
   #getLocal(request: Request, reply: Reply<Got>): void {

@@ -43,12 +43,12 @@ export class RegisterRequests {
     const { primitives, clock } = this.node;
     const held = body === undefined ? NO_REGISTER : decodeRegister(primitives.text, body);
     const shown = hasExpired(held.content, clock.wallMs()) ? NO_REGISTER : held;
-    return { ...this.#got(request, shown), needed: 1, received: 1 };
+    return { ...this.got(majorityFor(request), shown), needed: 1, received: 1 };
   }
 
   #read(request: Request, reply: Reply<Got>): void {
     readCommitted(this.node.registers, request, (outcome) =>
-      reply(outcome.ok ? ok(this.#got(request, outcome.value)) : outcome),
+      reply(outcome.ok ? ok(this.got(majorityFor(request), outcome.value)) : outcome),
     );
   }
 
@@ -105,10 +105,10 @@ export class RegisterRequests {
     return { match: parsed(ifMatch), noneMatch: ifAbsent ? "any" : parsed(ifNoneMatch) };
   }
 
-  #got(request: Request, seen: Seen): Got {
+  /** `needed`: the majority of the owners. */
+  got(needed: number, seen: Seen): Got {
     const { registers, states } = this.node;
     const { value, version } = seen.content;
-    const needed = majorityFor(request);
     const body = value === undefined ? NOTHING : states.encode(asKeyState(seen));
     const text = value && registers.versions.format(version);
     return { kind: "got", body, context: NOTHING, needed, received: needed, fallbacks: 0, version: text };

@@ -1,5 +1,5 @@
 /** Answers other members' requests for this node's own copies: states, digests, pages of keys, and numbers of keys. */
-import { compareBytes } from "../../base/bytes.js";
+import { compareBytes, startsWith } from "../../base/bytes.js";
 import { countedAs, isRegister, kindOfId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem } from "../../base/names.js";
@@ -234,10 +234,4 @@ function isPlainVote({ body, voted }: LocalRecord, { epoch, phase }: Placement, 
 function digested(held: Held): Message {
   const digest = recordOf(held)?.digest ?? 0n;
   return { kind: "digested", status: held.kind, digest };
-}
-
-function startsWith(bytes: Uint8Array, prefix: Uint8Array): boolean {
-  if (bytes.length < prefix.length) return false;
-  for (let i = 0; i < prefix.length; i++) if (bytes[i] !== prefix[i]) return false;
-  return true;
 }

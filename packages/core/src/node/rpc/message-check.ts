@@ -92,6 +92,12 @@ export class MessageCheck implements ValueChecks {
     return this.each(items, ({ id }) => this.id(id));
   }
 
+  idPrefix(prefix: Uint8Array): string | undefined {
+    const slash = prefix.indexOf(SLASH);
+    const isBucket = slash > 0 && slash <= limits.bucketBytesMax && prefix.subarray(0, slash).every(isBucketByte);
+    return isBucket ? undefined : "a prefix that names no bucket";
+  }
+
   idIn(partition: number, id: Uint8Array): string | undefined {
     const { primitives, partitions } = this.#options;
     const problem = this.id(id);

@@ -422,6 +422,7 @@ export class Starter implements NetworkHandler {
       environment,
       storage,
       network,
+      indexesOf: this.#options.indexesOf,
       functions: this.#options.functions ?? [],
       recorderOf: this.#options.recorderOf,
       onDeparted: () => this.#options.onDeparted?.(),

@@ -78,7 +78,7 @@ export function namesOfKey({ hash, range }: KeySchema, item: Item): { readonly k
 /** The reverse of {@link namesOfKey}. */
 export function keyOfNames(
   schema: KeySchema,
-  { key, sort = "" }: { readonly key: string; readonly sort?: string },
+  { key, sort = "" }: { readonly key: string; readonly sort?: string | undefined },
 ): Item {
   const texts = [key, sort];
   return Object.fromEntries(

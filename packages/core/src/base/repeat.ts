@@ -1,0 +1,18 @@
+/** A loop whose steps may end at once or later. Those that end at once do not make the stack grow. */
+
+/** `step` calls `again` to have the next step run, or ends the loop by not calling it. */
+export function repeat(step: (again: () => void) => void): void {
+  let isRunning = false;
+  let isDue = false;
+  const again = (): void => {
+    isDue = true;
+    if (isRunning) return;
+    isRunning = true;
+    while (isDue) {
+      isDue = false;
+      step(again);
+    }
+    isRunning = false;
+  };
+  again();
+}

@@ -1,0 +1,57 @@
+/** Creates the parts of a node that read many items at once: ranges, scans and indexes. */
+import type { IndexesOf } from "../api/ranges.js";
+import { Indexes } from "../indexes/indexes.js";
+import { OwnIndexes } from "../indexes/own-indexes.js";
+import { OrderCache } from "../ranges/order-cache.js";
+import type { PageReadParts } from "../ranges/page-read.js";
+import { RangeService } from "../ranges/range-service.js";
+import { Ranges } from "../ranges/ranges.js";
+import type { NodeParts } from "./parts.js";
+import type { RequestParts } from "./requests.js";
+
+export interface RangeParts {
+  readonly ranges: Ranges;
+  readonly indexes: Indexes;
+  readonly rangeService: RangeService;
+  readonly orders: OrderCache;
+  readonly ownIndexes: OwnIndexes;
+}
+
+export function composeRanges(
+  parts: NodeParts,
+  { intake, coordinator }: Pick<RequestParts, "intake" | "coordinator">,
+  indexesOf: IndexesOf | undefined,
+): RangeParts {
+  const { environment, deadlines, peers, membership, placements, fence, buckets } = parts;
+  const { replica, states, stats, deleted, registers, suffrage } = parts;
+  const orders = new OrderCache({ environment, replica, deadlines });
+  const own = new OwnIndexes({ environment, deadlines, placements, buckets, replica, states, stats, indexesOf });
+  replica.followers.push(orders, own);
+  const service = new RangeService({ environment, placements, fence, suffrage, buckets, replica, states, stats, registers, orders });
+  const readAlone: PageReadParts["readAlone"] = (id, r, timeoutMs, done) => {
+    const request = intake.request(id, { door: "node", timeoutMs });
+    coordinator.get(request, { kind: "get", id, r, sloppy: false, local: false, hops: 0 }, (outcome) => {
+      done(outcome);
+      request.leave();
+    });
+  };
+  const reading = {
+    environment,
+    deadlines,
+    peers,
+    membership,
+    placements,
+    fence,
+    buckets,
+    states,
+    deleted,
+    intake,
+    coordinator,
+    readAlone,
+    held: { bytes: 0 },
+    service,
+    own,
+    indexesOf,
+  };
+  return { ranges: new Ranges(reading), indexes: new Indexes(reading), rangeService: service, orders, ownIndexes: own };
+}

@@ -1,0 +1,148 @@
+/**
+ * Asks members for their candidates until each partition is covered by a read quorum (I417). It begins with as few
+ * members as can do that, and asks all others if that is not enough.
+ */
+import { fail, ok, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
+import type { Placement } from "../../ring/placement.js";
+import type { AskCandidates, CandidatesSaid, Message } from "../../wire/messages.js";
+import type { Reply } from "../api/api.js";
+import type { Membership } from "../membership/membership.js";
+import type { PageRead, PageReadParts } from "../ranges/page-read.js";
+import type { NoReply } from "../rpc/calls.js";
+import type { Deadline } from "../rpc/deadlines.js";
+import type { Peers } from "../rpc/peers.js";
+import type { OwnIndexes } from "./own-indexes.js";
+
+export interface CoverParts extends PageReadParts {
+  readonly membership: Pick<Membership, "seemsAlive" | "memberTable">;
+  readonly peers: Peers;
+  readonly own: OwnIndexes;
+}
+
+export const NOT_BUILT = fail(
+  "overloaded",
+  "the members are still building the index, as they do after its creation and after a start; try again shortly",
+  "none",
+  { retryAfterMs: limits.sortingRetryMs },
+);
+
+export class Cover {
+  readonly #answers: CandidatesSaid[] = [];
+  readonly #asked = new Set<string>();
+  readonly #requestIds: number[] = [];
+  /** For each partition, how many more members must cover it. */
+  readonly #missing: number[] = [];
+  readonly #readers: (readonly string[])[] = [];
+  #waiting = 0;
+  #isBuilding = false;
+  #timer: Deadline | undefined;
+  #done: Reply<readonly CandidatesSaid[]> | undefined;
+
+  /** `waits`: whether members that are still building the index are asked again. */
+  constructor(
+    readonly parts: CoverParts,
+    readonly read: PageRead,
+    readonly ask: AskCandidates,
+    readonly waits: boolean,
+    done: Reply<readonly CandidatesSaid[]>,
+  ) {
+    this.#done = done;
+  }
+
+  start(): void {
+    const { environment, placements, deadlines } = this.parts;
+    const { read } = this;
+    const neededOf = new Map<Placement, number>();
+    const chosen = new Set<string>();
+    for (let partition = 0; partition < environment.identity.partitions; partition++) {
+      const placement = placements.of(partition);
+      if (!neededOf.has(placement)) {
+        const needed = read.neededOf(placement);
+        if (!needed.ok) return this.#end(needed);
+        neededOf.set(placement, needed.value);
+        const others = read.ranked(placement.reads).filter((owner) => !chosen.has(owner));
+        const lacking = needed.value - (placement.reads.length - others.length);
+        for (const owner of others.slice(0, Math.max(0, lacking))) chosen.add(owner);
+      }
+      this.#readers.push(placement.reads);
+      this.#missing.push(neededOf.get(placement) as number);
+    }
+    const { patienceMs } = read;
+    const after = (ms: number, step: () => void): void => {
+      if (this.#done === undefined) return;
+      this.#timer = deadlines.at(Math.min(environment.clock.monotonicMs() + ms, read.deadlineAtMs), step);
+    };
+    after(patienceMs, () => {
+      this.#askRest();
+      after(patienceMs, () => {
+        this.#makeDo();
+        after(Infinity, () => this.#giveUp());
+      });
+    });
+    this.#askAll([...chosen]);
+  }
+
+  #askRest(): void {
+    const names = this.parts.membership.memberTable.members().map(({ name }) => name);
+    this.#askAll(names.filter((name) => !this.#asked.has(name)));
+  }
+
+  #askAll(members: readonly string[]): void {
+    const { environment, peers, own } = this.parts;
+    this.#waiting += members.length;
+    for (const member of members) this.#asked.add(member);
+    for (const member of members) {
+      const hear = (reply: Message | NoReply): void => this.#hear(member, reply);
+      if (this.#done === undefined) return;
+      if (member === environment.self) own.handle(this.ask, hear);
+      else this.#requestIds.push(peers.ask(member, this.ask, this.read.leftMs, hear));
+    }
+  }
+
+  #hear(member: string, reply: Message | NoReply): void {
+    if (this.#done === undefined) return;
+    const isBuilding = reply.kind === "candidates-said" && reply.covered.length === 0;
+    this.#isBuilding ||= isBuilding;
+    if (reply.kind === "candidates-said" && !isBuilding) {
+      this.#answers.push(reply);
+      // While a partition moves, an old and a new owner may both cover it, and yet have missed the same write.
+      this.#readers.forEach((readers, partition) => {
+        if (readers.includes(member))
+          this.#missing[partition] = (this.#missing[partition] as number) - covers(reply, partition);
+      });
+    }
+    const isTrusting = this.#waiting === 1 && this.parts.environment.injectedBugs.has("partition-not-covered");
+    if (isTrusting || this.#missing.every((missing) => missing <= 0)) return this.#end(ok(this.#answers));
+    if (this.#waiting === 1 || isBuilding) this.#askRest();
+    // It has waited before it answered.
+    if (isBuilding && this.waits) this.#askAll([member]);
+    if (--this.#waiting === 0) this.#giveUp();
+  }
+
+  #makeDo(): void {
+    const isEachCovered = this.#missing.every((_, partition) =>
+      this.#answers.some((said) => covers(said, partition) > 0),
+    );
+    if (isEachCovered && this.read.makeDo()) this.#end(ok(this.#answers));
+  }
+
+  #giveUp(): void {
+    this.#makeDo();
+    const partition = this.#missing.findIndex((missing) => missing > 0);
+    const detail = `too few owners of partition ${partition} answered for the index in time; try again`;
+    this.#end(this.#isBuilding ? NOT_BUILT : fail("quorum-not-met", detail));
+  }
+
+  #end(outcome: Outcome<readonly CandidatesSaid[]>): void {
+    const done = this.#done;
+    this.#done = undefined;
+    this.#timer?.cancel();
+    for (const requestId of this.#requestIds.splice(0)) this.parts.peers.abandon(requestId);
+    done?.(outcome);
+  }
+}
+
+function covers({ covered }: CandidatesSaid, partition: number): number {
+  return ((covered[partition >>> 3] ?? 0) >>> (partition & 7)) & 1;
+}

@@ -1,0 +1,144 @@
+/** Queries of indexes, from any node. The members' entries are only candidates: each item is read, and its index key checked (I415). */
+import { equalBytes } from "../../base/bytes.js";
+import { fail, ok } from "../../base/failure.js";
+import { hashOfId, idOf, idPrefixOf, type KeyKind } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { indexPosition, nameAt, partBytes, partsBytes } from "../../ordering/index-positions.js";
+import { positionOf, spanOfPart } from "../../ordering/item-positions.js";
+import {
+  compareIn,
+  concat,
+  contains,
+  cutBehind,
+  firstCut,
+  isBeforeCut,
+  spanOf,
+  type Span,
+} from "../../ordering/span.js";
+import type { AskCandidates, CandidatesSaid } from "../../wire/messages.js";
+import type { Reply } from "../api/api.js";
+import type { IndexDefinition, IndexesOf, IndexQuery, IndexReads, ItemPage } from "../api/ranges.js";
+import type { RequestOptions } from "../api/request.js";
+import { boundsOf, takePage, type PageIntakeParts } from "../ranges/page-intake.js";
+import type { PageRead, Source } from "../ranges/page-read.js";
+import { isUnder } from "../ranges/slow-scan.js";
+import { Cover, NOT_BUILT, type CoverParts } from "./cover.js";
+
+export interface IndexesParts extends CoverParts, Omit<PageIntakeParts, "membership"> {
+  readonly indexesOf: IndexesOf | undefined;
+}
+
+interface Candidate {
+  readonly position: Uint8Array;
+  readonly id: Uint8Array;
+}
+
+export class Indexes implements IndexReads {
+  constructor(readonly parts: IndexesParts) {}
+
+  query(query: IndexQuery, options: RequestOptions, reply: Reply<ItemPage>): void {
+    this.#take(query, options, reply, (read, definition) =>
+      this.#round(read, query, this.#sourceOf(read, query, definition), 0),
+    );
+  }
+
+  isReady(bucket: string, index: string, timeoutMs: number, reply: Reply<boolean>): void {
+    const query = { bucket, index, equal: [], limit: 1 };
+    const answer: Reply<ItemPage> = (outcome) =>
+      reply(outcome.ok ? ok(true) : outcome === NOT_BUILT ? ok(false) : outcome);
+    this.#take(query, { door: "node", timeoutMs }, answer, (read) => {
+      const end: Reply<unknown> = (outcome) => read.answer(outcome.ok ? ok({ items: [], cursor: null }) : outcome);
+      new Cover(this.parts, read, askOf(query, read.span, 1), false, end).start();
+    });
+  }
+
+  #take(
+    query: IndexQuery,
+    options: RequestOptions,
+    reply: Reply<ItemPage>,
+    run: (read: PageRead, definition: IndexDefinition) => void,
+  ): void {
+    const { primitives } = this.parts.environment;
+    const { text } = primitives;
+    const { bucket, index, after } = query;
+    const plan = (kind: KeyKind) => {
+      const head = partsBytes(text, query.equal);
+      const bounds = boundsOf(query, (part) => partBytes(text, part));
+      const name = after && idOf(primitives, bucket, after.key, kind, after.sort).subarray(bucket.length + 1);
+      return ok({
+        prefix: idPrefixOf(primitives, bucket, "", kind),
+        head,
+        span: spanOf(head, bounds, query.reverse === true),
+        after: after && name && indexPosition(text, after.indexKey, name),
+      });
+    };
+    takePage(this.parts, query, options, reply, {
+      plan,
+      run: (read) => {
+        const definition = this.parts.indexesOf?.(bucket).find(({ id }) => id === index);
+        if (definition !== undefined) run(read, definition);
+        else read.answer(fail("not-found", `the bucket ${bucket} has no index ${index}, as far as this node knows`));
+      },
+    });
+  }
+
+  #round(read: PageRead, query: IndexQuery, source: Source<Candidate>, number: number): void {
+    if (read.answerIfDone()) return;
+    const { span, order } = read;
+    // Further rounds are needed where candidates are out of date or in other segments, and there may be many of those.
+    const limit = Math.min(limits.listLimitMax, read.wanted * 2 ** number);
+    const next = (): void => {
+      if (!read.answerIfDone())
+        this.parts.environment.clock.after(0, () => this.#round(read, query, source, number + 1));
+    };
+    const take: Reply<readonly CandidatesSaid[]> = (outcome) => {
+      if (!outcome.ok) return read.answer(outcome);
+      const { positions, cut } = this.#merge(span, outcome.value);
+      const bucket = order.prefix.subarray(0, query.bucket.length + 1);
+      const candidates = positions.map((position) => ({ position, id: concat(bucket, nameAt(position)) }));
+      read.take(candidates, cut ?? (span.reverse ? span.from : span.to), source, next);
+    };
+    new Cover(this.parts, read, askOf(query, span, limit), true, take).start();
+  }
+
+  /** Up to the first cut: behind it, a member has not named all its candidates. */
+  #merge(span: Span, answers: readonly CandidatesSaid[]): { positions: Uint8Array[]; cut: Uint8Array | undefined } {
+    const lasts = answers.map(({ positions, more }) => (more ? positions.at(-1) : undefined));
+    const cut = firstCut(
+      span,
+      lasts.map((last) => (last && contains(span, last) ? cutBehind(span, last) : undefined)),
+    );
+    const all = answers
+      .flatMap(({ positions }) => positions)
+      .filter((position) => contains(span, position) && isBeforeCut(span, position, cut))
+      .sort((a, b) => compareIn(span, a, b));
+    if (this.parts.environment.injectedBugs.has("partition-covered-twice")) return { positions: all, cut };
+    return {
+      positions: all.filter((position, at) => at === 0 || !equalBytes(position, all[at - 1] as Uint8Array)),
+      cut,
+    };
+  }
+
+  #sourceOf({ order }: PageRead, { segment }: IndexQuery, definition: IndexDefinition): Source<Candidate> {
+    const { primitives, injectedBugs } = this.parts.environment;
+    const part = segment && spanOfPart(segment.index, segment.total);
+    const isInSegment = (id: Uint8Array): boolean =>
+      part === undefined || contains(part, positionOf(hashOfId(primitives, id), id));
+    return {
+      idOf: ({ id }) => id,
+      known: ({ id }) => (isUnder(id, order.prefix) && isInSegment(id) ? undefined : null),
+      confirms({ position }, item) {
+        const isHere = (indexKey: readonly string[] | undefined): boolean =>
+          indexKey !== undefined &&
+          (equalBytes(indexPosition(primitives.text, indexKey, nameAt(position)), position) ||
+            injectedBugs.has("candidate-not-checked"));
+        item.indexKey = item.values.map((value) => definition.keyOf(value)).find(isHere);
+        return item.indexKey !== undefined;
+      },
+    };
+  }
+}
+
+function askOf({ bucket, index }: IndexQuery, { from, to, reverse }: Span, limit: number): AskCandidates {
+  return { kind: "candidates", from, to, reverse, limit, bucket, index };
+}

@@ -1,0 +1,59 @@
+/** An item of a page. Most callers use only some of its fields, so each is computed at its first use. */
+import { namesOf, sortStartOf } from "../../base/key-id.js";
+import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
+import { valued } from "../../versions/key-state.js";
+import type { Got } from "../../wire/messages.js";
+import type { PageItem } from "../api/ranges.js";
+import type { States } from "../replica/states.js";
+
+export class Item implements PageItem {
+  readonly #states: States;
+  readonly #body: Uint8Array;
+  #got: Got | (() => Got);
+  indexKey: readonly string[] | undefined = undefined;
+
+  /** `body` must have no value that a reader is not shown. */
+  constructor(
+    states: States,
+    readonly id: Uint8Array,
+    body: Uint8Array,
+    got: Got | (() => Got),
+  ) {
+    this.#states = states;
+    this.#body = body;
+    this.#got = got;
+  }
+
+  /** Null if the read has found no value. */
+  static of(states: States, id: Uint8Array, got: Got): Item | null {
+    return got.body.length > 0 && states.outline(got.body).valued > 0 ? new Item(states, id, got.body, got) : null;
+  }
+
+  get bytes(): number {
+    return this.id.length + this.#body.length;
+  }
+
+  get key(): string {
+    return namesOf(this.#states.primitives, this.id).key;
+  }
+
+  get sort(): string | undefined {
+    const start = sortStartOf(this.id);
+    return start === 0 ? undefined : this.#states.primitives.text.decode(this.id, start, this.id.length);
+  }
+
+  get value(): Uint8Array | undefined {
+    if (isRegisterBody(this.#body)) return decodeRegister(this.#states.primitives.text, this.#body).content.value?.bytes;
+    const { values } = this;
+    return values.length === 1 ? values[0] : undefined;
+  }
+
+  /** Those of all siblings. */
+  get values(): Uint8Array[] {
+    return valued(this.#states.decode(this.#body)).map(({ value }) => value);
+  }
+
+  get got(): Got {
+    return typeof this.#got === "function" ? (this.#got = this.#got()) : this.#got;
+  }
+}

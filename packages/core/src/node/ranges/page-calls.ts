@@ -1,0 +1,243 @@
+/**
+ * Gets the pages of a quorum of owners for some partitions, with one message to each member. One owner of a partition
+ * sends its states. The remaining owners are asked if one fails or is slow.
+ */
+import { MalformedError } from "../../base/bytes.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
+import { spanOfPart } from "../../ordering/item-positions.js";
+import { isSound, unpack, type OwnerPage, type PackedPage } from "../../ordering/owner-page.js";
+import { within } from "../../ordering/span.js";
+import type { AskRange, Message, PartSaid } from "../../wire/messages.js";
+import type { Fence } from "../membership/fence.js";
+import type { NoReply } from "../rpc/calls.js";
+import type { Deadline } from "../rpc/deadlines.js";
+import type { Peers } from "../rpc/peers.js";
+import type { PageRead, PageReadParts } from "./page-read.js";
+import type { RangeService } from "./range-service.js";
+
+export interface PageCallsParts extends PageReadParts {
+  readonly peers: Peers;
+  readonly fence: Fence;
+  readonly service: RangeService;
+}
+
+/** `moved`: the partition has another assignment by now. */
+export type Pages = Outcome<readonly OwnerPage[] | "moved">;
+
+interface Question {
+  readonly partition: number;
+  readonly epoch: number;
+  readonly needed: number;
+  /** The owners that were not asked yet, the best first. */
+  readonly unasked: string[];
+  readonly pages: OwnerPage[];
+  asked: number;
+  waiting: number;
+  lessons: number;
+  obstacle: "sorting" | "too-large" | undefined;
+  outcome: Pages | undefined;
+}
+
+const NOTHING = new Uint8Array();
+const UNKNOWN: PartSaid = { status: "unknown" };
+const LESSONS_MAX = 4;
+
+export class PageCalls {
+  readonly #questions: readonly Question[];
+  /** What the next message to each member will ask. */
+  #queued = new Map<string, { readonly question: Question; readonly withStates: boolean }[]>();
+  readonly #requestIds: number[] = [];
+  #timer: Deadline | undefined;
+  #waiter: (() => void) | undefined;
+  #isOver = false;
+
+  constructor(
+    readonly parts: PageCallsParts,
+    readonly read: PageRead,
+    readonly ask: Omit<AskRange, "parts">,
+    partitions: readonly number[],
+  ) {
+    this.#questions = partitions.map((partition) => {
+      const placement = parts.placements.of(partition);
+      const needed = read.neededOf(placement);
+      return {
+        partition,
+        epoch: placement.epoch,
+        needed: needed.ok ? needed.value : 0,
+        unasked: read.ranked(placement.reads),
+        pages: [],
+        asked: 0,
+        waiting: 0,
+        lessons: 0,
+        obstacle: undefined,
+        outcome: needed.ok ? undefined : needed,
+      };
+    });
+  }
+
+  start(): void {
+    const { environment, deadlines } = this.parts;
+    const { clock } = environment;
+    const patienceMs = this.read.patienceMs;
+    const after = (atMs: number, step: (question: Question) => void, then?: () => void): void => {
+      this.#timer = deadlines.at(Math.min(atMs, this.read.deadlineAtMs), () => {
+        for (const question of this.#questions) if (question.outcome === undefined) step(question);
+        then?.();
+        this.#proceed();
+      });
+    };
+    const giveUp = (): void => after(Infinity, (question) => this.#settleShort(question));
+    const makeDo = (): void =>
+      after(clock.monotonicMs() + patienceMs, (question) => this.#makeDo(question), giveUp);
+    after(clock.monotonicMs() + patienceMs, (question) => this.#askRest(question), makeDo);
+    for (const question of this.#questions) if (question.outcome === undefined) this.#plan(question);
+    this.#proceed();
+  }
+
+  /** Calls `done` when the partition with this index has its pages, or cannot get them. */
+  take(index: number, done: (pages: Pages) => void): void {
+    const { outcome } = this.#questions[index] as Question;
+    if (outcome === undefined) this.#waiter = () => this.take(index, done);
+    else done(outcome);
+  }
+
+  end(): void {
+    this.#isOver = true;
+    this.#timer?.cancel();
+    for (const requestId of this.#requestIds) this.parts.peers.abandon(requestId);
+  }
+
+  #plan(question: Question): void {
+    const { needed, pages, unasked } = question;
+    if (pages.length >= needed) return void (question.outcome = ok(pages));
+    while (pages.length + question.waiting < needed && unasked.length > 0) this.#queue(question, unasked.shift() as string);
+    if (question.waiting === 0) this.#settleShort(question);
+  }
+
+  #askRest(question: Question): void {
+    for (const member of question.unasked.splice(0)) this.#queue(question, member);
+  }
+
+  /** Any quorum includes the first owner or one that was asked later, so these send their states. */
+  #queue(question: Question, member: string): void {
+    const withStates = question.asked === 0 || question.asked >= question.needed;
+    question.asked++;
+    question.waiting++;
+    const queued = this.#queued.get(member);
+    if (queued === undefined) this.#queued.set(member, [{ question, withStates }]);
+    else queued.push({ question, withStates });
+  }
+
+  #makeDo(question: Question): void {
+    if (question.pages.length > 0 && this.read.makeDo()) question.outcome = ok(question.pages);
+  }
+
+  #settleShort(question: Question): void {
+    this.#makeDo(question);
+    question.outcome ??= failureOf(question);
+  }
+
+  #proceed(): void {
+    const { self } = this.parts.environment;
+    const queued = this.#queued;
+    if (this.#isOver) return;
+    if (queued.size > 0) {
+      this.#queued = new Map();
+      for (const [member, questions] of queued) if (member !== self) this.#send(member, questions);
+      // Last, so that all owners work at the same time.
+      if (queued.has(self)) this.#send(self, queued.get(self) ?? []);
+    }
+    const waiter = this.#waiter;
+    this.#waiter = undefined;
+    waiter?.();
+  }
+
+  #send(member: string, asked: readonly { readonly question: Question; readonly withStates: boolean }[]): void {
+    const { environment, peers, service } = this.parts;
+    const { from, to, reverse, limit, prefix, bytesMax } = this.ask;
+    const parts = asked.map(({ question: { partition, epoch }, withStates }) => ({ partition, epoch, withStates }));
+    const message: AskRange = { kind: "range", from, to, reverse, limit, prefix, bytesMax, parts };
+    const hear = (reply: Message | NoReply): void => {
+      if (this.#isOver) return;
+      const said = reply.kind === "range-said" ? reply.parts : [];
+      asked.forEach(({ question }, at) => {
+        if (question.outcome !== undefined) return;
+        question.waiting--;
+        if (at >= said.length && said.length > 0) this.#leftOut(question);
+        else this.#hear(member, question, said[at] ?? UNKNOWN);
+        this.#plan(question);
+      });
+      this.#proceed();
+    };
+    if (this.#isOver) return;
+    if (member === environment.self) service.handle(message, hear);
+    else this.#requestIds.push(peers.ask(member, message, this.read.leftMs, hear));
+  }
+
+  /** The member's answer was full before this partition. */
+  #leftOut({ partition, pages }: Question): void {
+    const cut = spanOfPart(partition, this.parts.environment.identity.partitions).from;
+    pages.push({ packed: { entries: NOTHING, states: NOTHING, cut }, entries: [] });
+  }
+
+  #hear(member: string, question: Question, said: PartSaid): void {
+    if (said.status === "ok") return this.#takePage(member, question, said);
+    if (said.status === "fenced") return this.#reconcile(member, question, said.records);
+    if (said.status === "unknown") return;
+    question.obstacle = said.status;
+    this.#askRest(question);
+    // It has waited before it answered.
+    if (said.status === "sorting") this.#queue(question, member);
+  }
+
+  #takePage(member: string, { partition, pages }: Question, packed: PackedPage): void {
+    const { self, identity } = this.parts.environment;
+    try {
+      const page = unpack(packed, pages);
+      const isChecked = member === self || (packed.entries.length === 0 && packed.cut === undefined);
+      if (!isChecked && !this.#isSound(page, pages, within(this.ask, spanOfPart(partition, identity.partitions)))) return;
+      this.read.hold(packed.entries.length + packed.states.length);
+      pages.push(page);
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+    }
+  }
+
+  #isSound(page: OwnerPage, others: readonly OwnerPage[], span: Parameters<typeof isSound>[0]): boolean {
+    const { packed, entries } = page;
+    if (others.some((other) => other.entries === entries)) return isSound(span, { packed, entries: entries.slice(-1) });
+    const { states } = this.parts;
+    return isSound(span, page) && entries.every(({ state }) => state === undefined || states.receive(state) !== undefined);
+  }
+
+  #reconcile(member: string, question: Question, records: Uint8Array): void {
+    const { environment, fence, placements } = this.parts;
+    const { partition, epoch } = question;
+    const go = (isLevel: boolean): void => {
+      question.waiting--;
+      if (question.outcome !== undefined) return;
+      if (placements.of(partition).epoch !== epoch) question.outcome = ok("moved");
+      else if (isLevel && ++question.lessons <= LESSONS_MAX) this.#queue(question, member);
+      if (question.outcome === undefined) this.#plan(question);
+      this.#proceed();
+    };
+    question.waiting++;
+    // In a turn of its own, because the other partitions of the answer are still being taken.
+    const later = (isLevel: boolean): void => void environment.clock.after(0, () => go(isLevel));
+    if (member === environment.self) later(false);
+    else fence.reconcile(member, partition, { kind: "fenced", records }, later);
+  }
+}
+
+function failureOf({ partition, needed, pages, obstacle }: Question): Outcome<never> {
+  if (obstacle === "sorting") {
+    const detail =
+      "the owners are still sorting a large collection, as they do at its first read after a start; try again shortly";
+    return fail("overloaded", detail, "none", { retryAfterMs: limits.sortingRetryMs });
+  }
+  if (obstacle === "too-large")
+    return fail("too-large", "the sort keys of a collection do not fit into its owners' memory; raise --order-cache-bytes");
+  const detail = `partition ${partition} needs the items of ${needed} owners and ${pages.length} answered in time; try again`;
+  return fail("quorum-not-met", detail, "none", { needed, received: pages.length });
+}

@@ -1,0 +1,237 @@
+/**
+ * Fills one page for a client from candidates that come in order. It takes those on which the owners agree as they
+ * are, and reads each of the others like a GET. Ranges, scans and index queries differ in where the candidates come from.
+ */
+import { CLIENT_GONE, ok, type Outcome } from "../../base/failure.js";
+import { isRegister } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import type { QuorumArg } from "../../base/quorum-arg.js";
+import { repeat } from "../../base/repeat.js";
+import { majorityOf } from "../../consensus/majorities.js";
+import { cursorOf, cutBehind, isEmpty, restOf, type Span } from "../../ordering/span.js";
+import type { Hangup } from "../../ports/hangup.js";
+import type { Placement } from "../../ring/placement.js";
+import type { Got } from "../../wire/messages.js";
+import type { Reply } from "../api/api.js";
+import type { ItemPage, PageQuery } from "../api/ranges.js";
+import type { Environment } from "../environment.js";
+import type { Membership } from "../membership/membership.js";
+import type { Placements } from "../membership/placements.js";
+import type { States } from "../replica/states.js";
+import { readQuorum } from "../requests/quorum-plan.js";
+import type { Deadlines } from "../rpc/deadlines.js";
+import { idProblem } from "../rpc/message-check.js";
+import { Item } from "./item.js";
+
+export interface PageReadParts {
+  readonly environment: Environment;
+  readonly deadlines: Deadlines;
+  readonly placements: Placements;
+  readonly membership: Pick<Membership, "seemsAlive">;
+  readonly states: States;
+  readonly readAlone: (id: Uint8Array, r: QuorumArg, timeoutMs: number, done: Reply<Got>) => void;
+  /** The memory of all pages that are being filled. */
+  readonly held: { bytes: number };
+}
+
+export interface PageOrder {
+  readonly query: PageQuery;
+  readonly r: QuorumArg;
+  /** What the ids begin with: at least bucket and kind. */
+  readonly prefix: Uint8Array;
+  readonly span: Span;
+  /** What all positions begin with. */
+  readonly head: Uint8Array;
+  readonly timeoutMs: number;
+  readonly hangup: Hangup | undefined;
+}
+
+export interface Source<Candidate> {
+  idOf(candidate: Candidate): Uint8Array;
+  /** The item if it need not be read; null if it is known to be no part of the page. */
+  known(candidate: Candidate): Item | null | undefined;
+  /** Whether an item that was read belongs into the page. */
+  confirms(candidate: Candidate, item: Item): boolean;
+}
+
+/** The first reads show how large the items are, and so how many more may be in memory at once. */
+const READS_AT_ONCE = { first: 16, max: 256 };
+/** The client must learn why its read has failed before it gives up itself. */
+const ANSWER_MS = 100;
+
+export class PageRead {
+  readonly deadlineAtMs: number;
+  /** What is left to read. */
+  span: Span;
+  readonly #items: Item[] = [];
+  readonly #bytesMax: number;
+  #bytes = 0;
+  #heldBytes = 0;
+  #r: QuorumArg;
+  #hasAdvanced = false;
+  #isOver = false;
+
+  constructor(
+    readonly parts: PageReadParts,
+    readonly order: PageOrder,
+    readonly reply: Reply<ItemPage>,
+  ) {
+    const { query, timeoutMs } = order;
+    this.deadlineAtMs = parts.environment.clock.monotonicMs() + timeoutMs - Math.min(ANSWER_MS, timeoutMs / 10);
+    this.span = order.span;
+    this.#r = order.r;
+    this.#bytesMax = Math.min(query.bytesMax ?? Infinity, limits.pageBytesMax);
+  }
+
+  get leftMs(): number {
+    return this.deadlineAtMs - this.parts.environment.clock.monotonicMs();
+  }
+
+  /** How long a member may be silent before others are asked too. */
+  get patienceMs(): number {
+    return Math.min(limits.fallbackAfterMs, this.leftMs / 4);
+  }
+
+  get count(): number {
+    return this.#items.length;
+  }
+
+  get wanted(): number {
+    return this.order.query.limit - this.#items.length;
+  }
+
+  get wantedBytes(): number {
+    return this.#bytesMax - this.#bytes;
+  }
+
+  neededOf(placement: Placement): Outcome<number> {
+    const { environment } = this.parts;
+    if (isRegister(this.order.prefix)) return ok(majorityOf(placement.named.reads));
+    const quorum = readQuorum(placement, this.#r, environment.identity.replicas);
+    if (!quorum.ok) return quorum;
+    const { needed, owners } = quorum.value;
+    const isShort = this.order.query.orFewer === true && owners.filter((name) => this.#rank(name) < 2).length < needed;
+    return ok(isShort && this.makeDo() ? 1 : needed);
+  }
+
+  /** Lets one owner be enough from now on, if the query allows that. */
+  makeDo(): boolean {
+    if (this.order.query.orFewer !== true || isRegister(this.order.prefix)) return false;
+    this.#r = "one";
+    return true;
+  }
+
+  /** This node first, then the members that seem alive. */
+  ranked(members: readonly string[]): string[] {
+    return members.toSorted((a, b) => this.#rank(a) - this.#rank(b));
+  }
+
+  #rank(name: string): number {
+    return name === this.parts.environment.self ? 0 : this.parts.membership.seemsAlive(name) ? 1 : 2;
+  }
+
+  /** Counts memory until the page is answered. */
+  hold(bytes: number): void {
+    if (this.#isOver) return;
+    this.#heldBytes += bytes;
+    this.parts.held.bytes += bytes;
+  }
+
+  /** Answers, and returns true, if the page is full, the span is read, or half of the time is over. */
+  answerIfDone(): boolean {
+    const { order, parts } = this;
+    const isEnd = isEmpty(this.span);
+    const isLate = this.#hasAdvanced && this.leftMs < order.timeoutMs / 2;
+    if (order.hangup?.hasHappened === true) this.answer(CLIENT_GONE);
+    else if (isEnd || isLate || this.#isFull || (this.#hasAdvanced && parts.held.bytes > limits.pagesBytesMax))
+      this.answer(ok({ items: this.#items, cursor: isEnd ? null : cursorOf(this.span, order.head) }));
+    return this.#isOver;
+  }
+
+  answer(outcome: Outcome<ItemPage>): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.parts.held.bytes -= this.#heldBytes;
+    this.reply(outcome);
+  }
+
+  get #isFull(): boolean {
+    return this.wanted === 0 || this.wantedBytes <= 0;
+  }
+
+  /**
+   * Takes candidates until the page is full. They are all that the span has before `cut`. `done` is told whether all
+   * were taken; if a read has failed, the client is answered.
+   */
+  take<Candidate extends { readonly position: Uint8Array }>(
+    candidates: readonly Candidate[],
+    cut: Uint8Array,
+    source: Source<Candidate>,
+    done: (areAllTaken: boolean) => void,
+  ): void {
+    let at = 0;
+    const end = (areAllTaken: boolean): void => {
+      const last = candidates[at - 1]?.position;
+      const reached = areAllTaken ? cut : last && cutBehind(this.span, last);
+      if (reached !== undefined) [this.span, this.#hasAdvanced] = [restOf(this.span, reached), true];
+      done(areAllTaken);
+    };
+    repeat((again) => {
+      if (at === candidates.length) return end(true);
+      if (this.#isFull || (at > 0 && this.leftMs < this.order.timeoutMs / 2)) return end(false);
+      this.#readNext(candidates, at, source, (outcome) => {
+        if (!outcome.ok) {
+          this.answer(outcome);
+          return done(false);
+        }
+        for (const item of outcome.value) {
+          if (this.#isFull) break;
+          at++;
+          if (item === null) continue;
+          this.#items.push(item);
+          this.#bytes += item.bytes;
+        }
+        again();
+      });
+    });
+  }
+
+  /** Gives the items of some candidates from `from` on; null for each that has none. */
+  #readNext<Candidate>(
+    candidates: readonly Candidate[],
+    from: number,
+    source: Source<Candidate>,
+    done: Reply<readonly (Item | null)[]>,
+  ): void {
+    const { environment, states, readAlone } = this.parts;
+    const fitting = this.count === 0 ? 0 : Math.ceil((this.wantedBytes * this.count) / this.#bytes);
+    let reads = Math.min(READS_AT_ONCE.max, Math.max(READS_AT_ONCE.first, fitting));
+    const items: (Item | null)[] = [];
+    let failure: Outcome<never> | undefined;
+    let open = 1;
+    const one = (): void => {
+      if (--open === 0) done(failure ?? ok(items));
+    };
+    for (let at = from, wanted = this.wanted; at < candidates.length && wanted > 0 && reads > 0; at++) {
+      const candidate = candidates[at] as Candidate;
+      const known = source.known(candidate);
+      items.push(known ?? null);
+      if (known !== null) wanted--;
+      if (known !== undefined) continue;
+      const id = source.idOf(candidate);
+      if (idProblem(environment.primitives, id) !== undefined) continue;
+      reads--;
+      open++;
+      readAlone(id, this.#r, this.leftMs, (outcome) => {
+        if (!outcome.ok) failure ??= outcome;
+        const item = outcome.ok ? Item.of(states, id, outcome.value) : null;
+        if (item !== null && source.confirms(candidate, item)) {
+          items[at - from] = item;
+          this.hold(item.bytes);
+        }
+        one();
+      });
+    }
+    one();
+  }
+}

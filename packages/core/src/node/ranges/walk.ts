@@ -1,0 +1,120 @@
+/** Reads a span of items, partition after partition, each from a quorum of its owners (I410). */
+import { isRegister } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { repeat } from "../../base/repeat.js";
+import { groupsOf, idAt, keyAt, partitionOfGroup, spanOfPart } from "../../ordering/item-positions.js";
+import { mergePages, type Entry } from "../../ordering/owner-page.js";
+import type { Got } from "../../wire/messages.js";
+import type { Membership } from "../membership/membership.js";
+import type { DeletedBuckets } from "../replica/deleted-buckets.js";
+import { ONE_VALUE } from "../replica/states.js";
+import type { Coordinator } from "../requests/coordinator.js";
+import { Item } from "./item.js";
+import { PageCalls, type PageCallsParts } from "./page-calls.js";
+import type { PageRead, Source } from "./page-read.js";
+import { isUnder } from "./slow-scan.js";
+
+export interface WalkParts extends PageCallsParts {
+  readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
+  readonly deleted: Pick<DeletedBuckets, "remainsOf">;
+  readonly coordinator: Pick<Coordinator, "gotOf">;
+}
+
+/** The first round of a scan shows how many partitions a page needs. */
+const PARTITIONS_AT_ONCE = { first: 4, max: 1_024 };
+
+export class Walk implements Source<Entry> {
+  #partitionsDone = 0;
+  /** The number of owners that agree on the present candidates. */
+  #agreeing = 0;
+
+  constructor(
+    readonly parts: WalkParts,
+    readonly read: PageRead,
+  ) {}
+
+  run(): void {
+    const { parts, read } = this;
+    let rounds = 0;
+    const next = (): void => {
+      if (read.answerIfDone()) return;
+      // A round in which only this node is asked ends at once. Other requests must have their turn.
+      this.#round(rounds++, () => void (read.answerIfDone() || parts.environment.clock.after(0, next)));
+    };
+    next();
+  }
+
+  #round(number: number, done: () => void): void {
+    const { parts, read } = this;
+    const { identity, injectedBugs } = parts.environment;
+    const { span, order } = read;
+    const { prefix } = order;
+    // Further rounds are needed where items were deleted, and there may be many of those.
+    const limit = Math.min(limits.listLimitMax, read.wanted + Math.max(0, 4 * number - 4));
+    const { from, to, reverse } = span;
+    const partitions = this.#nextPartitions();
+    const ask = { kind: "range", from, to, reverse, limit, prefix, bytesMax: read.wantedBytes } as const;
+    const calls = new PageCalls(parts, read, ask, partitions);
+    const rules = {
+      areRegisters: isRegister(prefix),
+      ignoresCuts: injectedBugs.has("pages-merged-past-shortest"),
+      ignoresTombstones: injectedBugs.has("tombstones-left-out"),
+    };
+    const end = (): void => {
+      calls.end();
+      done();
+    };
+    let index = 0;
+    calls.start();
+    repeat((again) =>
+      calls.take(index, (outcome) => {
+        if (!outcome.ok) read.answer(outcome);
+        if (!outcome.ok || outcome.value === "moved") return end();
+        const { candidates, cut } = mergePages(span, outcome.value, rules);
+        const whole = spanOfPart(partitions[index] as number, identity.partitions);
+        this.#agreeing = outcome.value.length;
+        read.take(candidates, cut ?? (reverse ? whole.from : whole.to), this, (areAllTaken) => {
+          if (!areAllTaken || cut !== undefined) return end();
+          this.#partitionsDone++;
+          if (++index < partitions.length) again();
+          else end();
+        });
+      }),
+    );
+  }
+
+  /** As many as will probably fill the page: each member reads up to a whole page, whichever partitions it is asked for. */
+  #nextPartitions(): number[] {
+    const { read } = this;
+    const { partitions } = this.parts.environment.identity;
+    const groups = groupsOf(read.span);
+    const [first, last] = [partitionOfGroup(groups.first, partitions), partitionOfGroup(groups.last, partitions)];
+    const needed = Math.ceil((2 * read.wanted * this.#partitionsDone) / Math.max(0.125, read.count));
+    const length = Math.min(last - first + 1, PARTITIONS_AT_ONCE.max, Math.max(PARTITIONS_AT_ONCE.first, needed));
+    return Array.from({ length }, (_, at) => first + at);
+  }
+
+  idOf({ position }: Entry): Uint8Array {
+    return idAt(position);
+  }
+
+  known({ position, state, digest }: Entry): Item | null | undefined {
+    const { environment, states, deleted, membership, coordinator } = this.parts;
+    const { primitives, identity, clock } = environment;
+    const id = idAt(position);
+    if (state === undefined) return isUnder(id, this.read.order.prefix) ? undefined : null;
+    if (deleted.remainsOf(id, state) !== state) return undefined;
+    const agreeing = this.#agreeing;
+    const got = (): Got =>
+      coordinator.gotOf(keyAt(primitives, identity.partitions, position), { body: state, digest }, agreeing);
+    if (states.outline(state) === ONE_VALUE) return new Item(states, id, state, got);
+    // A read knows what to do while clocks disagree, and has a register's expired value deleted.
+    if (membership.clockDoubt !== undefined) return undefined;
+    if (states.liveCount(state, clock.wallMs()) === 0) return isRegister(id) ? undefined : null;
+    return Item.of(states, id, got());
+  }
+
+  confirms(): boolean {
+    return true;
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * What one owner has in the beginning of a span, and the merge of several owners' pages (I410). Owners that agree send
+ * the same bytes, so the usual merge is one comparison.
+ */
+import { equalBytes, MalformedError, Reader, Writer } from "../base/bytes.js";
+import { noText } from "../base/no-text.js";
+import { compareIn, contains, firstCut, isBeforeCut, type Span } from "./span.js";
+
+/**
+ * - `value`: the state has values, which may have expired.
+ * - `tombstone`: it has none. Tombstones must be listed: they outvote an owner that has missed the delete.
+ * - `doubt`: only a read of this item can tell, for example because its record is damaged.
+ */
+const holdings = ["value", "tombstone", "doubt"] as const;
+export type Holding = (typeof holdings)[number];
+
+export interface Entry {
+  readonly position: Uint8Array;
+  readonly holding: Holding;
+  readonly digest: bigint;
+  /** Of a value, if the owner was asked for states. */
+  readonly state: Uint8Array | undefined;
+}
+
+export interface PackedPage {
+  readonly entries: Uint8Array;
+  /** Empty unless the owner was asked for them. */
+  readonly states: Uint8Array;
+  /** The page says nothing about positions behind this cut. Undefined if it reaches to the end of the partition or the span. */
+  readonly cut: Uint8Array | undefined;
+}
+
+export interface OwnerPage {
+  readonly packed: PackedPage;
+  readonly entries: readonly Entry[];
+}
+
+const NOTHING = new Uint8Array();
+
+/** Used for one page after the other. */
+export class PagePacker {
+  readonly #entries = new Writer(noText, 8 * 1024);
+  readonly #states = new Writer(noText, 32 * 1024);
+
+  /** Of the larger buffer. */
+  get capacity(): number {
+    return Math.max(this.#entries.capacity, this.#states.capacity);
+  }
+
+  add(position: Uint8Array, holding: Holding, digest: bigint, state?: Uint8Array): void {
+    this.#entries.blob(position);
+    this.#entries.u8(holdings.indexOf(holding));
+    this.#entries.u64(digest);
+    if (state !== undefined) this.#states.blob(state);
+  }
+
+  take(cut: Uint8Array | undefined): PackedPage {
+    const [entries, states] = [this.#entries, this.#states].map((writer) => {
+      const bytes = writer.length === 0 ? NOTHING : writer.take();
+      writer.reset();
+      return bytes;
+    }) as [Uint8Array, Uint8Array];
+    return { entries, states, cut };
+  }
+}
+
+/** A page that equals one of `others` and brings no states is not decoded. @throws MalformedError */
+export function unpack(packed: PackedPage, others: readonly OwnerPage[]): OwnerPage {
+  const same = packed.states.length === 0 && others.find((other) => equalBytes(other.packed.entries, packed.entries));
+  if (same) return { packed, entries: same.entries };
+  const entries: Entry[] = [];
+  const [reader, states] = [new Reader(noText, packed.entries), new Reader(noText, packed.states)];
+  while (reader.remaining > 0) {
+    const position = reader.blob();
+    const holding = holdings[reader.u8()];
+    if (holding === undefined) throw new MalformedError("an entry of an unknown kind");
+    const state = holding === "value" && packed.states.length > 0 ? states.blob() : undefined;
+    entries.push({ position, holding, digest: reader.u64(), state });
+  }
+  return { packed, entries };
+}
+
+/** Whether another member's page is in order and leads on. With one that does not, a read would never end. */
+export function isSound(span: Span, { entries, packed: { cut } }: OwnerPage): boolean {
+  if (cut !== undefined && compareIn(span, span.reverse ? span.to : span.from, cut) >= 0) return false;
+  const [first, last] = [entries[0]?.position, entries.at(-1)?.position];
+  if (first === undefined || last === undefined) return true;
+  if (!contains(span, first) || !contains(span, last) || !isBeforeCut(span, last, cut)) return false;
+  return entries.every(({ position }, at) => at === 0 || compareIn(span, (entries[at - 1] as Entry).position, position) < 0);
+}
+
+export interface MergeRules {
+  /** Whether a tombstone is only believed if all pages have it. A register's may be a proposal that is never chosen. */
+  readonly areRegisters: boolean;
+  /** Injected bugs. */
+  readonly ignoresCuts?: boolean;
+  readonly ignoresTombstones?: boolean;
+}
+
+export interface Merged {
+  /** The items that may have a value. Those on which all owners agree have their state; the others must be read. */
+  readonly candidates: readonly Entry[];
+  readonly cut: Uint8Array | undefined;
+}
+
+/** Merges up to the first cut: behind it, a missing entry would not mean that the owner lacks the item. */
+export function mergePages(span: Span, pages: readonly OwnerPage[], rules: MergeRules): Merged {
+  const cuts = pages.map(({ packed }) => packed.cut);
+  const cut = rules.ignoresCuts === true ? cuts.find((each) => each !== firstCut(span, cuts)) : firstCut(span, cuts);
+  const full = pages.find(({ packed }) => packed.states.length > 0) ?? (pages[0] as OwnerPage);
+  if (pages.every(({ entries, packed }) => entries === full.entries || equalBytes(packed.entries, full.packed.entries)))
+    return { candidates: full.entries.filter(({ holding }) => holding !== "tombstone"), cut };
+  const all = pages
+    .flatMap(({ entries }) => entries)
+    .filter(({ position, holding }) => isBeforeCut(span, position, cut) && (!rules.ignoresTombstones || holding !== "tombstone"))
+    .sort((a, b) => compareIn(span, a.position, b.position));
+  const candidates: Entry[] = [];
+  for (let at = 0, end = 1; at < all.length; at = end++) {
+    const first = all[at] as Entry;
+    while (end < all.length && equalBytes((all[end] as Entry).position, first.position)) end++;
+    const said = all.slice(at, end);
+    const isAgreed =
+      (said.length === pages.length || rules.ignoresTombstones === true) &&
+      said.every(({ holding, digest }) => holding === first.holding && digest === first.digest);
+    if (said.every(({ holding }) => holding === "tombstone") && (isAgreed || !rules.areRegisters)) continue;
+    const agreed = isAgreed ? said.find(({ state }) => state !== undefined) : undefined;
+    candidates.push(agreed ?? { ...first, state: undefined });
+  }
+  return { candidates, cut };
+}

@@ -1,0 +1,86 @@
+/** A set of byte strings in their order, which takes little more memory than the bytes in which they differ (I412). */
+import { Leaf } from "./leaf.js";
+import type { Span } from "./span.js";
+
+/** The entries that a read returns share arrays of this size: one for each would cost more than the read. */
+const CHUNK_BYTES = 16 * 1024;
+let chunk = new Uint8Array(CHUNK_BYTES);
+let used = 0;
+
+function roomFor(length: number): Uint8Array {
+  if (used + length > chunk.length) [chunk, used] = [new Uint8Array(Math.max(CHUNK_BYTES, length)), 0];
+  return chunk.subarray(used, (used += length));
+}
+
+export class SortedSet {
+  /** In order; none is empty. */
+  readonly #leaves: Leaf[] = [];
+  size = 0;
+  memoryBytes = 0;
+
+  /** The set keeps a copy. */
+  add(entry: Uint8Array): void {
+    const at = this.#leafOf(entry);
+    const leaf = this.#leaves[at];
+    const index = leaf?.search(entry) ?? 0;
+    if (leaf !== undefined && index < leaf.count && leaf.compare(index, entry) === 0) return;
+    if (leaf?.insert(index, entry) !== true) {
+      const larger = leaf?.copy(0, leaf.count, entry);
+      if (larger?.insert(index, entry) === true) this.#replace(at, 1, larger);
+      else if (leaf !== undefined && leaf.count > 1) return this.#split(at, leaf, entry);
+      else this.#replace(at + index, 0, Leaf.of(entry));
+    }
+    this.size++;
+  }
+
+  delete(entry: Uint8Array): void {
+    const at = this.#leafOf(entry);
+    const leaf = this.#leaves[at];
+    const index = leaf?.search(entry) ?? 0;
+    if (leaf === undefined || index === leaf.count || leaf.compare(index, entry) !== 0) return;
+    leaf.remove(index);
+    this.size--;
+    if (leaf.count === 0) this.#replace(at, 1);
+    else if (leaf.isSparse) this.#replace(at, 1, leaf.copy(0, leaf.count));
+  }
+
+  /** Copies of the span's first entries, in its direction. */
+  take({ from, to, reverse }: Span, most: number): Uint8Array[] {
+    const entries: Uint8Array[] = [];
+    const [first, last] = [this.#leafOf(from), this.#leafOf(to)];
+    for (let step = 0; step <= last - first && entries.length < most; step++) {
+      const at = reverse ? last - step : first + step;
+      const leaf = this.#leaves[at];
+      if (leaf === undefined) break;
+      const low = at === first ? leaf.search(from) : 0;
+      const high = at === last ? leaf.search(to) : leaf.count;
+      for (let taken = 0; taken < high - low && entries.length < most; taken++) {
+        const index = reverse ? high - 1 - taken : low + taken;
+        entries.push(leaf.read(index, roomFor(leaf.lengthAt(index))));
+      }
+    }
+    return entries;
+  }
+
+  /** The last leaf that does not begin behind the entry, or else the first. */
+  #leafOf(entry: Uint8Array): number {
+    let [low, high] = [0, this.#leaves.length - 1];
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1;
+      if ((this.#leaves[middle] as Leaf).compare(0, entry) <= 0) low = middle;
+      else high = middle - 1;
+    }
+    return low;
+  }
+
+  #split(at: number, leaf: Leaf, entry: Uint8Array): void {
+    const half = leaf.count >>> 1;
+    this.#replace(at, 1, leaf.copy(0, half), leaf.copy(half, leaf.count));
+    this.add(entry);
+  }
+
+  #replace(at: number, count: number, ...leaves: Leaf[]): void {
+    for (const gone of this.#leaves.splice(at, count, ...leaves)) this.memoryBytes -= gone.memoryBytes;
+    for (const leaf of leaves) this.memoryBytes += leaf.memoryBytes;
+  }
+}
