@@ -3,7 +3,7 @@
  * @packageDocumentation
  */
 export { Bucket } from "./buckets/bucket.js";
-export { Collection } from "./buckets/collection.js";
+export type { Collection, ItemCalls } from "./buckets/collection.js";
 export type { Resolved, Siblings, Written } from "./buckets/found.js";
 export type { Conflict } from "./buckets/lists.js";
 export type { BatchOperation, BatchOutcomes, Entry, GetOutcome, Outcome, PutOutcome } from "./buckets/many.js";
@@ -30,7 +30,7 @@ export type { WatchEvent, WatchOptions } from "./buckets/watch.js";
 export type { Codec, StoredForm } from "./codecs/codec.js";
 export { bytes, json, msgpack, text, type NumberOptions } from "./codecs/codecs.js";
 export { SchemaIssues, type SchemaOptions } from "./codecs/schema.js";
-export { ConsistentCollection } from "./consistent/collection.js";
+export type { ConsistentCollection, ConsistentItemCalls } from "./consistent/collection.js";
 export { ConsistentBucket } from "./consistent/consistent-bucket.js";
 export type * from "./consistent/options.js";
 export { Lock } from "./locks/lock.js";

@@ -9,7 +9,7 @@ import { PacedTransport } from "../transports/paced.js";
 import type { Transport } from "../transports/transport.js";
 import { Deadline } from "../waits/deadline.js";
 import { NO_OPTIONS } from "./asked.js";
-import { Collection } from "./collection.js";
+import { collectionOf, type Collection } from "./collection.js";
 import { errorAt } from "./error-at.js";
 import { tell, writtenOf, type Resolved, type Siblings, type Written } from "./found.js";
 import { keeping } from "./kept.js";
@@ -283,11 +283,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
 
   /** The items of one key, by their sort keys. The bucket must be ordered: `kv.configure(name, { ordered: true })`. */
   collection(key: string): Collection<T, Found> {
-    return new Collection(this, key);
+    return collectionOf<T, Found>(this, key, (options = {}) => this.#range(key, options));
   }
 
-  /** @internal */
-  async *rangeOf(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Resolved<T> | Siblings<T>>, void> {
+  async *#range(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Resolved<T> | Siblings<T>>, void> {
     checkOptions(taken("range", options));
     const { timeout = this.#options.timeout, r = this.#options.r } = options;
     yield* rangeOf(this.#sourceFor(options), key, { ...options, timeout, r });

@@ -1,6 +1,6 @@
 /**
  * Which options each call has. Plain JavaScript may pass others, from a typing mistake or from another store's API. They never stop the program, which
- * may pass its whole configuration: each gives one warning. Only a condition is never ignored.
+ * may pass its whole configuration: each gives one warning. Only a condition or a sort key is never ignored.
  */
 import { closest } from "@kvorum/core/checks";
 import { ValidationError } from "../errors.js";
@@ -118,16 +118,19 @@ function refuseConditions(call: string, options: object, list: readonly string[]
   }
 }
 
+/** @throws ValidationError, because the call would read or replace another item (SPEC, I436). */
+function refuseSort(call: string, { sort }: { readonly sort?: unknown }, list: readonly string[]): void {
+  const isOfKey = list.includes("explain") || call === "tx.put";
+  if (!isOfKey || typeof sort !== "string") return;
+  const advice = "use collection(key), or pass { key, sort } as the key";
+  throw new ValidationError("bad-parameter", `${call}() has no option sort: ${advice}`);
+}
+
 /** Refuses conditions that the call does not have, warns of other unknown options, and returns the options in our own words. */
 export function taken<T extends object>(call: keyof typeof names, options: T): T {
   const list = known.get(call) as string[];
   refuseConditions(call, options, list);
-  // Ignored, it would make the call read or replace another item.
-  if (typeof (options as { sort?: unknown }).sort === "string" && !list.includes("prefix") && !list.includes("codec"))
-    throw new ValidationError(
-      "bad-parameter",
-      `${call}() has no option sort: use collection(key), or pass { key, sort } as the key`,
-    );
+  refuseSort(call, options, list);
   warnOfUnknown(`${call}()`, options, list);
   const { expireIn, ttl, expires } = options as Record<string, unknown>;
   if (expireIn === undefined || !list.includes("expireIn")) return options;

@@ -16,7 +16,7 @@ import { KvorumError } from "../errors.js";
 import { shownKey, type Key } from "../key.js";
 import { PacedTransport } from "../transports/paced.js";
 import type { Deadline } from "../waits/deadline.js";
-import { ConsistentCollection } from "./collection.js";
+import { consistentCollectionOf, type ConsistentCollection } from "./collection.js";
 import type {
   ConsistentBatchOperation,
   ConsistentDeleteOptions,
@@ -198,7 +198,7 @@ export class ConsistentBucket<T> {
 
   /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered` of `kv.consistentBucket`. */
   collection(key: string): ConsistentCollection<T> {
-    return new ConsistentCollection(this, key);
+    return consistentCollectionOf(this, key);
   }
 
   /** Checks the options, starts the call's time, and names the key in errors. */

@@ -5,7 +5,7 @@
 import { keyNamesProblem, sharedLimits, ttlProblem, valueBytesOf } from "@kvorum/core";
 import type { Operation, OperationResult, Transacted } from "@kvorum/core";
 import { taken } from "../buckets/known-options.js";
-import { ConsistentCollection } from "../consistent/collection.js";
+import type { ConsistentCollection } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import type { Registers } from "../consistent/registers.js";
 import { KvorumError, ValidationError } from "../errors.js";
@@ -116,7 +116,6 @@ export class Run implements Transaction {
   }
 
   #name<T>(place: Place<T>, key: Key): { registers: Registers<T>; names: Names } {
-    if (place instanceof ConsistentCollection) return this.#name(place.bucket, itemOf(place.key, key as string));
     const registers = (place as Partial<ConsistentBucket<T>> | undefined)?.registers;
     if (registers?.transport.closed !== this.#options.closed)
       throw new ValidationError(
@@ -124,12 +123,13 @@ export class Run implements Transaction {
         "a transaction takes buckets that its client's consistentBucket() gave",
       );
     if (this.#hasEnded) refuse("the transaction has ended; await all that uses `tx` inside its function");
-    const names = { bucket: registers.name, ...itemKeyOf(key) };
+    const item = "key" in place ? itemOf(place.key, key as string) : itemKeyOf(key);
+    const names = { bucket: registers.name, ...item };
     refuse(keyNamesProblem(names));
-    if (registers.wantsOrder(key)) this.#options.ordered.add(names.bucket);
+    if (registers.wantsOrder(item)) this.#options.ordered.add(names.bucket);
     const { transactionKeysMax } = sharedLimits;
     if (this.named.size === transactionKeysMax && !this.named.has(nameOf(names)))
-      refuse(`a transaction has at most ${transactionKeysMax} keys, and ${shownKey(names.bucket, key)} is one more`);
+      refuse(`a transaction has at most ${transactionKeysMax} keys, and ${shownKey(names.bucket, item)} is one more`);
     this.named.set(nameOf(names), names);
     return { registers, names };
   }

@@ -171,7 +171,8 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
     if (!this.#open) return;
     const { request, response, door } = this;
     if (body !== undefined) {
-      if (body.length > ANSWER_BYTES_FREE && !this.#holdAnswer(body.length)) return this.fail(NO_ROOM);
+      if (body.length > ANSWER_BYTES_FREE && !this.#holdAnswer(body.length))
+        return this.fail(this.#asked ? { ...NO_ROOM, effect: "unknown" } : NO_ROOM);
       headers["Content-Length"] = body.length;
     }
     if (door.connections.isStopping || door.connections.isLeaving) headers["Connection"] = "close";

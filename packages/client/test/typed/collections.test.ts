@@ -1,0 +1,136 @@
+/** Collections, ranges, entries and batches, in both kinds of bucket, on a real node in memory. */
+import { expect, expectTypeOf, test } from "vitest";
+import { json, resolvers, text, union } from "@kvorum/client";
+import { collect, fake, rejection } from "./support.js";
+
+const sortsOf = async (items: AsyncIterable<{ sort: string }>): Promise<string[]> =>
+  (await collect(items)).map(({ sort }) => sort);
+
+async function both() {
+  const kv = await fake();
+  await kv.configure("available", { ordered: true });
+  return {
+    kv,
+    available: kv.bucket("available", { codec: json<number>(), resolve: resolvers.custom(() => -1) }),
+    consistent: kv.consistentBucket("consistent", { codec: json<number>() }),
+  };
+}
+
+test.each(["available", "consistent"] as const)("%s: a range follows UTF-8 bytes, across pages", async (kind) => {
+  const bucket = (await both())[kind];
+  // UTF-16 has the last two in the other order.
+  const sorts = ["", "10", "9", "a", "a\0", "a/b", "b", "\uff5e", "😀"];
+  const items = bucket.collection("k");
+  for (const [at, sort] of sorts.toReversed().entries()) await items.put(sort, at);
+  await bucket.collection("k2").put("a", 0);
+  await items.put("gone", 0);
+  await items.delete("gone");
+  expect(await sortsOf(items.range({ pageSize: 2 }))).toEqual(sorts);
+  expect(await sortsOf(items.range({ reverse: true, limit: 3, pageSize: 2 }))).toEqual(["😀", "\uff5e", "b"]);
+  expect(await sortsOf(items.range({ start: "9", end: "a/b", reverse: true }))).toEqual(["a\0", "a", "9"]);
+  expect(await sortsOf(items.range({ prefix: "a", start: "a\0" }))).toEqual(["a\0", "a/b"]);
+  expect(await collect<object>(items.range({ prefix: "b" }))).toEqual([{ sort: "b", ...(await items.get("b")) }]);
+  expect(await bucket.get("k")).toEqual(await items.get(""));
+  expect((await collect(bucket.keys())).toSorted()).toEqual(["k", "k2"]);
+  expect(await collect<object>(bucket.entries({ prefix: "k2" }))).toMatchObject([{ key: "k2", sort: "a", value: 0 }]);
+});
+
+test.each(["available", "consistent"] as const)("%s: calls at the same time keep items apart (I435)", async (kind) => {
+  const bucket = (await both())[kind];
+  const names = [
+    { key: "a", sort: "b/c" },
+    { key: "a/b", sort: "c" },
+    { key: "a", sort: "b" },
+    { key: "ab", sort: "" },
+  ];
+  const updates = names.flatMap(({ key, sort }, at) =>
+    Array.from({ length: at + 2 }, () => bucket.collection(key).update(sort, (count = 0) => count + 1)),
+  );
+  await Promise.all(updates);
+  expect(await bucket.getMany(names)).toMatchObject(names.map((name, at) => ({ ...name, found: { value: at + 2 } })));
+});
+
+test("a range resolves siblings as get does, and its context replaces them", async () => {
+  const kv = await fake();
+  await kv.configure("tags", { ordered: true });
+  const plain = kv.bucket("tags", { codec: json<string[]>() });
+  await kv.injectConflict(plain, { key: "k", sort: "s" }, [["a"], ["b"]]);
+  const items = plain.collection("k");
+  const [unresolved] = await collect(items.range());
+  expect(unresolved?.siblings).toHaveLength(2);
+  expectTypeOf(unresolved).not.toHaveProperty("value");
+  expect(await rejection(collect(items.range({ resolve: resolvers.manual() })))).toMatchObject({
+    name: "ConflictError",
+    key: "k",
+    sort: "s",
+    message: expect.stringContaining('tags/k at "s"'),
+  });
+  const [merged] = await collect(items.range({ resolve: resolvers.merge((a, b) => union(a, b)) }));
+  expect([merged?.value.toSorted(), merged?.siblings]).toEqual([["a", "b"], 2]);
+  await items.put("s", ["c"], { context: merged?.context });
+  expect((await items.get("s"))?.siblings).toMatchObject([{ value: ["c"] }]);
+});
+
+test("a transaction reads and writes items, and creates its bucket ordered", async () => {
+  const { kv, consistent } = await both();
+  const items = consistent.collection("k");
+  const add = (): Promise<void> =>
+    kv.transaction(async (tx) => {
+      const count = ((await tx.get(items, "count")) ?? 0) + 1;
+      tx.put(items, "count", count);
+      tx.put(consistent, { key: "k", sort: `entry ${count}` }, count);
+      tx.delete(items, `entry ${count - 2}`);
+    });
+  await Promise.all([add(), add(), add()]);
+  expect(await sortsOf(items.range())).toEqual(["count", "entry 2", "entry 3"]);
+});
+
+test("a sort key is never ignored (I436)", async () => {
+  const { kv, available } = await both();
+  const plain = kv.bucket("plain", { codec: text() });
+  const registers = kv.consistentBucket("registers", { codec: text() });
+  await Promise.all([plain.put("k", "v"), registers.put("k", "v")]);
+  const refused = [
+    ...[plain, registers].flatMap((bucket) => {
+      const items = bucket.collection("k");
+      return [items.put("s", "w"), items.get(""), items.delete("s"), collect<object>(items.range())];
+    }),
+    kv.transaction((tx) => tx.put(registers.collection("k"), "s", "w")),
+  ];
+  for (const error of await Promise.all(refused.map((each) => rejection(each))))
+    expect(String(error)).toContain("is not ordered");
+  const items = available.collection("k");
+  expect(String(await rejection(available.put("k", 1, { sort: "s" } as object)))).toContain("use collection(key)");
+  expect(String(await rejection(items.put(undefined as never, 1)))).toContain("a sort key is a string");
+  expect(String(await rejection(items.put(7 as never, 1)))).toContain("a sort key is a string");
+  expect(String(await rejection(items.put("x".repeat(2049), 1)))).toContain("the limit is 2048");
+  expect(await collect(available.entries())).toEqual([]);
+});
+
+test("entries of a bucket that is not ordered have no sort key", async () => {
+  const kv = await fake();
+  const bucket = kv.bucket("plain", { codec: text(), resolve: resolvers.lww() });
+  await bucket.putMany(["a1", "a2", "a3", "b"].map((key) => ({ key, value: key })));
+  await bucket.delete("a2");
+  const entries = await collect(bucket.entries({ prefix: "a", pageSize: 1 }));
+  expect(entries.toSorted((a, b) => a.key.localeCompare(b.key))).toStrictEqual([
+    { key: "a1", ...(await bucket.get("a1")) },
+    { key: "a3", ...(await bucket.get("a3")) },
+  ]);
+});
+
+test.each(["available", "consistent"] as const)("%s: a batch has a result for each operation (I437)", async (kind) => {
+  const bucket = (await both())[kind];
+  const item = { key: "k", sort: "s" };
+  const results = await bucket.batch([
+    { op: "put", ...item, value: 1 },
+    { op: "put", ...item, value: 2, ifAbsent: true },
+    { op: "get", ...item },
+    { op: "get", key: "" },
+    { op: "set" as "get", ...item },
+    { op: "delete", ...item },
+    { op: "get", ...item },
+  ]);
+  expect(results.map(({ ok }) => ok)).toEqual([true, false, true, false, false, true, true]);
+  expect([results[2], results[6]]).toMatchObject([{ ...item, found: { value: 1 } }, { found: undefined }]);
+});
