@@ -3,6 +3,7 @@ import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { runLoad, type LoadOptions, type LoadResult } from "../../packages/server/dist/bench/load.js";
 import { cpuMicros } from "./cpu-time.js";
+import { median } from "./median.js";
 
 export const IN_FLIGHT = 64;
 
@@ -28,6 +29,11 @@ export async function measureLoad(pids: readonly number[], load: LoadOptions): P
 /** If several kinds of operations run together, tables show the latency of the slowest kind. */
 export function slowest({ read, update, modify }: LoadResult, percentile: "p50Ms" | "p99Ms" | "p999Ms"): number {
   return Math.max(read[percentile], update[percentile], modify[percentile]);
+}
+
+/** Compares the rounds that ran next to each other. */
+export function shareOf(own: readonly Measured[], others: readonly Measured[]): number {
+  return median(own.map(({ ops }, round) => ops / (others[round]?.ops ?? NaN)));
 }
 
 export function failuresOf({ errors }: LoadResult): number {

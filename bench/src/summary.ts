@@ -94,3 +94,7 @@ function lineOf(
     ofNull: nullOpsPerSecond === undefined ? null : opsPerSecond / nullOpsPerSecond,
   };
 }
+
+export function atLeast(what: string, reached: number, least: number): Goal {
+  return { what, wanted: least, reached, met: reached >= least };
+}

@@ -9,10 +9,10 @@ import type { Target } from "../../../packages/server/dist/bench/load.js";
 import { recordKey, ValueSource } from "../../../packages/server/dist/bench/workloads.js";
 import { positive, refuse, whole } from "../arguments.js";
 import { Cluster } from "../cluster.js";
-import { failuresOf, IN_FLIGHT, measureLoad, slowest, type Measured } from "../measure.js";
+import { failuresOf, IN_FLIGHT, measureLoad, shareOf, slowest, type Measured } from "../measure.js";
 import { median } from "../median.js";
 import { goalText, machine, markdown } from "../output.js";
-import type { Goal } from "../summary.js";
+import { atLeast } from "../summary.js";
 import { isInstalled, startPeer } from "../systems/peer.js";
 import { etcd } from "../systems/peers.js";
 import { filledOnce } from "../systems/system.js";
@@ -112,14 +112,6 @@ function run({ pids, target }: Contender, op: "update" | "read", durationMs: num
   const workload = { nextOp: () => op, nextKey: () => recordKey(next++ % options.records) };
   const values = new ValueSource(options.valueBytes, 1);
   return measureLoad(pids, { target, workload, values, concurrency: IN_FLIGHT, warmupMs: 0, durationMs });
-}
-
-function shareOf(own: readonly Measured[], others: readonly Measured[]): number {
-  return median(own.map(({ ops }, round) => ops / (others[round]?.ops ?? NaN)));
-}
-
-function atLeast(what: string, reached: number, least: number): Goal {
-  return { what, wanted: least, reached, met: reached >= least };
 }
 
 function flagsOf() {
