@@ -15,6 +15,8 @@ import {
   type Primitives,
 } from "@kvorum/core";
 import type { ConflictQuery, ConflictViews, Got, Outcome, PutDone, Reply } from "@kvorum/core";
+import type { Table } from "../dynamodb/table.js";
+import type { Catalogue } from "../tables/catalogue.js";
 
 /** The node refused the request or failed. */
 export class NodeFailure extends Error {
@@ -76,6 +78,8 @@ export interface KeyWrite {
   readonly isFirst?: boolean;
   /** An undo writes a version that the key has held before. Needs `operation`. */
   readonly restores?: boolean;
+  /** The value is known to be an item of the table to which the bucket belongs. Other writes are refused there. */
+  readonly isOfTable?: boolean;
   /** The change record. Without one the coordinator makes it, if it can. */
   readonly changes?: Uint8Array | undefined;
 }
@@ -86,6 +90,7 @@ export interface KeysOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly timeoutMs: number;
+  readonly tables?: Pick<Catalogue, "ofBucket"> | undefined;
 }
 
 export class NodeKeys {
@@ -108,6 +113,10 @@ export class NodeKeys {
   /** Whether a write replaces all versions of a key in this bucket, also those that its context does not cover. */
   keepsLastWrite(bucket: string): boolean {
     return this.#options.node.bucketConfig(bucket).conflicts === "lww";
+  }
+
+  tableOf(bucket: string): Table | undefined {
+    return this.#options.tables?.ofBucket(bucket);
   }
 
   get node(): NodeApi {
@@ -169,7 +178,10 @@ export class NodeKeys {
     const named = operation === undefined ? undefined : node.operationOf(operation, put, isFirst ? 1 : undefined);
     const tag = named !== undefined && write.restores === true ? asRestoring(named) : named;
     const done = await this.ask<PutDone>((reply) => {
-      const request = node.request(id, { door: "http", timeoutMs: this.leftMs() });
+      const request = node.request(id, {
+        door: write.isOfTable === true ? "dynamodb" : "http",
+        timeoutMs: this.leftMs(),
+      });
       node.put(request, { kind: "put", ...put, operation: tag, changes: write.changes }, reply);
     });
     return done.context;

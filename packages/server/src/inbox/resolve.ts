@@ -13,6 +13,7 @@ import { changesOf, mergerOf } from "./merging.js";
 import { NodeFailure, type KeyWrite, type Name, type NodeKeys } from "./node-keys.js";
 import { setNote } from "./notes.js";
 import { decide, type Undecided, type Way } from "./rules.js";
+import { asItemWrite } from "./table-items.js";
 import { asFirstWritten } from "./undo.js";
 
 export interface Decision {
@@ -59,7 +60,9 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   const shown = shownIn(keys, found.state, seen);
   const { result } = decision;
   const chosen = "merge" in result ? await merged(keys, name, result.merge, shown) : result;
-  const write = { ...writeOf(keys, chosen, seen, shown), context: seen };
+  const asked = { ...writeOf(keys, chosen, seen, shown), context: seen };
+  const table = keys.tableOf(name.bucket);
+  const write = table === undefined ? asked : asItemWrite(table, name, asked);
   const changes = changesOf(keys, name.bucket, found.state, write);
   const replacedAll = keys.keepsLastWrite(name.bucket);
   const unseen = live(found.state, keys.nowMs()).filter((version) => !shown.includes(version)).length;

@@ -61,7 +61,12 @@ export async function undo(keys: NodeKeys, name: Name, id: string, by: string | 
   for (const write of due) {
     if (standing.has(writes.indexOf(write))) continue;
     // Compared with the decision, an old value would look like a change, and a merge might prefer it (SPEC, I297).
-    const restoring = { ...write, restores: true, changes: NO_CHANGES };
+    const restoring = {
+      ...write,
+      restores: true,
+      changes: NO_CHANGES,
+      isOfTable: keys.tableOf(name.bucket) !== undefined,
+    };
     await keys.renewed().write(name, { ...restoring, context: Buffer.from(undoneWith, "base64url") });
   }
 

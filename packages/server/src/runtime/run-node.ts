@@ -261,7 +261,7 @@ async function startOn(
     }
     const doors = { node, primitives, access };
     rest = createRestDoor(server.context, {
-      ...{ ...doors, snapshots, slowRequests, usage: usage.now },
+      ...{ ...doors, snapshots, slowRequests, usage: usage.now, tables: catalogue },
       certificate: certificates && (() => certificates.report),
     });
     const open = (door: HttpDoor, setting: "http" | "dynamodb"): Promise<Address> | undefined =>

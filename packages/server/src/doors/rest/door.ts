@@ -37,6 +37,7 @@ export interface RestDoorOptions {
   readonly node: NodeApi;
   readonly primitives: Primitives;
   readonly snapshots?: Snapshots | undefined;
+  readonly tables?: DoorContext["tables"];
   readonly slowRequests?: SlowRequests;
   /** Who may send requests; everybody if undefined. */
   readonly access?: AccessControl & TokenAdmin;
@@ -93,7 +94,7 @@ export function createRestDoor(http: HttpContext, options: RestDoorOptions): Res
       .catch((error: unknown) => log("warn", "the history of decisions still names a deleted bucket", about(error)))
       .finally(done);
   };
-  const door: DoorContext = { ...http, node, primitives, access, events, snapshots };
+  const door: DoorContext = { ...http, node, primitives, access, events, snapshots, tables: options.tables };
   return {
     serve: (request, response) => serve(door, request, response),
     answerTo: problemAnswer,

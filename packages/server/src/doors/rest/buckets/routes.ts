@@ -1,6 +1,7 @@
 /** Buckets over HTTP: lists their names, reads and changes their settings, and deletes them. */
-import { mergeRulesProblem, type BucketChange, type BucketConfig, type BucketCount } from "@kvorum/core";
+import { isTableBucket, mergeRulesProblem, type BucketChange, type BucketConfig, type BucketCount } from "@kvorum/core";
 import { parseLifetime } from "@kvorum/core/checks";
+import type { Table } from "../../../dynamodb/table.js";
 import { emptyPage } from "../../../inbox/empty-bucket.js";
 import { readBody } from "../../../http/body.js";
 import type { Exchange } from "../exchange.js";
@@ -32,9 +33,11 @@ function list(exchange: Exchange, { query }: Target): void {
     (all) => {
       const buckets = all
         .filter(({ name }) => exchange.caller.may("list", name))
+        // The buckets of streams are part of their tables.
+        .filter(({ name }) => !isTableBucket(name) || door.tables?.ofBucket(name) !== undefined)
         .map((bucket) => {
           const { consistency, ordered } = door.node.bucketConfig(bucket.name);
-          return { ...bucket, consistency, ordered };
+          return { ...bucket, consistency, ordered, table: door.tables?.ofBucket(bucket.name)?.name };
         });
       exchange.json(200, { buckets });
     },
@@ -45,7 +48,8 @@ function list(exchange: Exchange, { query }: Target): void {
 function get(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);
   parseQuery(target.query, []);
-  answerConfig(exchange, exchange.door.node.bucketConfig(bucket));
+  const { node, tables } = exchange.door;
+  answerConfig(exchange, node.bucketConfig(bucket), tables?.ofBucket(bucket));
 }
 
 function put(exchange: Exchange, target: Target): void {
@@ -61,8 +65,8 @@ function put(exchange: Exchange, target: Target): void {
   });
 }
 
-function answerConfig(exchange: Exchange, config: BucketConfig): void {
-  exchange.json(200, { ...config, consistency: config.consistency ?? "available" });
+function answerConfig(exchange: Exchange, config: BucketConfig, table?: Table): void {
+  exchange.json(200, { ...config, consistency: config.consistency ?? "available", table });
 }
 
 function remove(exchange: Exchange, target: Target): void {

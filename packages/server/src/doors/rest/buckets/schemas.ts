@@ -29,7 +29,7 @@ const merge = z.record(z.string(), mergeRule).meta({
     "What decides if several versions changed a path, or by which field a list's elements are matched. Paths are JSON Pointers; * stands for every element or member",
 });
 
-export const bucketConfig = z.strictObject({
+const settings = z.strictObject({
   n: count.meta({ description: "Replicas of a key: the cluster's, fixed when it was founded" }),
   consistency: z.enum(consistencies).meta({
     description:
@@ -52,7 +52,17 @@ export const bucketConfig = z.strictObject({
     .meta({ description: `What a version keeps of the values that it replaced; left out: ${changesSettings[0]}` }),
 }) satisfies z.ZodType<BucketConfig>;
 
-export const bucketChange = bucketConfig
+export const bucketConfig = settings.extend({
+  table: z
+    .looseObject({ name: z.string() })
+    .optional()
+    .meta({
+      description:
+        "For the console: the definition of the DynamoDB table whose items the bucket holds. Programs use DescribeTable",
+    }),
+});
+
+export const bucketChange = settings
   .extend({
     ttl: z.union(
       [z.int().min(0).max(limits.ttlSecondsMax), z.string().regex(LIFETIME), z.null()],
@@ -82,6 +92,7 @@ export const bucketList = z.object({
       estimated: z.boolean().meta({ description: "Members did not answer or data is moving, so total is an estimate" }),
       consistency: z.literal("consistent").optional().meta({ description: "Left out for an available bucket" }),
       ordered: z.literal(true).optional().meta({ description: "Left out for a bucket without sort keys" }),
+      table: z.string().optional().meta({ description: "The name of the DynamoDB table whose items it holds" }),
     }),
   ),
 });

@@ -5,10 +5,12 @@
 import { conflictOrders, type ConflictQuery, type ConflictViews } from "@kvorum/core";
 import type { z } from "zod";
 import { applyRule, undoRule } from "../../../inbox/bulk.js";
-import { linesOf, readHistory } from "../../../inbox/history.js";
+import { linesOf, readHistory, type Resolution } from "../../../inbox/history.js";
 import { inboxStates, listInbox, showConflict, withQuestions } from "../../../inbox/inbox.js";
+import type { NodeKeys } from "../../../inbox/node-keys.js";
 import { NOTES_MAX, setNote } from "../../../inbox/notes.js";
 import { resolve, type Decision } from "../../../inbox/resolve.js";
+import { tableNameOf } from "../../../inbox/table-items.js";
 import { undo } from "../../../inbox/undo.js";
 import { hasAll, requireAll, scoped } from "../credentials.js";
 import * as documents from "./documents.js";
@@ -80,15 +82,18 @@ function list(exchange: Exchange, target: Target): void {
   const keys = keysOf(exchange, timeoutMs);
   const mayRead = (name: string): boolean => exchange.caller.may("read", name);
   const page = listInbox(keys, asked, state);
-  work(exchange, asksQuestions ? page.then((all) => withQuestions(keys, all, mayRead)) : page, documents.inboxDocument);
+  work(exchange, asksQuestions ? page.then((all) => withQuestions(keys, all, mayRead)) : page, (all) =>
+    documents.inboxDocument({ ...all, conflicts: all.conflicts.map((each) => withTable(keys, each)) }),
+  );
 }
 
 function show(exchange: Exchange, target: Target): void {
   const { door } = exchange;
   const name = keyNamesOf(door, target);
   const timeoutMs = onlyTimeoutOf(door, target);
-  work(exchange, showConflict(keysOf(exchange, timeoutMs), name), (shown) =>
-    documents.conflictDocument(door.primitives, name, shown),
+  const keys = keysOf(exchange, timeoutMs);
+  work(exchange, showConflict(keys, name), (shown) =>
+    documents.conflictDocument(door.primitives, withTable(keys, name), shown),
   );
 }
 
@@ -146,7 +151,7 @@ function history(exchange: Exchange, target: Target): void {
     const found = linesOf(entries, keys.nowMs()).filter(
       (entry) => (bucket === undefined || entry.bucket === bucket) && isShown(entry.bucket),
     );
-    return { resolutions: found.slice(0, limit).map(documents.resolutionDocument) };
+    return { resolutions: found.slice(0, limit).map((each) => documents.resolutionDocument(withTable(keys, each))) };
   });
 }
 
@@ -177,7 +182,8 @@ function applyToMany(exchange: Exchange, target: Target): void {
       batch: batch ?? undefined,
       by,
     };
-    return documents.bulkDocument(await applyRule(keys, page));
+    const done = await applyRule(keys, page);
+    return documents.bulkDocument({ ...done, results: done.results.map((each) => withTable(keys, each)) });
   });
 }
 
@@ -188,6 +194,14 @@ function takeBackMany(exchange: Exchange, target: Target): void {
   order(exchange, target, bulkUndoOrder, SMALL, (keys, { cursor }, by) =>
     undoRule(keys, id, { page: Number(cursor ?? 0), by }),
   );
+}
+
+/** Adds the names by which people know an item of a table. */
+function withTable<T extends Pick<Resolution, "bucket" | "key" | "sort">>(keys: NodeKeys, about: T): T {
+  const { bucket, key, sort } = about;
+  return bucket === null || key === null
+    ? about
+    : { ...about, table: tableNameOf(keys.tableOf(bucket), { key, sort }) };
 }
 
 function bucketIn(query: Query): { readonly bucket?: string } {

@@ -32,12 +32,18 @@ const noted = {
 
 const sort = z.string().optional().meta({ description: "In an ordered bucket: the item's sort key" });
 
+const table = z
+  .object({ name: z.string(), key: z.string(), sort: z.string().optional() })
+  .optional()
+  .meta({ description: "For an item of a DynamoDB table: the table's name, and the values of its key attributes" });
+
 export const conflictPage = z.object({
   conflicts: z.array(
     z.object({
       bucket: z.string(),
       key: z.string(),
       sort,
+      table,
       siblings: count.meta({ description: "Versions with a value" }),
       deleted: z.boolean().meta({ description: "One more version is a delete" }),
       since: timestamp,
@@ -64,6 +70,7 @@ const resolution = z.object({
   bucket: z.string().nullable(),
   key: z.string().nullable().meta({ description: "Null for a rule that was applied to many keys" }),
   sort,
+  table,
   how: z.string(),
   rule: rule.nullable(),
   batch: z.string().nullable().meta({ description: "The id of the rule's own entry" }),
@@ -127,6 +134,7 @@ export const conflict = z.object({
   bucket: z.string(),
   key: z.string(),
   sort,
+  table,
   context: envelope.shape.context,
   siblings: z.array(sibling).meta({ description: "The oldest first" }),
   since: timestamp.nullable(),
@@ -221,6 +229,7 @@ export const bulkResult = z.object({
       bucket: z.string(),
       key: z.string(),
       sort,
+      table,
       versions: count,
       outcome: z.enum(["resolved", "skipped", "failed"]),
       why: z.string().optional(),

@@ -33,8 +33,8 @@ export function order<S extends z.ZodType>(
 }
 
 export function keysOf({ door }: Exchange, timeoutMs: number): NodeKeys {
-  const { node, primitives, clock, log } = door;
-  return new NodeKeys({ node, primitives, clock, log, timeoutMs });
+  const { node, primitives, clock, log, tables } = door;
+  return new NodeKeys({ node, primitives, clock, log, timeoutMs, tables });
 }
 
 /** Answers with what a promise gives; what it is rejected with becomes a problem. */

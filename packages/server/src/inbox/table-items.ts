@@ -1,0 +1,47 @@
+/** What the inbox must know of the items of DynamoDB's tables: how people name them, and which values they can have. */
+import { DynamoError } from "../dynamodb/errors.js";
+import { checkKeyIn, keyOfNames, namesOfKey } from "../dynamodb/items/keys.js";
+import { canonicalItemBytes } from "../dynamodb/items/merging.js";
+import { decodeItem, ITEM_TYPE } from "../dynamodb/items/stored.js";
+import { ITEM_BYTES_MAX } from "../dynamodb/limits.js";
+import type { Table } from "../dynamodb/table.js";
+import { itemSize } from "../dynamodb/values/size.js";
+import { NodeFailure, type KeyWrite, type Name } from "./node-keys.js";
+
+export interface TableName {
+  readonly name: string;
+  /** The values of the key attributes, as an SDK writes them. The stored names of numbers and bytes are not readable. */
+  readonly key: string;
+  readonly sort?: string | undefined;
+}
+
+export function tableNameOf(table: Table | undefined, { key, sort = "" }: Omit<Name, "bucket">): TableName | undefined {
+  if (table === undefined) return undefined;
+  const values = keyOfNames(table.key, { key, sort });
+  const [hash = "", range] = [...table.key.hash, ...table.key.range].map(({ name, type }) => values[name]?.[type]);
+  return { name: table.name, key: hash, sort: range };
+}
+
+/** The write as the table stores it (I407). @throws NodeFailure if SDKs could not read the result */
+export function asItemWrite(table: Table, name: Name, write: KeyWrite): KeyWrite {
+  if (write.value === undefined) return { ...write, isOfTable: true };
+  const refusal = (why: string): NodeFailure =>
+    new NodeFailure({
+      code: "bad-parameter",
+      detail: `this is no item of the table ${table.name}: ${why}`,
+      effect: "none",
+    });
+  let value: Uint8Array;
+  try {
+    value = canonicalItemBytes(write.value);
+    checkKeyIn(table.key, decodeItem(value));
+  } catch (error) {
+    throw refusal(error instanceof DynamoError ? error.message : 'items are JSON such as {"name":{"S":"Ada"}}');
+  }
+  const item = decodeItem(value);
+  const { key, sort } = namesOfKey(table.key, item);
+  if (key !== name.key || sort !== name.sort) throw refusal("its key attributes can't be changed");
+  if (itemSize(item) > ITEM_BYTES_MAX) throw refusal(`an item has at most ${ITEM_BYTES_MAX} bytes`);
+  // An item expires by its table's attribute only.
+  return { value, contentType: ITEM_TYPE, context: write.context, ttlSeconds: 0, isOfTable: true };
+}
