@@ -28,7 +28,7 @@ ENV NODE_ENV=production \
   KVORUM_HTTP=0.0.0.0:7400 \
   KVORUM_LISTEN=0.0.0.0:7401
 VOLUME ["/data"]
-EXPOSE 7400 7401
+EXPOSE 7400 7401 7402
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["kvorum", "health"]
 # The node itself is process 1. It stops cleanly on SIGTERM, and leaves no zombies.
 ENTRYPOINT ["kvorum"]

@@ -46,6 +46,7 @@ it("compose.yaml starts three members that find each other and keep their data",
         .join(","),
     );
     expect(settings["advertise"]?.value).toBe(`${name}:7401`);
+    expect(settings["dynamodb"]?.value).toBe("0.0.0.0:7402");
     expect([service.volumes, service.read_only]).toEqual([[`${name}:/data`], true]);
   }
   expect(Object.keys(volumes)).toEqual(["n1", "n2", "n3"]);

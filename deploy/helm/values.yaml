@@ -8,6 +8,9 @@ pullSecrets: []
 # How many members. Fewer: the last ones give their data to the others and leave. 0 pauses the cluster.
 members: 3
 
+# Serves DynamoDB's API on port 7402 (docs/guide/from-dynamodb.md).
+dynamodb: false
+
 # Further settings, as `kvorum start` names them. They replace what the chart sets; http-hosts adds to the names of the service.
 settings: {}
 #  slow-request: 200ms

@@ -17,6 +17,9 @@
 {{- if .Values.zones.fromNodes }}
 {{- $_ := set $all "zone" (dict "fieldRef" (dict "fieldPath" "metadata.labels['topology.kubernetes.io/zone']")) }}
 {{- end }}
+{{- if .Values.dynamodb }}
+{{- $_ := set $all "dynamodb" "0.0.0.0:7402" }}
+{{- end }}
 {{- if .Values.insecure }}
 {{- $_ := set $all "insecure" "true" }}
 {{- else if not (and .Values.auth.secret .Values.tls.secret) }}

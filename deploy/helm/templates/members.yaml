@@ -47,6 +47,9 @@ spec:
           ports:
             - { name: http, containerPort: 7400 }
             - { name: peers, containerPort: 7401 }
+            {{- if .Values.dynamodb }}
+            - { name: dynamodb, containerPort: 7402 }
+            {{- end }}
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

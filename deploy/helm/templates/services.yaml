@@ -10,6 +10,9 @@ spec:
   ports:
     - { name: http, port: 7400, targetPort: http }
     - { name: peers, port: 7401, targetPort: peers }
+    {{- if .Values.dynamodb }}
+    - { name: dynamodb, port: 7402, targetPort: dynamodb }
+    {{- end }}
 ---
 # Gives each member a name. Members find each other before they are ready.
 apiVersion: v1

@@ -35,7 +35,10 @@ export function SlowRequestDetail({ of: request }: { readonly of: SlowRequest })
       <section aria-labelledby="request">
         <h2 id="request">Request</h2>
         <dl class="facts">
-          <Fact name="Asked at" value={`${node}, ${door === "http" ? "over HTTP" : `by a ${door}`}`} />
+          <Fact
+            name="Asked at"
+            value={`${node}, ${door === "http" ? "over HTTP" : door === "dynamodb" ? "by DynamoDB's API" : `by a ${door}`}`}
+          />
           <Fact name="Result" value={result} />
           <Fact name="Owners of the key" value={names(trace.preferenceList)} />
           {trace.repaired.length > 0 && <Fact name="Brought up to date" value={names(trace.repaired)} />}

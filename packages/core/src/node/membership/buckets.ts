@@ -162,7 +162,9 @@ export class Buckets {
   tableRefusal(table: TableBucket): Outcome<never> | undefined {
     if (!this.#hasRoomFor(table.bucket)) return TOO_MANY;
     const problem = this.#facts.problemOf(table.bucket, tableEntryOf(table));
-    return problem === undefined ? undefined : fail("too-large", problem);
+    if (problem === undefined) return undefined;
+    const detail = `the table's definition can't be stored (${problem}, and the limit is ${limits.gossipValueBytesMax}): use shorter names for its indexes and attributes`;
+    return fail("too-large", detail);
   }
 
   /** Like {@link set}. It has no effect if a later revision or a deletion is in force. */

@@ -18,7 +18,7 @@ import { Forwarding } from "./forwarding.js";
 import { FastReads } from "../fast-path/fast-reads.js";
 import { readKey, repairOwners, type ReadDone, type ReadOrder } from "./get-driver.js";
 import { timedReadRefusal } from "./clock-check.js";
-import { kindRefusal } from "./kind-check.js";
+import { kindRefusal, tableRefusal } from "./kind-check.js";
 import { readQuorum, writeQuorum } from "./quorum-plan.js";
 import { recordOf } from "../replica/held.js";
 import type { Copy } from "../replica/states.js";
@@ -104,7 +104,8 @@ export class Coordinator {
 
   put(request: Request, command: PutCommand, reply: Reply<PutDone>): void {
     const { key } = request;
-    const refusal = kindRefusal(this.node.buckets, request);
+    const { buckets } = this.node;
+    const refusal = tableRefusal(buckets.nameOf(key.id), request.door) ?? kindRefusal(buckets, request);
     if (refusal !== undefined) return reply(refusal);
     const done = this.#remembering(command, reply);
     if (done === undefined) return;

@@ -1,7 +1,7 @@
-/** Refuses a request whose id is of another kind than the keys of its bucket (I356). */
+/** Refuses a request whose id is of another kind than the keys of its bucket (I356), and a write that could spoil a table. */
 import { fail, type Outcome } from "../../base/failure.js";
 import { isItem, isRegister } from "../../base/key-id.js";
-import { notOrderedText, SYSTEM_BUCKET } from "../../base/names.js";
+import { isTableBucket, notOrderedText, SYSTEM_BUCKET } from "../../base/names.js";
 import type { Request } from "../api/request.js";
 import type { Buckets } from "../membership/buckets.js";
 
@@ -31,4 +31,14 @@ export function kindRefusal(
     "kind-fixed",
     `the bucket ${bucket} is not consistent, as far as this node knows: it was deleted, or never created`,
   );
+}
+
+/** Only DynamoDB's door checks that a value is an item with the right key, so clients of the others can't write one (I449). */
+export function tableRefusal(bucket: string, door: Request["door"]): Outcome<never> | undefined {
+  if (!isTableBucket(bucket) || door === "dynamodb" || door === "member" || door === "node") return undefined;
+  return fail("forbidden", tableText(bucket));
+}
+
+export function tableText(bucket: string): string {
+  return `the bucket ${bucket} belongs to a table: write its items through DynamoDB's API`;
 }

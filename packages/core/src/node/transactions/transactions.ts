@@ -3,7 +3,7 @@ import { Reader, Writer } from "../../base/bytes.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { idOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { notOrderedText, SYSTEM_BUCKET, writerProblem } from "../../base/names.js";
+import { isTableBucket, notOrderedText, SYSTEM_BUCKET, writerProblem } from "../../base/names.js";
 import { isWrite, operationFailure, transactionRefusal, valueBytesOf } from "../../base/transaction.js";
 import type { OperationResult } from "../../base/transaction.js";
 import type { VersionTexts } from "../../consensus/ballot.js";
@@ -22,6 +22,7 @@ import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import { agreedExpiry } from "../requests/clock-check.js";
+import { tableText } from "../requests/kind-check.js";
 import { MetIntents } from "./met-intents.js";
 import { recordNameOf } from "./record-name.js";
 import { Records } from "./records.js";
@@ -107,6 +108,9 @@ export class Transactions {
     if (problem !== undefined) return fail("bad-parameter", problem);
     const refusal = transactionRefusal(operations, environment.settings.valueBytesMax);
     if (refusal !== undefined) return refusal;
+    const ofTable = operations.find((each) => isWrite(each) && isTableBucket(each.bucket));
+    if (ofTable !== undefined)
+      return operationFailure(operations.indexOf(ofTable), tableText(ofTable.bucket), "forbidden");
     const index = operations.findIndex(({ bucket }) => buckets.config(bucket).consistency !== "consistent");
     const bucket = operations[index]?.bucket;
     if (bucket === undefined) return this.#sortRefusal(operations);

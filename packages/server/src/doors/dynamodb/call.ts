@@ -18,7 +18,7 @@ export function contextOf(
   { operation, body }: Pick<Context, "operation" | "body">,
 ): Context {
   const { node, primitives, catalogue, registry, itemCounts, access, account } = served;
-  const { clock, log, limits } = exchange.door;
+  const { clock, log, limits, metrics } = exchange.door;
   const { headers, socket } = exchange.request;
   const attempt = ATTEMPT.exec(String(headers["amz-sdk-request"]))?.[1];
   const deadlineAtMs = clock.monotonicMs() + TIMEOUTS_HELD * limits.requestTimeoutMs;
@@ -60,6 +60,7 @@ export function contextOf(
   return {
     node, primitives, clock, log, catalogue, registry, itemCounts, account, region, caller, accessKeyId, operation, body,
     deadlineAtMs, options, allowed, table,
+    hotKeys: metrics.hotKeys,
     host: headers.host ?? "",
     invocationId: headers["amz-sdk-invocation-id"] as string | undefined,
     attempt: attempt === undefined ? undefined : Number(attempt),

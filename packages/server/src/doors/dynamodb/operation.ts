@@ -2,6 +2,7 @@
 import type { AccessControl, Caller, Clock, Log, Node, Primitives, RequestOptions, Right } from "@kvorum/core";
 import type { Home } from "../../dynamodb/arn.js";
 import type { Table } from "../../dynamodb/table.js";
+import type { HotKeys } from "../../observability/traffic/hot-keys.js";
 import type { Catalogue } from "../../tables/catalogue.js";
 import type { ItemCounts } from "../../tables/item-counts.js";
 import type { Registry } from "../../tables/registry.js";
@@ -25,6 +26,8 @@ export interface Served extends Pick<Home, "account"> {
 export interface Context extends Home, Omit<Served, "access"> {
   readonly clock: Clock;
   readonly log: Log;
+  /** Is told of each item that a client reads or writes alone. */
+  readonly hotKeys?: Pick<HotKeys, "saw">;
   readonly caller: Caller;
   /** The name and port by which the client has addressed this node. */
   readonly host: string;

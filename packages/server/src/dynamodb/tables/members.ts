@@ -9,7 +9,18 @@ const AttributeDefinitions = list(
   structure({ AttributeName: required(keyAttributeName), AttributeType: required(oneOf("B", "N", "S")) }),
 );
 const keyElement = structure({ AttributeName: required(keyAttributeName), KeyType: required(oneOf("HASH", "RANGE")) });
-const KeySchema = required(list(keyElement, { min: 1, max: 2 }));
+const keyElements = list(keyElement, { min: 1 });
+/** Amazon's message shows the elements as Java objects. */
+const KeySchema = required<Read<typeof keyElements>>({
+  read(json, reading) {
+    const elements = keyElements.read(json, reading);
+    const shown = elements.map(
+      (each) => `KeySchemaElement(attributeName=${each?.AttributeName}, keyType=${each?.KeyType})`,
+    );
+    reading.bound(shown, "length", elements.length, { max: 2 });
+    return elements;
+  },
+});
 const Projection = required(
   structure({
     ProjectionType: oneOf(...projectionTypes),
@@ -29,7 +40,7 @@ const IndexName = required(indexName);
 const localIndex = structure({ IndexName, KeySchema, Projection });
 const globalIndex = structure({
   IndexName,
-  KeySchema: required(list(keyElement, { min: 1 })),
+  KeySchema: required(keyElements),
   Projection,
   ...CAPACITY,
 });
@@ -52,8 +63,8 @@ export const CREATE_TABLE = structure({
   TableName: required(tableName),
   ...SETTINGS,
   KeySchema,
-  LocalSecondaryIndexes: list(localIndex),
   GlobalSecondaryIndexes: list(globalIndex),
+  LocalSecondaryIndexes: list(localIndex),
   Tags: tagList,
   ResourcePolicy: text(),
 });

@@ -77,22 +77,27 @@ function indexesAfter(table: Table, request: UpdateTable, isProvisioned: boolean
     });
   const created = updates.find(({ Create }) => Create !== undefined)?.Create;
   if (created === undefined) return kept;
-  checkNewIndex(table, created, definitions);
+  checkNewIndex(table, created);
   return [
     ...kept,
-    { ...globalIndexOf(created, definitions, isProvisioned), id: unique.slice(-12), status: "CREATING" },
+    {
+      ...globalIndexOf(created, withKnownTypes(table, definitions), isProvisioned),
+      id: unique.slice(-12),
+      status: "CREATING",
+    },
   ];
 }
 
-function checkNewIndex(table: Table, { IndexName: name }: GlobalIndexMembers, definitions: Definitions): void {
+function checkNewIndex(table: Table, { IndexName: name }: GlobalIndexMembers): void {
   if (indexNamed(table, name) !== undefined) throw invalid("Attempting to create an index which already exists");
   if (table.globalIndexes.length >= GLOBAL_INDEXES_MAX)
     throw limitExceeded(`Number of global secondary indexes exceeds per-table limit of ${GLOBAL_INDEXES_MAX}`);
-  for (const { name: attribute, type } of keyAttributesOf(table)) {
-    const asked = definitions.find(({ AttributeName }) => AttributeName === attribute)?.AttributeType ?? type;
-    if (asked !== type)
-      throw invalidParameter(`Attributes cannot be redefined. Attribute ${attribute} has type ${type}, not ${asked}`);
-  }
+}
+
+/** Amazon ignores another type for an attribute that a key uses already. */
+function withKnownTypes(table: Table, definitions: Definitions): Definitions {
+  const known = new Map(keyAttributesOf(table).map(({ name, type }) => [name, type]));
+  return definitions.map((each) => ({ ...each, AttributeType: known.get(each.AttributeName) ?? each.AttributeType }));
 }
 
 function limitExceeded(what: string): DynamoError {

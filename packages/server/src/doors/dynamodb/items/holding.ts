@@ -12,6 +12,7 @@ export type Calling = Pick<
   | "node"
   | "primitives"
   | "clock"
+  | "hotKeys"
   | "deadlineAtMs"
   | "options"
   | "accessKeyId"

@@ -15,6 +15,7 @@ import { answerForgotten, earlierAttemptsMs, operationName } from "./invocations
 export async function fetchItem(context: Calling, table: Table, key: Item): Promise<Uint8Array | undefined> {
   const { node, primitives } = context;
   const id = itemId(context, table, key);
+  context.hotKeys?.saw(id, false);
   if (table.isAvailable) return itemBytesIn(primitives, await readAvailable(context, id));
   const { content } = await held<{ readonly content: Content }>(context, (reply) =>
     node.functions.read(node.request(id, context.options("read")), reply),
@@ -27,6 +28,7 @@ export async function writeItem(context: Calling, write: PlannedWrite, step = 0)
   const { node, clock } = context;
   const { table, key, rules } = write;
   const id = itemId(context, table, key);
+  context.hotKeys?.saw(id, true);
   const name = operationName(context, step);
   if (table.isAvailable) return writeAvailable(context, id, write, name);
   const operation = { function: WRITE_ITEM, argument: write, name };

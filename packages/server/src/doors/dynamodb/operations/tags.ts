@@ -1,5 +1,5 @@
 /** The operations on tags. These are only in the register of the table's name, so reading them needs a majority too. */
-import { DynamoError, invalid } from "../../../dynamodb/errors.js";
+import { DynamoError, invalid, invalidParameter } from "../../../dynamodb/errors.js";
 import { list, readRequest, required, structure, text } from "../../../dynamodb/shapes.js";
 import { tagKey, tagList } from "../../../dynamodb/tables/members.js";
 import { keepingWrites, tagsOf, withTags, type Tags } from "../../../dynamodb/tables/tags.js";
@@ -42,7 +42,7 @@ async function retag(context: Context, arn: string, edit: (tags: Tags) => Tags):
 /** The other operations also take a table's name. */
 function onlyArn(arn: string): string {
   if (arn.startsWith("arn:")) return arn;
-  throw invalid(`Invalid TableArn: Invalid ResourceArn provided as input ${arn}`);
+  throw invalidParameter(`ARNs must start with 'arn:': ${arn}`);
 }
 
 function tagsIn({ table, tags }: Named, arn: string): Tags {
