@@ -16,6 +16,7 @@ export * from "./base/names.js";
 export type * from "./base/primitives.js";
 export * from "./base/quorum-arg.js";
 export * from "./base/rng.js";
+export { partOfHash } from "./ordering/item-positions.js";
 export * from "./base/trace.js";
 export * from "./base/ttl.js";
 export * from "./base/pending-requests.js";

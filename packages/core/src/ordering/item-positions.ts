@@ -55,6 +55,11 @@ export function spanOfPart(index: number, total = GROUPS): Span {
   return { from: startOf(index), to: startOf(index + 1), reverse: false };
 }
 
+/** Which of `total` such runs has the key with this hash. */
+export function partOfHash(hash: bigint, total: number): number {
+  return partitionOfGroup(groupOfHash(hash), total);
+}
+
 /** The first and the last group that have positions in the span. */
 export function groupsOf({ from, to }: Span): { readonly first: number; readonly last: number } {
   return { first: groupAt(from), last: groupAt(to) - (to.length > GROUP_BYTES ? 0 : 1) };

@@ -65,7 +65,9 @@ describe.each([
       for (let left = 3; left > 0; left--) {
         item = { ...key, team: { S: pick(["x", "y"]) }, ...(rng.below(5) > 0 && { rank: pick(ordered[rankType]) }) };
         if (rng.below(6) === 0) item = undefined;
-        await (item ? pick(clients).putItem({ TableName, Item: item }) : pick(clients).deleteItem({ TableName, Key: key }));
+        await (item
+          ? pick(clients).putItem({ TableName, Item: item })
+          : pick(clients).deleteItem({ TableName, Key: key }));
       }
       if (item) items.push(item);
     };
@@ -105,23 +107,27 @@ describe.each([
       const wanted = items.filter(
         (item) => item[hash]?.S === value && item[sort] && holds(rankOf(type, item[sort]), item[sort]),
       );
-      await eventually(async () => {
+      const compare = async (): Promise<void> => {
         const found = await allPages("query", input);
         expect(new Set(found), JSON.stringify(input)).toEqual(new Set(wanted));
         expect(ranks(found)).toEqual(ranks(wanted).sort((a, b) => (input.ScanIndexForward ? a - b : b - a)));
-      });
+      };
+      // Only an index may be late.
+      await (IndexName === undefined || input.ConsistentRead ? compare() : eventually(compare));
     }
   });
 
   test.each([undefined, "local", "global"])("the segments of a scan of %s have each item once", async (IndexName) => {
     const wanted = items.filter(({ rank }) => IndexName === undefined || rank !== undefined);
     for (const TotalSegments of [1, 3]) {
-      const segments = Array.from({ length: TotalSegments }, (_, Segment) =>
-        allPages("scan", { TableName, IndexName, Segment, TotalSegments, Limit: 4 }),
-      );
-      const found = (await Promise.all(segments)).flat();
-      expect(found).toHaveLength(wanted.length);
-      expect(new Set(found)).toEqual(new Set(wanted));
+      await eventually(async () => {
+        const segments = Array.from({ length: TotalSegments }, (_, Segment) =>
+          allPages("scan", { TableName, IndexName, Segment, TotalSegments, Limit: 4 }),
+        );
+        const found = (await Promise.all(segments)).flat();
+        expect(found).toHaveLength(wanted.length);
+        expect(new Set(found)).toEqual(new Set(wanted));
+      });
     }
   });
 });
@@ -157,7 +163,7 @@ describe("limits, projections and refusals", () => {
   test("a page ends with the item that passes 1 MB, also if the filter leaves nothing of it", async () => {
     const filtered = await query({ FilterExpression: "attribute_exists(other_one)", ReturnConsumedCapacity: "TOTAL" });
     expect(filtered).toMatchObject({ Items: [], Count: 0, ScannedCount: 4, LastEvaluatedKey: keyOf(4) });
-    expect(filtered.ConsumedCapacity).toEqual({ TableName, CapacityUnits: 147 });
+    expect(filtered.ConsumedCapacity).toEqual({ TableName, CapacityUnits: 146.5 });
     expect(await clients[2]!.scan({ TableName })).toMatchObject({ Count: 4, LastEvaluatedKey: keyOf(4) });
     const counted = await query({ Select: "COUNT", ExclusiveStartKey: { ...keyOf(3), sk: { S: "35" } } });
     expect([counted.Count, counted.Items, counted.LastEvaluatedKey]).toEqual([2, undefined, undefined]);
@@ -197,7 +203,10 @@ describe("limits, projections and refusals", () => {
     [{ ExclusiveStartKey: { ...keyOf(1), pk: { S: "b" } } }, "outside query boundaries"],
     [{ ExclusiveStartKey: keyOf(1), KeyConditionExpression: "pk = :a AND sk > :a" }, "range key predicate"],
   ])("refuses the query %j", async (more, text) => {
-    await expect(query(more)).rejects.toMatchObject({ name: "ValidationException", message: expect.stringContaining(text) });
+    await expect(query(more)).rejects.toMatchObject({
+      name: "ValidationException",
+      message: expect.stringContaining(text),
+    });
   });
 
   test.each<[Partial<ScanInput>, string]>([

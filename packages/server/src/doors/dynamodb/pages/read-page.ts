@@ -1,7 +1,11 @@
 /** Fills a page from the node's ranges, scans and indexes. */
+import { hashOfId, partOfHash } from "@kvorum/core";
+import { invalid } from "../../../dynamodb/errors.js";
 import { Page } from "../../../dynamodb/pages/page.js";
 import type { Selection } from "../../../dynamodb/pages/selection.js";
+import { BAD_START_KEY } from "../../../dynamodb/pages/start-key.js";
 import type { Item } from "../../../dynamodb/values/value.js";
+import { itemId } from "../items/ids.js";
 import type { Context } from "../operation.js";
 import { storedItems } from "./sources.js";
 
@@ -12,6 +16,7 @@ export interface PageRead {
 }
 
 export async function readPage(context: Context, selection: Selection): Promise<PageRead> {
+  checkStartsInSegment(context, selection);
   const { clock, deadlineAtMs } = context;
   // The small entries of a megabyte can belong to gigabytes of items. A short page is better than none.
   const enoughAtMs = (clock.monotonicMs() + deadlineAtMs) / 2;
@@ -24,4 +29,14 @@ export async function readPage(context: Context, selection: Selection): Promise<
     if (batch.length > 0 && clock.monotonicMs() > enoughAtMs) return { page, lastKey: page.lastKey };
   }
   return { page, lastKey: undefined };
+}
+
+function checkStartsInSegment(context: Context, { table, segment, startKey }: Selection): void {
+  if (segment === undefined || startKey === undefined) return;
+  if (partOfHash(hashOfId(context.primitives, itemId(context, table, startKey)), segment.total) === segment.index)
+    return;
+  throw invalid(
+    `${BAD_START_KEY}: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with correct Segment. ` +
+      `TotalSegments: ${segment.total} Segment: ${segment.index}`,
+  );
 }
