@@ -113,7 +113,13 @@ export type {
 } from "./consensus/operation.js";
 export type { OperationName } from "./consensus/receipts.js";
 export type * from "./node/api/functions.js";
-export { rightsToWatch, type ClientWatched, type KeyChange, type WatchScope } from "./wire/watch-messages.js";
+export {
+  rightsToWatch,
+  type ClientWatch,
+  type ClientWatched,
+  type KeyChange,
+  type WatchScope,
+} from "./wire/watch-messages.js";
 export type { WatchQuery } from "./node/api/watch.js";
 export type * from "./node/api/streams.js";
 export { firstPageAt } from "./consensus/streams/shard.js";

@@ -35,6 +35,8 @@ export const rarePaths = [
   "a condition failed",
   "a retry settled an unknown outcome",
   "a transaction was done",
+  "a watcher was reset",
+  "a watcher's changes were judged",
   "failed: quorum-not-met",
   "failed: overloaded",
   "failed: storage-full",

@@ -33,6 +33,8 @@ export interface RunConfig extends WorldShape {
   readonly editors?: number;
   /** Clients that use a consistent bucket meanwhile (workload/consistent/). */
   readonly contention?: Contention;
+  /** How many clients watch keys meanwhile (workload/watchers.ts). */
+  readonly watchers?: number;
   /** One member sends invalid messages to the others (run/erring.ts). */
   readonly errs?: boolean;
   /** How many members go down and stay so until the others have made progress without them (run/large.ts). */
@@ -97,6 +99,7 @@ function drawAny(rng: Rng): RunConfig {
     administrators: rng.fork("administrators").pick([0, 0, 0, 1, 3]),
     editors: rng.fork("editors").pick([0, 0, 0, 3]),
     ...drawContention(rng.fork("contention")),
+    watchers: rng.fork("watchers").pick([0, 0, 0, 4]),
     lateJoin: rng.chance(0.2),
   };
 }

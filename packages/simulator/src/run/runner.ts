@@ -6,6 +6,7 @@ import { limits, type InjectedBug, type Primitives } from "@kvorum/core";
 import type { Story } from "../story.js";
 import { demandAgreement } from "../check/agreement.js";
 import { watchForBugs } from "../check/bugs.js";
+import { judgeFeed } from "../check/feed.js";
 import { Judge } from "../check/judge.js";
 import { demandReapingProgress, demandRingProgress } from "../check/progress.js";
 import { Administrators } from "../workload/administrators.js";
@@ -14,7 +15,10 @@ import { Callers } from "../workload/consistent/callers.js";
 import { Contenders } from "../workload/consistent/contenders.js";
 import { Editors } from "../workload/editors.js";
 import { listThroughLatecomers } from "../workload/lister.js";
+import type { Watcher } from "../workload/watcher.js";
+import { startWatchers } from "../workload/watchers.js";
 import { SimulatedWorld } from "../world/simulated-world.js";
+import { REGISTERS } from "../world/world.js";
 import { Atlas } from "./atlas.js";
 import { ErringMember } from "./erring.js";
 import { Injector } from "./injector.js";
@@ -58,6 +62,7 @@ class Run {
   readonly #contenders: Contenders;
   readonly #isFounded: boolean;
   readonly #erring: ErringMember | undefined;
+  #watchers: readonly Watcher[] = [];
 
   constructor(
     readonly script: Script,
@@ -113,6 +118,9 @@ class Run {
     if (errs !== true) this.#editors.start(editors, activeMs);
     const buckets = errs === true ? [] : this.script.workload.buckets.map(({ name }) => name);
     const stopListing = listThroughLatecomers(this.world, this.clients.record, buckets);
+    const watched = this.script.config.contention === undefined ? buckets : [REGISTERS, ...buckets];
+    if (errs !== true)
+      this.#watchers = startWatchers(this.clients, this.script.config.watchers ?? 0, watched, activeMs);
     const isOver = (): boolean =>
       this.clients.finished &&
       this.#editors.finished &&
@@ -168,6 +176,10 @@ class Run {
     if (!world.until(() => judge.converged, CONVERGE_MS)) {
       this.violations.report("converges", "the healers that are on have not ended mending");
     }
+    const report = (invariant: string, what: string): void => this.violations.report(invariant, what);
+    const { calls } = this.#contenders.callers;
+    const stage = { all: this.clients, calls, healers: this.script.config.healers, report };
+    for (const watcher of this.#watchers) judgeFeed(stage, watcher);
     world.run(this.#erring === undefined ? QUIET_MS : SPOILED_QUIET_MS);
     // A repair that a fault swallowed counts as in flight until its sender gives it up.
     world.until(() => world.standing.every((name) => (world.node(name)?.statesInFlight ?? 0) === 0), GIVEN_UP_MS);

@@ -16,6 +16,7 @@ import { settings } from "./settings.js";
 import { streams } from "./streams.js";
 import { touches } from "./touches.js";
 import { transactions } from "./transactions.js";
+import { watch } from "./watch.js";
 
 export const scenarios: readonly Scenario[] = [
   ...acknowledgements,
@@ -34,4 +35,5 @@ export const scenarios: readonly Scenario[] = [
   ...streams,
   ...touches,
   ...transactions,
+  ...watch,
 ];

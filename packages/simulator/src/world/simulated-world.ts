@@ -8,6 +8,7 @@ import {
   limits,
   Rng,
   type ClientPuts,
+  type ClientWatch,
   type GetCommand,
   type KeyId,
   type Message,
@@ -212,7 +213,7 @@ export class SimulatedWorld implements World {
   request(
     client: string,
     node: string,
-    message: GetCommand | PutCommand | ClientPuts | Transact,
+    message: GetCommand | PutCommand | ClientPuts | Transact | ClientWatch,
     timeoutMs: number,
     done: (reply: Message | undefined) => void,
   ): void {

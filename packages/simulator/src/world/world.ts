@@ -4,6 +4,7 @@
  */
 import type {
   ClientPuts,
+  ClientWatch,
   GetCommand,
   KeyId,
   Message,
@@ -118,7 +119,7 @@ export interface World {
   request(
     client: string,
     node: string,
-    message: GetCommand | PutCommand | ClientPuts | Transact,
+    message: GetCommand | PutCommand | ClientPuts | Transact | ClientWatch,
     timeoutMs: number,
     done: (reply: Message | undefined) => void,
   ): void;

@@ -18,7 +18,7 @@ export interface Sleeper {
   wake(): void;
 }
 
-/** How long a new watcher waits for a member that seems alive but does not answer. */
+/** How long a new watcher waits for a member that seems alive but does not answer. Without its answer, the cursor may begin broken. */
 const FRESH_WAIT_MS = 1_000;
 
 export class Feed implements MirrorListener {
@@ -109,7 +109,7 @@ export class Feed implements MirrorListener {
     const awaited = [...this.mirrors.values()].filter(
       ({ member }) => member === environment.self || membership.seemsAlive(member),
     );
-    const freshAt = Math.min(...awaited.map(({ completeAt, failedAt }) => Math.max(completeAt, failedAt)));
+    const freshAt = Math.min(...awaited.map(({ completeAt }) => completeAt));
     for (const [end, moment] of this.#awaitingFresh) if (moment < freshAt) end();
   }
 

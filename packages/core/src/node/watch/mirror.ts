@@ -51,8 +51,6 @@ export class Mirror {
   deletedAt = 0;
   /** The log has all notices that the member had at this moment. */
   completeAt = 0;
-  /** The moment of the last question that got no reply. */
-  failedAt = 0;
   #memberFloor = 0;
   #wantedAt = 0;
   #isWaiting = false;
@@ -82,7 +80,7 @@ export class Mirror {
     this.#askAfter(0);
   }
 
-  /** Makes `completeAt` or `failedAt` pass this moment soon. */
+  /** Makes `completeAt` pass this moment soon. */
   hurry(moment: number): void {
     this.#wantedAt = moment;
     if (this.#isWaiting) this.#askAfter(0);
@@ -109,7 +107,6 @@ export class Mirror {
       if (!isOpen) return;
       isOpen = false;
       if (reply.kind === "changed") this.#take(reply, askedAt);
-      else this.failedAt = askedAt;
       this.#askAfter(reply.kind === "changed" || this.#wantedAt > askedAt ? 0 : RETRY_MS);
       this.listener.afterReply();
     });

@@ -1,0 +1,120 @@
+/**
+ * The feed of a watcher (I425, I426). Each write that began after its last `ready` or `reset`, and that a majority has
+ * acknowledged, was followed by a change of its key. And the last change of each key is what a read shows at the end.
+ */
+import { live, type GetCommand, type Got } from "@kvorum/core";
+import type { Company } from "../workload/company.js";
+import { tagOf } from "../workload/values.js";
+import type { Watcher } from "../workload/watcher.js";
+import { healerNames, type Healers } from "../world/healers.js";
+import { REGISTERS } from "../world/world.js";
+import { describe, isByMajority } from "./checker.js";
+import type { Call } from "./consistent/calls.js";
+
+export interface FeedStage {
+  readonly all: Company;
+  /** The calls of the consistent bucket. */
+  readonly calls: readonly Call[];
+  readonly healers: Healers;
+  readonly report: (invariant: string, what: string) => void;
+}
+
+const CATCH_UP_MS = 30_000;
+const ANSWER_MS = 2_000;
+/** A value may expire, or a repair arrive, between the last page and the read. So a difference must last. */
+const ATTEMPTS = 4;
+
+/** Call it when all faults are healed and the healers have ended. Lets time pass, and leaves the watcher away. */
+export function judgeFeed(stage: FeedStage, watcher: Watcher): void {
+  const { world, taken } = stage.all;
+  watcher.pauseMs = () => 0;
+  watcher.resume();
+  let problems: ReadonlyMap<string, string> | undefined;
+  for (let attempt = 0; attempt < ATTEMPTS && problems?.size !== 0; attempt++) {
+    const fromMs = world.nowMs;
+    if (!world.until(() => watcher.quietSinceMs >= fromMs, CATCH_UP_MS)) {
+      stage.report("a-watcher-catches-up", `${watcher.name} gets no empty page, though all is healed`);
+      break;
+    }
+    problems = problemsOf(stage, watcher, problems);
+  }
+  watcher.leave();
+  world.until(() => watcher.isIdle, CATCH_UP_MS);
+  if (watcher.seen.size > 0) taken.mark("a watcher's changes were judged");
+  for (const [key, what] of problems ?? []) {
+    const since = `${watcher.name}, ready since ${watcher.sinceMs.toFixed(1)} ms`;
+    stage.report("a-watcher-misses-nothing", `${since}, on ${watcher.scope.bucket}/${key}: ${what}`);
+  }
+}
+
+/** By key. `before`: only these keys are read again. */
+function problemsOf(
+  stage: FeedStage,
+  watcher: Watcher,
+  before: ReadonlyMap<string, string> | undefined,
+): Map<string, string> {
+  const problems = new Map<string, string>();
+  for (const [key, write] of owedTo(stage, watcher))
+    if (!watcher.seen.has(key)) problems.set(key, `no change after ${write}`);
+  // Without all healers, a member may keep a write that the watcher was shown and that reads of the owners are not.
+  if (watcher.scope.bucket !== REGISTERS && !healerNames.every((name) => stage.healers[name])) return problems;
+  for (const key of [...watcher.seen.keys()]) {
+    const read = before === undefined || before.has(key) ? readAtEnd(stage, watcher.scope.bucket, key) : undefined;
+    const seen = watcher.seen.get(key);
+    const difference = read && seen && differenceOf(stage, seen, read);
+    if (difference !== undefined) problems.set(key, difference);
+  }
+  return problems;
+}
+
+/** For each key that must have had a change, one write that demands it. */
+function owedTo({ all, calls }: FeedStage, watcher: Watcher): Map<string, string> {
+  const { bucket } = watcher.scope;
+  const owed = new Map<string, string>();
+  for (const each of all.record.operations) {
+    const hasWritten = each.outcome === "done" && (each.kind === "put" || Boolean(each.version?.dot));
+    if (each.bucket === bucket && hasWritten && isByMajority(each) && each.startMs > watcher.sinceMs)
+      owed.set(each.key, describe(each));
+  }
+  for (const { name, accesses, outcome, startMs, isRepeat } of bucket === REGISTERS ? calls : []) {
+    if (outcome !== "done" || isRepeat === true || startMs <= watcher.sinceMs) continue;
+    for (const { key, action } of accesses) if (action === "put" || action === "increment") owed.set(key, name);
+  }
+  return new Map([...owed].filter(([key]) => watcher.covers(key)));
+}
+
+/** Undefined if an owner cannot tell, because its record is damaged for good. */
+function readAtEnd({ all }: FeedStage, bucket: string, key: string): Got | undefined {
+  const { world } = all;
+  const r = bucket === REGISTERS ? undefined : "all";
+  const command: GetCommand = { kind: "get", id: world.keyOf(bucket, key).id, r, sloppy: false, local: false, hops: 0 };
+  let read: Got | undefined | null = null;
+  world.request(
+    "reader",
+    all.nodeAt(0) ?? "",
+    command,
+    ANSWER_MS,
+    (reply) => (read = reply?.kind === "got" ? reply : undefined),
+  );
+  world.until(() => read !== null, 2 * ANSWER_MS);
+  return read ?? undefined;
+}
+
+function differenceOf({ all }: FeedStage, seen: Got, read: Got): string | undefined {
+  const [shown, there] = [seen, read].map(({ body, version }) =>
+    live(all.lens.state(body), 0).map(({ value, expiresAtMs }) => ({
+      name: version ?? tagOf(all.world.primitives, value),
+      expires: expiresAtMs !== undefined,
+    })),
+  ) as [Shown[], Shown[]];
+  const isIn = (values: readonly Shown[], { name }: Shown): boolean => values.some((each) => each.name === name);
+  // The member whose clock is first says that a value has expired.
+  const isSame = shown.every((each) => isIn(there, each)) && there.every((each) => each.expires || isIn(shown, each));
+  const text = (values: readonly Shown[]): string => values.map(({ name }) => name).join(", ") || "nothing";
+  return isSame ? undefined : `the last change has ${text(shown)}, and a read ${text(there)}`;
+}
+
+interface Shown {
+  readonly name: string | undefined;
+  readonly expires: boolean;
+}
