@@ -105,6 +105,21 @@ describe("over HTTP", () => {
   });
 });
 
+it("I430: a client's watch needs the right to list for more than one key, and ends when its token is revoked", async () => {
+  const token = await create("watcher", ["read"], "watched");
+  await using client = await connectWith({ token });
+  const watched = client.bucket("watched", { codec: text() });
+  await expect(watched.watch().next()).rejects.toMatchObject({ code: "forbidden" });
+  const events = watched.watch({ key: "k" });
+  await events.next();
+  const waiting = events.next().catch((error: unknown) => error);
+  await cluster().node(0).http.send("DELETE", "/v1/tokens/watcher");
+  for (const { name, http } of cluster().nodes)
+    await until(`${name} refuses the token`, async () => (await as(token, "GET", "/no/path", http.port)) === 401);
+  await cluster().node(0).http.put(kv("watched", "k"), "secret");
+  expect(await waiting).toMatchObject({ code: "unauthorized" });
+});
+
 it("a refusal takes as long for a key or token that exists as for one that does not", async () => {
   const foreign = await create("timed", ALL, "theirs");
   await cluster().node(0).http.put(kv("mine", "large"), "v".repeat(500_000));

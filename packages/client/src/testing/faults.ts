@@ -1,5 +1,12 @@
 /** A transport whose requests fail when a test demands it, before or after they have taken effect. */
-import { isWrite, type ConflictPage, type KeyPage, type Operation, type Transacted } from "@kvorum/core";
+import {
+  isWrite,
+  type ConflictPage,
+  type KeyPage,
+  type Operation,
+  type Transacted,
+  type WatchQuery,
+} from "@kvorum/core";
 import { errorOf, TimeoutError, UnreachableError, type KvorumError, type KvorumErrorCode } from "../errors.js";
 import { itemKeyOf, type Key } from "../key.js";
 import type {
@@ -12,10 +19,10 @@ import type {
 } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 import { TransportAround } from "../transports/around.js";
-import type { ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery } from "../transports/transport.js";
+import type { ChangePage, ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery } from "../transports/transport.js";
 import { pause } from "../waits/aborts.js";
 
-export type FaultyOperation = "get" | "put" | "delete" | "list" | "commit";
+export type FaultyOperation = "get" | "put" | "delete" | "list" | "commit" | "watch";
 
 /** Selects the requests that fail, how many, and how. A field that is not set matches every request. */
 export interface Fault {
@@ -77,6 +84,10 @@ export class FaultyTransport extends TransportAround {
     );
   }
 
+  override watch(query: WatchQuery, options: CallOptions): Promise<ChangePage> {
+    return this.#run("watch", [query], options, () => this.inner.watch(query, options));
+  }
+
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {
     return this.#run("list", [{ bucket }], options, () => this.inner.listKeys(bucket, query, options));
   }
@@ -106,7 +117,7 @@ export class FaultyTransport extends TransportAround {
     if (after > 0) await pause(after, { signal, closed: this.closed });
     signal?.throwIfAborted();
     if (how === "lost-answer") await work();
-    const writes = operation !== "get" && operation !== "list";
+    const writes = operation === "put" || operation === "delete" || operation === "commit";
     throw errorFor(how, writes && how !== "lost-request" && how !== "overloaded" ? "unknown" : "none", timeoutMs);
   }
 }

@@ -44,6 +44,7 @@ export const groups: readonly Group[] = [
     commands: ["buckets", "bucket"],
     add: async (to, cli) => (await import("./commands/buckets.js")).addBucketCommands(to, cli),
   },
+  { commands: ["watch"], add: async (to, cli) => (await import("./commands/watch.js")).addWatchCommand(to, cli) },
   {
     commands: ["resolve"],
     add: async (to, cli) => (await import("./commands/resolve.js")).addResolveCommand(to, cli),
@@ -105,6 +106,7 @@ const headings: Readonly<Record<string, readonly string[]>> = {
     "keys",
     "entries",
     "range",
+    "watch",
     "buckets",
     "bucket",
     "history",

@@ -99,10 +99,12 @@ function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefine
   };
 }
 
-function lineOf(cli: Cli, { key, sort, siblings }: Row): string {
+/** A row without siblings has only its names. */
+export function lineOf(cli: Cli, { key, sort, siblings }: Row): string {
   const name = [key, sort].flatMap((part) => (part === undefined ? [] : keyLine(part))).join("\t");
   const [only] = siblings;
-  if (only === undefined || siblings.length > 1) return `${name}\t(${plural(siblings.length, "sibling")})\n`;
+  if (only === undefined) return `${name}\n`;
+  if (siblings.length > 1) return `${name}\t(${plural(siblings.length, "sibling")})\n`;
   const text =
     only.encoding === "base64" ? `(${plural(Buffer.from(only.value, "base64").length, "byte")})` : only.value;
   const shown = printable(text);

@@ -1,0 +1,126 @@
+/** `watch`: prints changes as they happen, one a line, and resumes after a lost connection. */
+import type { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
+import { bucketProblem } from "@kvorum/core/checks";
+import type { Command } from "commander";
+import { expect, type Entry, type KvorumApi } from "../api.js";
+import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
+import { CliError, usageError } from "../exit.js";
+import { ConnectionError, query, segment } from "../http-client.js";
+import { readAll } from "../io.js";
+import { StopRequest } from "../stop-request.js";
+import { lineOf } from "./entries.js";
+
+interface WatchOptions extends ClientOptions {
+  readonly key?: string;
+  readonly prefix?: string;
+  readonly cursor?: string;
+  readonly limit?: number;
+}
+
+/** A block of server-sent events. It may have only an id, or nothing. */
+type Block = Partial<Record<"event" | "id" | "data", string>>;
+
+const RETRY_MS = 500;
+
+export function addWatchCommand(program: Command, cli: Cli): void {
+  addClientCommand(program, "watch", "print the changes of a bucket, a prefix or a key as they happen, until Ctrl-C")
+    .argument("<bucket>")
+    .argument("[key]", "only this key; in an ordered bucket, all its items")
+    .option("--key <key>", "the same as the argument")
+    .option("--prefix <prefix>", "only keys that begin with it; with a key, only sort keys")
+    .option("--limit <count>", "end after so many changes", wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option("--cursor <id>", "go on after the event with this id, which --json prints in one document a line")
+    .action((bucket: string, key: string | undefined, options: WatchOptions) =>
+      cli.client(options, async (api) => {
+        const problem = bucketProblem(bucket);
+        if (problem !== undefined) throw usageError(problem);
+        if (key !== undefined && options.key !== undefined) throw usageError("name the key once");
+        const path = `/v1/watch/${segment(bucket)}${query({ key: key ?? options.key, prefix: options.prefix })}`;
+        const stop = new StopRequest(cli.io);
+        const ended = new AbortController();
+        await Promise.race([stop.requested, follow(cli, api, path, options, ended.signal)]).finally(() => {
+          ended.abort();
+          stop.dispose();
+        });
+      }),
+    );
+}
+
+/** Only the first attempt fails at once: a wrong address should not look like a quiet bucket. */
+async function follow(
+  cli: Cli,
+  api: KvorumApi,
+  path: string,
+  options: WatchOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  let { cursor, limit: left = Infinity } = options;
+  let connections = 0;
+  for (;;) {
+    const body = await open(api, path, cursor).catch((error: unknown) => {
+      if (connections === 0 || !isPassing(error)) throw error;
+    });
+    for await (const { event, id, data = "{}" } of body === undefined ? [] : blocksOf(body)) {
+      cursor = id ?? cursor;
+      if (event === "ready" && connections++ > 0) cli.say("connected again");
+      else if (event !== undefined) await show(cli, options, event, id, data);
+      if (event === "change" && --left === 0) return;
+    }
+    if (signal.aborted) return;
+    if (body !== undefined) cli.say("the connection has ended; connecting again");
+    await sleep(RETRY_MS, undefined, { signal });
+  }
+}
+
+async function open({ http }: KvorumApi, path: string, cursor: string | undefined): Promise<Readable> {
+  // This goes over to another member if the node is gone.
+  await http.send({ method: "HEAD", path: "/health/live" });
+  const reply = await http.download({ method: "GET", path: path + cursorIn(path, cursor) });
+  if (reply.status !== 200) expect({ ...reply, body: await readAll(reply.body) }, 200);
+  return reply.body;
+}
+
+function cursorIn(path: string, cursor: string | undefined): string {
+  return path.includes("?") ? query({ cursor }).replace("?", "&") : query({ cursor });
+}
+
+function isPassing(error: unknown): boolean {
+  const status = error instanceof CliError ? Number(error.problem["status"]) : 0;
+  return error instanceof ConnectionError || status >= 500 || status === 429;
+}
+
+/** Ends when the connection does, also if it breaks. */
+async function* blocksOf(body: Readable): AsyncGenerator<Block> {
+  let block: Block = {};
+  let rest = "";
+  try {
+    for await (const chunk of body.setEncoding("utf8")) {
+      const lines = (rest + String(chunk)).split("\n");
+      rest = lines.pop() ?? "";
+      for (const line of lines) {
+        const name = /^(event|id|data): /.exec(line)?.[1] as keyof Block | undefined;
+        if (name !== undefined) block[name] = line.slice(name.length + 2);
+        if (line !== "") continue;
+        yield block;
+        block = {};
+      }
+    }
+  } catch {
+    // The caller connects again.
+  }
+}
+
+async function show(
+  cli: Cli,
+  { json }: WatchOptions,
+  event: string,
+  id: string | undefined,
+  data: string,
+): Promise<void> {
+  const change = JSON.parse(data) as Entry & { readonly deleted: boolean };
+  if (json === true) return await cli.printJson({ event, id, ...change });
+  if (event === "ready") return cli.say("watching; Ctrl-C ends it");
+  if (event === "reset") return await cli.print("reset\n");
+  await cli.print(`${change.deleted ? "delete" : "put"}\t${lineOf(cli, change)}`);
+}
