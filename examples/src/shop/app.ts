@@ -74,7 +74,7 @@ export function shopApp(shop: Shop, secret: string, more: Router): Express {
         );
       // If a part ends or fails, the browser connects again and gets everything anew.
       void Promise.race(parts)
-        .catch(() => {})
+        .catch((error: unknown) => console.error(`A page lost its live data: ${String(error)}`))
         .then(() => {
           closed.abort();
           response.destroy();

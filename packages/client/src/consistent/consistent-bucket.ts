@@ -192,8 +192,10 @@ export class ConsistentBucket<T> {
   async *watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Versioned<T>>, void> {
     checkOptions(taken("consistent watch", options));
     const { registers } = this;
-    const { signal } = options;
-    yield* watchOf(registers.sourceFor({ signal }), options, () => registers.listing("keys", { signal }));
+    const { signal, key, prefix } = options;
+    const isOrdered = registers.options.ordered === true || Boolean(key && prefix);
+    const create = (): Promise<void> => registers.kinds.ensure(this.name, isOrdered, registers.deadline({ signal }));
+    yield* watchOf(registers.sourceFor({ signal }), options, create);
   }
 
   /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered` of `kv.consistentBucket`. */

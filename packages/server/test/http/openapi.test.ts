@@ -124,8 +124,9 @@ test("described parameters are accepted, and others are refused", async () => {
     const isBare =
       it.requestBody === undefined ||
       !(it.tags.includes("conflicts") || /\/(restore|previews|transactions|batch)$/.test(path));
-    // The fake node's buckets are not ordered, and it reads no ranges.
-    const isServed = (name: string): boolean => !path.includes("/ranges/") && name !== "sort" && name !== "values";
+    // The fake node's buckets are not ordered, and it serves no ranges and no watchers.
+    const isServed = (name: string): boolean =>
+      !/\/(ranges|watch)\//.test(path) && name !== "sort" && name !== "values";
     for (const { name, schema } of (it.parameters ?? []).filter(
       (one) => one.in === "query" && isBare && isServed(one.name),
     )) {

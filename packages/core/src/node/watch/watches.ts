@@ -57,7 +57,7 @@ export class Watches implements WatchApi {
   watch(query: WatchQuery, reply: Reply<ClientWatched>, hangup?: Hangup): void {
     const { bucket, key, prefix, cursor } = query;
     const scope = { bucket, key, prefix };
-    const refusal = hangup?.hasHappened === true ? CLIENT_GONE : this.#refusal(scope);
+    const refusal = hangup?.hasHappened === true ? CLIENT_GONE : this.#refusal(query);
     if (refusal !== undefined) return reply(refusal);
     const known = this.#takeWatcher(scope, cursor);
     const position = known?.position ?? (cursor === "" ? "none" : this.#texts.parse(scope, cursor));
@@ -84,13 +84,14 @@ export class Watches implements WatchApi {
     this.#feeds.clear();
   }
 
-  #refusal(scope: WatchScope): Outcome<never> | undefined {
+  #refusal(query: WatchQuery): Outcome<never> | undefined {
     const { buckets, stateFormat, refusal } = this.#options;
-    const problem = scopeProblem(scope, isOrderedKind(buckets.kindOf(scope.bucket)));
+    // A watch outlives the deletion of its bucket, and so its order.
+    const problem = scopeProblem(query, query.cursor !== "" || isOrderedKind(buckets.kindOf(query.bucket)));
     if (problem !== undefined) return fail("bad-parameter", problem);
     if (!stateFormat.isKnownToAll) return NOT_UPGRADED;
     if (this.#polls.size >= limits.watchersMax) return TOO_MANY;
-    if (this.#feeds.size >= limits.watchedBucketsMax && !this.#feeds.has(scope.bucket)) return TOO_MANY_BUCKETS;
+    if (this.#feeds.size >= limits.watchedBucketsMax && !this.#feeds.has(query.bucket)) return TOO_MANY_BUCKETS;
     return refusal();
   }
 
