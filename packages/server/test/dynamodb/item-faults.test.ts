@@ -143,7 +143,10 @@ describe("an available table", () => {
     const [owner, ...others] = ownersOf(tables, "carts", "k") as [string, string, string];
     const stranger = all.find((name) => name !== owner && !others.includes(name)) as string;
     await call("PutItem", { TableName: "carts", Item: { pk: S("k"), n: N(10) } });
-    await call("PutItem", { TableName: "carts", Item: { pk: S("gone") } });
+    const gone = Array.from({ length: 50 }, (_, n) => `z${n}`).find(
+      (key) => !ownersOf(tables, "carts", key).includes(stranger),
+    ) as string;
+    await call("PutItem", { TableName: "carts", Item: { pk: S(gone) } });
     await tables.pass(100);
     const links = [owner, stranger].flatMap((a) => all.filter((b) => b !== a).map((b) => [a, b] as const));
     for (const [a, b] of links) cluster.cut(a, b);
@@ -151,7 +154,12 @@ describe("an available table", () => {
       const writes = [adding("carts", "k"), setting("carts", "k", `a${n}`, N(n)), setting("carts", "k", "c", N(n))];
       for (const write of writes) expect(await call("UpdateItem", write, { at: node })).toEqual({});
     }
-    expect(await call("DeleteItem", at("carts", "gone"), { at: others[0] })).toEqual({});
+    expect(await call("DeleteItem", at("carts", gone), { at: stranger })).toEqual({});
+    const startedAtMs = cluster.timeline.nowMs;
+    expect(await call("UpdateItem", { ...at("carts", "k"), UpdateExpression: "REMOVE absent" }, { at: owner })).toEqual(
+      {},
+    );
+    expect(cluster.timeline.nowMs - startedAtMs).toBeLessThan(100);
     expect(await itemOf("k", owner)).toEqual({ pk: S("k"), n: N(11), a2: N(2), c: N(2) });
     for (const [a, b] of links) cluster.heal(a, b);
     await tables.pass(15_000);
@@ -159,9 +167,11 @@ describe("an available table", () => {
     const conflicts = (): unknown =>
       cluster.wait<Outcome<ConflictViews>>((done) => cluster.node("n1").listConflicts({ limit: 10 }, 5_000, done));
     await call("UpdateItem", adding("carts", "n"));
+    const { Items } = await call("Scan", { TableName: "carts", ProjectionExpression: "pk" });
+    expect(Items).not.toContainEqual({ pk: S(gone) });
     await call("UpdateItem", setting("carts", "k", "later", N(1)));
     const Item = { pk: S("k"), n: N(13), a0: N(0), a1: N(1), a2: N(2), c: N(2), later: N(1) };
-    for (const node of all) expect([await itemOf("k", node), await itemOf("gone", node)]).toEqual([Item, undefined]);
+    for (const node of all) expect([await itemOf("k", node), await itemOf(gone, node)]).toEqual([Item, undefined]);
     expect(conflicts()).toMatchObject({ value: { conflicts: [{ key: "k" }] } });
     await call("UpdateItem", setting("carts", "k", "c", N(7)));
     expect(conflicts()).toMatchObject({ value: { conflicts: [] } });

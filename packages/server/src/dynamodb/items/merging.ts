@@ -6,6 +6,7 @@ import { readItem } from "../values/read.js";
 import { equalValues } from "../values/compare.js";
 import { attributeOf, type AttributeValue, type Item, membersOf, setAttribute } from "../values/value.js";
 import { decodeItem, encodeItem, ITEM_TYPE } from "./stored.js";
+import type { WriteRules } from "./write.js";
 
 /** Of an available table's bucket. So the conflict inbox merges as the door does. */
 export const ITEM_RULES: MergeRules = { "": "attributes" };
@@ -103,6 +104,13 @@ export function changesOf(
   const isCrowded = replaced.some(({ changes }) => (changes?.length ?? 0) > RECEIPT_BYTES);
   const counting = increments.size === 0 ? {} : { receipt, isIncremented, isSettled: () => isCrowded };
   return recordChanges(replaced, { value, contentType: ITEM_TYPE }, ITEM_RULES, { text, keyedHash, ...counting });
+}
+
+/** Whether the write means the same if it takes the item for absent, and is merged with it later. */
+export function needsNoItem({ condition, update = [] }: WriteRules): boolean {
+  const isAddition = (action: Action): boolean =>
+    action.op === "ADD" || (action.op === "SET" && "value" in action.term);
+  return condition === undefined && update.every((action) => action.path.length === 1 && isAddition(action));
 }
 
 /** `ADD n :x`, `SET n = n + :x`, and the same with a number that starts at zero. */

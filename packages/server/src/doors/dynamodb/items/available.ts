@@ -2,40 +2,51 @@
  * Items of available tables. A write reads the item, changes it here, and replaces the versions that it has read.
  * Both steps ask a quorum, and make do with one replica when none answers: so no split refuses them (I470).
  */
-import { EMPTY_STATE, equalBytes, NO_CHANGES, operationsOf, type Got, type OperationName } from "@kvorum/core";
+import { EMPTY_STATE, equalBytes, NO_CHANGES, ok, operationsOf, type Got, type OperationName } from "@kvorum/core";
 import type { Failure, KeyState, PutDone, QuorumArg, Reply, RequestOptions, Sibling } from "@kvorum/core";
 import { unitsOf } from "../../../dynamodb/items/capacity.js";
-import { besideConflicts, changesOf, merged, stateIn } from "../../../dynamodb/items/merging.js";
+import { besideConflicts, changesOf, merged, needsNoItem, stateIn } from "../../../dynamodb/items/merging.js";
 import { decodeItem, ITEM_TYPE } from "../../../dynamodb/items/stored.js";
 import { applyWrite, returned, type PlannedWrite, type Written } from "../../../dynamodb/items/write.js";
 import { NodeFailure } from "../../../inbox/node-keys.js";
 import { type Calling, held } from "./holding.js";
 import { answerForgotten } from "./invocations.js";
 
-type Read = Pick<Got, "body" | "context"> & { readonly isQuorum: boolean };
+/** `from`: how many replicas have answered. */
+type Read = Pick<Got, "body" | "context"> & { readonly from: "quorum" | "one" | "none" };
 
 /** How long a quorum is waited for. Members that have just been cut off are not known to be down yet. */
 const QUORUM_WAIT_MS = 1_000;
 const NOTHING = new Uint8Array();
-/** Where no owner can be reached, a write cannot know the item. It is merged with the other versions later. */
-const UNKNOWN: Read = { body: NOTHING, context: NOTHING, isQuorum: false };
+const UNREAD: Read = { body: NOTHING, context: NOTHING, from: "none" };
 
 export function readAvailable(context: Calling, id: Uint8Array): Promise<Read> {
   return held(context, (reply) => read(context, id, context.options("read"), reply));
 }
 
 function read({ node }: Calling, id: Uint8Array, options: RequestOptions, reply: Reply<Read>): void {
-  const ask = (r: QuorumArg): void => {
+  const ask = (r: "quorum" | "one"): void => {
     const command = { kind: "get", id, r, sloppy: true, local: false, hops: 0 } as const;
-    node.get(node.request(id, briefly(options)), command, (outcome) => {
-      if (!outcome.ok) return r === "quorum" && isUnreached(outcome.failure) ? ask("one") : reply(outcome);
-      reply({
-        ok: true,
-        value: { body: outcome.value.body, context: outcome.value.context, isQuorum: r === "quorum" },
-      });
+    node.get(node.request(id, r === "quorum" ? briefly(options) : options), command, (outcome) => {
+      if (outcome.ok) reply(ok({ body: outcome.value.body, context: outcome.value.context, from: r }));
+      else if (r === "quorum" && isUnreached(outcome.failure)) ask("one");
+      else reply(outcome);
     });
   };
-  ask("quorum");
+  const { all } = node.placement(node.keyOfId(id).partition);
+  ask(2 * alive(node, all).length > all.length ? "quorum" : "one");
+}
+
+/** Where all owners are cut off, a write that needs nothing of the item goes on without it. Fallbacks keep it for the merge. */
+function readToWrite(context: Calling, id: Uint8Array, { rules }: PlannedWrite): Promise<Read> {
+  const { node } = context;
+  const mayGoOn = (): boolean =>
+    alive(node, node.placement(node.keyOfId(id).partition).all).length === 0 && needsNoItem(rules);
+  return held(context, (reply) =>
+    read(context, id, context.options("write"), (outcome) =>
+      reply(!outcome.ok && isUnreached(outcome.failure) && mayGoOn() ? ok(UNREAD) : outcome),
+    ),
+  );
 }
 
 export async function writeAvailable(
@@ -46,12 +57,7 @@ export async function writeAvailable(
 ): Promise<Written> {
   const { node, primitives } = context;
   const { action, update = [] } = write.rules;
-  const mayBeBlind = action === "put" || action === "update";
-  const found = await held<Read>(context, (reply) =>
-    read(context, id, context.options("write"), (outcome) =>
-      reply(!outcome.ok && mayBeBlind && isUnreached(outcome.failure) ? { ok: true, value: UNKNOWN } : outcome),
-    ),
-  );
+  const found = await readToWrite(context, id, write);
   const state = stateIn(primitives, found);
   const shown = merged(primitives, state.siblings);
   const key = name.id.toString(16);
@@ -59,22 +65,26 @@ export async function writeAvailable(
   if (hasOperation(state, operationId)) return repeated(write, shown.bytes);
 
   const { stored, written } = applyWrite(write, shown.bytes);
-  if (stored === undefined && state.siblings.every(({ deleted }) => deleted)) return written;
+  // A delete leaves its tombstone unless a quorum knows no item: the other side of a split may have one.
+  const isNeedless = action !== "delete" || found.from === "quorum";
+  if (stored === undefined && isNeedless && state.siblings.every(({ deleted }) => deleted)) return written;
   const part =
     stored && action === "update" ? besideConflicts(primitives, state.siblings, shown, update, stored) : undefined;
   const value = part?.value ?? stored;
-  const put = putOf(id, value, part === undefined ? found.context : contextOf(context, id, part.replaced));
-  const changes =
-    value && changesOf(primitives, part?.replaced ?? state.siblings, value, update, operationId.subarray(0, 8));
+  const replaced = part?.replaced ?? state.siblings;
+  // Without any context, a delete would ask for a quorum.
+  const isAsRead = part === undefined && (value !== undefined || found.context.length > 0);
+  const put = putOf(id, value, isAsRead ? found.context : contextOf(context, id, replaced));
+  const changes = value && changesOf(primitives, replaced, value, update, operationId.subarray(0, 8));
   // Attempts may differ in what they have read. Then the coordinator takes the second for another write, and refuses it.
   const operation = node.operationOf(key, put, 1);
-  let w: QuorumArg = found.isQuorum ? "quorum" : "one";
+  let w: QuorumArg = found.from === "quorum" ? "quorum" : "one";
   try {
     await held<PutDone>(context, (reply) => {
       const options = context.options("write");
       const request = node.request(id, w === "quorum" ? briefly(options) : options);
       node.put(request, { kind: "put", ...put, w, operation, changes: changes ?? NO_CHANGES }, (outcome) => {
-        w = "one";
+        if (!outcome.ok && isUnreached(outcome.failure)) w = "one";
         reply(outcome);
       });
     });
@@ -93,7 +103,7 @@ function putOf(id: Uint8Array, value: Uint8Array | undefined, context: Uint8Arra
 
 function contextOf({ node }: Calling, id: Uint8Array, versions: readonly Sibling[]): Uint8Array {
   const vector = versions.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector);
-  const { stamp } = versions.reduce((a, b) => (b.stamp > a.stamp ? b : a));
+  const stamp = Math.max(0, ...versions.map((version) => version.stamp)) as Sibling["stamp"];
   return node.states.sealContext(node.keyOfId(id), { vector, stamp });
 }
 
@@ -106,6 +116,9 @@ function repeated({ rules }: PlannedWrite, now: Uint8Array | undefined): Written
   if (rules.returns === "ALL_OLD" || rules.returns === "UPDATED_OLD") throw answerForgotten();
   return { attributes: returned(rules, undefined, now && decodeItem(now)), usage: unitsOf(1) };
 }
+
+const alive = (node: Calling["node"], members: readonly string[]): string[] =>
+  members.filter((name) => name === node.self || node.membership.seemsAlive(name));
 
 const isUnreached = ({ code }: Failure): boolean => code === "quorum-not-met";
 
