@@ -70,7 +70,7 @@ export interface IndexQuery extends PageQuery, Bounds {
 /** A key or an item that has a value. Its fields are computed when they are used. */
 export interface PageItem extends ItemNames {
   readonly id: Uint8Array;
-  /** Undefined if there are siblings. */
+  /** Undefined if there are siblings, also if one of them is a tombstone. */
   readonly value: Uint8Array | undefined;
   /** What a read of this item would answer. */
   readonly got: Got;
