@@ -57,7 +57,7 @@ describe("the README's first minute", () => {
   let base: number;
   let dev: Dev;
   beforeAll(async () => {
-    base = await freePortBase(22);
+    base = await freePortBase(23);
     dev = new Dev(["--port-base", String(base)]);
     await dev.ready();
   });
@@ -74,9 +74,9 @@ describe("the README's first minute", () => {
     expect(dev.words.join("")).not.toMatch(/ info /);
   });
 
-  /** A program with the peer ports of this test. */
+  /** A program with the ports of this test. */
   function withPorts(program: string): string {
-    return program.replaceAll(/:74([0-9])1/g, (_, i) => `:${base + 10 * Number(i) + 1}`);
+    return program.replaceAll(/:74(\d\d)/g, (_, offset) => `:${base + Number(offset)}`);
   }
 
   it("works as printed: two people change one cart, and both changes arrive without a question", async () => {
@@ -90,15 +90,16 @@ describe("the README's first minute", () => {
     for (const name of ["n1", "n2", "n3"]) expect(output.split(merged).at(-1)).toContain(name);
   });
 
-  it("its program prints what it says", async () => {
+  it.each([0, 1])("its program %i prints what it says", async (place) => {
     // The folder is inside the repository so that imports find the packages, as they do in a user's project.
     const folder = await mkdtemp(fileURLToPath(new URL("../node_modules/.kvorum-readme-", import.meta.url)));
     onTestFinished(() => rm(folder, { recursive: true, force: true }));
     const readme = await readFile(new URL("../README.md", import.meta.url), "utf8");
-    const [, program = ""] = /```js\n([\s\S]*?)```/.exec(readme) ?? [];
+    const [, program = ""] = [...readme.matchAll(/```js\n([\s\S]*?)```/g)][place] ?? [];
     const [, printed] = /\/\/ → (.*)/.exec(program) ?? [];
     await writeFile(join(folder, "cart.mjs"), withPorts(program));
-    expect((await run(process.execPath, [join(folder, "cart.mjs")])).stdout).toBe(`${printed}\n`);
+    const env = { ...process.env, AWS_EC2_METADATA_DISABLED: "true" };
+    expect((await run(process.execPath, [join(folder, "cart.mjs")], { env })).stdout).toBe(`${printed}\n`);
   });
 
   it("the programs of the packages' READMEs compile under --strict, end by themselves and print no errors", async () => {
