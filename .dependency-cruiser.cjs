@@ -175,6 +175,13 @@ module.exports = {
       to: { path: "^packages/server/src/", pathNot: "^packages/server/src/(http|observability)/" },
     },
     {
+      name: "dynamodb-is-pure",
+      comment: "values, expressions and definitions know neither a cluster nor a door",
+      severity: "error",
+      from: { path: "^packages/server/src/dynamodb/" },
+      to: { path: "^packages/server/src/", pathNot: "^packages/server/src/dynamodb/" },
+    },
+    {
       name: "doors-import-no-other-door",
       severity: "error",
       from: { path: "^packages/server/src/doors/([^/]+)/" },

@@ -105,15 +105,16 @@ it.each([
   const folder = await mkdtemp(join(root, "node_modules/.kvorum-guide-"));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   const withSeeds = program.replaceAll(/\["127\.0\.0\.1:74[^\]]*\]/g, JSON.stringify(cluster.seeds));
-  await writeFile(join(folder, "guide.mjs"), withSeeds);
-  const { stdout } = await run(process.execPath, [join(folder, "guide.mjs")]);
+  await writeFile(join(folder, "guide.mjs"), withSeeds.replaceAll("127.0.0.1:7402", addressOf("7402")));
+  const env = { ...process.env, AWS_EC2_METADATA_DISABLED: "true" };
+  const { stdout } = await run(process.execPath, [join(folder, "guide.mjs")], { env });
   expect(stdout.trimEnd().split("\n")).toEqual(printed);
 });
 
-/** The first node of the cluster has port 7400 in the pages, its peer port is 7401, and the other nodes follow by tens. */
+/** The first node of the cluster has port 7400 in the pages, its peer port is 7401, that for DynamoDB 7402, and the other nodes follow by tens. */
 function addressOf(port: string): string {
   const node = cluster.nodes[Number(port[2])];
-  return String(port.endsWith("0") ? node?.http : node?.address);
+  return String([node?.http, node?.address, node?.dynamodb][Number(port[3])]);
 }
 
 it.each([

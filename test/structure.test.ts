@@ -35,6 +35,7 @@ const broken: readonly (readonly [file: string, imported: string, rule: string, 
   ["packages/server/src/runtime/run-node.ts", "packages/server/src/cli/fine.ts", "composition-imports-no-cli"],
   ["packages/server/src/doors/a.ts", "packages/server/src/storage/fine.ts", "doors-import-no-adapters"],
   ["packages/server/src/http/a.ts", "packages/server/src/doors/fine.ts", "http-knows-no-door", "type"],
+  ["packages/server/src/dynamodb/a.ts", "packages/server/src/doors/fine.ts", "dynamodb-is-pure", "type"],
   ["packages/server/src/doors/rest/a.ts", "packages/server/src/doors/dynamodb/fine.ts", "doors-import-no-other-door"],
   ["packages/server/src/a.ts", `${core}/base/fine.ts`, "one-entry-for-each-package"],
 ];

@@ -3,10 +3,19 @@ import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
 
-type Name = "helm" | "nginx" | "promtool" | "kubectl" | "kube-apiserver" | "etcd" | "weed";
+type Name =
+  | "helm"
+  | "nginx"
+  | "promtool"
+  | "kubectl"
+  | "kube-apiserver"
+  | "etcd"
+  | "weed"
+  | "tofu"
+  | "terraform-provider-aws";
 type Checker = (args: readonly string[], input?: string) => SpawnSyncReturns<string>;
 
-/** Finds or installs the program, and returns its path. If it cannot be had, skips the test, with the reason. */
+/** Finds or installs the program, and returns its path: for a provider of OpenTofu, the folder of plugins. If it cannot be had, skips the test, with the reason. */
 export function installed(name: Name, { skip }: TestContext): string {
   const script = fileURLToPath(new URL("../checker.sh", import.meta.url));
   const { status, stdout, stderr } = spawnSync("bash", [script, name], { encoding: "utf8" });

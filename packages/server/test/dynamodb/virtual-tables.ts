@@ -52,7 +52,7 @@ export class VirtualTables {
     const table: Table = {
       ...{ name, id: name, bucket: tableBucket(name, "0".repeat(12)), createdAtMs: 0, isAvailable: false },
       ...{ key: { hash: [{ name: "pk", type: "S" }], range: [] }, localIndexes: [], globalIndexes: [], streams: [] },
-      ...{ isProtected: false, capacity: {}, attributeOrder: [], ...this.catalogue.find(name), ...settings, revision },
+      ...{ isProtected: false, capacity: {}, ...this.catalogue.find(name), ...settings, revision },
     };
     const kind = table.isAvailable ? { merge: ITEM_RULES } : { consistency: "consistent" as const };
     const bucket = {

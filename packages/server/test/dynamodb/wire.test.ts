@@ -1,8 +1,11 @@
 /** The door's protocol: what it answers to requests that no SDK would send, and whom it lets in. */
 import { crc32, gzipSync } from "node:zlib";
 import type { DynamoDB } from "@aws-sdk/client-dynamodb";
+import type { TokenRecord } from "@kvorum/core";
 import { describe, expect, test } from "vitest";
 import { openConfigOf } from "../../src/config/open-options.js";
+import { accessKeyOf } from "../../src/dynamodb/access-keys.js";
+import type { NodeInProcess } from "../../src/runtime/run-node.js";
 import { tableInput, useDoors } from "./door.js";
 
 const KEY = { pk: { S: "a" }, sk: { S: "b" } };
@@ -102,6 +105,15 @@ describe("with tokens", () => {
       await expect(wrong.describeTable({ TableName: "one" })).rejects.toMatchObject(refusal("InvalidSignature"));
     await doors.rest("DELETE", "/v1/tokens/app");
     await expect(client().listTables({})).rejects.toMatchObject(refusal("UnrecognizedClient"));
+  });
+
+  test("I450: the secret depends on the members' key, and no list of tokens shows it", async () => {
+    const { secretAccessKey } = await keyOf("hidden", ALL);
+    const { access } = doors.nodes[1] as NodeInProcess;
+    const record = access.tokens().find(({ name }) => name === "hidden") as TokenRecord;
+    expect(accessKeyOf(access.memberKey as Uint8Array, record)).toMatchObject({ secretAccessKey });
+    expect(accessKeyOf(new Uint8Array(32), record)).not.toMatchObject({ secretAccessKey });
+    expect(await (await doors.rest("GET", "/v1/tokens")).text()).not.toContain(secretAccessKey);
   });
 
   test("a token's rights apply to tables by name, whether they exist or not", async () => {

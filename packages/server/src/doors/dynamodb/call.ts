@@ -39,7 +39,7 @@ export function contextOf(
       return { door: "dynamodb", by: caller.name, from: socket.remoteAddress, operation, table: arn.table };
     };
     if (arn.account === account && refusalOf(caller, needs, arn.table) === undefined) {
-      if (needs === "configure") log("info", "audit", about());
+      if (needs.includes("configure")) log("info", "audit", about());
       return arn.table;
     }
     access.denied({ ...about(), why: "forbidden" });

@@ -54,7 +54,7 @@ export const updateTable: Operation = async (json, context) => {
 };
 
 export const deleteTable: Operation = async (json, context) => {
-  const name = context.allowed(readNamed(OF_TABLE, json).TableName, "configure");
+  const name = context.allowed(readNamed(OF_TABLE, json).TableName, ["configure", "write"]);
   const { dropped } = await change(context, name, ({ table }) => {
     if (found(table, name).isProtected)
       throw invalid(

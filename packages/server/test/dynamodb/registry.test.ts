@@ -1,0 +1,132 @@
+/** Changes of tables in virtual time: with members that die or hang, and very many of them. */
+import { randomUUID } from "node:crypto";
+import { HASH_MAX, limits } from "@kvorum/core";
+import { expect, test } from "vitest";
+import { count } from "../../../core/test/counts.js";
+import { testPrimitives as primitives } from "../../../core/test/primitives.js";
+import type { Table } from "../../src/dynamodb/table.js";
+import { named, newTable } from "../../src/dynamodb/tables/create.js";
+import type { CreateTable } from "../../src/dynamodb/tables/members.js";
+import { Catalogue } from "../../src/tables/catalogue.js";
+import { Registry, type Named } from "../../src/tables/registry.js";
+import { tableInput } from "./door.js";
+import { S, VirtualTables } from "./virtual-tables.js";
+
+const MEMBERS = ["n1", "n2", "n3"];
+const ITEM = { pk: S("a"), sk: S("b") };
+
+function tableOf(name: string): Table {
+  return named(newTable(tableInput(name) as CreateTable, { nowMs: 0, unique: randomUUID() }).table, name);
+}
+
+const creating = (name: string) => (before: Named) => (before.table ? before : { table: tableOf(name), tags: [] });
+const dropping = (): Named => ({ table: undefined, tags: [] });
+
+/** The registry and the catalogue of one member. */
+function doorOf(world: VirtualTables, member: string) {
+  const { clock, cluster } = world;
+  const [node, catalogue] = [cluster.node(member), new Catalogue()];
+  catalogue.follow(node.tableBuckets, () => {});
+  const registry = new Registry({ node, primitives, clock, catalogue, timeoutMs: limits.requestTimeoutMs });
+  const change = (name: string, edit: (before: Named) => Named) =>
+    world.wait(registry.change(name, { deadlineAtMs: clock.monotonicMs() + 20_000 }, edit));
+  return { catalogue, change };
+}
+
+/** How many records a member stores, and how many other entries with how many bytes. */
+function storedAt({ cluster }: VirtualTables, member: string) {
+  const { storage } = cluster.member(member);
+  const stored = { records: 0, entries: 0, bytes: 0 };
+  for (let partition = 0; partition <= cluster.founding.partitions; partition++)
+    cluster.wait((done) => storage.scan(partition, 0n, HASH_MAX, () => ++stored.records > 0, done));
+  const take = (_name: string, value: Uint8Array): void => {
+    stored.entries++;
+    stored.bytes += value.length;
+  };
+  cluster.wait<void>((done) => storage.scanMeta("", take, done));
+  return stored;
+}
+
+test("I446: what a member has decided but not published, the next change of the name finishes", async () => {
+  const world = new VirtualTables();
+  const [first, second] = [doorOf(world, "n1"), doorOf(world, "n2")];
+  const { tableBuckets } = world.cluster.node("n1");
+  tableBuckets.define = tableBuckets.drop = () => {
+    throw new Error("died");
+  };
+  await expect(first.change("orders", creating("orders"))).rejects.toThrow("died");
+  expect(second.catalogue.all()).toEqual([]);
+  const { table } = await second.change("orders", (before) => before);
+  expect(first.catalogue.all()).toEqual([table]);
+  await expect(first.change("orders", dropping)).rejects.toThrow("died");
+  const { table: next } = await second.change("orders", creating("orders"));
+  expect(next?.id).not.toBe(table?.id);
+  expect(first.catalogue.allNamed("orders")).toEqual([next]);
+});
+
+test("I446: a definition that is published late neither undoes a change nor brings a table back", async () => {
+  const world = new VirtualTables();
+  const { change, catalogue } = doorOf(world, "n1");
+  const { tableBuckets } = world.cluster.node("n1");
+  const define = tableBuckets.define.bind(tableBuckets);
+  let late = (): unknown => undefined;
+  tableBuckets.define = (bucket, reply) => {
+    late = () => world.cluster.wait((done) => world.cluster.node("n3").tableBuckets.define(bucket, done));
+    tableBuckets.define = define;
+    define(bucket, reply);
+  };
+  await change("orders", creating("orders"));
+  await change("orders", ({ table, tags }) => ({ table: table && { ...table, isProtected: true }, tags }));
+  late();
+  expect(catalogue.find("orders")?.isProtected).toBe(true);
+  await change("orders", dropping);
+  late();
+  expect(catalogue.all()).toEqual([]);
+});
+
+test("a table whose register was lost keeps its items, and can still be deleted", async () => {
+  const world = new VirtualTables();
+  world.define("orders");
+  const { change, catalogue } = doorOf(world, "n2");
+  expect((await change("orders", creating("orders"))).table?.id).toBe("orders");
+  await change("orders", dropping);
+  expect(catalogue.all()).toEqual([]);
+});
+
+test.each(["dead", "cut off"])("creating and dropping takes well under a second while a member is %s", async (how) => {
+  const world = new VirtualTables();
+  const { change } = doorOf(world, "n1");
+  const names = ["one", "two", "three", "four", "five", "six"];
+  for (const name of names) await doorOf(world, "n3").change(name, creating(name));
+  if (how === "dead") world.cluster.kill("n3");
+  else for (const other of ["n1", "n2"]) world.cluster.cut(other, "n3");
+  // Until the others have noticed a member that is silent, they give it a second.
+  if (how === "cut off") await world.pass(15_000);
+  for (const name of names) {
+    const startMs = world.clock.monotonicMs();
+    await change(name, dropping);
+    await change(name, creating(name));
+    expect(world.clock.monotonicMs() - startMs).toBeLessThan(500);
+  }
+});
+
+test("I448: tables that were deleted leave no records, and further ones need no more room", async () => {
+  const world = new VirtualTables();
+  const doors = MEMBERS.map((member) => doorOf(world, member));
+  const rounds = count(24, 3_000);
+  const churn = async (prefix: string) => {
+    for (let round = 0; round < rounds; round++) {
+      const TableName = `${prefix}-${round % (rounds / 2)}`;
+      await doors[round % 3]?.change(TableName, creating(TableName));
+      expect(await world.call("PutItem", { TableName, Item: ITEM })).toEqual({});
+      await doors[(round + 1) % 3]?.change(TableName, dropping);
+    }
+    world.cluster.timeline.run(15 * 60_000);
+    return MEMBERS.map((member) => storedAt(world, member));
+  };
+  const [first, second] = [await churn("first"), await churn("other")];
+  for (const [at, { records, bytes }] of second.entries()) {
+    expect(records).toBe(0);
+    expect(bytes).toBeLessThan((first[at]?.bytes ?? 0) * 1.2);
+  }
+});
