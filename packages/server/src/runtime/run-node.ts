@@ -31,7 +31,7 @@ import { goneText, watchFolder } from "../data-folder/gone.js";
 import { readMemberKey, writeMemberKey } from "../data-folder/member-key.js";
 import { markLeft } from "../data-folder/left.js";
 import { Expirer } from "../doors/dynamodb/items/expirer.js";
-import { createDynamoDoor } from "../doors/dynamodb/door.js";
+import { createDynamoDoor, servedOf } from "../doors/dynamodb/door.js";
 import { createRestDoor, type RestDoor } from "../doors/rest/door.js";
 import { HttpServer, type HttpDoor } from "../http/server.js";
 import { addCertificateMetrics } from "../observability/metrics/certificate-metrics.js";
@@ -260,13 +260,6 @@ async function startOn(
       log("warn", "--new-admin-token is ignored: this cluster asks for no tokens; --auth turns them on");
     }
     const doors = { node, primitives, access };
-    rest = createRestDoor(server.context, {
-      ...{ ...doors, snapshots, slowRequests, usage: usage.now, tables: catalogue },
-      certificate: certificates && (() => certificates.report),
-    });
-    const open = (door: HttpDoor, setting: "http" | "dynamodb"): Promise<Address> | undefined =>
-      config[setting] && bound(config[setting], setting, (host, port) => server.listen(door, host, port));
-    const http = await open(rest, "http");
     const registry = new Registry({
       node,
       primitives,
@@ -274,8 +267,16 @@ async function startOn(
       clock: systemClock,
       timeoutMs: config.requestTimeoutMs,
     });
+    const tables = servedOf({ ...doors, catalogue, registry }, systemClock);
+    rest = createRestDoor(server.context, {
+      ...{ ...doors, tables, snapshots, slowRequests, usage: usage.now },
+      certificate: certificates && (() => certificates.report),
+    });
+    const open = (door: HttpDoor, setting: "http" | "dynamodb"): Promise<Address> | undefined =>
+      config[setting] && bound(config[setting], setting, (host, port) => server.listen(door, host, port));
+    const http = await open(rest, "http");
     watches.push(activateIndexes({ node, catalogue, registry, log, clock: systemClock }));
-    const dynamodb = await open(createDynamoDoor(server.context, { ...doors, catalogue, registry }), "dynamodb");
+    const dynamodb = await open(createDynamoDoor(server.context, tables), "dynamodb");
     const whereabouts = {
       address: addressText(config.advertise ?? (peer && reachable(peer))),
       http: addressText(config.httpAdvertise ?? (http && reachable(http))),

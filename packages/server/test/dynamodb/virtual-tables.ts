@@ -3,11 +3,12 @@ import { everyone, limits, tableBucket, type Clock, type Outcome } from "@kvorum
 import { TestCluster } from "../../../core/test/node/cluster.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import type { Context } from "../../src/doors/dynamodb/operation.js";
-import { operations } from "../../src/doors/dynamodb/operations/all.js";
+import { operations, streamOperations } from "../../src/doors/dynamodb/operations/all.js";
 import { DynamoError } from "../../src/dynamodb/errors.js";
 import { indexDefinitionsOf } from "../../src/dynamodb/items/index-keys.js";
 import { ITEM_RULES } from "../../src/dynamodb/items/merging.js";
 import { tableFunctions } from "../../src/dynamodb/items/write-function.js";
+import { recorderOf } from "../../src/dynamodb/streams/records.js";
 import type { Table } from "../../src/dynamodb/table.js";
 import { NodeFailure } from "../../src/inbox/node-keys.js";
 import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
@@ -34,7 +35,11 @@ export class VirtualTables {
   constructor(members = 3) {
     const { cluster, catalogue } = this;
     const { timeline } = cluster;
-    cluster.more = { functions: tableFunctions, indexesOf: (bucket) => indexDefinitionsOf(catalogue.ofBucket(bucket)) };
+    cluster.more = {
+      functions: tableFunctions,
+      recorderOf: (bucket) => recorderOf(catalogue.ofBucket(bucket)),
+      indexesOf: (bucket) => indexDefinitionsOf(catalogue.ofBucket(bucket)),
+    };
     for (let n = 1; n <= members; n++) cluster.start(`n${n}`);
     cluster.settle();
     catalogue.follow(cluster.node("n1").tableBuckets, () => {});
@@ -73,7 +78,10 @@ export class VirtualTables {
   async begin(operation: string, request: object, sent: Sent = {}): Promise<Answer> {
     const body = Buffer.from(JSON.stringify(request));
     try {
-      const answer = await operations[operation]?.(JSON.parse(String(body)), this.#contextOf(operation, body, sent));
+      const answer = await (operations[operation] ?? streamOperations[operation])?.(
+        JSON.parse(String(body)),
+        this.#contextOf(operation, body, sent),
+      );
       return JSON.parse(answer instanceof Uint8Array ? String(answer) : JSON.stringify(answer)) as Answer;
     } catch (error) {
       if (error instanceof NodeFailure) return { error: error.problem.code, effect: error.problem.effect };
@@ -105,6 +113,7 @@ export class VirtualTables {
       ...{ node: this.cluster.node(at), primitives, clock, catalogue, caller: everyone, operation, body },
       ...{ accessKeyId: "key", invocationId: id, attempt, deadlineAtMs: clock.monotonicMs() + HELD_MS },
       options: () => ({ door: "dynamodb", timeoutMs: limits.requestTimeoutMs }),
+      ...{ region: "local", account: "0".repeat(12), allowed: (name: string) => name },
       table(name) {
         const table = catalogue.find(name);
         if (table === undefined) throw new DynamoError("ResourceNotFoundException", "Requested resource not found");

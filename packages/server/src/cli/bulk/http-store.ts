@@ -77,18 +77,29 @@ export class HttpStore implements BulkStore {
 
   async close(): Promise<void> {}
 
-  /** Repeats `work` with growing pauses, as long as the error is one that may pass. */
-  async #persist<T>(work: (attempt: number) => Promise<T>): Promise<T> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await work(attempt);
-      } catch (error) {
-        const waitMs = this.retryMs[attempt - 1];
-        if (waitMs === undefined || !isPassing(error)) throw error;
-        this.retries++;
-        await sleep(Math.max(waitMs * (0.5 + Math.random()), retryAfterMs(error)));
-        if (error instanceof ConnectionError) await refuseOtherCluster(this.api, this.cluster);
-      }
+  #persist<T>(work: (attempt: number) => Promise<T>): Promise<T> {
+    const beforeRetry = async (error: unknown): Promise<void> => {
+      this.retries++;
+      if (error instanceof ConnectionError) await refuseOtherCluster(this.api, this.cluster);
+    };
+    return persisting(work, beforeRetry, this.retryMs);
+  }
+}
+
+/** Repeats `work` with growing pauses, as long as the error is one that may pass. */
+export async function persisting<T>(
+  work: (attempt: number) => Promise<T>,
+  beforeRetry: (error: unknown) => Promise<void> | void,
+  retryMs: readonly number[] = RETRY_MS,
+): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await work(attempt);
+    } catch (error) {
+      const waitMs = retryMs[attempt - 1];
+      if (waitMs === undefined || !isPassing(error)) throw error;
+      await sleep(Math.max(waitMs * (0.5 + Math.random()), retryAfterMs(error)));
+      await beforeRetry(error);
     }
   }
 }

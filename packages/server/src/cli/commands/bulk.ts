@@ -13,6 +13,7 @@ import { InputError } from "../bulk/input/input-error.js";
 import { jsonEntry, settingsLine } from "../bulk/json-lines.js";
 import { progressBar } from "../bulk/progress.js";
 import type { BulkStore, StoredValue } from "../bulk/store.js";
+import { TableStore } from "../bulk/tables/table-store.js";
 import { walk } from "../bulk/walk.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
 import { exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
@@ -20,10 +21,11 @@ import { formatBytes, keyLine, plural, printable } from "../output.js";
 
 interface BulkOptions extends ClientOptions {
   readonly concurrency?: number;
+  readonly table?: boolean;
+  readonly dir?: string;
 }
 
 interface ImportCommandOptions extends BulkOptions {
-  readonly dir?: string;
   readonly key?: readonly string[];
   readonly sort?: readonly string[];
   readonly encoding?: string;
@@ -69,7 +71,8 @@ export function addBulkCommands(program: Command, cli: Cli): void {
     .option("--blind", "do not read first: faster for an empty bucket, but existing values become siblings")
     .option("--allow-too-large", "exit 0 although values were too large for the server; they are named all the same")
     .addOption(concurrency())
-    .action(async (bucket: string, file: string | undefined, options: ImportCommandOptions) => {
+    .addOption(tableOption("import", "the file or folder is an export of DynamoDB"))
+    .action(async (bucket: string, file: string | undefined, options: ImportCommandOptions, command: Command) => {
       if ((file === undefined) === (options.dir === undefined)) {
         throw usageError("import takes a file (- is stdin) or --dir DIR, one of the two");
       }
@@ -80,6 +83,10 @@ export function addBulkCommands(program: Command, cli: Cli): void {
       if (options.dir !== undefined && (options.key ?? options.encoding) !== undefined) {
         throw usageError("--key and --encoding are for a file of records: with --dir, each file's path is its key");
       }
+      const table = await asTable(cli, "import", bucket, command, (tables, store) =>
+        tables.importTable(cli, store, file ?? (options.dir as string), options.json === true),
+      );
+      if (table) return;
       const source =
         options.dir === undefined ? await recordSource(cli, file as string, options) : await folderSource(options.dir);
       await cli
@@ -101,9 +108,50 @@ export function addBulkCommands(program: Command, cli: Cli): void {
     .option("--settings", "begin with a line of the bucket's settings, which import applies")
     .option("--text", "write every value as a string, also those that are JSON")
     .addOption(concurrency())
-    .action((bucket: string, options: ExportCommandOptions) =>
-      cli.client(options, (api) => runExport(cli, api, bucket, options), options.concurrency ?? HTTP_CONNECTIONS),
-    );
+    .addOption(tableOption("export", 'write lines {"Item":…} as DynamoDB does'))
+    .addOption(
+      new Option("--dir <dir>", "for a table: write a folder with gzipped data and manifests").conflicts(
+        OF_BUCKETS.export,
+      ),
+    )
+    .action(async (bucket: string, options: ExportCommandOptions, command: Command) => {
+      const table = await asTable(cli, "export", bucket, command, (tables, store) =>
+        tables.exportTable(cli, store, options.dir, options.json === true),
+      );
+      if (table) return;
+      await cli.client(options, (api) => runExport(cli, api, bucket, options), options.concurrency ?? HTTP_CONNECTIONS);
+    });
+}
+
+/** The options that only a bucket takes. */
+const OF_BUCKETS = {
+  import: ["key", "sort", "encoding", "settings", "blind", "allowTooLarge", "concurrency"],
+  export: ["prefix", "siblings", "settings", "text", "concurrency"],
+};
+
+function tableOption(use: "import" | "export", effect: string): Option {
+  return new Option("--table", `the name is a table's (assumed if no bucket has it): ${effect}`).conflicts(
+    OF_BUCKETS[use],
+  );
+}
+
+/** Runs `work` and returns true if the command is about a table. */
+async function asTable(
+  cli: Cli,
+  use: "import" | "export",
+  name: string,
+  command: Command,
+  work: (tables: typeof import("./bulk-tables.js"), store: TableStore) => Promise<ExitCode>,
+): Promise<boolean> {
+  const options = command.optsWithGlobals<BulkOptions>();
+  let isTable = options.table === true || (use === "export" && options.dir !== undefined);
+  if (!isTable && OF_BUCKETS[use].some((option) => command.getOptionValueSource(option) === "cli")) return false;
+  await cli.client(options, async (api) => {
+    const store = new TableStore(api, name);
+    isTable ||= await store.isMeant(use);
+    return isTable ? work(await import("./bulk-tables.js"), store) : exitCodes.done;
+  });
+  return isTable;
 }
 
 interface Source {

@@ -2,6 +2,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";
+import type { Clock } from "@kvorum/core";
 import { accountOf } from "../../dynamodb/arn.js";
 import { DynamoError, echo } from "../../dynamodb/errors.js";
 import { unreadable } from "../../dynamodb/json.js";
@@ -43,13 +44,12 @@ const targets = new Map<unknown, Target>(
   ),
 );
 
-export function createDynamoDoor(http: HttpContext, options: Omit<Served, "account" | "itemCounts">): HttpDoor {
+export function servedOf(options: Omit<Served, "account" | "itemCounts">, clock: Clock): Served {
   const { node } = options;
-  const served = {
-    ...options,
-    account: accountOf(node.cluster().cluster),
-    itemCounts: new ItemCounts(node, http.clock),
-  };
+  return { ...options, account: accountOf(node.cluster().cluster), itemCounts: new ItemCounts(node, clock) };
+}
+
+export function createDynamoDoor(http: HttpContext, served: Served): HttpDoor {
   return { answerTo, serve: (request, response) => serve(http, served, request, response) };
 }
 

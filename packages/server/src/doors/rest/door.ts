@@ -27,6 +27,7 @@ import { USAGE_TOPIC, type Usage } from "./console/overview-schemas.js";
 import { problemAnswer, ProblemError } from "./problem.js";
 import { Router, type Route } from "./routes.js";
 import { parseTarget, type Target } from "./target.js";
+import { tableRoutes } from "./tables/routes.js";
 import { tokenRoutes } from "./tokens/routes.js";
 import type { Snapshots } from "./backups/snapshots.js";
 import { transactionRoutes } from "./transactions/routes.js";
@@ -62,6 +63,7 @@ export const routes: readonly Route[] = [
   ...watchRoutes,
   ...conflictRoutes,
   ...bucketRoutes,
+  ...tableRoutes,
   ...clusterRoutes,
   ...trafficRoutes,
   ...backupRoutes,

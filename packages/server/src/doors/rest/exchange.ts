@@ -4,7 +4,7 @@ import { everyone, type AccessControl, type Caller, type TokenAdmin } from "@kvo
 import type { NodeApi, Primitives, Reply } from "@kvorum/core";
 import type { HttpContext } from "../../http/context.js";
 import { HttpExchange } from "../../http/exchange.js";
-import type { Catalogue } from "../../tables/catalogue.js";
+import type { Served } from "../dynamodb/operation.js";
 import type { Snapshots } from "./backups/snapshots.js";
 import { problemAnswer, ProblemError, type Problem } from "./problem.js";
 
@@ -14,9 +14,9 @@ export interface DoorContext extends HttpContext {
   readonly primitives: Primitives;
   readonly access: AccessControl & TokenAdmin;
   readonly events: { open(exchange: Exchange): void };
-  readonly tables: Pick<Catalogue, "ofBucket"> | undefined;
   /** Undefined if the storage engine cannot be backed up while it runs. */
   readonly snapshots: Snapshots | undefined;
+  readonly tables?: Served | undefined;
 }
 
 export class Exchange extends HttpExchange<DoorContext> {

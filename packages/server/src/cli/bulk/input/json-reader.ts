@@ -106,7 +106,7 @@ export class JsonReader {
     if (this.key.length > 0)
       return `has no record with ${namesOf([...this.#keyFields, ...this.#sortFields])}, which ${optionsNaming(this.sort)}: the first has ${fields}`;
     if (this.#isDynamoDb === true) {
-      return `has items of DynamoDB: name the table's key with --key NAME, or --key PARTITIONKEY,SORTKEY. The attributes are ${fields}`;
+      return `has items of DynamoDB: name the table's key with --key NAME, or --key PARTITIONKEY,SORTKEY. The attributes are ${fields}. For a table, give --table instead`;
     }
     return `has records with ${fields || "no fields"}, and "key" and "value" are needed: give --key FIELD to store each record under one of its fields`;
   }

@@ -7,6 +7,7 @@ import { double, integer, oneOf, readRequest, required, structure, text } from "
 import { iteratorText, positionOf, readIterator, sequenceNumberOf } from "../../../dynamodb/streams/positions.js";
 import { shardOf, shownRecord } from "../../../dynamodb/streams/records.js";
 import type { Stream, Table } from "../../../dynamodb/table.js";
+import { describeKey } from "../../../dynamodb/tables/describe.js";
 import { NodeFailure } from "../../../inbox/node-keys.js";
 import { held } from "../items/holding.js";
 import type { Context, Operation } from "../operation.js";
@@ -85,10 +86,7 @@ export const describeStream: Operation = async (json, context) => {
     StreamViewType: stream.viewType,
     CreationRequestDateTime: stream.createdAtMs / 1000,
     TableName: table.name,
-    KeySchema: [
-      ...table.key.hash.map(({ name }) => ({ AttributeName: name, KeyType: "HASH" })),
-      ...table.key.range.map(({ name }) => ({ AttributeName: name, KeyType: "RANGE" })),
-    ],
+    KeySchema: describeKey(table.key),
     // The shard never splits, so it has no children.
     Shards:
       stream.shardId > after && ShardFilter === undefined ? [{ ShardId: stream.shardId, SequenceNumberRange }] : [],

@@ -33,11 +33,11 @@ function list(exchange: Exchange, { query }: Target): void {
     (all) => {
       const buckets = all
         .filter(({ name }) => exchange.caller.may("list", name))
-        // The buckets of streams are part of their tables.
-        .filter(({ name }) => !isTableBucket(name) || door.tables?.ofBucket(name) !== undefined)
+        // A table that was just deleted may still be counted.
+        .filter(({ name }) => !isTableBucket(name) || door.tables?.catalogue.ofBucket(name) !== undefined)
         .map((bucket) => {
           const { consistency, ordered } = door.node.bucketConfig(bucket.name);
-          return { ...bucket, consistency, ordered, table: door.tables?.ofBucket(bucket.name)?.name };
+          return { ...bucket, consistency, ordered, table: door.tables?.catalogue.ofBucket(bucket.name)?.name };
         });
       exchange.json(200, { buckets });
     },
@@ -49,7 +49,7 @@ function get(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);
   parseQuery(target.query, []);
   const { node, tables } = exchange.door;
-  answerConfig(exchange, node.bucketConfig(bucket), tables?.ofBucket(bucket));
+  answerConfig(exchange, node.bucketConfig(bucket), tables?.catalogue.ofBucket(bucket));
 }
 
 function put(exchange: Exchange, target: Target): void {

@@ -4,6 +4,7 @@ import { partStates } from "@kvorum/core/checks";
 import { z } from "zod";
 import { rules } from "../../../inbox/history.js";
 import type { batchDocuments } from "../batches/schemas.js";
+import type { tableDocuments } from "../tables/schemas.js";
 import { envelope } from "../keys/schemas.js";
 import type { SchemaName } from "../openapi/schemas.js";
 import type { overviewDocuments } from "../console/overview-schemas.js";
@@ -288,5 +289,6 @@ export type DocumentName =
   | keyof typeof overviewDocuments
   | keyof typeof tokenDocuments
   | keyof typeof batchDocuments
+  | keyof typeof tableDocuments
   | keyof typeof transactionDocuments
   | keyof typeof trafficDocuments;

@@ -34,7 +34,7 @@ export function order<S extends z.ZodType>(
 
 export function keysOf({ door }: Exchange, timeoutMs: number): NodeKeys {
   const { node, primitives, clock, log, tables } = door;
-  return new NodeKeys({ node, primitives, clock, log, timeoutMs, tables });
+  return new NodeKeys({ node, primitives, clock, log, timeoutMs, tables: tables?.catalogue });
 }
 
 /** Answers with what a promise gives; what it is rejected with becomes a problem. */

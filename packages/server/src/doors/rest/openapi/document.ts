@@ -3,6 +3,8 @@
  * schemas that check the requests.
  */
 import { z } from "zod";
+import { tableOperations } from "../tables/openapi.js";
+import { tableDocuments } from "../tables/schemas.js";
 import { batchOperations } from "../batches/openapi.js";
 import { batchDocuments } from "../batches/schemas.js";
 import { conflictOperations } from "../conflicts/openapi.js";
@@ -65,6 +67,7 @@ function pathsOf(): Json {
   const all = [
     ...keyOperations,
     ...batchOperations,
+    ...tableOperations,
     ...transactionOperations,
     ...watchOperations,
     ...bucketOperations,
@@ -88,6 +91,7 @@ function componentSchemas(): Json {
     ...tokenDocuments,
     ...transactionDocuments,
     ...batchDocuments,
+    ...tableDocuments,
   };
   for (const [id, schema] of Object.entries(all)) registry.add(schema, { id });
   const made = z.toJSONSchema(registry, { uri: (id) => `#/components/schemas/${id}`, io: "input" }).schemas;

@@ -1,0 +1,58 @@
+/** Finds DynamoDB's items in an input: lines of an export, bare items, or the answer of a scan. The node checks their values. */
+import { nestingProblem } from "@kvorum/core/checks";
+import { piecesOf } from "../input/bytes.js";
+import { DAMAGED, Decoder, isDamaged } from "../input/decoder.js";
+import { attributesOf } from "../input/dynamodb.js";
+import { InputError } from "../input/input-error.js";
+import { isObject } from "../input/json-parts.js";
+import { splitterFor, type JsonSplitter } from "../input/json-splitters.js";
+
+/** `json` is the item, unless there is a `problem`. */
+export interface InputItem {
+  readonly line: number;
+  readonly json: string;
+  readonly problem?: string;
+}
+
+/** More than the JSON of any item of 400 KB, and it fits into a request. */
+const ITEM_CHARS_MAX = 4 * 1024 * 1024;
+const NO_ITEM = 'is no item of DynamoDB, such as {"Item":{"id":{"S":"a"}}}';
+
+/** Gives the items piece by piece. @throws InputError instead of the piece that shows the problem */
+export async function* readItems(
+  source: AsyncIterable<Buffer>,
+  onNote: (note: string) => void,
+): AsyncGenerator<readonly InputItem[]> {
+  const decoder = new Decoder(undefined, onNote);
+  let splitter: JsonSplitter | undefined;
+  let hasItem = false;
+  for await (const piece of piecesOf(source)) {
+    const text = decoder.decode(piece);
+    if (splitter === undefined && text.trim() === "") continue;
+    splitter ??= splitterFor(text, piece.isLast, onNote);
+    const items: InputItem[] = [];
+    splitter?.push(text, piece.isLast, (json, line) => items.push(itemOf(json, line)));
+    hasItem ||= items.some(({ problem }) => problem !== NO_ITEM);
+    if (splitter === undefined || (items.length > 0 && !hasItem))
+      throw new InputError('has no items of DynamoDB: a table takes lines such as {"Item":{"id":{"S":"a"}}}');
+    if (splitter.pending > 8 * ITEM_CHARS_MAX)
+      throw new InputError("has an item without an end: a line end or bracket is missing");
+    yield items;
+  }
+}
+
+function itemOf(text: string, line: number): InputItem {
+  const refused = (problem: string): InputItem => ({ line, json: "", problem });
+  const problem = isDamaged(text) ? DAMAGED : nestingProblem(text);
+  if (problem !== undefined) return refused(problem);
+  let record: unknown;
+  try {
+    record = JSON.parse(text);
+  } catch {
+    return refused("is not JSON");
+  }
+  const item = isObject(record) ? (attributesOf(record) ?? record["Item"]) : undefined;
+  if (!isObject(item)) return refused(NO_ITEM);
+  const json = JSON.stringify(item);
+  return json.length > ITEM_CHARS_MAX ? refused("is far larger than the 400 KB that an item may have") : { line, json };
+}

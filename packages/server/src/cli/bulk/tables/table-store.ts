@@ -1,0 +1,65 @@
+/** The items of one table, over HTTP. Storing an item again changes nothing, so requests are simply repeated. */
+import { expect, type KvorumApi } from "../../api.js";
+import { CliError } from "../../exit.js";
+import { jsonOf, query, segment } from "../../http-client.js";
+import { persisting } from "../http-store.js";
+
+export interface Refused {
+  readonly index: number;
+  readonly reason: string;
+}
+
+export class TableStore {
+  retries = 0;
+  readonly #path: string;
+
+  constructor(
+    readonly api: KvorumApi,
+    readonly name: string,
+  ) {
+    this.#path = `/v1/tables/${segment(name)}/items`;
+  }
+
+  /** Whether the name means a table: there is one that the token may use in this way, and no bucket of that name. */
+  async isMeant(use: "import" | "export"): Promise<boolean> {
+    try {
+      await (use === "import" ? this.#post([]) : this.#page(undefined));
+    } catch (error) {
+      // Also a node of an earlier release says 404. Other trouble is reported by the requests for the bucket.
+      if (error instanceof CliError) return false;
+      throw error;
+    }
+    const { buckets } = await this.api.json<{ buckets: readonly { name: string }[] }>("/v1/buckets");
+    return buckets.every(({ name }) => name !== this.name);
+  }
+
+  /** `items` are JSON texts. */
+  put(items: readonly string[]): Promise<readonly Refused[]> {
+    return this.#persist(() => this.#post(items));
+  }
+
+  async *pages(): AsyncGenerator<readonly object[]> {
+    let cursor: string | undefined;
+    do {
+      const from = cursor;
+      const page = await this.#persist(() => this.#page(from));
+      yield page.items;
+      cursor = page.cursor ?? undefined;
+    } while (cursor !== undefined);
+  }
+
+  async #post(items: readonly string[]): Promise<readonly Refused[]> {
+    const [headers, body] = [{ "content-type": "application/json" }, Buffer.from(`{"items":[${items.join()}]}`)];
+    const reply = await this.api.http.send({ method: "POST", path: this.#path, headers, body });
+    return jsonOf(expect(reply, 200))["refused"] as Refused[];
+  }
+
+  async #page(cursor: string | undefined): Promise<{ items: object[]; cursor: string | null }> {
+    const reply = await this.api.http.send({ method: "GET", path: this.#path + query({ cursor }) });
+    return jsonOf(expect(reply, 200)) as { items: object[]; cursor: string | null };
+  }
+
+  #persist<T>(work: () => Promise<T>): Promise<T> {
+    return persisting(work, () => void this.retries++);
+  }
+}

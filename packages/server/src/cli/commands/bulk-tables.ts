@@ -1,0 +1,114 @@
+/** `import` and `export` for a table, in DynamoDB's export format. */
+import { createReadStream } from "node:fs";
+import { readdir, stat } from "node:fs/promises";
+import type { Rejected } from "../bulk/entry.js";
+import { InputError } from "../bulk/input/input-error.js";
+import { progressBar } from "../bulk/progress.js";
+import { dataFilesIn, writeExport } from "../bulk/tables/export-folder.js";
+import { readItems, type InputItem } from "../bulk/tables/read-items.js";
+import type { TableStore } from "../bulk/tables/table-store.js";
+import type { Cli } from "../cli.js";
+import { CliError, exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
+import { keyLine, plural, printable } from "../output.js";
+
+/** Of one request. With one more item of any size, it is still below the limit for a batch. */
+const BATCH_ITEMS = 500;
+const BATCH_CHARS = 1024 * 1024;
+
+/** `input`: a file, the folder of an export, or `-`. */
+export async function importTable(cli: Cli, store: TableStore, input: string, json: boolean): Promise<ExitCode> {
+  // Nothing is read for a table that does not exist.
+  await store.put([]);
+  const started = performance.now();
+  const bar = progressBar(cli.io.stderr, 0);
+  const failed: Pick<Rejected, "where" | "reason">[] = [];
+  let stored = 0;
+  const put = async (file: string, items: readonly InputItem[]): Promise<void> => {
+    const sent = items.filter(({ problem }) => problem === undefined);
+    const refused = new Map((await store.put(sent.map((item) => item.json))).map((each) => [sent[each.index], each]));
+    for (const item of items) {
+      const reason = item.problem ?? refused.get(item)?.reason;
+      if (reason === undefined) stored++;
+      else failed.push({ where: `${file === input ? "" : `${file}, `}line ${item.line}`, reason });
+    }
+    bar.advance(0, () => `${plural(stored, "item")} stored`);
+  };
+  let name = input === "-" ? "stdin" : input;
+  try {
+    for (const file of input !== "-" && (await stat(input)).isDirectory() ? await dataFilesIn(input) : [input]) {
+      if (file !== input) name = file;
+      const stream = file === "-" ? cli.io.stdin : createReadStream(file);
+      const pieces = readItems(stream, (note) => cli.say(printable(`${file} ${note}`)));
+      try {
+        for await (const piece of pieces) for (const batch of batchesOf(piece)) await put(file, batch);
+      } finally {
+        stream.destroy();
+      }
+    }
+  } catch (error) {
+    const rest = stored === 0 ? "Nothing was stored" : `The import has stopped after ${plural(stored, "item")}`;
+    if (error instanceof InputError)
+      throw failedError("bad-input", "Bad input", printable(`${name} ${error.message}. ${rest}`));
+    if (stored > 0) cli.say(`stopped after ${plural(stored, "item")}; running the import again does no harm`);
+    throw error instanceof CliError ? error : usageError(`${name} cannot be read: ${messageOf(error)}`);
+  } finally {
+    bar.clear();
+    for (const { where, reason } of failed) cli.say(`failed: ${keyLine(where)}: ${printable(reason)}`);
+  }
+  const seconds = (performance.now() - started) / 1000;
+  const { name: table, retries } = store;
+  cli.say(
+    `stored ${plural(stored, "item")} in the table ${table} in ${seconds.toFixed(1)} s; failed ${failed.length}, retries ${retries}`,
+  );
+  if (json) await cli.printJson({ table, seconds, stored, failed, retries });
+  return failed.length === 0 ? exitCodes.done : exitCodes.failed;
+}
+
+function* batchesOf(items: readonly InputItem[]): Generator<readonly InputItem[]> {
+  let [batch, chars] = [[] as InputItem[], 0];
+  for (const item of items) {
+    chars += item.json.length;
+    if (batch.push(item) < BATCH_ITEMS && chars < BATCH_CHARS) continue;
+    yield batch;
+    [batch, chars] = [[], 0];
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Without a folder, the lines go to stdout. */
+export async function exportTable(
+  cli: Cli,
+  store: TableStore,
+  folder: string | undefined,
+  json: boolean,
+): Promise<ExitCode> {
+  if (folder !== undefined && (await readdir(folder).catch(() => [])).length > 0)
+    throw usageError(`${folder} is not empty: an export needs a folder of its own`);
+  const bar = progressBar(cli.io.stderr, 0, folder !== undefined || cli.io.stdout.isTTY !== true);
+  const pages = store.pages();
+  // The first page is read before anything is written, so that a wrong name leaves no folder.
+  let page = await pages.next();
+  let exported = 0;
+  const items: object[] = [];
+  const lines = async function* (): AsyncGenerator<string> {
+    for (; page.done !== true; page = await pages.next()) {
+      exported += page.value.length;
+      bar.advance(0, () => `${plural(exported, "item")} written`);
+      if (json && folder === undefined) for (const item of page.value) items.push(item);
+      else yield page.value.map((Item) => `${JSON.stringify({ Item })}\n`).join("");
+    }
+  };
+  try {
+    if (folder === undefined) for await (const text of lines()) await cli.print(text);
+    else await writeExport(folder, lines(), () => exported);
+  } catch (error) {
+    if (folder === undefined || error instanceof CliError) throw error;
+    throw failedError("not-written", "Not written", `${folder} cannot be written: ${messageOf(error)}`);
+  } finally {
+    bar.clear();
+  }
+  // `import` reads this form too, as that of a scan.
+  if (json) await cli.printJson({ ...(folder === undefined && { Items: items }), Count: exported });
+  cli.say(`exported ${plural(exported, "item")} of the table ${store.name}`);
+  return exitCodes.done;
+}

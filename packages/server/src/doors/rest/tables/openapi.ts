@@ -1,0 +1,35 @@
+/** The items of tables, as OpenAPI describes them. */
+import { cursor, type Parameter } from "../openapi/parameters.js";
+import { json, jsonContent, problems, read, type OperationDescription } from "../openapi/responses.js";
+
+const name: Parameter = {
+  name: "name",
+  in: "path",
+  required: true,
+  description: "The name of a table of DynamoDB's API",
+  schema: { type: "string" },
+};
+const shared = { path: "/v1/tables/{name}/items", tags: ["buckets"] };
+
+export const tableOperations: readonly OperationDescription[] = [
+  {
+    ...shared,
+    method: "get",
+    operationId: "listTableItems",
+    summary: "A page of a table's items, as Scan reads it",
+    parameters: [name, cursor],
+    responses: { "200": json("TablePage", "Up to 1 MB of items"), ...problems(...read, "not-found") },
+  },
+  {
+    ...shared,
+    method: "post",
+    operationId: "putTableItems",
+    summary: "Store items in a table, each as PutItem does",
+    parameters: [name],
+    requestBody: { required: true, content: jsonContent("TableItems") },
+    responses: {
+      "200": json("TableItemsPut", "The items that PutItem would refuse"),
+      ...problems(...read, "not-found", "too-large", "storage-full"),
+    },
+  },
+];

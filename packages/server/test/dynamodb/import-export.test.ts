@@ -1,0 +1,76 @@
+/** `kvorum import` and `kvorum export` with tables, on a real node. */
+import { mkdtemp, readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { gunzipSync, gzipSync } from "node:zlib";
+import { afterAll, expect, it } from "vitest";
+import { runCli } from "../cli/run-cli.js";
+import { useDoors } from "./door.js";
+
+const doors = useDoors();
+const folder = await mkdtemp(join(tmpdir(), "kvorum-tables-"));
+afterAll(() => rm(folder, { recursive: true }));
+
+const kvorum = (...args: string[]) => runCli(args, { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` } });
+const itemOf = (pk: string, more: object = {}) => ({ pk: { S: pk }, sk: { S: "s" }, ...more });
+const linesOf = (items: readonly object[]) => items.map((Item) => `${JSON.stringify({ Item })}\n`).join("");
+const sorted = (text: unknown) => String(text).trimEnd().split("\n").toSorted();
+
+let files = 0;
+async function fileOf(content: string | Buffer): Promise<string> {
+  const path = join(folder, `input-${++files}`);
+  await writeFile(path, content);
+  return path;
+}
+
+it("brings every item from one table to another, through a folder with manifests", async () => {
+  const [from, to] = [await doors.table(), await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] })];
+  const lines = linesOf([
+    itemOf("types", { n: { N: "12345678901234567890123" }, b: { B: "AP8=" }, m: { M: { s: { SS: ["é"] } } } }),
+    ...["a", "b", "c", "d"].map((pk) => itemOf(pk, { text: { S: "x".repeat(400_000) } })),
+    ...Array.from({ length: 520 }, (_, n) => itemOf(`${n}`)),
+  ]);
+  expect(await kvorum("import", from, await fileOf(gzipSync(lines)))).toMatchObject({ exit: 0 });
+  const saved = join(folder, "AWSDynamoDB", "0123");
+  expect(await kvorum("export", from, "--dir", saved)).toMatchObject({ exit: 0 });
+  const data = join(saved, "data", String(await readdir(join(saved, "data"))));
+  expect(sorted(gunzipSync(await readFile(data)))).toEqual(sorted(lines));
+  expect(JSON.parse(await readFile(join(saved, "manifest-summary.json"), "utf8"))).toMatchObject({ itemCount: 525 });
+  expect((await kvorum("export", from, "--dir", saved)).err).toContain("is not empty");
+
+  expect((await kvorum("import", to, join(folder, "AWSDynamoDB"))).err).toContain("stored 525 items");
+  const parsed = (text: unknown) =>
+    Object.fromEntries(sorted(text).map((line) => [JSON.parse(line).Item.pk.S, JSON.parse(line)]));
+  expect(parsed((await kvorum("export", to)).stdout)).toEqual(parsed(lines));
+
+  await truncate(data, 100);
+  const { exit, err } = await kvorum("import", await doors.table(), "--dir", saved);
+  expect([exit, err]).toEqual([1, expect.stringMatching(/damaged or cut off.*Nothing was stored/)]);
+});
+
+it("refuses the items that PutItem refuses, by their lines, and stores the others as it does", async () => {
+  const TableName = await doors.table();
+  const items = [itemOf("a", { n: { N: "01.50" } }), { pk: { S: "b" } }, itemOf("c", { set: { SS: [] } })];
+  const { exit, err } = await kvorum("import", TableName, await fileOf(`${linesOf(items)}{"Item":\n`));
+  expect(exit).toBe(1);
+  expect(err).toMatch(
+    /line 2.*Missing the key sk.*\n.*line 3.*may not be empty.*\n.*line 4.*not JSON.*\n.*stored 1 item/,
+  );
+  expect((await doors.client().scan({ TableName })).Items).toEqual([itemOf("a", { n: { N: "1.5" } })]);
+  const again = await kvorum("import", TableName, await fileOf((await kvorum("export", TableName, "--json")).stdout));
+  expect(again.err).toContain("stored 1 item");
+  expect((await kvorum("import", TableName, await fileOf("key,value\na,b\n"))).err).toContain(
+    "has no items of DynamoDB",
+  );
+});
+
+it("takes a name for a bucket's if there is such a bucket, or an option of buckets", async () => {
+  const name = await doors.table();
+  const input = await fileOf(linesOf([itemOf("a")]));
+  expect((await kvorum("import", name, input, "--key", "pk")).err).toContain("stored 1 key");
+  expect(String((await kvorum("export", name)).stdout)).toContain('"key":"a"');
+  expect((await kvorum("export", name, "--table")).err).toContain("exported 0 items");
+  expect(await kvorum("import", name, input, "--table", "--key", "pk")).toMatchObject({ exit: 2 });
+  const { exit, err } = await kvorum("import", "missing", input, "--table");
+  expect([exit, err]).toEqual([3, expect.stringContaining("there is no table missing")]);
+});

@@ -1,0 +1,156 @@
+/** DynamoDB Streams through the SDK, on a real node. */
+import type { StreamViewType } from "@aws-sdk/client-dynamodb";
+import { DynamoDBStreams, type _Record, type GetShardIteratorInput } from "@aws-sdk/client-dynamodb-streams";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { eventually, useDoors } from "./door.js";
+
+const doors = useDoors();
+let streams: DynamoDBStreams;
+beforeAll(() => void (streams = new DynamoDBStreams(doors.config())));
+afterAll(() => streams.destroy());
+
+const keyOf = (pk: string) => ({ pk: { S: pk }, sk: { S: "s" } });
+const itemOf = (pk: string, n: number) => ({ ...keyOf(pk), n: { N: String(n) } });
+
+async function streamed(viewType: StreamViewType = "NEW_AND_OLD_IMAGES") {
+  const TableName = await doors.table({ StreamSpecification: { StreamEnabled: true, StreamViewType: viewType } });
+  const db = doors.client();
+  const StreamArn = (await db.describeTable({ TableName })).Table?.LatestStreamArn;
+  const ShardId = (await streams.describeStream({ StreamArn })).StreamDescription?.Shards?.[0]?.ShardId;
+  const iterator = async (more: Partial<GetShardIteratorInput> = {}) =>
+    (await streams.getShardIterator({ StreamArn, ShardId, ShardIteratorType: "TRIM_HORIZON", ...more })).ShardIterator;
+  /** Waits until the stream has so many records, and returns all that it has. */
+  const records = (count: number, from?: string, Limit?: number) =>
+    eventually(async () => {
+      const all: _Record[] = [];
+      for (let ShardIterator = from ?? (await iterator()); ;) {
+        const { Records = [], NextShardIterator } = await streams.getRecords({ ShardIterator, Limit });
+        if (Records.length === 0) break;
+        all.push(...Records);
+        ShardIterator = NextShardIterator;
+      }
+      expect(all.length).toBeGreaterThanOrEqual(count);
+      return all;
+    });
+  return { db, TableName, StreamArn, ShardId, iterator, records, put: (Item: {}) => db.putItem({ TableName, Item }) };
+}
+
+const numbersOf = (records: readonly _Record[]) => records.map(({ dynamodb }) => Number(dynamodb?.NewImage?.["n"]?.N));
+
+it("records each change of an item, and no write that changes nothing or is refused", async () => {
+  const { db, TableName, put, records } = await streamed();
+  const Key = keyOf("a");
+  await db.deleteItem({ TableName, Key });
+  await put(itemOf("a", 1));
+  await put({ n: { N: "1.0" }, ...Key });
+  await db
+    .putItem({ TableName, Item: itemOf("a", 7), ConditionExpression: "attribute_not_exists(pk)" })
+    .catch(() => {});
+  await db.transactWriteItems({ TransactItems: [{ Put: { TableName, Item: itemOf("a", 2) } }] });
+  await db.batchWriteItem({ RequestItems: { [TableName]: [{ DeleteRequest: { Key } }] } });
+  const all = await records(3);
+  expect(all.map(({ eventName, dynamodb }) => [eventName, dynamodb?.OldImage, dynamodb?.NewImage])).toEqual([
+    ["INSERT", undefined, itemOf("a", 1)],
+    ["MODIFY", itemOf("a", 1), itemOf("a", 2)],
+    ["REMOVE", itemOf("a", 2), undefined],
+  ]);
+  expect(all[0]).toEqual({
+    ...{ eventID: expect.stringMatching(/^[0-9a-f]{32}$/), eventName: "INSERT", eventVersion: "1.1" },
+    ...{ eventSource: "aws:dynamodb", awsRegion: "eu-west-1" },
+    dynamodb: {
+      ...{ Keys: Key, NewImage: itemOf("a", 1), SizeBytes: 15, StreamViewType: "NEW_AND_OLD_IMAGES" },
+      ...{ SequenceNumber: expect.stringMatching(/^[1-9]\d{20}$/), ApproximateCreationDateTime: expect.any(Date) },
+    },
+  });
+});
+
+it.each([
+  ["KEYS_ONLY", []],
+  ["NEW_IMAGE", ["NewImage"]],
+  ["OLD_IMAGE", ["OldImage"]],
+] as const)("%s shows its images", async (viewType, images) => {
+  const { put, records } = await streamed(viewType);
+  for (const n of [1, 2]) await put(itemOf("a", n));
+  const { dynamodb = {} } = (await records(2))[1] ?? {};
+  expect(Object.keys(dynamodb).filter((name) => name.endsWith("Image"))).toEqual(images);
+  expect(dynamodb.Keys).toEqual(keyOf("a"));
+});
+
+it("continues at every kind of place, also within a page", async () => {
+  const { db, TableName, StreamArn, iterator, records, put } = await streamed();
+  const beforeAll = await iterator({ ShardIteratorType: "LATEST" });
+  const add = { UpdateExpression: "ADD n :one", ExpressionAttributeValues: { ":one": { N: "1" } } };
+  await Promise.all(Array.from({ length: 20 }, () => db.updateItem({ TableName, Key: keyOf("a"), ...add })));
+  const all = await records(20, beforeAll, 3);
+  expect(numbersOf(all)).toEqual(Array.from({ length: 20 }, (_, at) => at + 1));
+  const latest = await iterator({ ShardIteratorType: "LATEST" });
+  await put(itemOf("b", 21));
+  expect(numbersOf(await records(1, latest))).toEqual([21]);
+  const from = async (ShardIteratorType: GetShardIteratorInput["ShardIteratorType"], more: object) =>
+    numbersOf(await records(0, await iterator({ ShardIteratorType, ...more })))[0];
+  const SequenceNumber = all[9]?.dynamodb?.SequenceNumber;
+  const range = (await streams.describeStream({ StreamArn })).StreamDescription?.Shards?.[0]?.SequenceNumberRange;
+  expect(await from("AT_SEQUENCE_NUMBER", { SequenceNumber })).toBe(10);
+  expect(await from("AFTER_SEQUENCE_NUMBER", { SequenceNumber })).toBe(11);
+  expect(await from("AT_SEQUENCE_NUMBER", { SequenceNumber: range?.StartingSequenceNumber })).toBe(1);
+  expect(await from("AT_TIMESTAMP", { Timestamp: all[0]?.dynamodb?.ApproximateCreationDateTime })).toBe(1);
+  expect(await from("AT_TIMESTAMP", { Timestamp: new Date(Date.now() + 60_000) })).toBeUndefined();
+});
+
+it("takes more writes of one item of 400 KB at once than its outbox holds, and gives at most 1 MB at a time", async () => {
+  const { put, records, iterator } = await streamed();
+  const numbers = Array.from({ length: 8 }, (_, n) => n);
+  await Promise.all(numbers.map((n) => put({ ...itemOf("a", n), text: { S: "x".repeat(409_000) } })));
+  expect(numbersOf(await records(8)).toSorted((a, b) => a - b)).toEqual(numbers);
+  expect((await streams.getRecords({ ShardIterator: await iterator() })).Records).toHaveLength(1);
+});
+
+it("shows an expiry as a removal by the service", async () => {
+  const { db, TableName, put, records } = await streamed();
+  await db.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: "n" } });
+  await put(itemOf("a", Math.floor(Date.now() / 1000) - 10));
+  const userIdentity = { Type: "Service", PrincipalId: "dynamodb.amazonaws.com" };
+  expect((await records(2))[1]).toMatchObject({ eventName: "REMOVE", userIdentity });
+});
+
+it("keeps a disabled stream readable, and a new one begins empty", async () => {
+  const { db, TableName, StreamArn, put, records, iterator } = await streamed();
+  await put(itemOf("a", 1));
+  await db.updateTable({ TableName, StreamSpecification: { StreamEnabled: false } });
+  await put(itemOf("a", 2));
+  const StreamSpecification = { StreamEnabled: true, StreamViewType: "NEW_IMAGE" } as const;
+  const newArn = (await db.updateTable({ TableName, StreamSpecification })).TableDescription?.LatestStreamArn;
+  await put(itemOf("a", 3));
+  const [old, now] = await Promise.all(
+    [StreamArn, newArn].map(async (arn) => (await streams.describeStream({ StreamArn: arn })).StreamDescription),
+  );
+  expect(old).toMatchObject({ TableName, StreamStatus: "DISABLED", KeySchema: [{ KeyType: "HASH" }, {}] });
+  expect(old?.Shards?.[0]?.SequenceNumberRange).toHaveProperty("EndingSequenceNumber");
+  expect(numbersOf(await records(1))).toEqual([1]);
+  const begin = await iterator({ StreamArn: newArn, ShardId: now?.Shards?.[0]?.ShardId });
+  expect(numbersOf(await records(1, begin))).toEqual([3]);
+  const first = await streams.listStreams({ TableName, Limit: 1 });
+  const second = await streams.listStreams({ TableName, ExclusiveStartStreamArn: first.LastEvaluatedStreamArn });
+  expect([first, second].map(({ Streams }) => Streams?.map((each) => each.StreamArn))).toEqual([[StreamArn], [newArn]]);
+  expect(second.LastEvaluatedStreamArn).toBeUndefined();
+});
+
+it("refuses what names no stream, shard or place", async () => {
+  const { db, TableName, StreamArn, iterator } = await streamed();
+  const ShardIterator = await iterator();
+  const errorOf = (call: Promise<unknown>) => call.then(String, ({ name }: Error) => name);
+  const invalid = [
+    streams.describeStream({ StreamArn: "x".repeat(40) }),
+    iterator({ ShardIteratorType: "AT_SEQUENCE_NUMBER" }),
+    iterator({ ShardIteratorType: "AT_SEQUENCE_NUMBER", SequenceNumber: "9".repeat(40) }),
+    iterator({ ShardIteratorType: "AT_SEQUENCE_NUMBER", SequenceNumber: "x".repeat(21) }),
+    streams.getRecords({ ShardIterator: "nonsense" }),
+    streams.getRecords({ ShardIterator, Limit: 1_001 }),
+  ].map(errorOf);
+  expect(new Set(await Promise.all(invalid))).toEqual(new Set(["ValidationException"]));
+  expect(await errorOf(streams.describeStream({ StreamArn: `${StreamArn}0` }))).toBe("ResourceNotFoundException");
+  expect(await errorOf(iterator({ ShardId: "s".repeat(30) }))).toBe("ResourceNotFoundException");
+  await db.deleteTable({ TableName });
+  expect(await errorOf(streams.getRecords({ ShardIterator }))).toBe("ResourceNotFoundException");
+  expect(doors.errors).toEqual([]);
+});
