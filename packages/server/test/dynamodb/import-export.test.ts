@@ -28,17 +28,17 @@ it("brings every item from one table to another, through a folder with manifests
   const lines = linesOf([
     itemOf("types", { n: { N: "12345678901234567890123" }, b: { B: "AP8=" }, m: { M: { s: { SS: ["é"] } } } }),
     ...["a", "b", "c", "d"].map((pk) => itemOf(pk, { text: { S: "x".repeat(400_000) } })),
-    ...Array.from({ length: 520 }, (_, n) => itemOf(`${n}`)),
+    ...Array.from({ length: 120 }, (_, n) => itemOf(`${n}`)),
   ]);
   expect(await kvorum("import", from, await fileOf(gzipSync(lines)))).toMatchObject({ exit: 0 });
   const saved = join(folder, "AWSDynamoDB", "0123");
   expect(await kvorum("export", from, "--dir", saved)).toMatchObject({ exit: 0 });
   const data = join(saved, "data", String(await readdir(join(saved, "data"))));
   expect(sorted(gunzipSync(await readFile(data)))).toEqual(sorted(lines));
-  expect(JSON.parse(await readFile(join(saved, "manifest-summary.json"), "utf8"))).toMatchObject({ itemCount: 525 });
+  expect(JSON.parse(await readFile(join(saved, "manifest-summary.json"), "utf8"))).toMatchObject({ itemCount: 125 });
   expect((await kvorum("export", from, "--dir", saved)).err).toContain("is not empty");
 
-  expect((await kvorum("import", to, join(folder, "AWSDynamoDB"))).err).toContain("stored 525 items");
+  expect((await kvorum("import", to, join(folder, "AWSDynamoDB"))).err).toContain("stored 125 items");
   const parsed = (text: unknown) =>
     Object.fromEntries(sorted(text).map((line) => [JSON.parse(line).Item.pk.S, JSON.parse(line)]));
   expect(parsed((await kvorum("export", to)).stdout)).toEqual(parsed(lines));

@@ -72,8 +72,7 @@ it("keeps records for a day, never uses a place again, and leaves nothing behind
 
 it("takes writes while the stream's owner is down until an outbox is full, and publishes them later (I481)", () => {
   const { cluster, idFor, put, texts } = streamed(2, {}, 1);
-  const ownerOf = (id: Uint8Array) =>
-    cluster.node("n1").placements.of(cluster.node("n1").placements.keyOf(id).partition).reads[0];
+  const ownerOf = (id: Uint8Array) => cluster.node("n1").ring.owners(cluster.node("n1").keyOfId(id).partition)[0];
   const away = ownerOf(idOf(primitives, "_kvorum", "stream/s", "ordered-consistent", "")) as string;
   const there = away === "n1" ? "n2" : "n1";
   const key = ["a", "b", "c", "d", "e", "f", "g"].find((each) => ownerOf(idFor(each)) === there) as string;
