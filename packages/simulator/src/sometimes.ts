@@ -37,6 +37,8 @@ export const rarePaths = [
   "a transaction was done",
   "a watcher was reset",
   "a watcher's changes were judged",
+  "a range was read",
+  "an index was read",
   "failed: quorum-not-met",
   "failed: overloaded",
   "failed: storage-full",

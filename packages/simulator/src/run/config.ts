@@ -100,6 +100,7 @@ function drawAny(rng: Rng): RunConfig {
     editors: rng.fork("editors").pick([0, 0, 0, 3]),
     ...drawContention(rng.fork("contention")),
     watchers: rng.fork("watchers").pick([0, 0, 0, 4]),
+    ordered: rng.fork("ordered").chance(0.25),
     lateJoin: rng.chance(0.2),
   };
 }

@@ -17,6 +17,8 @@ import { Editors } from "../workload/editors.js";
 import { listThroughLatecomers } from "../workload/lister.js";
 import type { Watcher } from "../workload/watcher.js";
 import { startWatchers } from "../workload/watchers.js";
+import { Collections } from "../workload/ordered/collections.js";
+import { Collectors } from "../workload/ordered/collectors.js";
 import { SimulatedWorld } from "../world/simulated-world.js";
 import { REGISTERS } from "../world/world.js";
 import { Atlas } from "./atlas.js";
@@ -60,6 +62,7 @@ class Run {
   readonly #administrators: Administrators | undefined;
   readonly #editors: Editors;
   readonly #contenders: Contenders;
+  #collectors: Collectors | undefined;
   readonly #isFounded: boolean;
   readonly #erring: ErringMember | undefined;
   #watchers: readonly Watcher[] = [];
@@ -110,6 +113,7 @@ class Run {
   }
 
   #act(): void {
+    this.#collect();
     this.#contend();
     this.clients.start();
     this.#erring?.start();
@@ -125,6 +129,7 @@ class Run {
       this.clients.finished &&
       this.#editors.finished &&
       this.#contenders.finished &&
+      this.#collectors?.finished !== false &&
       this.#erring?.clients.finished !== false;
     if (!this.world.until(isOver, activeMs + CLIENTS_END_MS)) {
       this.violations.report("clients-end", "a client still waits for something that must have answered or timed out");
@@ -138,6 +143,15 @@ class Run {
     if (contention === undefined || errs === true) return;
     if (this.#contenders.callers.createBucket()) this.#contenders.start(contention, activeMs);
     else this.violations.report("registers-recover", "the consistent bucket could not be created");
+  }
+
+  #collect(): void {
+    const { ordered, errs, activeMs } = this.script.config;
+    if (ordered !== true || errs === true) return;
+    const collections = new Collections(this.world);
+    if (!collections.createBuckets()) return this.violations.report("ranges-recover", "no ordered bucket could be created");
+    this.#collectors = new Collectors(this.clients, collections);
+    this.#collectors.start(activeMs);
   }
 
   #heal(): void {
@@ -171,6 +185,7 @@ class Run {
 
   #judge(): void {
     const { world, judge } = this;
+    this.#collectors?.judge((...violation) => this.violations.report(...violation));
     judge.judgeRegisters(this.#contenders.callers);
     judge.converge();
     if (!world.until(() => judge.converged, CONVERGE_MS)) {

@@ -7,6 +7,7 @@ import { liveness } from "./liveness.js";
 import { losses } from "./losses.js";
 import { lostVotes } from "./lost-votes.js";
 import { outsiders } from "./outsiders.js";
+import { ranges } from "./ranges.js";
 import { reaping } from "./reaping.js";
 import { registers } from "./registers.js";
 import { repair } from "./repair.js";
@@ -27,6 +28,7 @@ export const scenarios: readonly Scenario[] = [
   ...losses,
   ...lostVotes,
   ...outsiders,
+  ...ranges,
   ...reaping,
   ...registers,
   ...repair,

@@ -20,14 +20,14 @@ function ownersOf(scene: Scene): Three {
   return scene.registers.owners("k") as Three;
 }
 
-function stop(scene: Scene, name: string): void {
+export function stop(scene: Scene, name: string): void {
   const { world } = scene;
   world.crash(name, "kill");
   const isNoticed = (other: string): boolean => !world.isUp(other) || scene.seesDown(other, name);
   scene.until(`${name} seems down`, () => world.standing.every(isNoticed));
 }
 
-function start(scene: Scene, name: string): void {
+export function start(scene: Scene, name: string): void {
   const { world } = scene;
   world.start(name);
   const sees = (a: string, b: string): boolean => world.node(a)?.membership.seemsAlive(b) === true;

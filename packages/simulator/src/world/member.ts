@@ -19,6 +19,7 @@ import { LogDisk } from "./log-disk.js";
 import { LogDiskStorage } from "./log-disk-storage.js";
 import { Endpoint } from "./endpoint.js";
 import type { SimNetwork } from "./network.js";
+import { indexesOf } from "./ordered.js";
 import { Process } from "./process.js";
 import { recorderOf } from "./stream.js";
 import { settingsOf } from "./settings.js";
@@ -256,6 +257,7 @@ export class Member {
       ...{ primitives: world.network.options.primitives, clock: process.clock, storage, name },
       injectedBugs: world.plants,
       ...(shape.streams === true && { recorderOf: recorderOf(world.network.options.primitives) }),
+      ...(shape.ordered === true && { indexesOf }),
       rng,
       entropy: (count) => Uint8Array.from({ length: count }, () => rng.below(256)),
       network: {

@@ -35,6 +35,8 @@ export interface WorldShape {
   readonly clockDrift: number;
   /** The consistent bucket has a stream. */
   readonly streams?: boolean;
+  /** There are two ordered buckets with an index, and in a run, clients that use them (workload/ordered/). */
+  readonly ordered?: boolean;
   /** One member has a wrong clock from its very first start on; `place` 0 is the founder. */
   readonly wrongFromStart?: { readonly place: number; readonly byMs: number };
 }

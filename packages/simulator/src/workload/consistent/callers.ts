@@ -4,6 +4,7 @@ import { SHARDS } from "../../world/stream.js";
 import { REGISTERS } from "../../world/world.js";
 import type { Company } from "../company.js";
 import { Follower } from "./follower.js";
+import { createBucket } from "../create-bucket.js";
 import { answerIn, messageOf } from "./messages.js";
 import type { Asked } from "./programs.js";
 
@@ -27,8 +28,6 @@ interface Identity {
 }
 
 const RETRY_MS = 40;
-const CREATE_MS = 60_000;
-const ASK_AGAIN_MS = 200;
 
 export class Callers {
   /** In the order of their end. */
@@ -55,19 +54,8 @@ export class Callers {
   /** Lets time pass until all members know the bucket. Returns false if they do not. */
   createBucket(): boolean {
     const { world } = this.all;
-    const nodes = world.standing.flatMap((name) => world.node(name) ?? []);
-    let [isAsked, isCreated] = [false, false];
-    const ask = (): boolean => {
-      if (isAsked) return isCreated;
-      isAsked = true;
-      nodes[0]?.setBucketConfig(REGISTERS, { consistency: "consistent" }, ({ ok }) => {
-        isCreated = ok;
-        if (!ok) world.after(ASK_AGAIN_MS, () => (isAsked = false));
-      });
-      return isCreated;
-    };
     if (world.shape.streams === true) this.followers.push(...SHARDS.map((shard) => new Follower(world, shard)));
-    return world.until(ask, CREATE_MS);
+    return createBucket(world, REGISTERS, { consistency: "consistent" });
   }
 
   call(asked: Asked, manner: CallManner, done: (call: Call) => void): void {

@@ -1,0 +1,134 @@
+/** Scenarios of ranges and indexes: owners that have missed writes, lost their disks, or hold a proposal that is not chosen. */
+import { limits } from "@kvorum/core";
+import { Collections, type Asked } from "../workload/ordered/collections.js";
+import type { OrderedBucket } from "../world/ordered.js";
+import { start, stop } from "./registers.js";
+import type { Scenario } from "./scenario.js";
+import type { Scene } from "./scene.js";
+
+/** Healers would bring an owner what the scenario keeps from it. */
+const shape = { ordered: true, healers: { hints: false, readRepair: false, antiEntropy: false } };
+
+/** The items of the key `a`. Each call runs to its end. */
+class Shelf {
+  readonly collections: Collections;
+  /** The first is the proposer while it runs. */
+  readonly owners: readonly [string, string, string];
+
+  constructor(
+    readonly scene: Scene,
+    readonly bucket: OrderedBucket,
+  ) {
+    this.collections = new Collections(scene.world);
+    this.collections.createBuckets();
+    const { partition } = this.collections.keyOf({ bucket, key: "a", sort: "" });
+    this.owners = scene.world.node("n1")?.placement(partition).reads as Shelf["owners"];
+  }
+
+  write(node: string, change: "put" | "delete", ...sorts: string[]): void {
+    const { collections } = this;
+    for (const sort of sorts)
+      this.#wait((done) => collections.write(node, collections.item(this.bucket, "a", sort), change === "delete", done));
+  }
+
+  /** Returns whether the read was answered. */
+  read(node: string, asked: Partial<Asked>): boolean {
+    const query = { bucket: this.bucket, limit: 100, ...asked };
+    const failure = this.#wait((done) => this.collections.read([node], query, done));
+    this.collections.judge(this.scene.report);
+    return failure === undefined;
+  }
+
+  demand(node: string, asked: Partial<Asked>): void {
+    if (!this.read(node, asked)) this.scene.report("ranges-recover", `${JSON.stringify(asked)} fails through ${node}`);
+  }
+
+  without(name: string, step: () => void): void {
+    stop(this.scene, name);
+    step();
+    start(this.scene, name);
+  }
+
+  #wait(begin: (done: (result: unknown) => void) => void): unknown {
+    const results: unknown[] = [];
+    begin((result) => results.push(result));
+    this.scene.until("an answer", () => results.length > 0);
+    return results[0];
+  }
+}
+
+export const ranges: readonly Scenario[] = [
+  {
+    name: "an item that was deleted while an owner was away never appears, and none behind it is skipped",
+    finds: ["tombstones-left-out", "pages-merged-past-shortest"],
+    shape,
+    play: (scene) => {
+      const shelf = new Shelf(scene, "orders");
+      shelf.write("n1", "put", "1", "2", "5");
+      shelf.without("n3", () => shelf.write("n1", "delete", "1", "2"));
+      shelf.without("n2", () => shelf.write("n1", "put", "3", "4"));
+      // The page of n3 ends at 2, and that of n2 has 5. Only n3 has what lies between.
+      shelf.without("n1", () => shelf.demand("n3", { key: "a", limit: 2 }));
+    },
+  },
+  {
+    name: "an owner that is being filled does not answer for a range or an index",
+    finds: ["range-while-filled", "partition-not-covered"],
+    shape,
+    play: (scene) => {
+      const shelf = new Shelf(scene, "orders");
+      shelf.without("n3", () => shelf.write("n1", "put", "1"));
+      const transfers = scene.hold({ kind: "index" });
+      scene.replace("n2");
+      scene.until("n2 is back", () => scene.world.node("n2")?.ready() === true && !scene.seesDown("n3", "n2"));
+      scene.world.run(limits.redialMaxMs);
+      for (const node of ["n2", "n3"]) {
+        shelf.demand(node, { key: "a" });
+        shelf.demand(node, { colour: "red" });
+      }
+      transfers.release();
+    },
+  },
+  {
+    name: "a range does not show a proposal that repair has copied, and that a later term passes over",
+    finds: ["range-takes-copy-for-vote"],
+    shape: { ...shape, healers: { ...shape.healers, antiEntropy: true } },
+    play: (scene) => {
+      const shelf = new Shelf(scene, "ledger");
+      const [a, b, c] = shelf.owners;
+      const inVain = (proposer: string, propose: () => void): void => {
+        const accepts = scene.hold({ kind: "accepts", from: proposer });
+        propose();
+        stop(scene, proposer);
+        accepts.drop();
+      };
+      const repairs = scene.hold({ kind: "compare" });
+      shelf.without(c, () => shelf.write(a, "put", "1"));
+      inVain(a, () => shelf.write(a, "put", "1"));
+      // c lacks the first value, so this read proposes it again, in a later term.
+      inVain(b, () => shelf.read(b, { key: "a" }));
+      start(scene, a);
+      repairs.drop();
+      const key = shelf.collections.keyOf({ bucket: "ledger", key: "a", sort: "1" });
+      scene.until("repair has copied the proposal", () => scene.world.registers(c).some((held) => held.key.hash === key.hash));
+      shelf.demand(c, { key: "a" });
+      stop(scene, a);
+      start(scene, b);
+      shelf.demand(b, { key: "a" });
+    },
+  },
+  {
+    name: "an index shows each item once, under the index key that it has now",
+    finds: ["candidate-not-checked", "partition-covered-twice"],
+    shape,
+    play: (scene) => {
+      const shelf = new Shelf(scene, "orders");
+      shelf.write("n1", "put", "1", "2", "3");
+      shelf.without("n3", () => {
+        shelf.write("n1", "put", "1");
+        shelf.write("n1", "delete", "2");
+      });
+      for (const colour of ["red", "blue"]) shelf.demand("n3", { colour });
+    },
+  },
+];
