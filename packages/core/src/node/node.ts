@@ -493,6 +493,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       retiredActors,
       transactions: { ...this.#transactions.stats },
       watch: this.#watch.stats(),
+      orderCacheBytes: this.#rangeParts.orders.memoryBytes,
+      indexBytes: this.#rangeParts.ownIndexes.memoryBytes,
     });
   }
 

@@ -52,10 +52,14 @@ export function judgeReadings(known: Known, report: (invariant: string, what: st
   for (const reading of known.readings) {
     const { by, description, startMs, endMs } = reading;
     const say = (what: string): void =>
-      report(by === "index" ? "indexes-are-exact" : "ranges-are-exact", `${description}, ${startMs.toFixed(1)}–${endMs.toFixed(1)} ms, ${what}`);
+      report(
+        by === "index" ? "indexes-are-exact" : "ranges-are-exact",
+        `${description}, ${startMs.toFixed(1)}–${endMs.toFixed(1)} ms, ${what}`,
+      );
     for (const [at, now] of reading.shown.entries()) {
       const before = reading.shown[at - 1];
-      if (before !== undefined && (reading.compare?.(before, now) ?? -1) >= 0) say(`has ${nameOf(now.item)} out of order, or twice`);
+      if (before !== undefined && (reading.compare?.(before, now) ?? -1) >= 0)
+        say(`has ${nameOf(now.item)} out of order, or twice`);
     }
     for (const item of known.items) {
       const problem = item.bucket === reading.bucket ? problemOf(known, reading, item) : undefined;
@@ -71,7 +75,8 @@ function problemOf(known: Known, reading: Reading, item: ItemHistory): string | 
   const possible = Array.from({ length: latest - earliest + 1 }, (_, at) => earliest + at);
   const isAsked = (step: number): boolean => item.writes[step - 1]?.isDelete === false && reading.asksFor(item, step);
   const wrong = steps.find((step) => !possible.includes(step) || !isAsked(step));
-  if (wrong !== undefined) return `has ${nameOf(item)} at step ${wrong}, not one of ${possible.filter(isAsked).join(", ") || "none"}`;
+  if (wrong !== undefined)
+    return `has ${nameOf(item)} at step ${wrong}, not one of ${possible.filter(isAsked).join(", ") || "none"}`;
   // An item that moves in an index may be met at both places, or at neither.
   const mayMove = reading.by === "index" && possible.length > 1;
   if (steps.length > 1 && !mayMove) return `has ${nameOf(item)} ${steps.length} times`;

@@ -1,5 +1,5 @@
 /** Each hash tree agrees with the data on disk (known disaster 24): the checker computes the roots again from the records alone. */
-import { decodeRecord, NO_DIGEST, shareOf, Sum, treeDigest, WRONG_TREE, type KeyId } from "@kvorum/core";
+import { decodeRecord, kindOfId, NO_DIGEST, shareOf, Sum, treeDigest, WRONG_TREE, type KeyId } from "@kvorum/core";
 import { DOCUMENT_KEYS } from "../workload/documents.js";
 import type { Bench, Checker } from "./checker.js";
 import type { FinalKey } from "./finals.js";
@@ -50,7 +50,7 @@ function byPartition({ world }: Bench, name: string, keys: readonly Named[]): Ma
     bytes: world.stored(name, bucket, key),
   }));
   const found = new Map<number, Held[]>();
-  for (const held of [...plain, ...world.registers(name)]) {
+  for (const held of [...plain, ...world.records(name, (id) => kindOfId(id) !== "plain")]) {
     found.set(held.key.partition, [...(found.get(held.key.partition) ?? []), held]);
   }
   return found;

@@ -149,7 +149,8 @@ class Run {
     const { ordered, errs, activeMs } = this.script.config;
     if (ordered !== true || errs === true) return;
     const collections = new Collections(this.world);
-    if (!collections.createBuckets()) return this.violations.report("ranges-recover", "no ordered bucket could be created");
+    if (!collections.createBuckets())
+      return this.violations.report("ranges-recover", "no ordered bucket could be created");
     this.#collectors = new Collectors(this.clients, collections);
     this.#collectors.start(activeMs);
   }

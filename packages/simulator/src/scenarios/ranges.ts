@@ -28,7 +28,9 @@ class Shelf {
   write(node: string, change: "put" | "delete", ...sorts: string[]): void {
     const { collections } = this;
     for (const sort of sorts)
-      this.#wait((done) => collections.write(node, collections.item(this.bucket, "a", sort), change === "delete", done));
+      this.#wait((done) =>
+        collections.write(node, collections.item(this.bucket, "a", sort), change === "delete", done),
+      );
   }
 
   /** Returns whether the read was answered. */
@@ -82,10 +84,11 @@ export const ranges: readonly Scenario[] = [
       scene.replace("n2");
       scene.until("n2 is back", () => scene.world.node("n2")?.ready() === true && !scene.seesDown("n3", "n2"));
       scene.world.run(limits.redialMaxMs);
-      for (const node of ["n2", "n3"]) {
-        shelf.demand(node, { key: "a" });
-        shelf.demand(node, { colour: "red" });
-      }
+      shelf.demand("n2", { key: "a" });
+      shelf.demand("n2", { colour: "red" });
+      const slow = scene.hold({ kind: "range", to: "n1" });
+      shelf.read("n2", { key: "a" });
+      slow.release();
       transfers.release();
     },
   },
@@ -110,7 +113,9 @@ export const ranges: readonly Scenario[] = [
       start(scene, a);
       repairs.drop();
       const key = shelf.collections.keyOf({ bucket: "ledger", key: "a", sort: "1" });
-      scene.until("repair has copied the proposal", () => scene.world.registers(c).some((held) => held.key.hash === key.hash));
+      scene.until("repair has copied the proposal", () =>
+        scene.world.registers(c).some((held) => held.key.hash === key.hash),
+      );
       shelf.demand(c, { key: "a" });
       stop(scene, a);
       start(scene, b);

@@ -8,7 +8,10 @@ export const COLOURS = ["blue", "red"] as const;
 
 export const BY_COLOUR: IndexDefinition = {
   id: "by-colour",
-  keyOf: (value) => String.fromCharCode(...value).split(" ").slice(1),
+  keyOf: (value) =>
+    String.fromCharCode(...value)
+      .split(" ")
+      .slice(1),
 };
 
 export const indexesOf: IndexesOf = (bucket) => (bucket in orderedBuckets ? [BY_COLOUR] : []);

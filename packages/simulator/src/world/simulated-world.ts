@@ -203,8 +203,12 @@ export class SimulatedWorld implements World {
   }
 
   registers(name: string): { readonly key: KeyId; readonly bytes: Uint8Array }[] {
+    return this.records(name, isRegister);
+  }
+
+  records(name: string, matches: (id: Uint8Array) => boolean): { readonly key: KeyId; readonly bytes: Uint8Array }[] {
     const { visible } = this.member(name).disk;
-    const records = [...visible.records()].filter(({ key }) => isRegister(key));
+    const records = [...visible.records()].filter(({ key }) => matches(key));
     return records.map((record) => ({ key: this.keyOfId(record.key), bytes: visible.get(record) as Uint8Array }));
   }
 

@@ -111,6 +111,8 @@ export interface World {
   stored(name: string, bucket: string, key: string): Uint8Array | undefined;
   /** The same for all registers of a member, also those that record transactions. */
   registers(name: string): readonly { readonly key: KeyId; readonly bytes: Uint8Array }[];
+  /** The same for the records whose ids match. */
+  records(name: string, matches: (id: Uint8Array) => boolean): ReturnType<World["registers"]>;
 
   /**
    * Sends a client's request to a member over a simulated connection. Calls `done` once: with the reply, or with undefined if the connection broke or

@@ -43,7 +43,7 @@ export interface CountingParts {
 /** The numbers that the coordinator counts. */
 export type RequestStats = Pick<
   NodeStats,
-  "requestsInFlight" | "siblingWarnings" | "retiredActors" | "transactions" | "watch"
+  "requestsInFlight" | "siblingWarnings" | "retiredActors" | "transactions" | "watch" | "orderCacheBytes" | "indexBytes"
 >;
 
 export function nodeStats(parts: CountingParts, requests: RequestStats): NodeStats {

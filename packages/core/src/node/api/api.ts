@@ -343,6 +343,9 @@ export interface NodeStats {
   readonly consensus: Readonly<ConsensusStats>;
   readonly transactions: Readonly<TransactionStats>;
   readonly watch: Readonly<WatchStats>;
+  /** The memory of the sorted keys of collections, and that of indexes. */
+  readonly orderCacheBytes: number;
+  readonly indexBytes: number;
   readonly readRepairs: number;
   readonly antiEntropyBytesSent: number;
   readonly antiEntropyKeysRepaired: number;

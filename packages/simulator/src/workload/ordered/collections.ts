@@ -1,5 +1,14 @@
 /** Writes and reads the items of the ordered buckets, and keeps their history for check/ranges.ts. */
-import { keyIdOf, valued, type Bounds, type ItemPage, type KeyId, type Node, type Outcome, type PageItem } from "@kvorum/core";
+import {
+  keyIdOf,
+  valued,
+  type Bounds,
+  type ItemPage,
+  type KeyId,
+  type Node,
+  type Outcome,
+  type PageItem,
+} from "@kvorum/core";
 import { judgeReadings, type ItemHistory, type Reading, type Shown } from "../../check/ranges.js";
 import { BY_COLOUR, colourAt, orderedBuckets, stepIn, valueAt, type OrderedBucket } from "../../world/ordered.js";
 import type { SimulatedWorld } from "../../world/simulated-world.js";
@@ -59,7 +68,9 @@ export class Collections {
     const { world } = this;
     const write = { isDelete, startMs: world.nowMs, endMs: Infinity, isFragile: false };
     const step = item.writes.push(write);
-    const content = isDelete ? { value: undefined, contentType: "" } : { value: valueAt(step), contentType: "text/plain" };
+    const content = isDelete
+      ? { value: undefined, contentType: "" }
+      : { value: valueAt(step), contentType: "text/plain" };
     const manner = { w: undefined, sloppy: false, ifAbsent: false, operation: undefined, hops: 0 };
     const command = { kind: "put", id: this.keyOf(item).id, context: item.context, ...content, ...manner } as const;
     world.request("collector", node, command, WRITE_MS, (reply) => {
@@ -108,7 +119,12 @@ export class Collections {
   }
 }
 
-function askPage(node: Node, { key, colour, ...rest }: Asked, cursor: string | undefined, done: (page: Outcome<ItemPage>) => void): void {
+function askPage(
+  node: Node,
+  { key, colour, ...rest }: Asked,
+  cursor: string | undefined,
+  done: (page: Outcome<ItemPage>) => void,
+): void {
   const query = { ...rest, cursor };
   const options = { door: "embedded", timeoutMs: PAGE_MS } as const;
   if (key !== undefined) node.ranges.range({ ...query, key }, options, done);
@@ -116,16 +132,24 @@ function askPage(node: Node, { key, colour, ...rest }: Asked, cursor: string | u
   else node.ranges.scan(query, options, done);
 }
 
-function demandsOf({ bucket, key, start = "", colour, reverse }: Asked): Omit<Reading, "description" | "startMs" | "endMs" | "shown"> {
+function demandsOf({
+  bucket,
+  key,
+  start = "",
+  colour,
+  reverse,
+}: Asked): Omit<Reading, "description" | "startMs" | "endMs" | "shown"> {
   const by = key !== undefined ? "range" : colour !== undefined ? "index" : "scan";
   // All keys have one length.
   const nameOf = ({ item }: Shown): string => item.key + item.sort;
-  const compare = (a: Shown, b: Shown): number => (nameOf(a) === nameOf(b) ? 0 : nameOf(a) < nameOf(b) === (reverse !== true) ? -1 : 1);
+  const compare = (a: Shown, b: Shown): number =>
+    nameOf(a) === nameOf(b) ? 0 : nameOf(a) < nameOf(b) === (reverse !== true) ? -1 : 1;
   return {
     by,
     bucket,
     isConsistent: orderedBuckets[bucket] === "ordered-consistent",
-    asksFor: (item, step) => (key ?? item.key) === item.key && item.sort >= start && (colour ?? colourAt(step)) === colourAt(step),
+    asksFor: (item, step) =>
+      (key ?? item.key) === item.key && item.sort >= start && (colour ?? colourAt(step)) === colourAt(step),
     compare: by === "scan" ? undefined : compare,
   };
 }

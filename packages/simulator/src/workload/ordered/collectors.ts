@@ -46,14 +46,16 @@ export class Collectors {
   judge(report: (invariant: string, what: string) => void): void {
     const { world, lens } = this.all;
     // Known gap: a damaged record without another owner stays unreadable.
-    const mayFail = (): boolean => world.standing.some((name) => (world.node(name)?.healing ?? 0) > 0) && lens.ownersOf(0).length === 1;
+    const mayFail = (): boolean =>
+      world.standing.some((name) => (world.node(name)?.healing ?? 0) > 0) && lens.ownersOf(0).length === 1;
     const rng = world.rng("collector/last");
     for (const asked of BUCKETS.flatMap((bucket) => [{ bucket }, ...COLOURS.map((colour) => ({ bucket, colour }))])) {
       let isOver = false;
       const attempt = (left: number): void =>
         this.#read(rng, { ...asked, limit: 100 }, (failure) => {
           if (failure !== undefined && left > 0) return void world.after(LAST_READ.pauseMs, () => attempt(left - 1));
-          if (failure !== undefined && !mayFail()) report("ranges-recover", `after healing, ${JSON.stringify(asked)}: ${failure}`);
+          if (failure !== undefined && !mayFail())
+            report("ranges-recover", `after healing, ${JSON.stringify(asked)}: ${failure}`);
           isOver = true;
         });
       attempt(LAST_READ.tries);
@@ -77,7 +79,8 @@ export class Collectors {
     const nodes = [this.#drawNode(rng), this.#drawNode(rng)].filter((node) => node !== undefined);
     if (nodes.length === 0) return done("no member is up");
     this.collections.read(nodes, asked, (failure) => {
-      if (failure === undefined) this.all.taken.mark(asked.colour === undefined ? "a range was read" : "an index was read");
+      if (failure === undefined)
+        this.all.taken.mark(asked.colour === undefined ? "a range was read" : "an index was read");
       done(failure);
     });
   }
