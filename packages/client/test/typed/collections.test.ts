@@ -109,7 +109,7 @@ test("a sort key is never ignored (I436)", async () => {
 
 test("entries of a bucket that is not ordered have no sort key", async () => {
   const kv = await fake();
-  const bucket = kv.bucket("plain", { codec: text(), resolve: resolvers.lww() });
+  const bucket = kv.bucket("plain", { codec: text(), resolve: () => "siblings" });
   await bucket.putMany(["a1", "a2", "a3", "b"].map((key) => ({ key, value: key })));
   await bucket.delete("a2");
   const entries = await collect(bucket.entries({ prefix: "a", pageSize: 1 }));

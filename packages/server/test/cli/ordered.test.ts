@@ -74,3 +74,9 @@ test.each(["who,day,id\nada,1/2,x\n", '{"who":"ada","day":"1/2","id":"x"}\n'])(
     expect((await kvorum("import records - --key who --sort date", input)).err).toMatch(/"date".*Nothing was stored/);
   },
 );
+
+test("an import says that numbers are ordered as text", async () => {
+  await kvorum("bucket numbered --ordered");
+  const { err } = await kvorum("import numbered - --key k --sort n", '{"k":"a","n":9}\n{"k":"a","n":10}\n');
+  expect(err).toContain('has the sort keys "9" and "10", which are ordered as text');
+});

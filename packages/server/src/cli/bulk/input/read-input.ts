@@ -56,12 +56,22 @@ export async function* readInput(
       );
     }
     if (isFirst) refuseIfAllBad(items);
+    if (isFirst) noteNumbers(items, onNote);
     const last = items.pop();
     if (last === undefined) continue;
     items.push({ ...last, progress });
     progress = 0;
     yield items;
   }
+}
+
+/** Their author probably expects 9 before 10. */
+function noteNumbers(items: readonly SourceItem[], onNote: (note: string) => void): void {
+  const numbers = items.flatMap(({ entry }) => /^\d+$/.exec(entry?.sort ?? "") ?? []);
+  const [first = ""] = numbers;
+  const other = numbers.find(({ length }) => length !== first.length);
+  if (other !== undefined)
+    onNote(`has the sort keys "${first}" and "${other}", which are ordered as text; pad numbers with zeros`);
 }
 
 function refuseIfAllBad(items: readonly SourceItem[]): void {
