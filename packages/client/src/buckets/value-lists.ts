@@ -1,6 +1,6 @@
 /** The lists that have values: the entries of a bucket, and a range of a key's items. They are the same for both kinds of bucket. */
-import { sortProblem } from "@kvorum/core";
-import { ValidationError } from "../errors.js";
+import { boundsProblem } from "@kvorum/core";
+import { KvorumError, ValidationError } from "../errors.js";
 import { itemKeyOf, shownKey, type ItemKey } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type { Transport } from "../transports/transport.js";
@@ -48,9 +48,8 @@ export async function* rangeOf<Found extends object>(
   const { bucket, transport, consistent } = source;
   const { prefix, start, end, reverse, r } = options;
   // Checked here, because the wire would change half a surrogate pair, and has no room for huge texts.
-  const problem = [prefix, start, end].map((bound = "") => sortProblem(bound.replace(/\0$/, ""))).find(Boolean);
-  if (problem !== undefined)
-    throw new ValidationError("bad-parameter", `a bound of the range is no sort key: ${problem}`);
+  const problem = boundsProblem([prefix, start, end]);
+  if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
   const listed = paged(shownKey(bucket, key), options, async (page, each) => {
     const query = { prefix, start, end, reverse, r, ...page };
     const { items, cursor } = await transport.range(bucket, key, query, { ...each, consistent });
@@ -62,12 +61,23 @@ export async function* rangeOf<Found extends object>(
   }
 }
 
+/** A list does not name the kind of its keys, as a read does, so the node cannot refuse it (SPEC, I383). */
+function refuseOtherKind(consistent: boolean, { version }: ReadResult): void {
+  if (consistent === (version !== undefined)) return;
+  if (consistent) throw new KvorumError("kind-fixed", "the bucket is not consistent any more: it was deleted");
+  throw new ValidationError(
+    "bad-parameter",
+    "the bucket is consistent: open it with consistentBucket, not with bucket",
+  );
+}
+
 async function foundOf<Found extends object>(
   source: ValueSource<Found>,
   key: ItemKey,
   read: ReadResult,
 ): Promise<Found | undefined> {
   try {
+    refuseOtherKind(source.consistent, read);
     return await source.foundOf(key, read);
   } catch (error) {
     throw errorAt(shownKey(source.bucket, key), error);

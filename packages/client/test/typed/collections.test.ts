@@ -107,6 +107,17 @@ test("a sort key is never ignored (I436)", async () => {
   expect(await collect(available.entries())).toEqual([]);
 });
 
+test("lists refuse the other kind of bucket (I383), and a huge prefix", async () => {
+  const { kv, consistent } = await both();
+  await consistent.collection("k").put("s", 1);
+  const mistaken = kv.bucket("consistent", { codec: json<number>() });
+  for (const list of [mistaken.entries(), mistaken.collection("k").range()])
+    expect(String(await rejection(collect<object>(list)))).toContain("open it with consistentBucket");
+  expect(String(await rejection(collect(consistent.entries({ prefix: "x".repeat(50_000) }))))).toContain(
+    "no key is so long",
+  );
+});
+
 test("entries of a bucket that is not ordered have no sort key", async () => {
   const kv = await fake();
   const bucket = kv.bucket("plain", { codec: text(), resolve: () => "siblings" });

@@ -48,6 +48,12 @@ export function keyNamesProblem(
   return sort === undefined ? keyProblem(key, isOrdered) : (keyProblem(key, true) ?? sortProblem(sort));
 }
 
+/** For the prefix, start and end of a range. A bound may be a sort key with a NUL behind it, which is the next text. */
+export function boundsProblem(bounds: readonly (string | undefined)[]): string | undefined {
+  const problem = bounds.map((bound = "") => sortProblem(bound.replace(/\0$/, ""))).find(Boolean);
+  return problem && `a bound of the range is no sort key: ${problem}`;
+}
+
 /** How messages name a key or an item. */
 export function shownNames(names: {
   readonly bucket: string;

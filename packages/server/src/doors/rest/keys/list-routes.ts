@@ -1,5 +1,5 @@
 /** The keys of a bucket over the whole cluster, its entries, and ranges of a key's items, a page at a time; and previews of values. */
-import { keyProblem, notOrderedText, refusalOf, refusalTexts } from "@kvorum/core";
+import { boundsProblem, keyProblem, notOrderedText, refusalOf, refusalTexts } from "@kvorum/core";
 import type { ItemPage, KeyPage, RequestOptions } from "@kvorum/core";
 import type { DoorContext, Exchange } from "../exchange.js";
 import { order, SMALL } from "./key-work.js";
@@ -63,6 +63,8 @@ function range(exchange: Exchange, target: Target): void {
   const { r, timeoutMs } = quorumsOf(door, query, bucket);
   // An empty parameter is one that a form has left out. No sort key is below an empty end.
   const [prefix, start, end] = ["prefix", "start", "end"].map((name) => query.get(name) || undefined);
+  const problem = boundsProblem([prefix, start, end]);
+  if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
   const reverse = query.get("reverse") !== "" && flag(query, "reverse", false);
   const page = { bucket, key, prefix, start, end, reverse, r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
