@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { text } from "@kvorum/client";
 import { startCluster } from "kvorum/testing";
-import { expect, it } from "vitest";
+import { it } from "vitest";
 import { count } from "../../packages/core/test/counts.js";
 
 it("a watcher resumes on another member, without a reset, whichever member dies", async () => {

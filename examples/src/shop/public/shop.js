@@ -1,5 +1,11 @@
 // The page changes nothing itself. It sends what the customer does, and shows the state that /api/live brings.
-const state = { catalogue: [], stock: {}, name: null, cart: { lines: {}, versions: 0 }, orders: [] };
+const state = {
+  catalogue: /** @type {{ sku: string, name: string, cents: number }[]} */ ([]),
+  stock: {},
+  name: null,
+  cart: { lines: {}, versions: 0 },
+  orders: [],
+};
 const money = new Intl.NumberFormat("en", { style: "currency", currency: "EUR" });
 const time = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
 const $ = (id) => document.getElementById(id);
@@ -12,11 +18,19 @@ function make(tag, properties, ...children) {
   return element;
 }
 
-/** Keeps the focus on the button with the same id. */
-function fill(id, children, otherwise = "") {
-  const focused = document.activeElement?.id;
-  $(id).replaceChildren(...(children.length > 0 ? children : [make("li", { className: "empty" }, otherwise)]));
-  if (focused) $(focused)?.focus({ preventScroll: true });
+function fill(id, items, otherwise = "") {
+  patch($(id), items.length > 0 ? items : [make("li", { className: "empty" }, otherwise)]);
+}
+
+/** Keeps the elements that stay, so that an update neither takes the focus nor swallows a click. */
+function patch(parent, children) {
+  for (const [at, child] of children.entries()) {
+    const old = parent.childNodes[at];
+    if (old === undefined) parent.append(child);
+    else if (old.cloneNode().isEqualNode(child.cloneNode())) patch(old, [...child.childNodes]);
+    else old.replaceWith(child);
+  }
+  while (parent.childNodes.length > children.length) parent.lastChild.remove();
 }
 
 let messageTimer;
@@ -29,11 +43,8 @@ function say(text, isError = false) {
 /** Resolves with whether it has worked. */
 async function send(method, path, body = {}) {
   try {
-    const response = await fetch(path, {
-      method,
-      headers: { "Content-Type": "application/json" },
-      body: JSON.stringify(body),
-    });
+    const request = { method, headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
+    const response = await fetch(path, request);
     if (!response.ok) say((await response.json()).error, true);
     else $("message").textContent = "";
     return response.ok;
@@ -130,12 +141,15 @@ function listen() {
   };
 }
 
+const switching = new Set();
 async function showNodes() {
   const nodes = await (await fetch("/api/nodes")).json();
   const nodeOf = ({ name, running, url }) => {
     const onclick = async ({ target }) => {
-      Object.assign(target, { disabled: true, textContent: running ? "Killing…" : "Starting…" });
+      switching.add(name);
+      target.disabled = true;
       await send("PUT", `/api/nodes/${name}`, { running: !running });
+      switching.delete(name);
       await showNodes();
     };
     const label = running ? make("a", { href: url, target: "_blank", title: "Its console" }, name) : name;
@@ -143,7 +157,11 @@ async function showNodes() {
       "li",
       { className: "row" },
       make("span", { className: running ? "node up" : "node" }, label, running ? " runs" : " is down"),
-      make("button", { id: `switch-${name}`, className: "quiet", onclick }, running ? "Kill" : "Start"),
+      make(
+        "button",
+        { id: `${running ? "kill" : "start"}-${name}`, className: "quiet", disabled: switching.has(name), onclick },
+        running ? "Kill" : "Start",
+      ),
     );
   };
   $("cluster").hidden = nodes.length === 0;
@@ -164,11 +182,9 @@ $("order").onclick = async ({ target }) => {
   if (await send("POST", "/api/orders")) say("Thank you! Your order is placed.");
   target.disabled = false;
 };
-// Another window may have signed in, or switched a node.
-addEventListener("focus", () => {
-  if (state.name === null) listen();
-  void showNodes();
-});
+// Another window may have signed in.
+addEventListener("focus", () => state.name === null && listen());
 
 listen();
 await showNodes();
+if (!$("cluster").hidden) setInterval(() => void showNodes().catch(() => {}), 2000);

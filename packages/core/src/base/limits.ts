@@ -455,6 +455,8 @@ export const limits = /* @__PURE__ */ (() =>
     httpConnectionsMax: 10_000,
     /** Open pages of the console, each of which gets live data over a connection of its own. */
     httpEventStreamsMax: 100,
+    /** Watchers over HTTP. Their connections are never closed for room, so they must leave some for other requests. */
+    httpWatchersMax: 2_000,
     /** Memory of all connections of the HTTP door: half-read requests, and answers that wait to be read. One address may hold its share while others need room. */
     httpBytesMax: 160 * 1024 * 1024,
     httpShareBytesMax: 80 * 1024 * 1024,

@@ -113,6 +113,15 @@ test("I427: a client that does not read stops its pages, and gets every key when
   await expect.poll(() => memory.node.stats().watch.changesSent - sentBefore, PATIENCE).toBe(keys.length);
 });
 
+test("watchers leave room for other requests", async () => {
+  const small = await openDoor({ httpWatchersMax: 1 }, 0, { node: memory.node, primitives: memory.primitives });
+  onTestFinished(() => small.door.close());
+  const { response } = await watch("notes", {}, small);
+  expect((await small.ask("GET", "/v1/watch/notes")).json()).toMatchObject({ type: "urn:kvorum:overloaded" });
+  response.destroy();
+  await expect.poll(async () => (await watch("notes", {}, small)).response.statusCode, PATIENCE).toBe(200);
+});
+
 test("a node that is about to stop ends its streams", async () => {
   const leaving = await open();
   const { ended, response } = await watch("notes", {}, leaving);

@@ -41,9 +41,11 @@ export function composeWatch(
     return Math.min(needed.kind === "needed" ? needed.count : owners, majority(owners));
   };
   const isStray = (id: Uint8Array): boolean => buckets.isStray(id);
+  const hasEarlierMember = (): boolean =>
+    membership.memberTable.members().some(({ instance }) => parts.facts.isEarlier(instance));
   const watches = new Watches({
     ...{ environment, membership, buckets, stateFormat, moments, memory, reads, stats },
-    ...{ ask, copiesOf, isStray, refusal },
+    ...{ ask, copiesOf, isStray, hasEarlierMember, refusal },
   });
   return {
     watches,

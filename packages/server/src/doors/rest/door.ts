@@ -96,7 +96,16 @@ export function createRestDoor(http: HttpContext, options: RestDoorOptions): Res
       .catch((error: unknown) => log("warn", "the history of decisions still names a deleted bucket", about(error)))
       .finally(done);
   };
-  const door: DoorContext = { ...http, node, primitives, access, events, snapshots, tables: options.tables };
+  const door: DoorContext = {
+    ...http,
+    node,
+    primitives,
+    access,
+    events,
+    watching: new Set(),
+    snapshots,
+    tables: options.tables,
+  };
   return {
     serve: (request, response) => serve(door, request, response),
     answerTo: problemAnswer,

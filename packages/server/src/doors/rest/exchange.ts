@@ -13,6 +13,8 @@ export interface DoorContext extends HttpContext {
   readonly node: NodeApi;
   readonly primitives: Primitives;
   readonly access: AccessControl & TokenAdmin;
+  /** The open requests of watchers. */
+  readonly watching: Set<Exchange>;
   readonly events: { open(exchange: Exchange): void };
   /** Undefined if the storage engine cannot be backed up while it runs. */
   readonly snapshots: Snapshots | undefined;

@@ -1,5 +1,5 @@
 /** `GET /v1/watch/:bucket`: the changes of a key, a prefix or a bucket as server-sent events. */
-import { refusalOf, refusalTexts, rightsToWatch, type ClientWatched } from "@kvorum/core";
+import { ok, refusalOf, refusalTexts, rightsToWatch, type ClientWatched } from "@kvorum/core";
 import { credentialOf } from "../credentials.js";
 import { EVENT_HEADERS } from "../events.js";
 import type { Exchange } from "../exchange.js";
@@ -7,7 +7,7 @@ import { bucketOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { parseQuery, type Target } from "../target.js";
-import { WatchStream } from "./stream.js";
+import { isPassing, WatchStream } from "./stream.js";
 
 const PATH = "/v1/watch/:bucket";
 
@@ -28,11 +28,25 @@ function watch(exchange: Exchange, target: Target): void {
     throw new ProblemError(why, refusalTexts[why]);
   }
   if (request.method === "HEAD") return exchange.send(200, { ...EVENT_HEADERS }, undefined);
+  if (door.watching.size >= door.limits.httpWatchersMax)
+    throw new ProblemError(
+      "overloaded",
+      `${door.watching.size} watchers are connected to this node already; ask another one`,
+    );
+  door.watching.add(exchange);
+  exchange.response.once("close", () => door.watching.delete(exchange));
   // A browser repeats the address with each attempt, and adds the header.
   const cursor = String(request.headers["last-event-id"] ?? "") || (query.get("cursor") ?? "");
   // The stream begins with the first page, so that a refusal can have a status.
   exchange.ask<ClientWatched>(
-    (reply) => door.node.watches.watch({ ...scope, cursor, waitMs: 0 }, reply, exchange.connection.hangup),
+    (reply) => {
+      const answer: typeof reply = (outcome) => {
+        // A browser gives up for good after an error status, so a stream that resumes waits an outage out.
+        const waits = !outcome.ok && cursor !== "" && isPassing(outcome.failure);
+        reply(waits ? ok({ kind: "client-watched", isReset: false, changes: [], cursor }) : outcome);
+      };
+      door.node.watches.watch({ ...scope, cursor, waitMs: 0 }, answer, exchange.connection.hangup);
+    },
     (page) => {
       const stream = new WatchStream(exchange, scope, () => refusal() === undefined);
       exchange.stream(EVENT_HEADERS, stream, () => {});

@@ -3,7 +3,7 @@
  * takes no more memory than two pages, and these count towards the memory of all connections (I427).
  */
 import { Readable } from "node:stream";
-import type { ClientWatched, KeyChange, Outcome, Primitives, WatchScope } from "@kvorum/core";
+import type { ClientWatched, Failure, KeyChange, Outcome, Primitives, WatchScope } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
 import { itemDocument } from "../keys/envelope.js";
 
@@ -67,8 +67,7 @@ export class WatchStream extends Readable {
     if (this.#isOver) return;
     if (!this.isAllowed()) return this.#end();
     if (outcome.ok) return this.#send(outcome.value);
-    const { code } = outcome.failure;
-    if (code !== "quorum-not-met" && code !== "overloaded" && code !== "clock-skew") return this.#end();
+    if (!isPassing(outcome.failure)) return this.#end();
     if (this.readableLength === 0) this.push(":\n\n");
     this.exchange.door.clock.after(RETRY_MS, () => this.#ask());
   }
@@ -113,6 +112,10 @@ export class WatchStream extends Readable {
     if (!this.#isOver) this.push(null);
     this.#isOver = true;
   }
+}
+
+export function isPassing({ code }: Failure): boolean {
+  return code === "quorum-not-met" || code === "overloaded" || code === "clock-skew";
 }
 
 function documentOf(primitives: Primitives, change: KeyChange): string | Buffer {
