@@ -33,6 +33,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   conflicts: ["kvorum conflicts carts"],
   entries: ["kvorum entries carts --prefix al"],
   range: ["kvorum range orders ada --reverse --limit 10", "kvorum range orders ada --prefix 2026-12"],
+  watch: ["kvorum watch carts --prefix al", "kvorum watch orders ada --limit 1 --json"],
   buckets: ["kvorum buckets"],
   bucket: [
     "kvorum bucket carts",
