@@ -109,6 +109,8 @@ describe("an available table", () => {
   tables.define("carts", { isAvailable: true });
   const itemOf = async (key: string, node = "n1"): Promise<unknown> =>
     (await call("GetItem", at("carts", key), { at: node }))["Item"];
+  const conflicts = (): unknown =>
+    cluster.wait<Outcome<ConflictViews>>((done) => cluster.node("n1").listConflicts({ limit: 10 }, 5_000, done));
 
   it("I470: refuses conditions and transactions, and names its tag", async () => {
     const refusal = { error: "ValidationException", message: expect.stringContaining("kvorum:writes") };
@@ -123,7 +125,13 @@ describe("an available table", () => {
     for (const round of ["a", "b", "c"]) await tables.wait(Promise.all(all.map((node) => add(node, round + node, 1))));
     for (const node of all)
       for (const round of ["a", "c"]) expect(await tables.wait(add(node, `${round}n2`, 2))).toEqual({});
-    expect(await itemOf("n")).toEqual({ pk: S("n"), n: N(15) });
+    // Each of these reads stores the merge.
+    const reads = await tables.wait(
+      Promise.all(all.map((node) => tables.begin("GetItem", at("carts", "n"), { at: node }))),
+    );
+    expect(reads).toEqual(all.map(() => ({ Item: { pk: S("n"), n: N(15) } })));
+    await tables.pass(100);
+    expect([conflicts(), await itemOf("n")]).toMatchObject([{ value: { conflicts: [] } }, { n: N(15) }]);
   });
 
   it("I465: does not repeat a put over later writes", async () => {
@@ -164,9 +172,6 @@ describe("an available table", () => {
     for (const [a, b] of links) cluster.heal(a, b);
     await tables.pass(15_000);
 
-    const conflicts = (): unknown =>
-      cluster.wait<Outcome<ConflictViews>>((done) => cluster.node("n1").listConflicts({ limit: 10 }, 5_000, done));
-    await call("UpdateItem", adding("carts", "n"));
     const { Items } = await call("Scan", { TableName: "carts", ProjectionExpression: "pk" });
     expect(Items).not.toContainEqual({ pk: S(gone) });
     await call("UpdateItem", setting("carts", "k", "later", N(1)));

@@ -71,7 +71,11 @@ export function answerTo(problem: Problem): Answer {
   return problem.code === "too-large" ? { ...answer, status: 413 } : answer;
 }
 
-function errorOf({ code, detail }: Problem): DynamoError {
+function errorOf(problem: Problem): DynamoError {
+  const { code, detail } = problem;
+  // A conflict tells the application that nothing was written, so it must not stand for a write that may have been.
+  if (code === "transaction-conflict" && "effect" in problem && problem.effect === "unknown")
+    return new DynamoError("ServiceUnavailable", detail);
   return new DynamoError(ERROR_TYPES[code] ?? "InternalServerError", detail);
 }
 

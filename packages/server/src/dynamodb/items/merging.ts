@@ -1,5 +1,5 @@
 /** The item that SDKs see of concurrent versions in an available table: merged by attribute, and the newest where they conflict. */
-import { compareAge, decodeState, EMPTY_STATE, mergeVersions, Reader, recordChanges } from "@kvorum/core";
+import { compareAge, decodeState, EMPTY_STATE, mergeVersions, Reader, recordChanges, versionsOf } from "@kvorum/core";
 import type { Got, Hashing, Json, KeyState, MergeRules, OpenPath, Sibling, Step } from "@kvorum/core";
 import type { Action, Path, Term, Update } from "../expressions/tree.js";
 import { readItem } from "../values/read.js";
@@ -28,7 +28,7 @@ export function stateIn({ text }: Hashing, { body }: Pick<Got, "body">): KeyStat
 
 /** The item in the answer to a read, of either kind of table. */
 export function itemBytesIn(hashing: Hashing, got: Pick<Got, "body">): Uint8Array | undefined {
-  return merged(hashing, stateIn(hashing, got).siblings).bytes;
+  return merged(hashing, versionsOf(stateIn(hashing, got))).bytes;
 }
 
 export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[]): Merged {
@@ -44,8 +44,8 @@ export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[
   try {
     return { bytes: canonicalItemBytes(bytes ?? newest.value), open };
   } catch {
-    // A sum has left the range of numbers.
-    return { bytes: newest.value, open };
+    // A sum has left the range of numbers. No attribute has the empty name, so it stands for the whole item.
+    return { bytes: newest.value, open: [...open, ""] };
   }
 }
 
@@ -72,7 +72,7 @@ export function besideConflicts(
 ): { readonly replaced: readonly Sibling[]; readonly value: Uint8Array } | undefined {
   const touched = update.map(({ path }) => path[0]);
   const waiting = open.filter((name) => !touched.includes(name));
-  if (bytes === undefined || waiting.length === 0) return undefined;
+  if (bytes === undefined || waiting.length === 0 || waiting.includes("")) return undefined;
   const [shown, next] = [decodeItem(bytes), decodeItem(after)];
   const agree = (a: Item, b: Item, names: readonly string[]): boolean =>
     names.every((name) => equalValues(attributeOf(a, name), attributeOf(b, name)));

@@ -2,7 +2,17 @@
  * Items of available tables. A write reads the item, changes it here, and replaces the versions that it has read.
  * Both steps ask a quorum, and make do with one replica when none answers: so no split refuses them (I470).
  */
-import { EMPTY_STATE, equalBytes, NO_CHANGES, ok, operationsOf, type Got, type OperationName } from "@kvorum/core";
+import {
+  EMPTY_STATE,
+  equalBytes,
+  NO_CHANGES,
+  ok,
+  operationsOf,
+  touchOf,
+  versionsOf,
+  type Got,
+  type OperationName,
+} from "@kvorum/core";
 import type { Failure, KeyState, PutDone, QuorumArg, Reply, RequestOptions, Sibling } from "@kvorum/core";
 import { unitsOf } from "../../../dynamodb/items/capacity.js";
 import { besideConflicts, changesOf, merged, needsNoItem, stateIn } from "../../../dynamodb/items/merging.js";
@@ -20,8 +30,26 @@ const QUORUM_WAIT_MS = 1_000;
 const NOTHING = new Uint8Array();
 const UNREAD: Read = { body: NOTHING, context: NOTHING, from: "none" };
 
-export function readAvailable(context: Calling, id: Uint8Array): Promise<Read> {
-  return held(context, (reply) => read(context, id, context.options("read"), reply));
+export async function readAvailable(context: Calling, id: Uint8Array): Promise<Uint8Array | undefined> {
+  const found = await held<Read>(context, (reply) => read(context, id, context.options("read"), reply));
+  const versions = versionsOf(stateIn(context.primitives, found));
+  const { bytes, open } = merged(context.primitives, versions);
+  const isSettled = open.length === 0 && versions.every(({ deleted }) => !deleted);
+  if (bytes !== undefined && versions.length > 1 && isSettled && found.from === "quorum")
+    writeBack(context, putOf(id, bytes, found.context), versions);
+  return bytes;
+}
+
+/**
+ * Stores a merge that has left nothing open, so that the item leaves the inbox. As a touch it is no newer than its
+ * versions, and readers that store the same merge make one write. If it fails, the next read tries again.
+ */
+function writeBack(context: Calling, put: ReturnType<typeof putOf>, versions: readonly Sibling[]): void {
+  const { node, primitives } = context;
+  const operation = node.operationOf(primitives.hash64(put.context).toString(16), put, 1);
+  const changes = changesOf(primitives, versions, put.value ?? NOTHING, [], NOTHING) ?? NO_CHANGES;
+  const command = { kind: "put", ...put, operation, changes, touch: touchOf(versions) } as const;
+  node.put(node.request(put.id, context.options("write")), command, () => {});
 }
 
 function read({ node }: Calling, id: Uint8Array, options: RequestOptions, reply: Reply<Read>): void {
@@ -59,7 +87,8 @@ export async function writeAvailable(
   const { action, update = [] } = write.rules;
   const found = await readToWrite(context, id, write);
   const state = stateIn(primitives, found);
-  const shown = merged(primitives, state.siblings);
+  const versions = versionsOf(state);
+  const shown = merged(primitives, versions);
   const key = name.id.toString(16);
   const { id: operationId } = node.operationOf(key, putOf(id, undefined, NOTHING), 1);
   if (hasOperation(state, operationId)) return repeated(write, shown.bytes);
@@ -67,11 +96,10 @@ export async function writeAvailable(
   const { stored, written } = applyWrite(write, shown.bytes);
   // A delete leaves its tombstone unless a quorum knows no item: the other side of a split may have one.
   const isNeedless = action !== "delete" || found.from === "quorum";
-  if (stored === undefined && isNeedless && state.siblings.every(({ deleted }) => deleted)) return written;
-  const part =
-    stored && action === "update" ? besideConflicts(primitives, state.siblings, shown, update, stored) : undefined;
+  if (stored === undefined && isNeedless && versions.every(({ deleted }) => deleted)) return written;
+  const part = stored && action === "update" ? besideConflicts(primitives, versions, shown, update, stored) : undefined;
   const value = part?.value ?? stored;
-  const replaced = part?.replaced ?? state.siblings;
+  const replaced = part?.replaced ?? versions;
   // Without any context, a delete would ask for a quorum.
   const isAsRead = part === undefined && (value !== undefined || found.context.length > 0);
   const put = putOf(id, value, isAsRead ? found.context : contextOf(context, id, replaced));

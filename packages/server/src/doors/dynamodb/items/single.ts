@@ -1,6 +1,5 @@
 /** Reads or writes one item, in a table of either kind. */
 import type { Content, Ran } from "@kvorum/core";
-import { itemBytesIn } from "../../../dynamodb/items/merging.js";
 import { errorIn, WRITE_ITEM, writtenIn } from "../../../dynamodb/items/write-function.js";
 import type { PlannedWrite, Written } from "../../../dynamodb/items/write.js";
 import type { Table } from "../../../dynamodb/table.js";
@@ -13,10 +12,10 @@ import { answerForgotten, earlierAttemptsMs, operationName } from "./invocations
 
 /** The item as it is stored. In a consistent table the read is linearizable. `key` must have been checked. */
 export async function fetchItem(context: Calling, table: Table, key: Item): Promise<Uint8Array | undefined> {
-  const { node, primitives } = context;
+  const { node } = context;
   const id = itemId(context, table, key);
   context.hotKeys?.saw(id, false);
-  if (table.isAvailable) return itemBytesIn(primitives, await readAvailable(context, id));
+  if (table.isAvailable) return readAvailable(context, id);
   const { content } = await held<{ readonly content: Content }>(context, (reply) =>
     node.functions.read(node.request(id, context.options("read")), reply),
   );
