@@ -5,7 +5,7 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH="$PWD/node_modules/.bin:$PATH"
 
-more=(access alerts backup buckets certificates chart clocks consistent-faults console/conflicts console/pages counting damage data-folder examples expiry faults flush growing
+more=(access alerts backup buckets certificates chart clocks consistent-faults console/conflicts console/pages counting damage data-folder dynamodb/backup examples expiry faults flush growing
   import-export kill member-down network one-writer packages/one-file packages/packages packages/release repair sloppy storage/power rolling telemetry
   upgrade/change-records upgrade/migration upgrade/promises upgrade/ring-change upgrade/stored-data upgrade/upgrade)
 # CI has no time for these. Run them after a change of what they test.

@@ -7,11 +7,12 @@ import { looks, openConsole, useBrowser, type ConsolePage, type Look } from "../
 import { useCluster } from "../support/cluster.js";
 import { kvorum } from "../support/program.js";
 import { until } from "../support/until.js";
+import { fillItems } from "./items.js";
 import { race } from "./race.js";
 import { fillShop } from "./shop.js";
 
 /** Every request is slow, so that there are traces to show. */
-const cluster = useCluster({ count: 4, flags: ["--slow-request", "1ms"] });
+const cluster = useCluster({ count: 4, hasDynamodb: true, flags: ["--slow-request", "1ms"] });
 useBrowser();
 
 interface Scene {
@@ -65,6 +66,11 @@ const scenes: readonly Scene[] = [
     },
   },
   { name: "data-overtaken", at: "/data/seats/12a", shows: "all hold the same", first: overtake, isExtra: true },
+  { name: "data-ordered", at: "/data/orders", shows: "2026-03-02#1042", isExtra: true },
+  { name: "data-items", at: "/data/orders/mara", shows: "2 versions", isExtra: true },
+  { name: "data-item", at: "/data/orders/mara?sort=2026-03-02%231042", shows: "all hold the same", isExtra: true },
+  { name: "conflict-item", at: "/conflicts/orders/mara?sort=2026-11-30%232210", shows: "1 question", isExtra: true },
+  { name: "data-table", at: "/data", shows: "Music", first: openTable, isExtra: true },
   { name: "traffic", at: "/traffic", shows: "prices/2026-winter" },
   {
     name: "slow-request",
@@ -85,6 +91,7 @@ beforeAll(async () => {
   await fillShop(cluster().node(0));
   const { http } = cluster().node(0);
   await fillConflicts();
+  await fillItems(cluster().node(0));
   const put = async (key: string, value: string, type: string, writer: string): Promise<void> => {
     const answer = await http.put(`/v1/kv/${key}`, value, { "content-type": type, "kvorum-writer": writer });
     expect(answer.status).toBe(204);
@@ -142,6 +149,11 @@ async function overtake(page: ConsolePage["page"]): Promise<void> {
   await cluster().node(1).http.put("/v1/kv/seats/12a", '{"passenger":"Bruno"}', headers);
   await page.keyboard.press("Control+Enter");
   await page.getByText("Your change is not saved.").waitFor();
+}
+
+async function openTable(page: ConsolePage["page"]): Promise<void> {
+  await page.getByRole("link", { name: /^Music/ }).click();
+  await page.getByText("Blue in Green").waitFor();
 }
 
 /** Waits until the carts have their previews. */
@@ -307,4 +319,57 @@ test("the verdict follows a member that dies, and is withdrawn when the console'
     await page.getByRole("link", { name: "Open n2" }).waitFor();
     expect(await page.locator(".stale .verdict h2").textContent()).toBe("The state of the cluster is not known");
   });
+});
+
+test("the items of a key are shown in order, and are created, changed and resolved one by one", async () => {
+  const { http } = cluster().node(0);
+  const opened = await openConsole(cluster().node(1), "/data/orders");
+  const { page } = opened;
+  const sorts = page.locator(".keys-list tbody th");
+  const shows = (wanted: readonly string[]) =>
+    expect.poll(() => sorts.allTextContents(), { timeout: 20_000 }).toEqual(wanted);
+  await page.getByRole("link", { name: "mara", exact: true }).click();
+  await shows(["2025-12-19#0871", "2026-03-02#1042", "2026-07-14#1630", "2026-11-30#2210"]);
+  await page.getByRole("checkbox", { name: "The last first" }).check();
+  await page.getByRole("textbox", { name: "Sort keys that begin with" }).fill("2026-0");
+  await shows(["2026-07-14#1630", "2026-03-02#1042"]);
+  await opened.check();
+
+  await page.getByRole("button", { name: "New item…" }).click();
+  await page.getByRole("textbox", { name: /^Sort key\./ }).fill("a/b?&c");
+  await page.keyboard.press("Enter");
+  await page.getByRole("textbox", { name: "Value" }).fill("new");
+  await page.keyboard.press("Control+Enter");
+  await page.getByText('Saved orders/mara at "a/b?&c".').waitFor();
+  const read = (sort: string) => http.get(`/v1/kv/orders/mara?sort=${encodeURIComponent(sort)}`);
+  expect((await read("a/b?&c")).body.toString()).toBe("new");
+  await page.getByRole("button", { name: /^Undo/ }).click();
+  await until("the item is gone again", async () => (await read("a/b?&c")).status === 404);
+
+  await page.getByRole("heading").getByRole("link", { name: "mara" }).click();
+  await page.getByRole("link", { name: "2 versions" }).click();
+  await page.getByText("1 question for you").waitFor();
+  await page.keyboard.press("b");
+  await page.keyboard.press("Control+Enter");
+  await until("the item has one version", async () => (await read("2026-11-30#2210")).status === 200);
+  await opened.check();
+  await page.context().close();
+});
+
+test("a table appears by its name, with its definition and its items", async () => {
+  const opened = await openConsole(cluster().node(2), "/data");
+  const { page } = opened;
+  await openTable(page);
+  await page.getByText("artist (string), sorted by track (number)").waitFor();
+  await page.getByRole("link", { name: "Miles Davis" }).first().click();
+  await expect
+    .poll(() => page.locator(".items td:nth-child(2)").allTextContents(), { timeout: 20_000 })
+    .toEqual(["1", "3", "10"]);
+  await opened.check();
+  await page.getByRole("link", { name: "10", exact: true }).click();
+  await page.getByRole("heading", { name: "Music/Miles Davis › 10" }).waitFor();
+  await page.getByText("all hold the same").waitFor();
+  await opened.picture("data-table-item-light");
+  await opened.check();
+  await page.context().close();
 });

@@ -1,6 +1,6 @@
 /** What the inbox must know of the items of DynamoDB's tables: how people name them, and which values they can have. */
 import { DynamoError } from "../dynamodb/errors.js";
-import { checkKeyIn, keyOfNames, namesOfKey } from "../dynamodb/items/keys.js";
+import { attributesOf, checkKeyIn, keyOfNames, namesOfKey } from "../dynamodb/items/keys.js";
 import { canonicalItemBytes } from "../dynamodb/items/merging.js";
 import { decodeItem, ITEM_TYPE } from "../dynamodb/items/stored.js";
 import { ITEM_BYTES_MAX } from "../dynamodb/limits.js";
@@ -15,11 +15,17 @@ export interface TableName {
   readonly sort?: string | undefined;
 }
 
+/** Undefined outside of tables, and for a name in a request that no item of the table can have. */
 export function tableNameOf(table: Table | undefined, { key, sort = "" }: Omit<Name, "bucket">): TableName | undefined {
   if (table === undefined) return undefined;
-  const values = keyOfNames(table.key, { key, sort });
-  const [hash = "", range] = [...table.key.hash, ...table.key.range].map(({ name, type }) => values[name]?.[type]);
-  return { name: table.name, key: hash, sort: range };
+  try {
+    const values = keyOfNames(table.key, { key, sort });
+    const [hash = "", range] = attributesOf(table.key).map(({ name, type }) => values[name]?.[type]);
+    return { name: table.name, key: hash, sort: range };
+  } catch (error) {
+    if (error instanceof DynamoError) return undefined;
+    throw error;
+  }
 }
 
 /** The write as the table stores it (I407). @throws NodeFailure if SDKs could not read the result */
