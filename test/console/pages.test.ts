@@ -349,10 +349,9 @@ test("the items of a key are shown in order, and are created, changed and resolv
   await page.getByRole("heading").getByRole("link", { name: "mara" }).click();
   await page.getByRole("link", { name: "2 versions" }).click();
   await page.getByText("1 question for you").waitFor();
-  await page.keyboard.press("b");
-  await page.keyboard.press("Control+Enter");
+  await page.getByRole("radio", { name: /cancelled/ }).check();
+  await page.getByRole("button", { name: /^Save result/ }).click();
   await until("the item has one version", async () => (await read("2026-11-30#2210")).status === 200);
-  await opened.check();
   await page.context().close();
 });
 

@@ -13,21 +13,24 @@ const ages = [
 
 export function Filters(filter: Filter) {
   const buckets = useResource(
-    (signal) => get<{ readonly buckets: readonly { readonly name: string }[] }>("v1/buckets", { signal }),
+    (signal) =>
+      get<{ readonly buckets: readonly { readonly name: string; readonly table?: string }[] }>("v1/buckets", {
+        signal,
+      }),
     [],
   );
-  const names = new Set([
-    ...(buckets.value?.buckets ?? []).map(({ name }) => name),
-    ...(filter.bucket === "" ? [] : [filter.bucket]),
-  ]);
+  const titles = new Map((buckets.value?.buckets ?? []).map(({ name, table }) => [name, table ?? name]));
+  if (filter.bucket !== "" && !titles.has(filter.bucket)) titles.set(filter.bucket, filter.bucket);
   const choose = (name: string) => (event: Event) =>
     go(link("conflicts", [], { ...filter, [name]: (event.currentTarget as HTMLSelectElement).value }));
   return (
     <div class="filters">
       <select aria-label="Bucket" value={filter.bucket} onChange={choose("bucket")}>
         <option value="">All buckets</option>
-        {[...names].map((name) => (
-          <option key={name}>{name}</option>
+        {[...titles].map(([name, title]) => (
+          <option key={name} value={name}>
+            {title}
+          </option>
         ))}
       </select>
       <select aria-label="Age" value={filter.age} onChange={choose("age")}>

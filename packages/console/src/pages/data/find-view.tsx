@@ -13,7 +13,7 @@ const SHOWN_MAX = 200;
 export function FindView({ text, buckets }: { readonly text: string; readonly buckets: readonly Bucket[] }) {
   const [names, setNames] = useState<readonly Listed[]>([]);
   const [end, setEnd] = useState<true | Error>();
-  const bucket = buckets.find(({ name }) => name === text || `${name}/` === text)?.name;
+  const bucket = buckets.find(({ name, table = name }) => table === text || `${table}/` === text)?.name;
   useEffect(() => {
     const stop = new AbortController();
     const search = async (): Promise<void> => {
@@ -49,11 +49,11 @@ export function FindView({ text, buckets }: { readonly text: string; readonly bu
       </header>
       {bucket !== undefined && (
         <p class="about">
-          There is also a bucket <a href={link("data", [bucket])}>{bucket}</a>.
+          There is also a bucket or table <a href={link("data", [bucket])}>{text}</a>.
         </p>
       )}
       {end instanceof Error && <Trouble error={end} />}
-      {names.length > 0 && <KeyTable names={names} withBuckets />}
+      {names.length > 0 && <KeyTable names={names} buckets={buckets} />}
       {names.length === 0 && end === true && (
         <Empty title={`No key in ${count(buckets.length, "bucket")} has this name`}>
           {whole !== undefined && <a href={link("data", [whole.bucket, whole.key])}>Write the first value of {text}</a>}

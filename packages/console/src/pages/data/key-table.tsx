@@ -8,14 +8,15 @@ import { sentence } from "../../parts/states.js";
 import { bytes } from "../../parts/text.js";
 import { Ago, Until } from "../../parts/time.js";
 import { usePreviews } from "./previews.js";
-import type { Listed, Preview } from "./types.js";
+import type { Bucket, Listed, Preview } from "./types.js";
 
 export function KeyTable({
   names,
-  withBuckets = false,
+  buckets,
 }: {
   readonly names: readonly Listed[];
-  readonly withBuckets?: boolean;
+  /** If the keys are of several buckets. */
+  readonly buckets?: readonly Bucket[];
 }) {
   const rows = useRef<HTMLTableSectionElement>(null);
   const previewOf = usePreviews(names, rows);
@@ -42,7 +43,9 @@ export function KeyTable({
           <tr key={idOf(name)}>
             <th scope="row" class="mono">
               <a href={linkTo("data", name)} title={name.sort ?? name.key}>
-                {withBuckets && <span class="dim">{name.bucket}/</span>}
+                {buckets && (
+                  <span class="dim">{buckets.find((each) => each.name === name.bucket)?.table ?? name.bucket}/</span>
+                )}
                 {name.sort === undefined ? name.key : <SortKey of={name.sort} />}
               </a>
             </th>

@@ -8,6 +8,7 @@ import { hashesUnder, ROOT, type Prefix } from "../../merkle/prefix.js";
 import type { Clock } from "../../ports/clock.js";
 import type { IndexEntry, Storage } from "../../ports/storage.js";
 import type { Log } from "../environment.js";
+import { scanIndexInSteps } from "../replica/index-steps.js";
 import type { TreesToKeep } from "../replica/trees-to-keep.js";
 
 /** The log line for a tree that did not match its store. The simulator reports a violation when a node writes it. */
@@ -161,37 +162,25 @@ export class TreeKeeper implements TreesToKeep {
   }
 
   #build(job: Job, done: (found: number) => void): void {
-    const { forest, storage, clock } = this.#options;
+    const { forest } = this.#options;
     const { partition, node } = job;
-    const { from, to } = hashesUnder(node ?? ROOT);
-    let allDamaged = 0;
-    const scanFrom = (first: bigint): void => {
-      let found = 0;
-      let last: bigint | undefined;
-      let next: bigint | undefined;
-      const take = ({ hash, digest }: IndexEntry): boolean => {
-        // The tree was dropped in the meantime: it will be built again, or another member owns the partition now.
-        if (!forest.isBuilding(partition)) return false;
-        if (found >= KEYS_AT_ONCE && hash !== last) next = hash;
-        else forest.found(partition, hash, digest);
-        last = hash;
-        found++;
-        return next === undefined;
-      };
-      storage.scanIndex(partition, first, to, take, ({ damaged }) => {
-        allDamaged += damaged;
-        const rest = next;
-        if (!forest.isBuilding(partition)) return done(found);
-        if (rest === undefined) {
-          this.#finish(job, allDamaged);
-          return done(found);
-        }
-        forest.pause(partition, rest);
-        clock.after(0, () => (this.#stopped ? done(0) : scanFrom(rest)));
-      });
+    let found = 0;
+    // Otherwise the tree was dropped in the meantime: it will be built again, or another member owns the partition now.
+    const goesOn = (): boolean => forest.isBuilding(partition) && !this.#stopped;
+    const visit = ({ hash, digest }: IndexEntry): boolean => {
+      if (goesOn()) forest.found(partition, hash, digest);
+      found++;
+      return goesOn();
+    };
+    const pause = (next: bigint): boolean => {
+      if (goesOn()) forest.pause(partition, next);
+      return goesOn();
     };
     forest.begin(partition, node);
-    scanFrom(from);
+    scanIndexInSteps(this.#options, { partition, ...hashesUnder(node ?? ROOT), visit, pause }, ({ damaged }) => {
+      if (goesOn()) this.#finish(job, damaged);
+      done(found);
+    });
   }
 
   /**

@@ -8,6 +8,7 @@ import type { Clock } from "../../ports/clock.js";
 import { HASH_MAX, type IndexEntry, type Storage, type StoredRecord } from "../../ports/storage.js";
 import { NO_VALUE, NEVER_EXPIRES } from "../../replication/live-keys.js";
 import type { BucketTags } from "./bucket-tags.js";
+import { scanIndexInSteps } from "./index-steps.js";
 import { countedKey, type CountedKey, type PartitionStats } from "./partition-stats.js";
 import type { Replica } from "./replica.js";
 import type { States } from "./states.js";
@@ -66,22 +67,23 @@ export class KeyCount {
   }
 
   #count(partition: number, done: (found: number) => void): void {
-    const { storage, replica, stats, tags, onUnreadable } = this.#options;
+    const { replica, stats, tags, onUnreadable } = this.#options;
     const found: CountedKey[] = [];
     const unread = new Set<bigint>();
     const look = ({ hash, mark, tag }: IndexEntry): boolean => {
       const bucket = tags.bucketOf(tag);
       if (mark > 1 || bucket === undefined) unread.add(hash);
       else found.push({ hash, bucket, end: mark === 1 ? NEVER_EXPIRES : NO_VALUE });
-      return true;
+      return !this.#stopped;
     };
     stats.begin(partition);
-    storage.scanIndex(partition, 0n, HASH_MAX, look, ({ damaged, hashes = [] }) => {
+    const scan = { partition, from: 0n, to: HASH_MAX, visit: look, pause: () => !this.#stopped };
+    scanIndexInSteps(this.#options, scan, ({ damaged, hashes }) => {
       for (const hash of hashes) replica.damagedAt(partition, hash);
       if (damaged > hashes.length) onUnreadable(partition);
       // Two keys may have the same hash. If one of them must be read, the other one is read too, and must not be
       // counted twice.
-      const counted = found.filter(({ hash }) => !unread.has(hash));
+      const counted = unread.size === 0 ? found : found.filter(({ hash }) => !unread.has(hash));
       this.#read(partition, [...unread], counted, () => {
         stats.count(partition, counted);
         done(counted.length);
