@@ -7,6 +7,7 @@ import { until } from "../support/until.js";
 
 const cluster = useCluster({ count: 2, hasDynamodb: true });
 
+// oxlint-disable-next-line no-explicit-any -- each answer has another shape, and the test looks at few of its members
 type Answer = Record<string, any>;
 
 async function call(operation: string, request: object, node = 0): Promise<Answer> {

@@ -1,6 +1,7 @@
 /** Requests to the node that served the page. An answer that is an error becomes an {@link ApiError}, with the node's own words. */
 import { signal } from "@preact/signals";
 import { forPeople } from "./for-people.js";
+import type { KeyName } from "./names.js";
 
 export interface Problem {
   /** The problem's name without its prefix, such as `quorum-not-met`; `unreachable` if there was no answer. */
@@ -56,6 +57,11 @@ export function setUserName(name: string): void {
 /** The path of an API resource, each part encoded: `path("v1", "kv", bucket, key)`. */
 export function path(...parts: readonly string[]): string {
   return parts.map(encodeURIComponent).join("/");
+}
+
+/** The path of a key or an item below `v1/kv` or `v1/conflicts`. */
+export function keyPath(below: "kv" | "conflicts", { bucket, key, sort }: KeyName, ...more: readonly string[]): string {
+  return path("v1", below, bucket, key, ...more) + (sort ? `?sort=${encodeURIComponent(sort)}` : "");
 }
 
 /** @throws ApiError if there is no answer, or one with a status other than 2xx, 300 and 304 */

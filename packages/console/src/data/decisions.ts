@@ -1,7 +1,7 @@
 /** Every change of a key that a person makes is a decision: the node stores what it replaces, and can undo it. */
 import type { WriteBack } from "@kvorum/core/checks";
-import { ask, path } from "./api.js";
-import { keyPath, type KeyName } from "./names.js";
+import { ask, keyPath, path } from "./api.js";
+import type { KeyName } from "./names.js";
 
 export interface Shown extends KeyName {
   /** Null for a key that was never written. */

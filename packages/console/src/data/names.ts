@@ -1,6 +1,5 @@
-/** The names of keys and items: as text, in the API's paths, and in the console's addresses. */
+/** The names of keys and items, and their texts. */
 import { shownNames } from "@kvorum/core/checks";
-import { path } from "./api.js";
 
 export interface KeyName {
   readonly bucket: string;
@@ -25,9 +24,4 @@ export function readableName(name: KeyName): KeyName {
 /** For a sentence. */
 export function titleOf(name: KeyName): string {
   return shownNames(readableName(name));
-}
-
-/** The path of a key or an item below `v1/kv` or `v1/conflicts`. */
-export function keyPath(below: "kv" | "conflicts", { bucket, key, sort }: KeyName, ...more: readonly string[]): string {
-  return path("v1", below, bucket, key, ...more) + (sort ? `?sort=${encodeURIComponent(sort)}` : "");
 }

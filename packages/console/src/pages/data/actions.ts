@@ -1,9 +1,9 @@
 /** Reads and changes of keys and buckets, as requests. A change of a key can be taken back while nothing follows it. */
 import type { WrittenValue } from "@kvorum/core/checks";
 import { tellDecided } from "../../app/undo.js";
-import { ask, get, path, send, type Ask } from "../../data/api.js";
+import { ask, get, keyPath, path, send, type Ask } from "../../data/api.js";
 import { decide, post, type Resolved } from "../../data/decisions.js";
-import { keyPath, titleOf, type KeyName } from "../../data/names.js";
+import { titleOf, type KeyName } from "../../data/names.js";
 import { writeRegister } from "./register-writes.js";
 import type { BucketChange, BucketConfig, Entry, KeyPage, Page, Preview, StoredKey, Version } from "./types.js";
 

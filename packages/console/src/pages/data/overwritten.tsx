@@ -1,7 +1,7 @@
 /** What was overwritten in a last-write-wins bucket and is still kept: to view, and to restore. */
 import { useState } from "preact/hooks";
-import { get } from "../../data/api.js";
-import { idOf, keyPath } from "../../data/names.js";
+import { get, keyPath } from "../../data/api.js";
+import { idOf } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
 import { Content } from "../../parts/content.js";
 import { Trouble } from "../../parts/states.js";

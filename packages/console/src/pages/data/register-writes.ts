@@ -1,8 +1,8 @@
 /** Changes of keys in consistent buckets. Each holds only if the key is still as it was shown, and so does its undo. */
 import type { WrittenValue } from "@kvorum/core/checks";
 import { tell } from "../../app/undo.js";
-import { ApiError, send } from "../../data/api.js";
-import { keyPath, titleOf } from "../../data/names.js";
+import { ApiError, keyPath, send } from "../../data/api.js";
+import { titleOf } from "../../data/names.js";
 import { bytesOf } from "../../parts/content.js";
 import type { StoredKey } from "./types.js";
 

@@ -1,6 +1,6 @@
 /** What each replica of a key holds, as it stands on its disk. Those that lack a version are marked. */
-import { get } from "../../data/api.js";
-import { idOf, keyPath, type KeyName } from "../../data/names.js";
+import { get, keyPath } from "../../data/api.js";
+import { idOf, type KeyName } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
 import type { Explanation } from "../../data/types.js";
 import { Icon } from "../../parts/icon.js";

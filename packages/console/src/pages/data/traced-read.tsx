@@ -1,8 +1,8 @@
 /** Reads the key once more, and shows the way of that request through the cluster. */
 import type { Trace } from "@kvorum/core";
 import { useState } from "preact/hooks";
-import { send } from "../../data/api.js";
-import { keyPath, type KeyName } from "../../data/names.js";
+import { keyPath, send } from "../../data/api.js";
+import type { KeyName } from "../../data/names.js";
 import { Trouble } from "../../parts/states.js";
 import { Timeline } from "../traffic/timeline.js";
 import { storyOf } from "../traffic/trace-story.js";

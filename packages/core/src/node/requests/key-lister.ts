@@ -52,7 +52,7 @@ const FIRST_TRY_SHARE = 1 / 3;
 
 /** For how long a page passes over further items of keys that were named, and how many it asks for at once. */
 const PASSING_MS = 1_000;
-const PASSED_AT_ONCE = 2_000;
+const PASSED_AT_ONCE = 1_000;
 
 /** A key with a value. `body`: its state, if the page shall contain it. */
 type Found = Pick<ListedKey, "id" | "body">;
@@ -169,6 +169,8 @@ class Listing {
     this.#askAhead(place.partition);
     this.#pagesAt(place, (pages) => {
       if (pages.ok) this.#take(place, pages.value);
+      // Passing over items has used up the time. The next page goes on here, and fails if the owners still do not answer.
+      else if ((this.named?.repeats ?? 0) > 0) this.#finish(place);
       else this.reply(pages);
     });
   }
