@@ -56,6 +56,8 @@ describe("conditions", () => {
     ["a.Name = :9", [], "reserved keyword: Name"],
     ["((a = b))", [], "redundant parentheses"],
     ["#a = b", [], "is not defined; attribute name: #a"],
+    ["a = :9 AND begins_with(b, :0)", [1], "is not defined; attribute value: :9"],
+    ["begins_with(b, :0) AND a = :9", [1], "begins_with, operand type: N"],
     ["SIZE(a) = b", [], "Invalid function name; function: SIZE"],
     ["size(a)", [], "not allowed to be used this way in an expression; function: size"],
     ["contains(a, b) = c", [], "not allowed to be used this way in an expression; function: contains"],
@@ -177,6 +179,7 @@ describe("a request", () => {
     [{ UpdateExpression: "REMOVE a", Expected: {} }, "Non-expression parameters: {Expected}"],
     [{ Expected: { a: { Exists: true } } }, "Value must be provided when Exists is true for Attribute: a"],
     [{ Expected: { a: { ComparisonOperator: "BETWEEN", Value: one } } }, "Invalid number of argument(s)"],
+    [{ Expected: { a: { Exists: false } }, ConditionalOperator: "OR" }, "two or more elements"],
     [{ AttributeUpdates: { a: { Action: "ADD" } } }, "Only DELETE action is allowed"],
   ])("%j is refused", (request, message) =>
     expect(refusal(() => readExpressions(request, "update"))).toContain(message),

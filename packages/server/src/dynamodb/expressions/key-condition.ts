@@ -35,7 +35,7 @@ const missed = ({ name }: KeyAttribute): DynamoError => invalid(`Query condition
 export function keyConditionOf(condition: Condition): KeyCondition {
   const terms = termsOf(condition);
   if (new Set(terms.map((term) => term.name)).size === terms.length) return terms;
-  throw invalid("KeyConditionExpressions must only contain one condition per key");
+  throw invalid("Invalid KeyConditionExpression: KeyConditionExpressions must only contain one condition per key");
 }
 
 function termsOf(condition: Condition): KeyTerm[] {
@@ -59,8 +59,10 @@ function termOf(op: KeyTerm["operator"], { operands }: Test): KeyTerm {
 /** Throws unless the condition fixes all HASH attributes and the first RANGE attributes, and bounds at most the next. */
 export function keyRangeOf(condition: KeyCondition, schema: KeySchema): KeyRange {
   const attributes = schema.hash.length + schema.range.length;
-  if (condition.length === 0 || (condition.length > 2 && attributes <= 2)) {
-    throw invalid("Conditions can be of length 1 or 2 only");
+  if (condition.length === 0) throw invalid("Conditions can be of length 1 or 2 only");
+  if (condition.length > Math.max(2, attributes)) {
+    const defined = `the number of key attributes defined in the schema (${attributes})`;
+    throw invalid(`The number of query conditions (${condition.length}) exceeds ${defined}`);
   }
   const termFor = (attribute: KeyAttribute, role: keyof KeySchema): KeyTerm => {
     const term = condition.find(({ name }) => name === attribute.name);

@@ -14,7 +14,8 @@ export interface Call {
   readonly args: readonly Syntax[];
 }
 
-export type Syntax = Call | { readonly path: Path } | { readonly value: AttributeValue };
+/** An operand that is wrong is a `problem`: the errors of a condition are reported from left to right. */
+export type Syntax = Call | { readonly path: Path } | { readonly value: AttributeValue } | { readonly problem: string };
 
 export const COMPARATORS: readonly Comparator[] = ["=", "<>", "<", "<=", ">", ">="];
 
@@ -90,6 +91,7 @@ export function conditionOf(syntax: Syntax): Condition {
 }
 
 function operandOf(syntax: Syntax): Operand {
+  if ("problem" in syntax) throw invalid(syntax.problem);
   if (!("name" in syntax)) return syntax;
   checkCall(syntax, "a condition");
   if (syntax.name !== "size") throw misused(syntax.name);
@@ -165,6 +167,7 @@ export function actionOf(op: Action["op"], path: Path, operand: Syntax | undefin
 }
 
 function termOf(syntax: Syntax): Term {
+  if ("problem" in syntax) throw invalid(syntax.problem);
   if (!("name" in syntax)) return syntax;
   checkCall(syntax, "an update");
   const op = syntax.name;

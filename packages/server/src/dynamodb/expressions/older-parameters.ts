@@ -89,9 +89,10 @@ function expectation(name: string, expected: Member<"Expected">[string]): Condit
 }
 
 function joined(conditions: Condition[], operator: "AND" | "OR" | undefined): Condition | undefined {
-  if (conditions.length > 0) return { op: operator ?? "AND", conditions };
-  if (operator === undefined) return undefined;
-  throw invalid("ConditionalOperator cannot be used without Filter or Expected");
+  if (operator === undefined) return conditions.length === 0 ? undefined : { op: "AND", conditions };
+  if (conditions.length > 1) return { op: operator, conditions };
+  if (conditions.length === 0) throw invalid("ConditionalOperator cannot be used without Filter or Expected");
+  throw invalid("ConditionalOperator can only be used when Filter or Expected has two or more elements");
 }
 
 export function olderCondition({ Expected = {}, ConditionalOperator }: ExpressionMembers): Condition | undefined {

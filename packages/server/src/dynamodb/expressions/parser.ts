@@ -19,7 +19,7 @@ const KEYWORD = /^(?:AND|OR|NOT|BETWEEN|IN|SET|ADD|DELETE)$/i;
 const SECTIONS = ["SET", "REMOVE", "ADD", "DELETE"] as const;
 
 /** Of several problems, Amazon reports the one that is first in this list. */
-const PROBLEMS = ["parentheses", "reserved", "section", "undefined", "limit"] as const;
+const PROBLEMS = ["parentheses", "reserved", "section", "limit"] as const;
 
 export function parseCondition(source: string, placeholders: Placeholders): Condition {
   const parser = new Parser(source, placeholders);
@@ -29,6 +29,7 @@ export function parseCondition(source: string, placeholders: Placeholders): Cond
 export function parseUpdate(source: string, placeholders: Placeholders): Update {
   const parser = new Parser(source, placeholders);
   const actions = parser.whole(parser.update());
+  parser.checkDefined();
   checkDisjoint(actions.map((action) => action.path));
   return actions.map(({ section, path, operand }) => actionOf(section, path, operand));
 }
@@ -36,6 +37,7 @@ export function parseUpdate(source: string, placeholders: Placeholders): Update 
 export function parseProjection(source: string, placeholders: Placeholders): Projection {
   const parser = new Parser(source, placeholders);
   const paths = parser.whole(parser.several(",", () => parser.path()));
+  parser.checkDefined();
   checkDisjoint(paths);
   return paths;
 }
@@ -55,6 +57,8 @@ function withinBounds(source: string): string {
 
 class Parser extends Grammar {
   private readonly problems: (string | undefined)[] = [];
+  /** What to say of the first placeholder that the request does not define. */
+  private notDefined: string | undefined;
   /** What the latest pair of parentheses enclosed. */
   private lastEnclosed: Syntax | undefined;
 
@@ -83,6 +87,10 @@ class Parser extends Grammar {
     return parsed;
   }
 
+  checkDefined(): void {
+    if (this.notDefined !== undefined) throw invalid(this.notDefined);
+  }
+
   private note(kind: (typeof PROBLEMS)[number], message: string): void {
     this.problems[PROBLEMS.indexOf(kind)] ??= message;
   }
@@ -105,9 +113,9 @@ class Parser extends Grammar {
 
   protected operand(): Syntax {
     if (this.sees("(")) return this.parenthesized(() => this.operand());
-    if (this.peek().startsWith(":")) return { value: this.value() };
     if (this.peek(1) === "(" && this.seesWord()) return this.call(this.next(), this.operands());
-    return { path: this.path() };
+    const operand = this.peek().startsWith(":") ? { value: this.value() } : { path: this.path() };
+    return this.notDefined === undefined ? operand : { problem: this.notDefined };
   }
 
   protected choices(): Syntax[] {
@@ -155,10 +163,8 @@ class Parser extends Grammar {
     const key = this.expectLike(/^#./);
     const name = this.placeholders.name(key);
     if (name !== undefined) checkAttributeName(name);
-    else {
-      const problem = "An expression attribute name used in the document path is not defined";
-      this.note("undefined", `${problem}; attribute name: ${key}`);
-    }
+    else
+      this.notDefined ??= `An expression attribute name used in the document path is not defined; attribute name: ${key}`;
     return name ?? key;
   }
 
@@ -166,7 +172,7 @@ class Parser extends Grammar {
     const key = this.expectLike(/^:./);
     const value = this.placeholders.value(key);
     if (value !== undefined) return value;
-    this.note("undefined", `An expression attribute value used in expression is not defined; attribute value: ${key}`);
+    this.notDefined ??= `An expression attribute value used in expression is not defined; attribute value: ${key}`;
     return { NULL: true };
   }
 }
