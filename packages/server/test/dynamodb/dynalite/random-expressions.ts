@@ -4,7 +4,9 @@
  * - two missing operands, which it takes for equal, and the size of an empty string, which it takes for missing;
  * - equality of lists and maps; `contains` and `begins_with` on bytes that are not UTF-8; the order of strings beyond
  *   U+FFFF in conditions; NOT_CONTAINS on a missing attribute;
- * - several actions on one list, since its indexes shift between them; sums of more than 38 digits.
+ * - `attribute_type` of `false`, and `ConditionalOperator` OR, which it decides by the first condition;
+ * - several actions on one list, since its indexes shift between them; sums of more than 38 digits;
+ * - an update that only removes, by which it creates a missing item.
  */
 import type { Rng } from "@kvorum/core";
 
@@ -121,7 +123,7 @@ export class RandomExpressions {
       () => `${path} BETWEEN ${scalar()} AND ${scalar()}`,
       () => `${path} IN (${scalar()}, ${scalar()})`,
       () => `${rng.pick(["attribute_exists", "attribute_not_exists"])}(${path})`,
-      () => `attribute_type(${path}, ${this.mark({ S: rng.pick(TYPES) })})`,
+      () => `attribute_type(${path}, ${this.mark({ S: rng.pick(TYPES.filter((each) => each !== "BOOL")) })})`,
       () => `${rng.pick(["begins_with", "contains", "contains"])}(${path}, ${scalar()})`,
       () => `size(${path}) ${rng.pick(COMPARATORS)} ${this.mark({ N: String(rng.below(4)) })}`,
     ])();
@@ -133,6 +135,7 @@ export class RandomExpressions {
       const [section, action] = this.action(...this.path(name));
       sections.set(section, [...(sections.get(section) ?? []), action]);
     }
+    if (!sections.has("SET") && !sections.has("ADD")) sections.set("SET", [`u = ${this.mark({ NULL: true })}`]);
     return [...sections].map(([section, actions]) => `${section} ${actions.join(", ")}`).join(" ");
   }
 
@@ -160,8 +163,8 @@ export class RandomExpressions {
       const AttributeValueList = Array.from({ length: count }, () => this.value(USUAL[name] as string));
       return [name, { ComparisonOperator, AttributeValueList }];
     });
-    const isEither = conditions.length > 1 && this.oneIn(2);
-    return { [member]: Object.fromEntries(conditions), ...(isEither && { ConditionalOperator: "OR" }) };
+    const isNamed = conditions.length > 1 && this.oneIn(2);
+    return { [member]: Object.fromEntries(conditions), ...(isNamed && { ConditionalOperator: "AND" }) };
   }
 
   protected olderUpdates(): Json {
@@ -170,6 +173,6 @@ export class RandomExpressions {
       const hasValue = Action !== "DELETE" || name.length === 2;
       return [name, { Action, ...(hasValue && { Value: this.valueFor(name) }) }];
     });
-    return { AttributeUpdates: Object.fromEntries(updates) };
+    return { AttributeUpdates: { ...Object.fromEntries(updates), u: { Value: { NULL: true } } } };
   }
 }

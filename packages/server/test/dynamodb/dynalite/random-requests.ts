@@ -52,6 +52,26 @@ export class RandomRequests extends RandomExpressions {
     };
   }
 
+  /** The table's definition with one mistake. */
+  spoiledTable(table: Json): Request {
+    const { AttributeDefinitions: defined, KeySchema: key, GlobalSecondaryIndexes: indexes } = table as Record<string, Json[]>;
+    const index = (members: Json): Json[] => [{ ...indexes?.[0], ...members }];
+    const part = (AttributeName: string, KeyType: string): Json => ({ AttributeName, KeyType });
+    const keys = [[], [part("pk", "RANGE")], [part("gone", "HASH")], [part("pk", "SOME")], [part("pk", "HASH"), part("pk", "RANGE")]];
+    const mistake = this.rng.pick<Json>([
+      { TableName: this.rng.pick([null, "ab", "a b c"]) },
+      { KeySchema: this.rng.pick([...keys, null, [key?.[0], part("gk", "HASH")]]) },
+      { AttributeDefinitions: this.rng.pick([null, defined?.slice(1), [{ AttributeName: "pk", AttributeType: "L" }]]) },
+      { BillingMode: this.rng.pick([null, "SOME"]) },
+      { ProvisionedThroughput: { ReadCapacityUnits: this.rng.below(2), WriteCapacityUnits: 1 } },
+      { GlobalSecondaryIndexes: this.rng.pick([[], [...index({}), ...index({})], index({ IndexName: "a" })]) },
+      { GlobalSecondaryIndexes: index({ KeySchema: this.rng.pick(keys) }) },
+      { GlobalSecondaryIndexes: index({ Projection: this.rng.pick([null, {}, { ProjectionType: "ALL", NonKeyAttributes: ["a"] }]) }) },
+      { LocalSecondaryIndexes: index({ IndexName: "other" }) },
+    ]);
+    return ["CreateTable", { ...table, ...mistake }];
+  }
+
   next(): Request {
     const { rng } = this;
     const kinds = [
@@ -117,7 +137,7 @@ export class RandomRequests extends RandomExpressions {
   }
 
   UpdateItem(isOlder: boolean): Json {
-    const indexKey = (): string => (this.oneIn(3) ? "REMOVE gk" : `SET hk = ${this.mark(this.keyValue("hk"))}`);
+    const indexKey = (): string => `SET hk = ${this.mark(this.keyValue("hk"))}${this.oneIn(3) ? " REMOVE gk" : ""}`;
     return {
       Key: this.keyOf(KEYS.table),
       ReturnValues: this.rng.pick(["NONE", "ALL_OLD", "ALL_NEW", "ALL_NEW", "UPDATED_OLD", "UPDATED_NEW"]),
@@ -131,14 +151,12 @@ export class RandomRequests extends RandomExpressions {
       olderFilter ? this.olderConditions(olderFilter) : { FilterExpression: this.condition() };
     // Dynalite does not fetch what a local index lacks, and does not refuse to project what a global one lacks.
     const shown = source === "table" ? this.projected(olderFilter !== undefined) : { IndexName: source };
+    const isProjected = "ProjectionExpression" in shown || "AttributesToGet" in shown;
     return {
       ...shown,
       ...(source === "local" ? {} : this.maybe(2, filter)),
       ...this.maybe(2, () => ({ Limit: 1 + this.rng.below(4) })),
-      ...this.maybe(8, () => ({
-        Select: "COUNT",
-        ...(source !== "table" || Object.keys(shown).length === 0 ? {} : { Select: "SPECIFIC_ATTRIBUTES" }),
-      })),
+      ...(!isProjected && this.maybe(8, () => ({ Select: "COUNT" }))),
     };
   }
 
@@ -216,9 +234,10 @@ export class RandomRequests extends RandomExpressions {
       }
       if (member === "ProjectionExpression") mistakes.push({ AttributesToGet: ["s"] });
       if (member === "ConditionExpression") mistakes.push({ Expected: { s: { Exists: false } } });
-      if (member === "ReturnValues") mistakes.push({ [member]: rng.pick(["ALL_NEW", "SOME"]) });
+      if (member === "ReturnValues") mistakes.push({ [member]: "Item" in members ? "ALL_NEW" : "SOME" });
       if (member === "Limit") mistakes.push({ Limit: 0 }, { ExclusiveStartKey: { x: { S: "a" } } });
-      if (member === "IndexName") mistakes.push({ IndexName: "missing" }, { ConsistentRead: true });
+      if (member === "IndexName") mistakes.push({ IndexName: "missing" });
+      if (member === "KeyConditionExpression") mistakes.push({ ConsistentRead: true });
     }
     return rng.pick(mistakes);
   }

@@ -1,0 +1,136 @@
+/** PartiQL through the JavaScript SDK. The grammar has unit tests; these are about what statements do to tables. */
+import type { KeySchemaElement } from "@aws-sdk/client-dynamodb";
+import { DynamoDBDocument, type ExecuteStatementCommandInput } from "@aws-sdk/lib-dynamodb";
+import { beforeAll, expect, test } from "vitest";
+import { useDoors } from "./door.js";
+
+const doors = useDoors();
+let db: DynamoDBDocument;
+
+const keyOf = (hash: string, range: string): KeySchemaElement[] => [
+  { AttributeName: hash, KeyType: "HASH" },
+  { AttributeName: range, KeyType: "RANGE" },
+];
+
+beforeAll(async () => {
+  const client = doors.client();
+  db = DynamoDBDocument.from(client);
+  const Projection = { ProjectionType: "KEYS_ONLY" } as const;
+  await client.createTable({
+    TableName: "songs",
+    BillingMode: "PAY_PER_REQUEST",
+    AttributeDefinitions: [
+      { AttributeName: "album", AttributeType: "S" },
+      { AttributeName: "track", AttributeType: "N" },
+      { AttributeName: "year", AttributeType: "N" },
+    ],
+    KeySchema: keyOf("album", "track"),
+    LocalSecondaryIndexes: [{ IndexName: "local", KeySchema: keyOf("album", "year"), Projection }],
+    GlobalSecondaryIndexes: [{ IndexName: "global", KeySchema: keyOf("year", "album"), Projection }],
+  });
+  const Statements = ["a", "b", "c"].flatMap((album) =>
+    [1, 2, 3].map((track) => ({
+      Statement: "INSERT INTO songs VALUE ?",
+      Parameters: [{ album, track, year: 2000 - track, name: album + track }],
+    })),
+  );
+  await db.batchExecuteStatement({ Statements });
+});
+
+const run = async (Statement: string, more: Partial<ExecuteStatementCommandInput> = {}): Promise<unknown> =>
+  (await db.executeStatement({ Statement, ...more })).Items;
+const each = (...statements: string[]) => statements.map((Statement) => ({ Statement }));
+
+/** The names on each page. */
+async function pagesOf(Statement: string, Limit: number): Promise<unknown[][]> {
+  const pages: unknown[][] = [];
+  let NextToken: string | undefined;
+  do {
+    const page = await db.executeStatement({ Statement, Limit, NextToken });
+    pages.push((page.Items ?? []).map((item): unknown => item["name"]));
+    NextToken = page.NextToken;
+  } while (NextToken !== undefined);
+  return pages;
+}
+
+test("a SELECT pages through its ranges in order, and Limit counts what is read", async () => {
+  const ranges = "SELECT name FROM songs WHERE album IN ['a', 'c'] AND track >= 2 ORDER BY album DESC, track DESC";
+  expect(await pagesOf(ranges, 3)).toEqual([["c3", "c2", "a3"], ["a2"]]);
+  const keys = "SELECT * FROM songs WHERE album = 'b' AND (track = 3 OR track = 1)";
+  expect(await pagesOf(keys, 1)).toEqual([["b1"], ["b3"]]);
+  expect(await pagesOf("SELECT * FROM songs WHERE album = 'a' AND year < 1998", 2)).toEqual([[], ["a3"]]);
+  expect((await pagesOf("SELECT * FROM songs WHERE year = 1999", 2)).flat().sort()).toEqual(["a1", "b1", "c1"]);
+});
+
+test("a NextToken serves only its own statement", async () => {
+  const { NextToken } = await db.executeStatement({ Statement: "SELECT * FROM songs WHERE album = 'a'", Limit: 1 });
+  await expect(run("SELECT * FROM songs WHERE album = 'b'", { NextToken })).rejects.toThrow("does not match request");
+  await expect(run("SELECT * FROM songs", { NextToken: "bnVsbA==" })).rejects.toThrow("Invalid NextToken");
+});
+
+test("a local index fetches what it lacks, and a global one refuses", async () => {
+  expect(await pagesOf("SELECT name FROM songs.local WHERE album = 'a'", 2)).toEqual([["a3", "a2"], ["a1"]]);
+  const global = "FROM songs.global WHERE year = 1998 AND album > 'b'";
+  expect(await run(`SELECT * ${global}`)).toEqual([{ year: 1998, album: "c", track: 2 }]);
+  await expect(run(`SELECT name ${global}`)).rejects.toThrow("does not project [name]");
+  await expect(run(`SELECT * ${global} AND name = 'x'`)).rejects.toThrow("one or more filter attributes: [name]");
+});
+
+test("INSERT never replaces, UPDATE never creates, and the rest of a WHERE is a condition", async () => {
+  const where = "WHERE album = 'w' AND track = 1";
+  const insert = "INSERT INTO songs VALUE {'album': 'w', 'track': 1, 'plays': 0}";
+  await expect(run(`UPDATE songs SET plays = 1 ${where}`)).rejects.toThrow("The conditional request failed");
+  expect(await run(`DELETE FROM songs ${where} AND plays = 7`)).toEqual([]);
+  expect(await run(insert)).toEqual([]);
+  await expect(run(insert)).rejects.toHaveProperty("name", "DuplicateItemException");
+  expect(await run(`UPDATE songs SET plays = plays + 2 ${where} RETURNING MODIFIED NEW *`)).toEqual([{ plays: 2 }]);
+  await expect(
+    run(`DELETE FROM songs ${where} AND plays = 7`, { ReturnValuesOnConditionCheckFailure: "ALL_OLD" }),
+  ).rejects.toHaveProperty("Item.plays", { N: "2" });
+  await expect(run("DELETE FROM songs WHERE album = 'w'")).rejects.toThrow("mandatory equality on all key attributes");
+  expect(await run(`DELETE FROM songs ${where} RETURNING ALL OLD *`)).toEqual([{ album: "w", track: 1, plays: 2 }]);
+});
+
+test("a batch reports an error for each statement", async () => {
+  const select = "SELECT name FROM songs WHERE album = 'a'";
+  const Statements = each(
+    `${select} AND track = 1`,
+    `${select} AND track = 2 AND year = 1`,
+    select,
+    "SELECT * FROM gone",
+  );
+  const { Responses = [] } = await db.batchExecuteStatement({ Statements });
+  expect(Responses.map(({ Item, Error }) => Error?.Code ?? Item)).toEqual([
+    { name: "a1" },
+    undefined,
+    "ValidationError",
+    "ResourceNotFound",
+  ]);
+  const insert = "INSERT INTO songs VALUE {'album': 'a', 'track': 1}";
+  expect(await db.batchExecuteStatement({ Statements: each(insert) })).toHaveProperty(
+    "Responses.0.Error.Code",
+    "DuplicateItem",
+  );
+  await expect(db.batchExecuteStatement({ Statements: each(insert, select) })).rejects.toThrow(
+    "together in the same batch",
+  );
+  await expect(db.batchExecuteStatement({ Statements: each(insert, insert) })).rejects.toThrow("contains duplicates");
+});
+
+test("a transaction applies all its statements once, or none", async () => {
+  const insert = (track: number): string => `INSERT INTO songs VALUE {'album': 't', 'track': ${track}, 'plays': 0}`;
+  const select = (track: number): string => `SELECT plays FROM songs WHERE album = 't' AND track = ${track}`;
+  await run(insert(1));
+  await expect(
+    db.executeTransaction({ TransactStatements: each(insert(2), insert(1), `EXISTS(${select(3)})`) }),
+  ).rejects.toThrow("[None, DuplicateItem, ConditionalCheckFailed]");
+  const update = "UPDATE songs SET plays = plays + 1 WHERE album = 't' AND track = 1";
+  const request = { TransactStatements: each(update, insert(3)), ClientRequestToken: "once" };
+  await db.executeTransaction(request);
+  await db.executeTransaction(request);
+  const { Responses = [] } = await db.executeTransaction({ TransactStatements: each(select(1), select(2), select(3)) });
+  expect(Responses.map(({ Item }) => Item)).toEqual([{ plays: 1 }, undefined, { plays: 0 }]);
+  await expect(db.executeTransaction({ TransactStatements: each(update, select(2)) })).rejects.toThrow(
+    "both read and write",
+  );
+});
