@@ -1,5 +1,6 @@
 /** The members that several operations share. Each enum has the order in which Amazon's messages list it. */
 import { asObject, asString, type JsonObject } from "./json.js";
+import { EXPRESSION_OPERATORS_MAX, OLDER_OPERANDS_MAX } from "./limits.js";
 import { atLeast, atMost, boolean, list, map, matching, oneOf, required, structure, text } from "./shapes.js";
 import type { Read, Shape, Structure } from "./shapes.js";
 
@@ -20,6 +21,12 @@ export const tableName: Shape<string> & { readonly constraints: readonly string[
   constraints: [atMost("length", NAME.max), atLeast("length", NAME.min), matching(NAME.pattern)],
 };
 
+/** `TableName` in the calls on tables. */
+export const tableCalled = {
+  ...required(tableName),
+  missing: "The parameter 'TableName' is required but was not present in the request",
+};
+
 /** An item or a key, still unchecked: Amazon looks at values after all bounds and enums. `readItem` checks it. */
 export const attributeMap: Shape<JsonObject> = { read: asObject };
 /** One value, still unchecked. `readValue` checks it. */
@@ -37,8 +44,10 @@ const comparisonOperator = oneOf(
 );
 export type ComparisonOperator = Read<typeof comparisonOperator>;
 
-const AttributeValueList = list(attributeValue);
-const comparisons = map(structure({ ComparisonOperator: required(comparisonOperator), AttributeValueList }));
+const AttributeValueList = list(attributeValue, { max: OLDER_OPERANDS_MAX });
+const comparisons = map(structure({ ComparisonOperator: required(comparisonOperator), AttributeValueList }), {
+  max: EXPRESSION_OPERATORS_MAX,
+});
 const ConditionalOperator = oneOf("OR", "AND");
 const ExpressionAttributeNames = map(text());
 
@@ -49,6 +58,7 @@ export const CONDITION_MEMBERS = {
   ConditionalOperator,
   Expected: map(
     structure({ AttributeValueList, ComparisonOperator: comparisonOperator, Exists: boolean, Value: attributeValue }),
+    { max: OLDER_OPERANDS_MAX },
   ),
   ConditionExpression: text(),
   ...PLACEHOLDER_MEMBERS,
@@ -61,7 +71,7 @@ export const UPDATE_MEMBERS = {
 };
 
 export const PROJECTION_MEMBERS = {
-  AttributesToGet: list(text(), { min: 1 }),
+  AttributesToGet: list(text(), { min: 1, max: OLDER_OPERANDS_MAX }),
   ProjectionExpression: text(),
   ExpressionAttributeNames,
 };

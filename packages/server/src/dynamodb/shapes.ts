@@ -3,12 +3,14 @@
  * Like Amazon, it reports all broken constraints in one message, in the order in which the members are declared.
  */
 import { echo, invalid } from "./errors.js";
-import { asArray, asBoolean, asNumber, asObject, asString, setOwn } from "./json.js";
+import { asArray, asBoolean, asNumber, asObject, asString, type JsonObject, setOwn } from "./json.js";
 
 export interface Shape<T> {
   /** Throws for a wrong JSON type, and notes broken constraints in `reading`. */
   read(json: unknown, reading: Reading): T;
   readonly required?: boolean;
+  /** The message for a missing member, if Amazon has one of its own. */
+  readonly missing?: string;
 }
 
 /** What a shape gives. */
@@ -20,6 +22,8 @@ export interface Bounds {
 }
 
 const VIOLATIONS_MAX = 10;
+/** Elements of one list or map that a message repeats. */
+const SHOWN_MAX = 200;
 
 /** Where in the request the reader is, and what it has found. Text is made only when a constraint is broken. */
 export class Reading {
@@ -46,7 +50,8 @@ export class Reading {
     let value: T | undefined;
     if (json === null) this.violated(json, NOT_NULL);
     else value = shape.read(json, this);
-    this.path.length -= 2;
+    this.path.pop();
+    this.path.pop();
     // After a violation, `readRequest` throws and the value is not used.
     return value as T;
   }
@@ -59,12 +64,18 @@ export const atMost = (measure: string, max: number): string =>
   `Member must have ${measure} less than or equal to ${max}`;
 export const matching = (pattern: string): string => `Member must satisfy regular expression pattern: ${pattern}`;
 
-/** A value as Java prints it. The request's depth is not checked yet, so deep parts are left out. */
+/** A value as Java prints it. What is deep or long is left out. */
 function shown(json: unknown, depth: number): string {
   if (json === null || typeof json !== "object") return String(json);
   if (depth === 6) return "...";
-  if (Array.isArray(json)) return `[${json.map((each) => shown(each, depth + 1)).join(", ")}]`;
-  const members = Object.entries(json).map(([name, each]) => `${name}=${shown(each, depth + 1)}`);
+  if (Array.isArray(json))
+    return `[${json
+      .slice(0, SHOWN_MAX)
+      .map((each) => shown(each, depth + 1))
+      .join(", ")}]`;
+  const members = Object.keys(json)
+    .slice(0, SHOWN_MAX)
+    .map((name) => `${name}=${shown((json as JsonObject)[name], depth + 1)}`);
   return `{${members.join(", ")}}`;
 }
 
@@ -123,6 +134,7 @@ export const list = <T>(element: Shape<T>, bounds: Bounds = {}): Shape<T[]> => (
   read(json, reading) {
     const elements = asArray(json);
     reading.bound(json, "length", elements.length, bounds);
+    if (elements.length > (bounds.max ?? Infinity)) return [];
     return elements.map((each, index) => reading.element(element, each, index + 1));
   },
 });
@@ -183,6 +195,7 @@ export function structure<M extends Members>(members: M): Shape<Structure<M>> {
       for (const { name, shape, inMessages } of declared) {
         const member = object[name] ?? null;
         if (member === null && shape.required !== true) continue;
+        if (member === null && shape.missing !== undefined) throw invalid(shape.missing);
         reading.path.push(inMessages);
         if (member === null) reading.violated(member, NOT_NULL);
         else result[name] = shape.read(member, reading);

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { parseBody } from "../../src/dynamodb/body.js";
 import { returnValues, tableName } from "../../src/dynamodb/members.js";
 import { integer, list, map, readRequest, required, structure, text } from "../../src/dynamodb/shapes.js";
 import { refusal } from "./plain.js";
@@ -37,4 +38,10 @@ test("I461: the message stays short for a huge or deep request", () => {
   expect(refused({ RequestItems: { "!": [deep] } }).length).toBeLessThan(500);
   expect(refused({ Tags: Array.from({ length: 100_000 }, () => ({})) })).toMatch(/^10 validation errors/);
   expect(refused({ ReturnValues: "x".repeat(1_000_000) }).length).toBeLessThan(10_000);
+});
+
+test("I461: a body that is deep is refused before it is parsed, and brackets in strings do not count", () => {
+  const brackets = "[".repeat(100_000);
+  expect(refusal(() => parseBody(Buffer.from(`{"a\\\\":${brackets}`)))).toContain("Nesting Levels");
+  expect(parseBody(Buffer.from(JSON.stringify([`"${brackets}`])))).toEqual([`"${brackets}`]);
 });

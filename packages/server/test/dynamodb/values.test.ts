@@ -113,8 +113,13 @@ describe("values", () => {
     for (const maps of [32, 100_000]) expect(refusal(() => readItem({ a: nested(maps) }))).toContain("Nesting Levels");
   });
 
+  test("I461: a list or set with more elements than an item has bytes is refused unread", () => {
+    for (const type of ["L", "NS"]) expect(refusal(() => readValue({ [type]: Array(409_601) }))).toContain("Item size");
+  });
+
   test("sets come back sorted, and only the order of lists counts", () => {
     expect(readValue({ NS: ["10", "9.0", "-1"] })).toEqual({ NS: ["-1", "9", "10"] });
+    expect(readValue({ BS: ["/w==", "AAE=", "AA==", ""] })).toEqual({ BS: ["", "AA==", "AAE=", "/w=="] });
     expect(equalItems(itemOf({ a: set(1, 2), b: { x: 1, y: 2 } }), itemOf({ b: { y: 2, x: 1 }, a: set(2, 1) }))).toBe(
       true,
     );

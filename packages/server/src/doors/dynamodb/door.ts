@@ -5,6 +5,7 @@ import { gunzip } from "node:zlib";
 import type { Clock } from "@kvorum/core";
 import { accountOf } from "../../dynamodb/arn.js";
 import { DynamoError, echo } from "../../dynamodb/errors.js";
+import { parseBody } from "../../dynamodb/body.js";
 import { unreadable } from "../../dynamodb/json.js";
 import { readBody } from "../../http/body.js";
 import type { HttpContext } from "../../http/context.js";
@@ -67,7 +68,7 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
     readBody(exchange, REQUEST_BYTES_MAX, (arrived) => {
       const sender = senderOf(arrived);
       const run = (body: Uint8Array): Promise<object> => {
-        const json = parsed(body);
+        const json = parseBody(body);
         exchange.asking();
         return target.run(json, contextOf(served, exchange, sender, { operation: target.name, body }));
       };
@@ -99,14 +100,4 @@ async function unpacked(exchange: Exchange, encoding: string, body: Uint8Array):
   });
   exchange.received(plain.length);
   return plain;
-}
-
-const utf8 = new TextDecoder("utf-8", { fatal: true });
-
-function parsed(body: Uint8Array): unknown {
-  try {
-    return JSON.parse(utf8.decode(body));
-  } catch {
-    throw unreadable("The request's body is not JSON in UTF-8");
-  }
 }

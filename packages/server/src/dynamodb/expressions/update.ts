@@ -1,11 +1,11 @@
 /** Applies an update to an item. Every right side and every index of a list means the item as it was before. */
 import { type DynamoError, invalid } from "../errors.js";
 import { ITEM_BYTES_MAX, NESTING_LEVELS_MAX } from "../limits.js";
-import { ORDER } from "../values/compare.js";
+import { sortMembers } from "../values/compare.js";
 import { difference, sum } from "../values/number.js";
 import { nestedTooDeeply } from "../values/read.js";
 import { valueSize } from "../values/size.js";
-import { isSetType, MEMBER_TYPE, membersOf, setAttribute, typeOf } from "../values/value.js";
+import { isSetType, membersOf, setAttribute, typeOf } from "../values/value.js";
 import type { AttributeValue, Item } from "../values/value.js";
 import { type Action, byStep, childOf, type Path, type Term, type Update, valueAt } from "./tree.js";
 
@@ -59,7 +59,7 @@ function resultOf(action: Action, item: Item): AttributeValue | undefined {
     if (op === "ADD") members.add(member);
     else members.delete(member);
   }
-  return members.size === 0 ? undefined : { [type]: [...members].sort(ORDER[MEMBER_TYPE[type]]) };
+  return members.size === 0 ? undefined : { [type]: sortMembers(type, [...members]) };
 }
 
 function termValue(term: Term, item: Item): AttributeValue {

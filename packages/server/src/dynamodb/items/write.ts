@@ -7,6 +7,7 @@ import { applyUpdate, updatedPaths, updateTooLarge } from "../expressions/update
 import { ITEM_BYTES_MAX } from "../limits.js";
 import { type Index, type Table, WRITES_TAG } from "../table.js";
 import type { KeySchema } from "../values/keys.js";
+import { itemTooLarge } from "../values/read.js";
 import { itemSize } from "../values/size.js";
 import type { Item } from "../values/value.js";
 import { type Usage, writeUsage } from "./capacity.js";
@@ -77,8 +78,7 @@ export const needsConsistency = ({ name }: Table, what: string): DynamoError =>
 
 /** Amazon says this before it looks for the table. No item is larger than a `json` that contains it, so few are measured. */
 export function checkItemSize(item: Item, json: Uint8Array): void {
-  if (json.length > ITEM_BYTES_MAX && itemSize(item) > ITEM_BYTES_MAX)
-    throw invalid("Item size has exceeded the maximum allowed size");
+  if (json.length > ITEM_BYTES_MAX && itemSize(item) > ITEM_BYTES_MAX) throw itemTooLarge();
 }
 
 /** Throws the errors that do not depend on the stored item. */

@@ -1,5 +1,5 @@
 /** The members of CreateTable and UpdateTable, with their bounds. */
-import { indexName, tableName } from "../members.js";
+import { indexName, tableCalled } from "../members.js";
 import { boolean, integer, list, oneOf, required, structure, text, type Read } from "../shapes.js";
 import { projectionTypes, streamViewTypes } from "../table.js";
 
@@ -60,7 +60,7 @@ const SETTINGS = {
 
 export const CREATE_TABLE = structure({
   AttributeDefinitions: required(AttributeDefinitions),
-  TableName: required(tableName),
+  TableName: tableCalled,
   ...SETTINGS,
   KeySchema,
   GlobalSecondaryIndexes: list(globalIndex),
@@ -71,7 +71,7 @@ export const CREATE_TABLE = structure({
 
 export const UPDATE_TABLE = structure({
   AttributeDefinitions,
-  TableName: required(tableName),
+  TableName: tableCalled,
   ...SETTINGS,
   GlobalSecondaryIndexUpdates: list(
     structure({ Update: structure({ IndexName, ...CAPACITY }), Create: globalIndex, Delete: structure({ IndexName }) }),

@@ -1,7 +1,7 @@
 /** Order and equality of canonical values. */
 import { compareNumbers } from "./number.js";
-import { attributeOf, bytesOf, isKeyType, membersOf, scalarOf, typeOf } from "./value.js";
-import type { AttributeValue, Item, KeyType } from "./value.js";
+import { attributeOf, bytesOf, isKeyType, MEMBER_TYPE, membersOf, scalarOf, typeOf } from "./value.js";
+import type { AttributeValue, Item, KeyType, SetType } from "./value.js";
 
 /** In UTF-8, the characters that JavaScript writes as two surrogates come after all others. */
 const rank = (unit: number): number => (unit >= 0xd800 && unit <= 0xdfff ? unit + 0x10000 : unit);
@@ -19,6 +19,15 @@ export const ORDER: Readonly<Record<KeyType, (a: string, b: string) => number>> 
   N: compareNumbers,
   B: (a, b) => Buffer.compare(bytesOf(a), bytesOf(b)),
 };
+
+/** The members of a set in their order. Binaries are decoded once, and not for each comparison. */
+export function sortMembers(type: SetType, members: string[]): string[] {
+  if (type !== "BS") return members.sort(ORDER[MEMBER_TYPE[type]]);
+  return members
+    .map((base64) => bytesOf(base64).toString("latin1"))
+    .sort()
+    .map((bytes) => Buffer.from(bytes, "latin1").toString("base64"));
+}
 
 /** Negative, zero or positive. NaN if the types differ or have no order, so that every comparison with it is false. */
 export function compareValues(a: AttributeValue, b: AttributeValue): number {

@@ -4,35 +4,51 @@ import { echo, invalid } from "../errors.js";
 import { NUMBER_DIGITS_MAX, NUMBER_EXPONENT_MAX, NUMBER_EXPONENT_MIN } from "../limits.js";
 
 const CANONICAL_INTEGER = /^(?:0|-?[1-9]\d{0,37})$/;
-const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
+const DECIMAL = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
+const ZERO = 48;
 
 /** The canonical text of a number. Throws if it is none, or cannot be stored exactly. */
 export function readNumber(text: string): string {
   if (CANONICAL_INTEGER.test(text)) return text;
-  if (!DECIMAL.test(text)) {
+  const [, sign, whole = "", fraction = "", exponent = "0"] = DECIMAL.exec(text) ?? [];
+  if (sign === undefined) {
     throw invalid(`The parameter cannot be converted to a numeric value${text === "" ? "" : `: ${echo(text)}`}`);
   }
-  return canonical(new Big(text.startsWith("+") ? text.slice(1) : text));
+  const digits = whole + fraction;
+  const first = digits.search(/[1-9]/);
+  if (first === -1) return "0";
+  const significant = digits.slice(first, lastNotZero(digits) + 1);
+  return (sign === "-" ? "-" : "") + plain(significant, whole.length - first + Number(exponent));
 }
 
-/** The exponent is checked first: written out, `1e999999999` would fill the memory. */
-function canonical(number: Big): string {
-  if (number.e > NUMBER_EXPONENT_MAX) {
+function lastNotZero(text: string): number {
+  let last = text.length - 1;
+  while (text.charCodeAt(last) === ZERO) last--;
+  return last;
+}
+
+/**
+ * Writes 0.`digits` × 10 ^ `point` without an exponent. The exponent is checked first, since `1e999999999` would fill
+ * the memory. Big could do this too, but takes seconds for an item full of long numbers.
+ */
+function plain(digits: string, point: number): string {
+  if (point - 1 > NUMBER_EXPONENT_MAX) {
     throw invalid("Number overflow. Attempting to store a number with magnitude larger than supported range");
   }
-  if (number.e < NUMBER_EXPONENT_MIN) {
+  if (point - 1 < NUMBER_EXPONENT_MIN) {
     throw invalid("Number underflow. Attempting to store a number with magnitude smaller than supported range");
   }
-  if (number.c.length > NUMBER_DIGITS_MAX) {
+  if (digits.length > NUMBER_DIGITS_MAX) {
     throw invalid(`Attempting to store more than ${NUMBER_DIGITS_MAX} significant digits in a Number`);
   }
-  return number.c[0] === 0 ? "0" : number.toFixed();
+  if (point <= 0) return `0.${"0".repeat(-point)}${digits}`;
+  return point >= digits.length ? digits.padEnd(point, "0") : `${digits.slice(0, point)}.${digits.slice(point)}`;
 }
 
 /** Throws instead of rounding. */
-export const sum = (a: string, b: string): string => canonical(new Big(a).plus(b));
+export const sum = (a: string, b: string): string => readNumber(new Big(a).plus(b).toString());
 
-export const difference = (a: string, b: string): string => canonical(new Big(a).minus(b));
+export const difference = (a: string, b: string): string => readNumber(new Big(a).minus(b).toString());
 
 function pointOf(number: string): number {
   const point = number.indexOf(".");
@@ -53,10 +69,7 @@ export function numberSize(number: string): number {
   if (number === "0") return 1;
   const point = pointOf(number);
   const pairAt = (index: number): number => Math.floor((index < point ? point - index - 1 : point - index) / 2);
-  const first = number.search(/[1-9]/);
-  let last = number.length - 1;
-  while (number[last] === "0") last--;
-  return 2 + pairAt(first) - pairAt(last) + (number.startsWith("-") ? 1 : 0);
+  return 2 + pairAt(number.search(/[1-9]/)) - pairAt(lastNotZero(number)) + (number.startsWith("-") ? 1 : 0);
 }
 
 const complement = (digits: string): string => digits.replace(/\d/g, (digit) => String(9 - Number(digit)));

@@ -1,10 +1,10 @@
 /** Checks the values of a request, and returns them in their canonical form. */
 import { type DynamoError, echo, invalid, invalidParameter } from "../errors.js";
 import { asArray, asBoolean, asObject, asString, unreadable } from "../json.js";
-import { ATTRIBUTE_NAME_BYTES_MAX, NESTING_LEVELS_MAX } from "../limits.js";
-import { ORDER } from "./compare.js";
+import { ATTRIBUTE_NAME_BYTES_MAX, ITEM_BYTES_MAX, NESTING_LEVELS_MAX } from "../limits.js";
+import { sortMembers } from "./compare.js";
 import { readNumber } from "./number.js";
-import { bytesOf, MEMBER_TYPE, setAttribute, VALUE_TYPES } from "./value.js";
+import { bytesOf, setAttribute, VALUE_TYPES } from "./value.js";
 import type { AttributeValue, Item, SetType, ValueType } from "./value.js";
 
 const TYPES: ReadonlySet<string> = new Set(VALUE_TYPES);
@@ -15,6 +15,8 @@ const EMPTY_SET = {
   NS: "An number set  may not be empty",
   BS: "Binary sets should not be empty",
 };
+
+export const itemTooLarge = (): DynamoError => invalid("Item size has exceeded the maximum allowed size");
 
 export const nestedTooDeeply = (): DynamoError =>
   invalid(
@@ -68,16 +70,23 @@ function readContent(type: ValueType, json: unknown, level: number): AttributeVa
       if (!asBoolean(json)) throw invalidParameter("Null attribute value types must have the value of true");
       return { NULL: true };
     case "SS":
-      return { SS: sortedSet(type, asArray(json).map(asString)) };
+      return { SS: sortedSet(type, elementsOf(json).map(asString)) };
     case "NS":
-      return { NS: sortedSet(type, asArray(json).map(asString).map(readNumber)) };
+      return { NS: sortedSet(type, elementsOf(json).map(asString).map(readNumber)) };
     case "BS":
-      return { BS: sortedSet(type, asArray(json).map(readBinary)) };
+      return { BS: sortedSet(type, elementsOf(json).map(readBinary)) };
     case "L":
-      return { L: asArray(json).map((element) => readValue(element, level + 1)) };
+      return { L: elementsOf(json).map((element) => readValue(element, level + 1)) };
     case "M":
       return { M: readItem(json, level + 1) };
   }
+}
+
+/** Each element takes a byte of its item, so millions of them are refused unread. */
+function elementsOf(json: unknown): readonly unknown[] {
+  const elements = asArray(json);
+  if (elements.length > ITEM_BYTES_MAX) throw itemTooLarge();
+  return elements;
 }
 
 function readBinary(json: unknown): string {
@@ -92,7 +101,7 @@ function readBinary(json: unknown): string {
 
 function sortedSet(type: SetType, members: string[]): string[] {
   if (members.length === 0) throw invalidParameter(EMPTY_SET[type]);
-  if (new Set(members).size === members.length) return members.sort(ORDER[MEMBER_TYPE[type]]);
+  if (new Set(members).size === members.length) return sortMembers(type, members);
   if (type === "NS") throw invalid("Input collection contains duplicates");
   const collection = `[${echo(members.join(", "))}]${type === "BS" ? "of type BS" : ""}`;
   throw invalidParameter(`Input collection ${collection} contains duplicates.`);

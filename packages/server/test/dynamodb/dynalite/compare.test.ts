@@ -33,7 +33,8 @@ const BEGINNINGS = /^.*?(?:Syntax error; (?!key)|operator: (?:ADD|DELETE), opera
 /** Sorts the members of objects and of sets, and leaves out an empty `Attributes`, which Amazon does not send. */
 function normal(json: unknown, name = ""): unknown {
   if (json === null || typeof json !== "object") return json;
-  if (Array.isArray(json)) return /^(?:[SNB]S|AttributeDefinitions)$/.test(name) ? inAnyOrder(json) : json.map((each) => normal(each));
+  if (Array.isArray(json))
+    return /^(?:[SNB]S|AttributeDefinitions)$/.test(name) ? inAnyOrder(json) : json.map((each) => normal(each));
   const members = Object.entries(json).filter(
     ([each, value]) => each !== "Attributes" || JSON.stringify(value) !== "{}",
   );
@@ -80,14 +81,14 @@ async function outcome(url: string, request: Request): Promise<unknown> {
 
 /** What both servers say of a table, without ids, times and figures. */
 async function definitionAt(url: string, TableName: string): Promise<unknown> {
-  const shared = /^(?:|\d+|Table|TableName|Attribute.*|Key.*|.*SecondaryIndexes|IndexName|Projection.*|NonKeyAttributes)$/;
+  const shared =
+    /^(?:|\d+|Table|TableName|Attribute.*|Key.*|.*SecondaryIndexes|IndexName|Projection.*|NonKeyAttributes)$/;
   const described = await send(url, ["DescribeTable", { TableName }]);
   const kept = JSON.stringify(described, (name, value: unknown) => (shared.test(name) ? value : undefined));
   return normal(JSON.parse(kept));
 }
 
-const FIRST_SEED = Number(process.env["KVORUM_SEED"] ?? 1);
-const seeds = Array.from({ length: Number(process.env["N"] ?? count(4, 200)) }, (_, at) => FIRST_SEED + at);
+const seeds = Array.from({ length: count(4, 200) }, (_, at) => at + 1);
 
 test.each(seeds)("seed %i", async (seed) => {
   const theirs = `http://127.0.0.1:${(dynalite.address() as AddressInfo).port}`;
@@ -107,26 +108,9 @@ test.each(seeds)("seed %i", async (seed) => {
     const request = at < 10 ? random.spoiledTable(table) : random.next();
     const door = ours[at % ours.length] as string;
     const [expected, found] = await Promise.all([outcome(theirs, request), outcome(door, request)]);
-    if (process.env["N"]) {
-      if (JSON.stringify(expected) !== JSON.stringify(found)) {
-        console.log(
-          "DIFF",
-          seed,
-          at,
-          JSON.stringify(request).slice(0, 700),
-          "\n  T",
-          JSON.stringify(expected).slice(0, 500),
-          "\n  O",
-          JSON.stringify(found).slice(0, 500),
-        );
-        if (/Item$/.test(request[0]) && "type" in (expected as Json) !== "type" in (found as Json)) return;
-      }
-      continue;
-    }
     expect(found, `request ${at}: ${JSON.stringify(request)} on ${JSON.stringify(table)}`).toEqual(expected);
     if ("type" in (expected as Json)) refused++;
   }
-  if (process.env["N"]) return;
   // Otherwise the two servers could agree by refusing everything.
   expect(refused).toBeGreaterThan(10);
   expect(refused).toBeLessThan(100);

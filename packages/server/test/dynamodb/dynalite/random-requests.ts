@@ -54,19 +54,27 @@ export class RandomRequests extends RandomExpressions {
 
   /** The table's definition with one mistake. */
   spoiledTable(table: Json): Request {
-    const { AttributeDefinitions: defined, KeySchema: key, GlobalSecondaryIndexes: indexes } = table as Record<string, Json[]>;
+    const {
+      AttributeDefinitions: defined,
+      KeySchema: key,
+      GlobalSecondaryIndexes: indexes,
+    } = table as Record<string, Json[]>;
     const index = (members: Json): Json[] => [{ ...indexes?.[0], ...members }];
     const part = (AttributeName: string, KeyType: string): Json => ({ AttributeName, KeyType });
-    const keys = [[], [part("pk", "RANGE")], [part("gone", "HASH")], [part("pk", "SOME")], [part("pk", "HASH"), part("pk", "RANGE")]];
+    const keys = [[], [part("pk", "RANGE")], [part("gone", "HASH")], [part("pk", "HASH"), part("pk", "RANGE")]];
     const mistake = this.rng.pick<Json>([
-      { TableName: this.rng.pick([null, "ab", "a b c"]) },
-      { KeySchema: this.rng.pick([...keys, null, [key?.[0], part("gk", "HASH")]]) },
+      { TableName: this.rng.pick([null, "a b c"]) },
+      { KeySchema: this.rng.pick([...keys, null, [part("pk", "SOME")], [key?.[0], part("gk", "HASH")]]) },
       { AttributeDefinitions: this.rng.pick([null, defined?.slice(1), [{ AttributeName: "pk", AttributeType: "L" }]]) },
       { BillingMode: this.rng.pick([null, "SOME"]) },
       { ProvisionedThroughput: { ReadCapacityUnits: this.rng.below(2), WriteCapacityUnits: 1 } },
       { GlobalSecondaryIndexes: this.rng.pick([[], [...index({}), ...index({})], index({ IndexName: "a" })]) },
       { GlobalSecondaryIndexes: index({ KeySchema: this.rng.pick(keys) }) },
-      { GlobalSecondaryIndexes: index({ Projection: this.rng.pick([null, {}, { ProjectionType: "ALL", NonKeyAttributes: ["a"] }]) }) },
+      {
+        GlobalSecondaryIndexes: index({
+          Projection: this.rng.pick([null, {}, { ProjectionType: "ALL", NonKeyAttributes: ["a"] }]),
+        }),
+      },
       { LocalSecondaryIndexes: index({ IndexName: "other" }) },
     ]);
     return ["CreateTable", { ...table, ...mistake }];

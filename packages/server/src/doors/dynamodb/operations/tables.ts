@@ -3,7 +3,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { bucketRights } from "@kvorum/core";
 import { DynamoError, invalid } from "../../../dynamodb/errors.js";
 import { asObject } from "../../../dynamodb/json.js";
-import { indexName as plainName, tableName } from "../../../dynamodb/members.js";
+import { indexName as plainName, tableCalled } from "../../../dynamodb/members.js";
 import { boolean, integer, readRequest, required, structure, type Shape } from "../../../dynamodb/shapes.js";
 import type { Table } from "../../../dynamodb/table.js";
 import { named, newTable } from "../../../dynamodb/tables/create.js";
@@ -13,10 +13,10 @@ import { checkUpdate, updatedTable, withTtl } from "../../../dynamodb/tables/upd
 import type { Entry, Named } from "../../../tables/registry.js";
 import type { Context, Operation } from "../operation.js";
 
-const OF_TABLE = structure({ TableName: required(tableName) });
+const OF_TABLE = structure({ TableName: tableCalled });
 const LIST_TABLES = structure({ Limit: integer({ min: 1, max: 100 }), ExclusiveStartTableName: plainName });
 const UPDATE_TTL = structure({
-  TableName: required(tableName),
+  TableName: tableCalled,
   TimeToLiveSpecification: required(
     structure({ Enabled: required(boolean), AttributeName: required(keyAttributeName) }),
   ),

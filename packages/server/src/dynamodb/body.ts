@@ -1,0 +1,33 @@
+/** Parses the JSON of a request, unless its depth alone shows that it is invalid. */
+import { unreadable } from "./json.js";
+import { NESTING_LEVELS_MAX } from "./limits.js";
+import { nestedTooDeeply } from "./values/read.js";
+
+/** Each level of an item takes two of JSON, and the request's members a few more. */
+const DEPTH_MAX = 4 * NESTING_LEVELS_MAX;
+/** `JSON.parse` takes seconds for millions of levels. It is quick for all that fit into this many bytes. */
+const UNCHECKED_BYTES_MAX = 32 * 1024;
+
+const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN_MAP, CLOSE_MAP] = Buffer.from('"\\[]{}');
+const utf8 = new TextDecoder("utf-8", { fatal: true });
+
+export function parseBody(body: Uint8Array): unknown {
+  if (body.length > UNCHECKED_BYTES_MAX) checkDepth(body);
+  try {
+    return JSON.parse(utf8.decode(body));
+  } catch {
+    throw unreadable("The request's body is not JSON in UTF-8");
+  }
+}
+
+function checkDepth(body: Uint8Array): void {
+  let depth = 0;
+  let isInString = false;
+  for (let at = 0; at < body.length; at++) {
+    const byte = body[at];
+    if (byte === QUOTE) isInString = !isInString;
+    else if (isInString) at += byte === BACKSLASH ? 1 : 0;
+    else if (byte === CLOSE_LIST || byte === CLOSE_MAP) depth--;
+    else if ((byte === OPEN_LIST || byte === OPEN_MAP) && ++depth > DEPTH_MAX) throw nestedTooDeeply();
+  }
+}
