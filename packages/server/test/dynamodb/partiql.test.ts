@@ -106,6 +106,7 @@ describe("I460: a SELECT reads each item that its WHERE selects, once", () => {
       ranges: [two, one].map((value) => ({ hash: [value], equal: [], last })),
       isForward: true,
     });
+    expect(reads("WHERE p = 1 AND (s <= 2 OR s >= 2)")?.ranges).toEqual([{ hash: [one], equal: [] }]);
     expect(reads("WHERE p = 1 OR x = 1")).toBeUndefined();
   });
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { parseBody } from "../../src/dynamodb/body.js";
-import { returnValues, tableName } from "../../src/dynamodb/members.js";
+import { returnValues, SCAN_MEMBERS, tableName } from "../../src/dynamodb/members.js";
 import { integer, list, map, readRequest, required, structure, text } from "../../src/dynamodb/shapes.js";
 import { refusal } from "./plain.js";
 
@@ -44,4 +44,11 @@ test("I461: a body that is deep is refused before it is parsed, and brackets in 
   const brackets = "[".repeat(100_000);
   expect(refusal(() => parseBody(Buffer.from(`{"a\\\\":${brackets}`)))).toContain("Nesting Levels");
   expect(parseBody(Buffer.from(JSON.stringify([`"${brackets}`])))).toEqual([`"${brackets}`]);
+});
+
+test("I461: the older parameters are bounded, since a scan applies them to every item", () => {
+  const names = Array.from({ length: 2049 }, (_, at) => `a${at}`);
+  const ScanFilter = Object.fromEntries(names.slice(0, 301).map((name) => [name, { ComparisonOperator: "NULL" }]));
+  const message = refusal(() => readRequest(structure(SCAN_MEMBERS), { ScanFilter, AttributesToGet: names }));
+  expect(message).toMatch(/equal to 300; .* equal to 2048$/);
 });
