@@ -14,21 +14,10 @@ import type { GetCommand, Got, Hello, OperationTag, PutCommand, PutDone } from "
 import type { Transact, Transacted } from "../wire/transaction-messages.js";
 import { writeKindOf } from "../wire/command-messages.js";
 import { operationTag } from "../wire/operation-tag.js";
-import { AdminQuorum } from "./admin/admin-quorum.js";
-import { Admission } from "./admin/admission.js";
-import { BucketAdmin } from "./admin/bucket-admin.js";
-import { Collections } from "./admin/collections.js";
-import { DoorReports } from "./admin/door-reports.js";
-import { Explainer } from "./admin/explainer.js";
-import { MembershipAdmin } from "./admin/membership-admin.js";
+import type { DoorReports } from "./admin/door-reports.js";
 import { nodeStats } from "./admin/node-stats.js";
-import { Overview } from "./admin/overview.js";
-import { RepairAdmin } from "./admin/repair-admin.js";
-import { RiskReport } from "./admin/risk-report.js";
-import { RoomWatch } from "./admin/room-watch.js";
-import { Strays } from "./admin/strays.js";
-import { TableAdmin } from "./admin/table-admin.js";
-import { MembersHistory } from "./admin/value-history.js";
+import type { TableAdmin } from "./admin/table-admin.js";
+import type { MembersHistory } from "./admin/value-history.js";
 import { clusterView, digestsView, placeView, ringView } from "./admin/views.js";
 import type * as api from "./api/api.js";
 import type { StreamAccess } from "./api/streams.js";
@@ -36,22 +25,22 @@ import type { Functions } from "./api/functions.js";
 import type { IndexReads, RangeReads } from "./api/ranges.js";
 import type { Request, RequestObserver, RequestOptions } from "./api/request.js";
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
+import { composeAdmin, type AdminParts } from "./compose/admin.js";
+import { composeDispatcher } from "./compose/dispatcher.js";
 import { NodeParts, type NodeOptions } from "./compose/parts.js";
 import { composeRanges, type RangeParts } from "./compose/ranges.js";
 import { composeRequests } from "./compose/requests.js";
 import { composeFunctions, composeTransactions } from "./compose/transactions.js";
 import { composeWatch, type WatchParts } from "./compose/watch.js";
-import { Dispatcher } from "./dispatch.js";
+import type { Dispatcher } from "./dispatch.js";
 import type { CopyNotes } from "../replication/copy-notes.js";
 import type { Hints } from "./handoff/hints.js";
 import type { Membership } from "./membership/membership.js";
 import { settleOwnZone } from "./membership/own-zone.js";
 import { isCopyRefusal, isFinalRefusal, refusals } from "./membership/refusals.js";
-import { TransferService } from "./rebalancing/transfer-service.js";
 import { encodeBoot } from "./replica/actors.js";
 import type { States } from "./replica/states.js";
 import type { Coordinator } from "./requests/coordinator.js";
-import { healthyFallbacks } from "./requests/fallbacks.js";
 import { bounded, type Intake } from "./requests/intake.js";
 import type { KeyLister, KeyQuery } from "./requests/key-lister.js";
 import type { Transactions } from "./transactions/transactions.js";
@@ -78,148 +67,39 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly #transactions: Transactions;
   readonly #watch: WatchParts;
   readonly #rangeParts: RangeParts;
-  readonly #explainer: Explainer;
+  readonly #admin: AdminParts;
   readonly #lister: KeyLister;
-  readonly #overview: Overview;
-  readonly #riskReport: RiskReport;
-  readonly #roomWatch: RoomWatch;
-  readonly #repairAdmin: RepairAdmin;
   /** Handles the messages that other members and clients send. */
   readonly dispatcher: Dispatcher;
-  readonly #membershipAdmin: MembershipAdmin;
-  readonly #bucketAdmin: BucketAdmin;
   #startedAtMs = 0;
   #stopping = false;
 
   constructor(options: NodeOptions) {
     const parts = new NodeParts(options);
-    const { environment, storage, calls, peers, membership, placements, assignments, buckets } = parts;
-    const { states, stats, replica, rebalancing, reapService, reaper, antiEntropy, recordRepair, handoff } = parts;
-    this.self = environment.self;
-    this.#parts = parts;
+    const refusal = (): Outcome<never> | undefined => this.#refusal();
+    const requests = composeRequests(parts, refusal);
+    this.self = parts.environment.self;
     this.streams = parts.streams;
-
-    // requests
-    const { intake, coordinator, replicaService, sharedService, lister } = composeRequests(parts, () =>
-      this.#refusal(),
-    );
-    this.#intake = intake;
-    this.#coordinator = coordinator;
-    this.#lister = lister;
+    this.#parts = parts;
+    this.#intake = requests.intake;
+    this.#coordinator = requests.coordinator;
+    this.#lister = requests.lister;
     this.#transactions = composeTransactions(parts);
-    this.#watch = composeWatch(parts, { intake, coordinator, replicaService }, () => this.#refusal());
-    this.#rangeParts = composeRanges(parts, { intake, coordinator }, options.indexesOf);
+    this.#watch = composeWatch(parts, requests, refusal);
+    this.#rangeParts = composeRanges(parts, requests, options.indexesOf);
     this.ranges = this.#rangeParts.ranges;
     this.indexes = this.#rangeParts.indexes;
-    this.functions = composeFunctions(parts, intake, this.#transactions, options.functions);
-
-    // admin
-    const { facts, bucketSweeper: sweeper } = parts;
-    const quorum = new AdminQuorum({ environment, facts, peers, membership, placements });
-    environment.access.onQuorum = (make, reply, isUrgent) => quorum.change(make, reply, { isUrgent });
-    this.#bucketAdmin = new BucketAdmin({ environment, facts, peers, membership, buckets, sweeper, quorum, lister });
-    this.tableBuckets = new TableAdmin({
-      ...{ facts, membership, buckets, quorum, intake, bucketAdmin: this.#bucketAdmin },
+    this.functions = composeFunctions(parts, requests.intake, this.#transactions, options.functions);
+    this.#admin = composeAdmin(parts, requests, {
       afterDeletion: (bucket, done) => this.afterDeletion(bucket, done),
+      hasEnded: () => this.#stopping || parts.ended,
     });
-    sweeper.deleteVersions = (command, done) =>
+    this.tableBuckets = this.#admin.tableBuckets;
+    this.doorReports = this.#admin.doorReports;
+    this.valueHistory = this.#admin.valueHistory;
+    parts.bucketSweeper.deleteVersions = (command, done) =>
       this.put(this.request(command.id, { door: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
-    const transferService = new TransferService({
-      environment,
-      storage,
-      placements,
-      fence: parts.fence,
-      replica,
-      stats,
-    });
-    this.#explainer = new Explainer({
-      environment,
-      fence: parts.fence,
-      peers,
-      membership,
-      placements,
-      states,
-      replicaService,
-      fallbacksOf: (partition) => healthyFallbacks({ ...environment, membership, placements }, partition),
-    });
-    this.#overview = new Overview({
-      environment,
-      peers,
-      membership,
-      placements,
-      replicaService,
-      configured: () => buckets.configured(),
-    });
-    this.#membershipAdmin = new MembershipAdmin({
-      environment,
-      peers,
-      membership,
-      placements,
-      transferService,
-      buckets,
-      quorum,
-      rebalancing: parts.rebalancing,
-      stateFormat: parts.stateFormat,
-    });
-    this.#repairAdmin = new RepairAdmin({ environment, peers, membership, antiEntropy });
-    this.doorReports = new DoorReports({ environment, peers, membership });
-    this.valueHistory = new MembersHistory({ environment, peers, membership, placements, states, replicaService });
-    this.#riskReport = new RiskReport({
-      doorReports: this.doorReports,
-      collections: new Collections({ environment, placements, stats, replica, states }),
-      strays: new Strays({ environment, buckets, stats, replica, states }),
-      rebalancing: parts.rebalancing,
-      environment,
-      peers,
-      membership,
-      placements,
-      handoff,
-      reaper,
-      antiEntropy,
-      recordRepair,
-      countConflicts: (timeoutMs, done) => this.#overview.listConflicts({ limit: 1 }, timeoutMs, done),
-    });
-    const hasEnded = (): boolean => this.#stopping || parts.ended;
-    this.#roomWatch = new RoomWatch({ environment, peers, membership, storage, hasEnded });
-    this.dispatcher = new Dispatcher({
-      rangeService: this.#rangeParts.rangeService,
-      ownIndexes: this.#rangeParts.ownIndexes,
-      states: parts.states,
-      buckets,
-      environment,
-      api: this,
-      storage,
-      calls,
-      membership,
-      placements,
-      assignments,
-      fence: parts.fence,
-      replicaService,
-      sharedService,
-      outbidding: parts.outbidding,
-      registers: parts.registers,
-      changes: parts.changes,
-      streams: parts.streams,
-      reapService,
-      notes: parts.notes,
-      antiEntropy,
-      rebalancing,
-      transferService,
-      riskReport: this.#riskReport,
-      doorReports: this.doorReports,
-      admission: new Admission({
-        stateFormat: parts.stateFormat,
-        buckets,
-        environment,
-        membership,
-        peers,
-        table: assignments,
-        boot: parts.boot,
-      }),
-      repairAdmin: this.#repairAdmin,
-      bucketAdmin: this.#bucketAdmin,
-      refusal: () => this.#refusal(),
-    });
+    this.dispatcher = composeDispatcher(parts, { ...requests, ...this.#rangeParts, ...this.#admin }, this, refusal);
   }
 
   /** Starts to take part in the cluster: publishes the node's addresses, gossips, and begins all background work. */
@@ -239,7 +119,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     overwritten.start();
     this.#parts.buckets.start();
     this.#parts.bucketSweeper.start();
-    this.#bucketAdmin.start();
+    this.#admin.bucketAdmin.start();
     this.#parts.handoff.begin();
     antiEntropy.start();
     scrub.start();
@@ -263,7 +143,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   #end(done: () => void): void {
     const { storage, environment } = this.#parts;
     this.#parts.quiet();
-    this.#bucketAdmin.stop();
+    this.#admin.bucketAdmin.stop();
     this.#rangeParts.orders.stop();
     this.#rangeParts.ownIndexes.stop();
     // Wait for all flushes first. If the disk had no space for a write, actors are retired, and the record must contain
@@ -387,11 +267,13 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   listConflicts(query: api.ConflictQuery, timeoutMs: number, reply: api.Reply<api.ConflictViews>): void {
-    this.#intake.takePage(timeoutMs, reply, (leftMs, answer) => this.#overview.listConflicts(query, leftMs, answer));
+    this.#intake.takePage(timeoutMs, reply, (leftMs, answer) =>
+      this.#admin.overview.listConflicts(query, leftMs, answer),
+    );
   }
 
   listBuckets(timeoutMs: number, reply: api.Reply<readonly api.BucketCount[]>): void {
-    this.#intake.takePage(timeoutMs, reply, (leftMs, answer) => this.#overview.listBuckets(leftMs, answer));
+    this.#intake.takePage(timeoutMs, reply, (leftMs, answer) => this.#admin.overview.listBuckets(leftMs, answer));
   }
 
   bucketConfig(bucket: string): api.BucketConfig {
@@ -400,20 +282,20 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   setBucketConfig(bucket: string, config: api.BucketChange, reply: api.Reply<api.BucketConfig>): void {
     const answer = this.#intake.enter(reply);
-    if (answer !== undefined) this.#bucketAdmin.set(bucket, config, answer);
+    if (answer !== undefined) this.#admin.bucketAdmin.set(bucket, config, answer);
   }
 
   deleteBucket(bucket: string, reply: api.Reply<api.BucketConfig>): void {
     const answer = this.#intake.enter(reply);
     if (answer === undefined) return;
-    this.#bucketAdmin.delete(bucket, (outcome) =>
+    this.#admin.bucketAdmin.delete(bucket, (outcome) =>
       outcome.ok ? this.afterDeletion(bucket, () => answer(outcome)) : answer(outcome),
     );
   }
 
   explain(id: Uint8Array, timeoutMs: number, reply: api.Reply<api.Explanation>): void {
     const answer = this.#intake.enter(reply);
-    if (answer !== undefined) this.#explainer.explain(id, bounded(timeoutMs), answer);
+    if (answer !== undefined) this.#admin.explainer.explain(id, bounded(timeoutMs), answer);
   }
 
   place(id: Uint8Array): api.PlaceView {
@@ -426,12 +308,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   repair(reply: api.Reply<api.RepairView>): void {
     const answer = this.#intake.enter(reply);
-    if (answer !== undefined) this.#repairAdmin.ask(true, answer);
+    if (answer !== undefined) this.#admin.repairAdmin.ask(true, answer);
   }
 
   repairStatus(reply: api.Reply<api.RepairView>): void {
     const answer = this.#intake.enter(reply);
-    if (answer !== undefined) this.#repairAdmin.ask(false, answer);
+    if (answer !== undefined) this.#admin.repairAdmin.ask(false, answer);
   }
 
   digests(): api.DigestsView {
@@ -439,25 +321,25 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   planChange(change: api.MemberChange, reply: api.Reply<api.ChangeView>): void {
-    this.#membershipAdmin.plan(change, reply);
+    this.#admin.membershipAdmin.plan(change, reply);
   }
 
   leave(name: string, reply: api.Reply<api.ChangeView>): void {
     const refusal = this.#refusal();
     if (refusal !== undefined) return reply(refusal);
-    this.#membershipAdmin.leave(name, reply);
+    this.#admin.membershipAdmin.leave(name, reply);
   }
 
   cancelLeave(name: string, reply: api.Reply<api.StayView>): void {
     const refusal = this.#refusal();
     if (refusal !== undefined) return reply(refusal);
-    this.#membershipAdmin.cancelLeave(name, reply);
+    this.#admin.membershipAdmin.cancelLeave(name, reply);
   }
 
   remove(name: string, flags: api.RemovalFlags, reply: api.Reply<api.RemovalView>): void {
     const refusal = this.#refusal();
     if (refusal !== undefined) return reply(refusal);
-    this.#membershipAdmin.remove(name, flags, reply);
+    this.#admin.membershipAdmin.remove(name, flags, reply);
   }
 
   cluster(): api.ClusterView {
@@ -469,14 +351,14 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   risk(timeoutMs: number, reply: api.Reply<api.RiskView>): void {
     const answer = this.#intake.enter(reply);
-    if (answer !== undefined) this.#riskReport.ask(bounded(timeoutMs), answer);
+    if (answer !== undefined) this.#admin.riskReport.ask(bounded(timeoutMs), answer);
   }
 
   ready(): boolean {
     const { boot, clock, membership, storage } = this.#parts;
     const { memberTable } = membership;
     const isKnown = memberTable.isMember(this.self) && !memberTable.isIncomplete && !boot.isInQuestion && clock.isKnown;
-    const isWriting = storage.stalledMs < limits.diskStallMs && !this.#roomWatch.shouldStepAside;
+    const isWriting = storage.stalledMs < limits.diskStallMs && !this.#admin.roomWatch.shouldStepAside;
     return this.#refusal() === undefined && isKnown && isWriting && this.#parts.catchUp.isDone;
   }
 

@@ -27,7 +27,18 @@ export function composeRanges(
   const orders = new OrderCache({ environment, replica, deadlines });
   const own = new OwnIndexes({ environment, deadlines, placements, buckets, replica, states, stats, indexesOf });
   replica.followers.push(orders, own);
-  const service = new RangeService({ environment, placements, fence, suffrage, buckets, replica, states, stats, registers, orders });
+  const service = new RangeService({
+    environment,
+    placements,
+    fence,
+    suffrage,
+    buckets,
+    replica,
+    states,
+    stats,
+    registers,
+    orders,
+  });
   const readAlone: PageReadParts["readAlone"] = (id, r, timeoutMs, done) => {
     const request = intake.request(id, { door: "node", timeoutMs });
     coordinator.get(request, { kind: "get", id, r, sloppy: false, local: false, hops: 0 }, (outcome) => {

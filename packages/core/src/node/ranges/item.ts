@@ -43,7 +43,8 @@ export class Item implements PageItem {
   }
 
   get value(): Uint8Array | undefined {
-    if (isRegisterBody(this.#body)) return decodeRegister(this.#states.primitives.text, this.#body).content.value?.bytes;
+    if (isRegisterBody(this.#body))
+      return decodeRegister(this.#states.primitives.text, this.#body).content.value?.bytes;
     const [first, other] = this.#states.decode(this.#body).siblings;
     return other === undefined && first?.deleted === false ? first.value : undefined;
   }

@@ -77,7 +77,8 @@ export class OrderCache implements Follower {
     else if (order.state === "ready" && order.damaged.length > 0) this.#recheck(order);
     if (this.#orders.delete(order)) this.#orders.add(order);
     const used = order;
-    const answer = (): void => done(used.state !== "ready" ? used.state : used.damaged.length > 0 ? "unknown" : used.positions);
+    const answer = (): void =>
+      done(used.state !== "ready" ? used.state : used.damaged.length > 0 ? "unknown" : used.positions);
     if (order.state === "sorting") order.waiters.add(deadlines, answer);
     else answer();
   }
@@ -142,7 +143,8 @@ export class OrderCache implements Follower {
     const before = positions.memoryBytes;
     positions[change](positionOf(hash, id));
     this.memoryBytes += positions.memoryBytes - before;
-    if (positions.memoryBytes + ORDER_BYTES > this.#options.environment.settings.orderCacheBytesMax) this.#refuse(order);
+    if (positions.memoryBytes + ORDER_BYTES > this.#options.environment.settings.orderCacheBytesMax)
+      this.#refuse(order);
     this.#fit();
   }
 

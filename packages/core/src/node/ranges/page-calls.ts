@@ -88,8 +88,7 @@ export class PageCalls {
       });
     };
     const giveUp = (): void => after(Infinity, (question) => this.#settleShort(question));
-    const makeDo = (): void =>
-      after(clock.monotonicMs() + patienceMs, (question) => this.#makeDo(question), giveUp);
+    const makeDo = (): void => after(clock.monotonicMs() + patienceMs, (question) => this.#makeDo(question), giveUp);
     after(clock.monotonicMs() + patienceMs, (question) => this.#askRest(question), makeDo);
     for (const question of this.#questions) if (question.outcome === undefined) this.#plan(question);
     this.#proceed();
@@ -111,7 +110,8 @@ export class PageCalls {
   #plan(question: Question): void {
     const { needed, pages, unasked } = question;
     if (pages.length >= needed) return void (question.outcome = ok(pages));
-    while (pages.length + question.waiting < needed && unasked.length > 0) this.#queue(question, unasked.shift() as string);
+    while (pages.length + question.waiting < needed && unasked.length > 0)
+      this.#queue(question, unasked.shift() as string);
     if (question.waiting === 0) this.#settleShort(question);
   }
 
@@ -196,7 +196,8 @@ export class PageCalls {
     try {
       const page = unpack(packed, pages);
       const isChecked = member === self || (packed.entries.length === 0 && packed.cut === undefined);
-      if (!isChecked && !this.#isSound(page, pages, within(this.ask, spanOfPart(partition, identity.partitions)))) return;
+      if (!isChecked && !this.#isSound(page, pages, within(this.ask, spanOfPart(partition, identity.partitions))))
+        return;
       this.read.hold(packed.entries.length + packed.states.length);
       pages.push(page);
     } catch (error) {
@@ -208,7 +209,9 @@ export class PageCalls {
     const { packed, entries } = page;
     if (others.some((other) => other.entries === entries)) return isSound(span, { packed, entries: entries.slice(-1) });
     const { states } = this.parts;
-    return isSound(span, page) && entries.every(({ state }) => state === undefined || states.receive(state) !== undefined);
+    return (
+      isSound(span, page) && entries.every(({ state }) => state === undefined || states.receive(state) !== undefined)
+    );
   }
 
   #reconcile(member: string, question: Question, records: Uint8Array): void {
@@ -237,7 +240,10 @@ function failureOf({ partition, needed, pages, obstacle }: Question): Outcome<ne
     return fail("overloaded", detail, "none", { retryAfterMs: limits.sortingRetryMs });
   }
   if (obstacle === "too-large")
-    return fail("too-large", "the sort keys of a collection do not fit into its owners' memory; raise --order-cache-bytes");
+    return fail(
+      "too-large",
+      "the sort keys of a collection do not fit into its owners' memory; raise --order-cache-bytes",
+    );
   const detail = `partition ${partition} needs the items of ${needed} owners and ${pages.length} answered in time; try again`;
   return fail("quorum-not-met", detail, "none", { needed, received: pages.length });
 }

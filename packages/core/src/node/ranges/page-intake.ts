@@ -20,7 +20,9 @@ export interface PageIntakeParts extends PageReadParts {
 
 interface Reading {
   /** `after`: a position behind which the page begins. */
-  plan(kind: KeyKind): Outcome<Pick<PageOrder, "prefix" | "head" | "span"> & { readonly after: Uint8Array | undefined }>;
+  plan(
+    kind: KeyKind,
+  ): Outcome<Pick<PageOrder, "prefix" | "head" | "span"> & { readonly after: Uint8Array | undefined }>;
   run(read: PageRead): void;
 }
 
@@ -72,7 +74,10 @@ function problemOf({ bucket, limit, bytesMax = 1, r, segment }: Query, replicas:
     Number.isInteger(number) && number >= least && number <= most;
   if (!isIn(limit, 1, limits.listLimitMax)) return `a page has 1-${limits.listLimitMax} items, not ${limit}`;
   if (!isIn(bytesMax, 1, Number.MAX_SAFE_INTEGER)) return `a page has at least 1 byte, not ${bytesMax}`;
-  if (segment !== undefined && !(isIn(segment.total, 1, limits.segmentsMax) && isIn(segment.index, 0, segment.total - 1)))
+  if (
+    segment !== undefined &&
+    !(isIn(segment.total, 1, limits.segmentsMax) && isIn(segment.index, 0, segment.total - 1))
+  )
     return `a scan has 1-${limits.segmentsMax} segments, counted from 0, and no segment ${segment.index} of ${segment.total}`;
   return bucketProblem(bucket) ?? (r === undefined ? undefined : quorumArgProblem("r", r, replicas));
 }

@@ -63,7 +63,8 @@ export class RangeService {
       this.#read(ask, part, room, (page) => {
         // A transfer may have passed meanwhile, or the sweeper may have deleted the partition.
         said.push(this.#refusal(ask, part) ?? page);
-        isOver = page.status !== "ok" || page.cut !== undefined || !room.isLeft || environment.clock.monotonicMs() > untilMs;
+        isOver =
+          page.status !== "ok" || page.cut !== undefined || !room.isLeft || environment.clock.monotonicMs() > untilMs;
         again();
       });
     });
@@ -86,8 +87,18 @@ export class RangeService {
     const write: Sorted = (found) => {
       if (typeof found === "string") return done({ status: found });
       const placement = placements.of(partition);
-      const order = { positions: found.positions, span: found.span, cut: found.cut, prefix, placement, withStates, room };
-      new PageWriter(this.parts, order).write(({ entries, states, cut }) => done({ status: "ok", entries, states, cut }));
+      const order = {
+        positions: found.positions,
+        span: found.span,
+        cut: found.cut,
+        prefix,
+        placement,
+        withStates,
+        room,
+      };
+      new PageWriter(this.parts, order).write(({ entries, states, cut }) =>
+        done({ status: "ok", entries, states, cut }),
+      );
     };
     const isOfOneKey = sortStartOf(prefix) > 0;
     if (isOfOneKey || orders.has(groupsOf(span).first, prefix)) this.#sortInCache(span, prefix, write);

@@ -1,0 +1,115 @@
+/** Creates the parts of a node that serve operators: settings, changes of the membership, and reports about the whole cluster. */
+import { AdminQuorum } from "../admin/admin-quorum.js";
+import { BucketAdmin } from "../admin/bucket-admin.js";
+import { Collections } from "../admin/collections.js";
+import { DoorReports } from "../admin/door-reports.js";
+import { Explainer } from "../admin/explainer.js";
+import { MembershipAdmin } from "../admin/membership-admin.js";
+import { Overview } from "../admin/overview.js";
+import { RepairAdmin } from "../admin/repair-admin.js";
+import { RiskReport } from "../admin/risk-report.js";
+import { RoomWatch } from "../admin/room-watch.js";
+import { Strays } from "../admin/strays.js";
+import { TableAdmin } from "../admin/table-admin.js";
+import { MembersHistory } from "../admin/value-history.js";
+import { TransferService } from "../rebalancing/transfer-service.js";
+import { healthyFallbacks } from "../requests/fallbacks.js";
+import type { NodeParts } from "./parts.js";
+import type { RequestParts } from "./requests.js";
+
+export interface AdminParts {
+  readonly bucketAdmin: BucketAdmin;
+  readonly tableBuckets: TableAdmin;
+  readonly transferService: TransferService;
+  readonly explainer: Explainer;
+  readonly overview: Overview;
+  readonly membershipAdmin: MembershipAdmin;
+  readonly repairAdmin: RepairAdmin;
+  readonly doorReports: DoorReports;
+  readonly valueHistory: MembersHistory;
+  readonly riskReport: RiskReport;
+  readonly roomWatch: RoomWatch;
+}
+
+interface OfNode {
+  /** Runs before the deletion of a bucket is answered. */
+  readonly afterDeletion: (bucket: string, done: () => void) => void;
+  readonly hasEnded: () => boolean;
+}
+
+export function composeAdmin(
+  parts: NodeParts,
+  { intake, lister, replicaService }: RequestParts,
+  { afterDeletion, hasEnded }: OfNode,
+): AdminParts {
+  const { environment, storage, peers, membership, placements, buckets, states, stats, replica } = parts;
+  const { rebalancing, reaper, antiEntropy, recordRepair, handoff } = parts;
+  const { facts, bucketSweeper: sweeper } = parts;
+  const quorum = new AdminQuorum({ environment, facts, peers, membership, placements });
+  environment.access.onQuorum = (make, reply, isUrgent) => quorum.change(make, reply, { isUrgent });
+  const bucketAdmin = new BucketAdmin({ environment, facts, peers, membership, buckets, sweeper, quorum, lister });
+  const tableBuckets = new TableAdmin({
+    ...{ facts, membership, buckets, quorum, intake, bucketAdmin },
+    afterDeletion,
+  });
+  const transferService = new TransferService({
+    environment,
+    storage,
+    placements,
+    fence: parts.fence,
+    replica,
+    stats,
+  });
+  const explainer = new Explainer({
+    environment,
+    fence: parts.fence,
+    peers,
+    membership,
+    placements,
+    states,
+    replicaService,
+    fallbacksOf: (partition) => healthyFallbacks({ ...environment, membership, placements }, partition),
+  });
+  const overview = new Overview({
+    environment,
+    peers,
+    membership,
+    placements,
+    replicaService,
+    configured: () => buckets.configured(),
+  });
+  const membershipAdmin = new MembershipAdmin({
+    environment,
+    peers,
+    membership,
+    placements,
+    transferService,
+    buckets,
+    quorum,
+    rebalancing,
+    stateFormat: parts.stateFormat,
+  });
+  const repairAdmin = new RepairAdmin({ environment, peers, membership, antiEntropy });
+  const doorReports = new DoorReports({ environment, peers, membership });
+  const valueHistory = new MembersHistory({ environment, peers, membership, placements, states, replicaService });
+  const riskReport = new RiskReport({
+    doorReports,
+    collections: new Collections({ environment, placements, stats, replica, states }),
+    strays: new Strays({ environment, buckets, stats, replica, states }),
+    rebalancing,
+    environment,
+    peers,
+    membership,
+    placements,
+    handoff,
+    reaper,
+    antiEntropy,
+    recordRepair,
+    countConflicts: (timeoutMs, done) => overview.listConflicts({ limit: 1 }, timeoutMs, done),
+  });
+  const roomWatch = new RoomWatch({ environment, peers, membership, storage, hasEnded });
+  return {
+    ...{ bucketAdmin, tableBuckets, transferService, explainer, overview, membershipAdmin },
+    ...{ repairAdmin, doorReports, valueHistory, riskReport, roomWatch },
+  };
+}

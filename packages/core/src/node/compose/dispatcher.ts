@@ -1,0 +1,26 @@
+/** Gives the dispatcher each part that handles messages. */
+import type { Outcome } from "../../base/failure.js";
+import { Admission } from "../admin/admission.js";
+import type { NodeApi } from "../api/api.js";
+import { Dispatcher } from "../dispatch.js";
+import type { AdminParts } from "./admin.js";
+import type { NodeParts } from "./parts.js";
+import type { RangeParts } from "./ranges.js";
+import type { RequestParts } from "./requests.js";
+
+export function composeDispatcher(
+  parts: NodeParts,
+  served: RequestParts & RangeParts & AdminParts,
+  api: NodeApi,
+  refusal: () => Outcome<never> | undefined,
+): Dispatcher {
+  const { environment, storage, calls, peers, membership, placements, assignments, fence, buckets, states } = parts;
+  const { outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, stateFormat, boot } =
+    parts;
+  return new Dispatcher({
+    ...served,
+    ...{ environment, storage, calls, membership, placements, assignments, fence, buckets, states },
+    ...{ outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, api, refusal },
+    admission: new Admission({ environment, stateFormat, buckets, membership, peers, table: assignments, boot }),
+  });
+}
