@@ -71,7 +71,7 @@ export const streams: readonly Scenario[] = [
         registers.put(member, keyAt(scene, member));
         const appends = othersOf(member).map((from) => scene.hold({ from, to: member, kind: "append" }));
         registers.put(other, keyAt(scene, other));
-        world.run(2_500);
+        world.run(5_000);
         registers.put(member, keyAt(scene, member));
         registers.put(other, keyAt(scene, other));
         registers.put(third, keyAt(scene, third));
