@@ -274,53 +274,6 @@ test("a consistent bucket is made, and an edit there replaces only a version tha
   await page.context().close();
 });
 
-// The last test, because it kills members.
-test("the verdict follows a member that dies, and is withdrawn when the console's own node does (I301)", async () => {
-  const shownLooks: readonly Look[] = takesPictures ? allLooks : ["light"];
-  const opened = await Promise.all(shownLooks.map((look) => openConsole(cluster().node(0), "/cluster", look)));
-  const inEach = async (name: string, act: (page: ConsolePage["page"]) => Promise<unknown>): Promise<void> => {
-    for (const [at, each] of opened.entries()) {
-      await act(each.page);
-      await each.picture(`${name}-${shownLooks[at]}`);
-      await each.check();
-    }
-  };
-  const run = (...args: string[]) => kvorum([...args, "--url", cluster().node(0).http.url]);
-  await cluster().node(3).kill();
-  await cluster().sees("n4", "down");
-  await inEach("cluster-down", async (page) => {
-    await page.getByRole("heading", { name: "Reads and writes go on, with only 2 of 3 copies" }).waitFor();
-    await page.getByText(/^n4 has not answered for/).waitFor();
-    await page.getByRole("row", { name: /^n3 up .*B free/ }).waitFor();
-    await page.getByRole("img", { name: /2 of 3 copies can be reached in 192 partitions/ }).waitFor();
-  });
-  await inEach("cluster-plan", async (page) => {
-    await page.getByRole("button", { name: "Plan a change…" }).click();
-    await page.getByText(`kvorum remove --url ${cluster().node(0).http.url} n4`).waitFor();
-    await page.getByText("some keys have only 2 of 3 copies").waitFor();
-    await page.getByRole("radio", { checked: true }).press("Enter");
-    expect(await page.getByRole("button", { name: "Remove n4" }).isEnabled()).toBe(true);
-  });
-  await inEach("cluster-waiting", async (page) => {
-    await page.keyboard.press("Escape");
-    await run("leave", "n3");
-    await page.getByText(/^The change of owners waits for n4 \(\d+ partitions\)/).waitFor();
-  });
-  expect((await run("status")).stdout.toString()).toMatch(
-    /^not settled: the change of owners waits for n4 .* --cancel n3$/m,
-  );
-  const page = opened[0]?.page as ConsolePage["page"];
-  await page.getByRole("button", { name: "Let n3 stay…" }).click();
-  await page.getByRole("button", { name: "Let n3 stay", exact: true }).click();
-  await page.getByText("n3 stays.").waitFor();
-  expect((await run("leave", "n3", "--cancel")).stderr).toContain("n3 is not leaving");
-  await cluster().node(0).kill();
-  await inEach("cluster-lost", async (page) => {
-    await page.getByRole("link", { name: "Open n2" }).waitFor();
-    expect(await page.locator(".stale .verdict h2").textContent()).toBe("The state of the cluster is not known");
-  });
-});
-
 test("the items of a key are shown in order, and are created, changed and resolved one by one", async () => {
   const { http } = cluster().node(0);
   const opened = await openConsole(cluster().node(1), "/data/orders");
@@ -371,4 +324,51 @@ test("a table appears by its name, with its definition and its items", async () 
   await opened.picture("data-table-item-light");
   await opened.check();
   await page.context().close();
+});
+
+// The last test, because it kills members.
+test("the verdict follows a member that dies, and is withdrawn when the console's own node does (I301)", async () => {
+  const shownLooks: readonly Look[] = takesPictures ? allLooks : ["light"];
+  const opened = await Promise.all(shownLooks.map((look) => openConsole(cluster().node(0), "/cluster", look)));
+  const inEach = async (name: string, act: (page: ConsolePage["page"]) => Promise<unknown>): Promise<void> => {
+    for (const [at, each] of opened.entries()) {
+      await act(each.page);
+      await each.picture(`${name}-${shownLooks[at]}`);
+      await each.check();
+    }
+  };
+  const run = (...args: string[]) => kvorum([...args, "--url", cluster().node(0).http.url]);
+  await cluster().node(3).kill();
+  await cluster().sees("n4", "down");
+  await inEach("cluster-down", async (page) => {
+    await page.getByRole("heading", { name: "Reads and writes go on, with only 2 of 3 copies" }).waitFor();
+    await page.getByText(/^n4 has not answered for/).waitFor();
+    await page.getByRole("row", { name: /^n3 up .*B free/ }).waitFor();
+    await page.getByRole("img", { name: /2 of 3 copies can be reached in 192 partitions/ }).waitFor();
+  });
+  await inEach("cluster-plan", async (page) => {
+    await page.getByRole("button", { name: "Plan a change…" }).click();
+    await page.getByText(`kvorum remove --url ${cluster().node(0).http.url} n4`).waitFor();
+    await page.getByText("some keys have only 2 of 3 copies").waitFor();
+    await page.getByRole("radio", { checked: true }).press("Enter");
+    expect(await page.getByRole("button", { name: "Remove n4" }).isEnabled()).toBe(true);
+  });
+  await inEach("cluster-waiting", async (page) => {
+    await page.keyboard.press("Escape");
+    await run("leave", "n3");
+    await page.getByText(/^The change of owners waits for n4 \(\d+ partitions\)/).waitFor();
+  });
+  expect((await run("status")).stdout.toString()).toMatch(
+    /^not settled: the change of owners waits for n4 .* --cancel n3$/m,
+  );
+  const page = opened[0]?.page as ConsolePage["page"];
+  await page.getByRole("button", { name: "Let n3 stay…" }).click();
+  await page.getByRole("button", { name: "Let n3 stay", exact: true }).click();
+  await page.getByText("n3 stays.").waitFor();
+  expect((await run("leave", "n3", "--cancel")).stderr).toContain("n3 is not leaving");
+  await cluster().node(0).kill();
+  await inEach("cluster-lost", async (page) => {
+    await page.getByRole("link", { name: "Open n2" }).waitFor();
+    expect(await page.locator(".stale .verdict h2").textContent()).toBe("The state of the cluster is not known");
+  });
 });

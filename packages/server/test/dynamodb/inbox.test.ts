@@ -6,7 +6,27 @@ import { NodeKeys } from "../../src/inbox/node-keys.js";
 import { resolve } from "../../src/inbox/resolve.js";
 import { tableNameOf } from "../../src/inbox/table-items.js";
 import { undo } from "../../src/inbox/undo.js";
+import { useDoors } from "./door.js";
 import { N, S, VirtualTables } from "./virtual-tables.js";
+
+const doors = useDoors();
+
+test("over HTTP, a table and the items in its conflicts have their own names, and a rule resolves them", async () => {
+  const TableName = await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
+  const json = async (method: string, path: string, body?: object) => (await doors.rest(method, path, body)).json();
+  const { buckets } = (await json("GET", "/v1/buckets")) as { buckets: { name: string }[] };
+  expect(buckets).toMatchObject([{ table: TableName }]);
+  const Key = { pk: S("ada"), sk: S("1") };
+  // Decisions without a context replace nothing.
+  for (const more of [{ a: N(1) }, { b: N(2) }]) {
+    const order = { context: null, value: JSON.stringify({ ...Key, ...more }) };
+    await json("POST", `/v1/conflicts/${buckets[0]?.name}/ada/resolve?sort=1`, order);
+  }
+  const table = { name: TableName, key: "ada", sort: "1" };
+  expect(await json("GET", "/v1/conflicts")).toMatchObject({ conflicts: [{ table, siblings: 2 }] });
+  expect(await json("POST", "/v1/resolutions", { rule: "merge" })).toMatchObject({ results: [{ table }], resolved: 1 });
+  expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, a: N(1), b: N(2) });
+});
 
 test("a decision is stored as a canonical item, is refused if it is none or has another key, and can be undone", async () => {
   const tables = new VirtualTables(1);

@@ -2,9 +2,11 @@
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { hashesBeside, idOf, keyIdOf, namesOf } from "../../../src/base/key-id.js";
+import { WRONG_TREE } from "../../../src/node/anti-entropy/tree-keeper.js";
 import type { BucketChange, BucketCount, ConflictViews, KeyPage, RiskView } from "../../../src/node/api/api.js";
 import type { KeyQuery } from "../../../src/node/requests/key-lister.js";
 import { idProblem } from "../../../src/node/rpc/message-check.js";
+import { count } from "../../counts.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
 import { ConsistentBucket } from "../consensus/consistent-bucket.js";
@@ -140,6 +142,20 @@ test("the risk report names the largest collections, also after a start (I405)",
     ]);
     expect(risk.lines.at(-1)).toMatch(/largest collections.*: b\/large \(about 400 items\)$/);
   }
+});
+
+test("anti-entropy brings a member the many items that it has missed, without hints (I402)", () => {
+  const cluster = TestCluster.of(3, 1, { hints: false, readRepair: false });
+  valueOf(new ConsistentBucket(cluster).configure("n1", { ordered: true }));
+  cluster.kill("n3");
+  const items = count(600, 6_000);
+  for (let at = 0; at < items; at++)
+    valueOf(cluster.put("n1", "k", "v", { id: cluster.node("n1").keyOf("b", "k", undefined, `${at}`).id }));
+  cluster.restart("n3");
+  cluster.settle();
+  cluster.timeline.until(() => cluster.node("n3").stats().liveKeys === items, 120_000, "all items", 100);
+  expect(cluster.node("n3").digests()).toEqual(cluster.node("n1").digests());
+  expect(cluster.log.filter((line) => line.includes(WRONG_TREE))).toEqual([]);
 });
 
 test("a member that has missed the creation finds no quorum for plain keys", () => {

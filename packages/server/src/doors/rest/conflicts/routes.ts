@@ -72,14 +72,15 @@ function list(exchange: Exchange, target: Target): void {
   };
   const timeoutMs = timeoutOf(door, query);
   const asksQuestions = flag(query, "questions", false);
+  const keys = keysOf(exchange, timeoutMs);
   if (query.get("state") === undefined && !asksQuestions) {
     return exchange.ask<ConflictViews>(
       (reply) => door.node.listConflicts(asked, timeoutMs, reply),
-      ({ conflicts, cursor, total }) => exchange.json(200, { conflicts, cursor, total }),
+      ({ conflicts, cursor, total }) =>
+        exchange.json(200, { conflicts: conflicts.map((each) => withTable(keys, each)), cursor, total }),
     );
   }
   const state = oneOf(query, "state", inboxStates, "all");
-  const keys = keysOf(exchange, timeoutMs);
   const mayRead = (name: string): boolean => exchange.caller.may("read", name);
   const page = listInbox(keys, asked, state);
   work(exchange, asksQuestions ? page.then((all) => withQuestions(keys, all, mayRead)) : page, (all) =>
