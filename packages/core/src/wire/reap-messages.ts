@@ -60,7 +60,8 @@ interface PartitionSaid {
 export const reapMessages = {
   reap: request<Reap>({
     number: 70,
-    size: "list",
+    // A full batch of the longest ids of items has over 6 MB.
+    size: "any",
     carries: "no-state",
     check: ({ partition, records }, valid) =>
       valid.partition(partition) ?? valid.each(records, ({ id }) => valid.idIn(partition, id)),

@@ -51,7 +51,6 @@ const RECORD_BYTES = 256;
  * work run.
  */
 const READS_AT_ONCE = 64;
-
 /** A partition may have millions of items, and the node does nothing else while it reads the index. */
 const ENTRIES_AT_ONCE = 65_536;
 
