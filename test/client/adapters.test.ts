@@ -120,6 +120,18 @@ describe.each(cases)("$name client, $kind bucket", ({ name, kind, client }) => {
     expect([await one.getKeys(), await two.getItemRaw("a:b")]).toEqual([[], Buffer.of(255, 1)]);
   });
 
+  it("unstorage: a watch sees what other storages change", async () => {
+    const [own, other] = [1, 2].map(() =>
+      createStorage({ driver: kvorumDriver({ ...options("watched"), base: "b" }) }),
+    );
+    const seen: string[] = [];
+    onTestFinished(await own.watch((event, key) => seen.push(`${event} ${key}`)));
+    await other.setItem("k", 1);
+    await expect.poll(() => seen.at(-1), { timeout: 60_000 }).toBe("update k");
+    await other.removeItem("k");
+    await expect.poll(() => seen.at(-1), { timeout: 60_000 }).toBe("remove k");
+  });
+
   it("express-session: a session lives as long as its cookie, and each request extends it", async () => {
     const store = new KvorumStore({ ...options("sessions"), prefix: "life:" });
     const { get } = await shop(store);

@@ -14,6 +14,8 @@ export interface KvorumDriverOptions extends AdapterOptions {
 export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverOptions> {
   const store = new PlainStore(options, { bucket: "unstorage", contentType: "application/octet-stream" });
   const prefix = options.base ? `${options.base.replace(/:$/, "")}:` : "";
+  // Against its types, unstorage passes no base for a whole mount.
+  const under = (base: string | undefined): string => prefix + (base ?? "");
   const get = async (key: string): Promise<Buffer | null> => {
     const found = await store.get(prefix + key);
     return found === undefined ? null : Buffer.from(found.value);
@@ -36,12 +38,14 @@ export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverO
       const { value, expires } = found;
       return { size: value.length, ...(expires !== undefined && { ttl: Math.ceil((expires - Date.now()) / 1000) }) };
     },
-    async getKeys(base = "") {
+    async getKeys(base) {
       const keys: string[] = [];
-      for await (const key of store.keys(prefix + base)) keys.push(key.slice(prefix.length));
+      for await (const key of store.keys(under(base))) keys.push(key.slice(prefix.length));
       return keys;
     },
-    clear: (base = "") => store.clear(prefix + base),
+    clear: (base) => store.clear(under(base)),
+    watch: (callback) =>
+      store.watch(prefix, (key, isDeleted) => callback(isDeleted ? "remove" : "update", key.slice(prefix.length))),
   };
 }
 

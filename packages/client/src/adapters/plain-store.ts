@@ -3,6 +3,7 @@ import type { Bucket } from "../buckets/bucket.js";
 import { bytes } from "../codecs/codecs.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import type { Kvorum } from "../kvorum.js";
+import { warn } from "../warnings.js";
 
 export interface AdapterOptions {
   /** Connected, embedded or fake. It stays open until your program closes it. */
@@ -91,6 +92,21 @@ export class PlainStore {
 
   async clear(prefix: string): Promise<void> {
     for await (const keys of this.#pages(prefix)) await Promise.all(keys.map((key) => this.delete(key)));
+  }
+
+  /** Resolves when the watch has begun, with the function that ends it. After a reset, each key counts as changed. */
+  async watch(prefix: string, onChange: (key: string, isDeleted: boolean) => void): Promise<() => void> {
+    const ending = new AbortController();
+    const events = (await this.#open()).bucket.watch({ prefix, signal: ending.signal });
+    await events.next();
+    const follow = async (): Promise<void> => {
+      for await (const event of events) {
+        if (event.type === "change") onChange(event.key, event.deleted);
+        else if (event.type === "reset") for await (const key of this.keys(prefix)) onChange(key, false);
+      }
+    };
+    follow().catch((error: unknown) => warn("KVORUM_WATCH_ENDED", `a storage's watch has ended: ${String(error)}`));
+    return () => ending.abort();
   }
 
   async *#pages(prefix: string): AsyncGenerator<readonly string[]> {

@@ -31,8 +31,10 @@ import { goneText, watchFolder } from "../data-folder/gone.js";
 import { readMemberKey, writeMemberKey } from "../data-folder/member-key.js";
 import { markLeft } from "../data-folder/left.js";
 import { Expirer } from "../doors/dynamodb/items/expirer.js";
+import { BulkItems } from "../doors/dynamodb/bulk-items.js";
 import { createDynamoDoor, servedOf } from "../doors/dynamodb/door.js";
 import { createRestDoor, type RestDoor } from "../doors/rest/door.js";
+import type { Tables } from "../doors/rest/exchange.js";
 import { HttpServer, type HttpDoor } from "../http/server.js";
 import { addCertificateMetrics } from "../observability/metrics/certificate-metrics.js";
 import { addDiskMetrics } from "../observability/metrics/disk-metrics.js";
@@ -267,7 +269,8 @@ async function startOn(
       clock: systemClock,
       timeoutMs: config.requestTimeoutMs,
     });
-    const tables = servedOf({ ...doors, catalogue, registry }, systemClock);
+    const served = servedOf({ ...doors, catalogue, registry }, systemClock);
+    const tables: Tables = { catalogue, open: (...asked) => new BulkItems(served, ...asked) };
     rest = createRestDoor(server.context, {
       ...{ ...doors, tables, snapshots, slowRequests, usage: usage.now },
       certificate: certificates && (() => certificates.report),
@@ -276,7 +279,7 @@ async function startOn(
       config[setting] && bound(config[setting], setting, (host, port) => server.listen(door, host, port));
     const http = await open(rest, "http");
     watches.push(activateIndexes({ node, catalogue, registry, log, clock: systemClock }));
-    const dynamodb = await open(createDynamoDoor(server.context, tables), "dynamodb");
+    const dynamodb = await open(createDynamoDoor(server.context, served), "dynamodb");
     const whereabouts = {
       address: addressText(config.advertise ?? (peer && reachable(peer))),
       http: addressText(config.httpAdvertise ?? (http && reachable(http))),

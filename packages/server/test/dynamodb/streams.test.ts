@@ -3,6 +3,7 @@ import type { StreamViewType } from "@aws-sdk/client-dynamodb";
 import { DynamoDBStreams, type _Record, type GetShardIteratorInput } from "@aws-sdk/client-dynamodb-streams";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { eventually, useDoors } from "./door.js";
+import { S, VirtualTables } from "./virtual-tables.js";
 
 const doors = useDoors();
 let streams: DynamoDBStreams;
@@ -153,4 +154,25 @@ it("refuses what names no stream, shard or place", async () => {
   await db.deleteTable({ TableName });
   expect(await errorOf(streams.getRecords({ ShardIterator }))).toBe("ResourceNotFoundException");
   expect(doors.errors).toEqual([]);
+});
+
+it("ends the shard of a disabled stream after its last record, and lets iterators expire", async () => {
+  const tables = new VirtualTables(1);
+  const stream = { label: "2023-11-14T22:13:20.000", viewType: "KEYS_ONLY", createdAtMs: 1_700_000_000_000 } as const;
+  tables.define("orders-01", { streams: [stream] });
+  await tables.call("PutItem", { TableName: "orders-01", Item: { pk: S("a") } });
+  tables.define("orders-01", { streams: [{ ...stream, disabledAtMs: tables.clock.wallMs() }] });
+  const { ShardIterator } = await tables.call("GetShardIterator", {
+    StreamArn: `arn:aws:dynamodb:local:000000000000:table/orders-01/stream/${stream.label}`,
+    ShardId: "shardId-00000001700000000000-orders-0",
+    ShardIteratorType: "TRIM_HORIZON",
+  });
+  const first = await tables.call("GetRecords", { ShardIterator });
+  expect(first["Records"]).toHaveLength(1);
+  const rest = () => tables.call("GetRecords", { ShardIterator: first["NextShardIterator"] });
+  expect(await rest()).toHaveProperty("NextShardIterator");
+  tables.cluster.timeline.run(5_001);
+  expect(await rest()).toEqual({ Records: [] });
+  tables.cluster.timeline.run(15 * 60_000);
+  expect(await rest()).toMatchObject({ error: "ExpiredIteratorException" });
 });

@@ -22,7 +22,7 @@ interface Job extends Batch {
 /** After so many pages, or so much time, the anchor is renewed before the next page. */
 const RENEW_AFTER_PAGES = 64;
 const RENEW_AFTER_MS = 10_000;
-/** Each node has one batch under way, so only those of senders that have given up can come near this. */
+/** Each node sends one batch at a time, so only the batches of senders that have given up can come near this. */
 const JOBS_MAX = 1_024;
 
 export class Appender {

@@ -4,9 +4,21 @@ import { everyone, type AccessControl, type Caller, type TokenAdmin } from "@kvo
 import type { NodeApi, Primitives, Reply } from "@kvorum/core";
 import type { HttpContext } from "../../http/context.js";
 import { HttpExchange } from "../../http/exchange.js";
-import type { Served } from "../dynamodb/operation.js";
+import type { Catalogue } from "../../tables/catalogue.js";
 import type { Snapshots } from "./backups/snapshots.js";
 import { problemAnswer, ProblemError, type Problem } from "./problem.js";
+
+/** The tables of DynamoDB's API. All calls throw its errors. */
+export interface Tables {
+  readonly catalogue: Pick<Catalogue, "ofBucket">;
+  /** Checks that the table exists, and that the request's caller has the operation's rights on it. */
+  open(exchange: Exchange, name: string, operation: "Scan" | "PutItem"): TableItems;
+}
+
+export interface TableItems {
+  scan(after: unknown): Promise<{ readonly Items: readonly unknown[]; readonly LastEvaluatedKey?: object }>;
+  put(item: unknown): Promise<unknown>;
+}
 
 /** What all handlers use. */
 export interface DoorContext extends HttpContext {
@@ -18,7 +30,7 @@ export interface DoorContext extends HttpContext {
   readonly events: { open(exchange: Exchange): void };
   /** Undefined if the storage engine cannot be backed up while it runs. */
   readonly snapshots: Snapshots | undefined;
-  readonly tables?: Served | undefined;
+  readonly tables?: Tables | undefined;
 }
 
 export class Exchange extends HttpExchange<DoorContext> {

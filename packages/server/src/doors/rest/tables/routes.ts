@@ -2,17 +2,12 @@
  * The items of a table, for `import` and `export`. They run DynamoDB's own Scan and PutItem, so the same rules hold. A
  * token is enough for them, and DynamoDB's door need not be open.
  */
-import { ok, type Outcome, type Right } from "@kvorum/core";
+import { ok, type Outcome } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/errors.js";
-import { textOf } from "../../../dynamodb/items/stored.js";
 import { readBody } from "../../../http/body.js";
 import { eachOf } from "../../../inbox/at-once.js";
 import { NodeFailure } from "../../../inbox/node-keys.js";
-import { contextOf } from "../../dynamodb/call.js";
-import type { Context } from "../../dynamodb/operation.js";
-import { putItem } from "../../dynamodb/operations/items.js";
-import { scan } from "../../dynamodb/operations/pages.js";
-import type { Exchange } from "../exchange.js";
+import type { Exchange, TableItems } from "../exchange.js";
 import { readDocument } from "../json-body.js";
 import { ProblemError, type ProblemName } from "../problem.js";
 import type { Route } from "../routes.js";
@@ -20,7 +15,6 @@ import { decodeSegment, parseQuery, type Target } from "../target.js";
 import { tableDocuments } from "./schemas.js";
 
 const PATH = "/v1/tables/:name/items";
-const NO_BODY = new Uint8Array();
 
 // The rights are on the table's name, which may be longer than a bucket's.
 export const tableRoutes: readonly Route[] = [
@@ -29,25 +23,21 @@ export const tableRoutes: readonly Route[] = [
 ];
 
 function listItems(exchange: Exchange, target: Target): void {
-  const { name: TableName, isAvailable } = tableOf(exchange, target, ["read", "list"]);
   const cursor = parseQuery(target.query, ["cursor"]).get("cursor");
-  const request = { TableName, ConsistentRead: !isAvailable, ExclusiveStartKey: cursor ? keyIn(cursor) : undefined };
+  const table = tableOf(exchange, target, "Scan");
+  const after = cursor ? keyIn(cursor) : undefined;
   answer(exchange, async () => {
-    const page = await scan(request, callOf(exchange, "Scan"));
-    const { Items: items, LastEvaluatedKey: last } = (page instanceof Uint8Array ? JSON.parse(textOf(page)) : page) as {
-      readonly Items: unknown;
-      readonly LastEvaluatedKey?: object;
-    };
+    const { Items: items, LastEvaluatedKey: last } = await table.scan(after);
     return { items, cursor: last === undefined ? null : Buffer.from(JSON.stringify(last)).toString("base64url") };
   });
 }
 
 function putItems(exchange: Exchange, target: Target): void {
   const { batchBytesMax, batchOperationsAtOnce } = exchange.door.limits;
-  const { name: TableName } = tableOf(exchange, target, ["write"]);
   parseQuery(target.query, []);
-  const put = ([index, Item]: readonly [number, unknown]): Promise<object[]> =>
-    putItem({ TableName, Item }, callOf(exchange, "PutItem")).then(
+  const table = tableOf(exchange, target, "PutItem");
+  const put = ([index, item]: readonly [number, unknown]): Promise<object[]> =>
+    table.put(item).then(
       () => [],
       (error: unknown) => {
         if (problemNameOf(error) !== "bad-parameter") throw error;
@@ -62,21 +52,15 @@ function putItems(exchange: Exchange, target: Target): void {
   });
 }
 
-function tableOf(exchange: Exchange, { path }: Target, needs: readonly Right[]): ReturnType<Context["table"]> {
+function tableOf(exchange: Exchange, { path }: Target, operation: "Scan" | "PutItem"): TableItems {
   const name = decodeSegment(path[PATH.split("/").indexOf(":name")] ?? "", "the table's name");
   try {
-    return callOf(exchange, needs.includes("write") ? "PutItem" : "Scan").table(name, needs);
+    const table = exchange.door.tables?.open(exchange, name, operation);
+    if (table !== undefined) return table;
   } catch (error) {
     if (problemNameOf(error) !== "not-found") throw asProblem(error);
-    throw new ProblemError("not-found", `there is no table ${name}; DynamoDB's CreateTable makes one`);
   }
-}
-
-/** Each write needs a context of its own, which names it. */
-function callOf(exchange: Exchange, operation: string): Context {
-  const { caller, door } = exchange;
-  if (door.tables === undefined) throw new ProblemError("not-found", "this node has no tables");
-  return contextOf(door.tables, exchange, { caller, accessKeyId: "", region: "local" }, { operation, body: NO_BODY });
+  throw new ProblemError("not-found", `there is no table ${name}; DynamoDB's CreateTable makes one`);
 }
 
 function keyIn(cursor: string): unknown {
