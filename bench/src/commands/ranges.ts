@@ -3,7 +3,7 @@
  * collections of several sizes. Then the members are restarted, for the first read of the largest.
  */
 import { parseArgs } from "node:util";
-import { bytes, resolvers, type Kvorum } from "@kvorum/client";
+import { bytes, type Kvorum } from "@kvorum/client";
 import { HttpClient } from "../../../packages/server/dist/cli/http-client.js";
 import { refuse, whole, wholes } from "../arguments.js";
 import { Cluster } from "../cluster.js";
@@ -127,7 +127,7 @@ function collectionOf(kvorum: Kvorum, size: number): Items {
   const options = { codec: bytes() };
   const bucket = flags.consistent
     ? kvorum.consistentBucket(BUCKET, { ...options, ordered: true })
-    : kvorum.bucket(BUCKET, { ...options, resolve: resolvers.lww() });
+    : kvorum.bucket(BUCKET, { ...options, resolve: () => value });
   return bucket.collection(String(size));
 }
 

@@ -60,7 +60,7 @@ export type { AccessOptions, StartOptions } from "./node/start/start-options.js"
 export { majority } from "./quorum/needed.js";
 export { decodeRecord, type LocalRecord } from "./replication/record.js";
 export { EVERYONE } from "./replication/copy-notes.js";
-export { formatDot, parseDot, type Dot } from "./versions/actor.js";
+export { formatActor, formatDot, parseDot, type Dot } from "./versions/actor.js";
 export {
   conflictReasons,
   conflictStory,

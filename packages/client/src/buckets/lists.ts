@@ -24,24 +24,34 @@ type AskPage<T> = (page: PageQuery, options: RawCallOptions) => Promise<readonly
  * `timeout` applies to each page. The list ends with an error if a page could not be read: it never silently omits
  * anything. `place` names the list in errors.
  */
-export async function* paged<T>(
+export async function* pagesOf<T>(
   place: string,
   { limit, pageSize = sharedLimits.listLimitDefault, timeout, signal }: KeysOptions,
   ask: AskPage<T>,
-): AsyncGenerator<T, void, undefined> {
+): AsyncGenerator<readonly T[], void, undefined> {
   let left = limitOf(limit);
   let cursor: string | undefined;
   while (left > 0) {
     signal?.throwIfAborted();
     const asking = ask({ limit: Math.min(left, pageSize), cursor }, { timeoutMs: timeout, signal });
     const [items, next] = await at(place, asking);
-    for (const item of items.slice(0, left)) {
-      signal?.throwIfAborted();
-      yield item;
-    }
+    yield items.slice(0, left);
     if (next === null) return;
     cursor = next;
     left -= items.length;
+  }
+}
+
+export async function* paged<T>(
+  place: string,
+  options: KeysOptions,
+  ask: AskPage<T>,
+): AsyncGenerator<T, void, undefined> {
+  for await (const page of pagesOf(place, options, ask)) {
+    for (const item of page) {
+      options.signal?.throwIfAborted();
+      yield item;
+    }
   }
 }
 

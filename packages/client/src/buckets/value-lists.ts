@@ -5,7 +5,7 @@ import { itemKeyOf, shownKey, type ItemKey } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type { Transport } from "../transports/transport.js";
 import { errorAt } from "./error-at.js";
-import { paged } from "./lists.js";
+import { paged, pagesOf } from "./lists.js";
 import type { KeysOptions, RangeOptions } from "./options.js";
 
 /** What `entries` gives for each key, or in an ordered bucket for each item: its names, and what `get` would give. */
@@ -50,14 +50,21 @@ export async function* rangeOf<Found extends object>(
   // Checked here, because the wire would change half a surrogate pair, and has no room for huge texts.
   const problem = boundsProblem([prefix, start, end]);
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-  const listed = paged(shownKey(bucket, key), options, async (page, each) => {
+  const pages = pagesOf(shownKey(bucket, key), options, async (page, each) => {
     const query = { prefix, start, end, reverse, r, ...page };
     const { items, cursor } = await transport.range(bucket, key, query, { ...each, consistent });
     return [items, cursor];
   });
-  for await (const { sort, read } of listed) {
-    const found = await foundOf(source, { key, sort }, read);
-    if (found !== undefined) yield Object.assign(found, { sort });
+  // Each promise costs a tenth of what an item does, so there is only that of the `yield`.
+  for await (const page of pages) {
+    for (const { sort, read } of page) {
+      options.signal?.throwIfAborted();
+      const given = foundOf(source, { key, sort }, read);
+      const found: (Found & { sort?: string }) | undefined = given instanceof Promise ? await given : given;
+      if (found === undefined) continue;
+      found.sort = sort;
+      yield found as Sorted<Found>;
+    }
   }
 }
 
@@ -71,15 +78,19 @@ function refuseOtherKind(consistent: boolean, { version }: ReadResult): void {
   );
 }
 
-async function foundOf<Found extends object>(
+function foundOf<Found extends object>(
   source: ValueSource<Found>,
   key: ItemKey,
   read: ReadResult,
-): Promise<Found | undefined> {
+): Found | undefined | Promise<Found | undefined> {
+  const rethrow = (error: unknown): never => {
+    throw errorAt(shownKey(source.bucket, key), error);
+  };
   try {
     refuseOtherKind(source.consistent, read);
-    return await source.foundOf(key, read);
+    const found = source.foundOf(key, read);
+    return found instanceof Promise ? found.catch(rethrow) : found;
   } catch (error) {
-    throw errorAt(shownKey(source.bucket, key), error);
+    return rethrow(error);
   }
 }

@@ -64,16 +64,18 @@ export class Versions<T> {
   }
 
   /** What `get` gives for a read that a list or a watch has brought. */
-  async foundOf(
+  foundOf(
     key: Key,
     read: ReadResult,
     resolve: Resolver<T> | undefined,
     deadline: Deadline,
-  ): Promise<Resolved<T> | Siblings<T> | undefined> {
+  ): Resolved<T> | undefined | Promise<Resolved<T> | Siblings<T> | undefined> {
     this.remember(this.basisOf(read, resolve));
     if (resolve === undefined) return this.siblingsOf(key, read, deadline);
     const given = this.resolvedOf(key, read, resolve);
-    return (given instanceof Promise ? await deadline.within("codec", given) : given)?.found;
+    return given instanceof Promise
+      ? Promise.resolve(deadline.within("codec", given)).then(({ found }) => found)
+      : given?.found;
   }
 
   /** Undefined if the key has no value. Synchronous if the codec decodes synchronously, as nearly all do. */

@@ -46,10 +46,14 @@ export function compareDots(a: Dot, b: Dot): number {
   return a === b ? 0 : compareActors(a.actor, b.actor) || a.n - b.n;
 }
 
+let last = { instance: -1, text: "" };
+
 /** `<instance as 12 hex>.<boot>.<birth>`, and `.<chain>` when the chain is not the first. */
 export function formatActor(actor: Actor): string {
-  const instance = actor.instance.toString(16).padStart(12, "0");
-  const lifetime = `${instance}.${actor.boot}.${actor.birth}`;
+  // A page of items names the same few instances again and again, and 48 bits are slow to format.
+  if (actor.instance !== last.instance)
+    last = { instance: actor.instance, text: actor.instance.toString(16).padStart(12, "0") };
+  const lifetime = `${last.text}.${actor.boot}.${actor.birth}`;
   return actor.chain === 0 ? lifetime : `${lifetime}.${actor.chain}`;
 }
 

@@ -49,6 +49,7 @@ export function composeRanges(
   const reading = {
     environment,
     deadlines,
+    calls: parts.calls,
     peers,
     membership,
     placements,

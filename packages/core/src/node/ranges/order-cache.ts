@@ -86,7 +86,10 @@ export class OrderCache implements Follower {
   changed(key: KeyId, before: Uint8Array | undefined, after: Uint8Array | undefined): void {
     if (this.#groups.size === 0 || (before !== undefined && after !== undefined)) return;
     const order = this.#find(groupOfHash(key.hash), key.id);
-    if (order !== undefined) this.#change(order, after === undefined ? "delete" : "add", key.hash, key.id);
+    if (order === undefined) return;
+    this.#change(order, after === undefined ? "delete" : "add", key.hash, key.id);
+    // Its bucket may have been deleted, or its partition has moved away.
+    if (order.state === "ready" && order.positions.size === 0) this.#drop(order);
   }
 
   undone(key: KeyId): void {
@@ -170,7 +173,6 @@ export class OrderCache implements Follower {
     const others = (this.#groups.get(order.group) ?? []).filter((other) => other !== order);
     if (others.length === 0) this.#groups.delete(order.group);
     else this.#groups.set(order.group, others);
-    this.#orders.delete(order);
-    this.memoryBytes -= ORDER_BYTES + order.positions.memoryBytes;
+    if (this.#orders.delete(order)) this.memoryBytes -= ORDER_BYTES + order.positions.memoryBytes;
   }
 }

@@ -10,13 +10,14 @@ import { isSound, unpack, type OwnerPage, type PackedPage } from "../../ordering
 import { within } from "../../ordering/span.js";
 import type { AskRange, Message, PartSaid } from "../../wire/messages.js";
 import type { Fence } from "../membership/fence.js";
-import type { NoReply } from "../rpc/calls.js";
+import type { Calls, NoReply } from "../rpc/calls.js";
 import type { Deadline } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
 import type { PageRead, PageReadParts } from "./page-read.js";
 import type { RangeService } from "./range-service.js";
 
 export interface PageCallsParts extends PageReadParts {
+  readonly calls: Pick<Calls, "atTurnsEnd">;
   readonly peers: Peers;
   readonly fence: Fence;
   readonly service: RangeService;
@@ -139,14 +140,18 @@ export class PageCalls {
   }
 
   #proceed(): void {
-    const { self } = this.parts.environment;
+    const { environment, calls } = this.parts;
+    const { self } = environment;
     const queued = this.#queued;
     if (this.#isOver) return;
     if (queued.size > 0) {
       this.#queued = new Map();
       for (const [member, questions] of queued) if (member !== self) this.#send(member, questions);
-      // Last, so that all owners work at the same time.
-      if (queued.has(self)) this.#send(self, queued.get(self) ?? []);
+      const own = queued.get(self);
+      const readOwn = (): void => own && this.#send(self, own);
+      // In the next turn, when the requests have left, so that all owners work at the same time.
+      if (own !== undefined && queued.size > 1) calls.atTurnsEnd(() => calls.atTurnsEnd(readOwn));
+      else readOwn();
     }
     const waiter = this.#waiter;
     this.#waiter = undefined;

@@ -50,8 +50,12 @@ export class Exchange extends HttpExchange<DoorContext> {
 
   /** Answers with a JSON document. Caches must not store it, because its content may change at any time. */
   json(status: number, value: unknown): void {
+    this.jsonText(status, JSON.stringify(value));
+  }
+
+  jsonText(status: number, json: string): void {
     const headers = { "Content-Type": "application/json", "Cache-Control": "no-store" };
-    this.send(status, headers, Buffer.from(JSON.stringify(value)));
+    this.send(status, headers, Buffer.from(json));
   }
 
   fail(problem: Problem, headers: OutgoingHttpHeaders = {}): void {

@@ -4,7 +4,7 @@ import type { ItemPage, KeyPage, RequestOptions } from "@kvorum/core";
 import type { DoorContext, Exchange } from "../exchange.js";
 import { order, SMALL } from "./key-work.js";
 import { previewOrder } from "../console/overview-schemas.js";
-import { itemDocument } from "./envelope.js";
+import { pageJson } from "./page-json.js";
 import { bucketOf, checkedNames, flag, keyNamesOf, pageOf, quorumsOf, timeoutOf, wholeNumber } from "../parameters.js";
 import { previewsOf } from "./previews.js";
 import { ProblemError } from "../problem.js";
@@ -48,10 +48,7 @@ function entries(exchange: Exchange, bucket: string, query: Query): void {
   const page = { bucket, prefix: prefixOf(door, bucket, query), r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.scan(page, optionsOf(exchange, timeoutMs), reply),
-    ({ items, cursor }) => {
-      const listed = items.map(({ key, sort, got }) => ({ key, sort, ...itemDocument(door.primitives, got) }));
-      exchange.json(200, { entries: listed, cursor });
-    },
+    (listed) => exchange.jsonText(200, pageJson(door.primitives, "entries", listed)),
   );
 }
 
@@ -69,10 +66,7 @@ function range(exchange: Exchange, target: Target): void {
   const page = { bucket, key, prefix, start, end, reverse, r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.range(page, optionsOf(exchange, timeoutMs), reply),
-    ({ items, cursor }) => {
-      const listed = items.map((item) => ({ sort: item.sort, ...itemDocument(door.primitives, item.got) }));
-      exchange.json(200, { items: listed, cursor });
-    },
+    (listed) => exchange.jsonText(200, pageJson(door.primitives, "items", listed)),
   );
 }
 
