@@ -27,7 +27,7 @@ import type { Heard } from "./mirror.js";
 export interface KeyReaderOptions {
   readonly environment: Environment;
   readonly peers: Pick<Peers, "gather">;
-  readonly membership: Pick<Membership, "memberTable" | "seemsAlive">;
+  readonly membership: Pick<Membership, "memberTable" | "seemsAlive" | "seemsOf">;
   readonly placements: Pick<Placements, "of" | "keyOf">;
   readonly buckets: Pick<Buckets, "modeOf">;
   readonly states: States;
@@ -66,9 +66,9 @@ export class KeyReader {
   }
 
   #missingOwners({ partition }: KeyId): number[] | undefined {
-    const { placements, membership } = this.options;
+    const { environment, placements, membership } = this.options;
     const { reads, readsRemoved } = placements.of(partition);
-    const down = reads.filter((owner) => !this.#seemsAlive(owner));
+    const down = reads.filter((owner) => owner !== environment.self && membership.seemsOf(owner) === "down");
     if (reads.length - down.length >= readMajority(reads.length, readsRemoved)) return undefined;
     return down.map((owner) => membership.memberTable.instanceOf(owner) ?? 0);
   }

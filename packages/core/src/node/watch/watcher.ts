@@ -65,7 +65,7 @@ export class Watcher {
       const cursor = this.#cursorIn(mirror);
       if (cursor !== undefined) cursor.number = Math.max(cursor.number, mirror.log.head);
     }
-    this.#mend();
+    if (this.position.broken.size > 0 && this.#hasHeardAll()) this.position.broken.clear();
   }
 
   /** After a failure, the watcher must be made anew from its last position. */
@@ -74,7 +74,7 @@ export class Watcher {
       return done(ok("reset"));
     const found: Heard[] = [];
     const reached = new Map<Mirror, { readonly cursor: Cursor; number: number }>();
-    let isLevel = true;
+    let isAtEnd = true;
     for (const mirror of this.feed.mirrors.values()) {
       const cursor = this.#cursorIn(mirror);
       if (cursor === undefined) continue;
@@ -86,12 +86,13 @@ export class Watcher {
         return true;
       });
       reached.set(mirror, { cursor, number });
-      isLevel &&= number >= mirror.log.head;
+      isAtEnd &&= number >= mirror.log.head;
     }
-    if (isLevel && found.length === 0) {
+    if (isAtEnd && found.length === 0) {
       this.skipAhead();
       return done(ok("level"));
     }
+    const mends = isAtEnd && this.position.broken.size > 0 && this.#hasHeardAll();
     this.#read(found, (outcome) => {
       if (!outcome.ok) return done(outcome);
       const { changes, left } = outcome.value;
@@ -100,6 +101,7 @@ export class Watcher {
         end.number = Math.min(end.number, notice.number - 1);
       }
       for (const { cursor, number } of reached.values()) cursor.number = number;
+      if (mends && left.length === 0) this.position.broken.clear();
       done(ok(changes));
     });
   }
@@ -196,13 +198,11 @@ export class Watcher {
     this.#brokenAt = this.options.moments.next();
   }
 
-  /** The watcher is level. If it has heard all members since the break, the others have named what was lost. */
-  #mend(): void {
-    const { broken } = this.position;
-    if (broken.size === 0) return;
+  /** Whether the mirrors have all that the members named up to the last break. Once the watcher has that, it lacks nothing. */
+  #hasHeardAll(): boolean {
     const isHeard = (mirror: Mirror): boolean =>
       mirror.completeAt > this.#brokenAt && this.#cursorIn(mirror) !== undefined;
-    if ([...this.feed.mirrors.values()].every(isHeard)) broken.clear();
+    return [...this.feed.mirrors.values()].every(isHeard);
   }
 }
 

@@ -136,6 +136,19 @@ describe("I426: broken cursors", () => {
     }
   });
 
+  test("nor one of a bucket so busy that it never has to wait", () => {
+    const { cluster, put } = clusterWith();
+    const follower = new Follower(cluster, "n1");
+    for (const name of ["n2", "n3"]) {
+      restart(cluster, name);
+      for (let each = 0; each < 10; each++) {
+        put("k", `${name}-${each}`);
+        cluster.timeline.run(300);
+        expect(follower.page()).toMatchObject({ isReset: false, changes: [{ key: "k" }] });
+      }
+    }
+  });
+
   test("a watcher that has missed W restarts is reset", () => {
     const { cluster } = clusterWith();
     const follower = new Follower(cluster, "n1");
@@ -178,7 +191,11 @@ describe("I426: broken cursors", () => {
     const follower = new Follower(cluster, "n1");
     const links = down.flatMap((name) => ["n1", "n2", "n3"].map((other) => [name, other] as const));
     for (const link of links) cluster.cut(...link);
-    cluster.timeline.until(() => down.every((name) => !cluster.node("n1").membership.seemsAlive(name)), 60_000, "down");
+    cluster.timeline.until(
+      () => down.every((name) => cluster.node("n1").membership.seemsOf(name) === "down"),
+      60_000,
+      "down",
+    );
     put(stranded as string, "1");
     put(served as string, "2");
     expect(follower.drain()).toEqual([`${stranded}=1`, `${served}=2`]);
