@@ -18,9 +18,11 @@ export const EXPRESSION_BYTES_MAX = 4096;
 export const EXPRESSION_OPERATORS_MAX = 300;
 export const IN_OPERANDS_MAX = 100;
 export const PLACEHOLDER_BYTES_MAX = 255;
+/** More than the three expressions of a Query have room to use. */
+export const PLACEHOLDERS_MAX = 2 * EXPRESSION_BYTES_MAX;
 /** What the placeholders of a request stand for. Each use counts, since each use travels to the item's proposer. */
 export const SUBSTITUTIONS_BYTES_MAX = 2 * 1024 * 1024;
-/** Names or values in one of the older parameters: as many as an expression has room for. Amazon documents no limit. */
+/** Names or values in an older condition or projection: as many as an expression has room for. Amazon documents no limit. */
 export const OLDER_OPERANDS_MAX = EXPRESSION_BYTES_MAX / 2;
 export const LIST_INDEX_MAX = 2 ** 32 - 1;
 

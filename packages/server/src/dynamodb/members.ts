@@ -1,6 +1,6 @@
 /** The members that several operations share. Each enum has the order in which Amazon's messages list it. */
 import { asObject, asString, type JsonObject } from "./json.js";
-import { EXPRESSION_OPERATORS_MAX, OLDER_OPERANDS_MAX } from "./limits.js";
+import { EXPRESSION_OPERATORS_MAX, OLDER_OPERANDS_MAX, PLACEHOLDERS_MAX } from "./limits.js";
 import { atLeast, atMost, boolean, list, map, matching, oneOf, required, structure, text } from "./shapes.js";
 import type { Read, Shape, Structure } from "./shapes.js";
 
@@ -49,7 +49,7 @@ const comparisons = map(structure({ ComparisonOperator: required(comparisonOpera
   max: EXPRESSION_OPERATORS_MAX,
 });
 const ConditionalOperator = oneOf("OR", "AND");
-const ExpressionAttributeNames = map(text());
+const ExpressionAttributeNames = map(text(), { max: PLACEHOLDERS_MAX });
 
 /** For the actions of transactions, which do not know the older parameters. */
 export const PLACEHOLDER_MEMBERS = { ExpressionAttributeNames, ExpressionAttributeValues: attributeMap };

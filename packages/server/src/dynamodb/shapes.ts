@@ -152,6 +152,7 @@ export const map = <T>(element: Shape<T>, limits: MapLimits = {}): Shape<Record<
     const names = Object.keys(object);
     const { keys, lengths } = limits;
     reading.bound(json, "length", names.length, limits);
+    if (names.length > (limits.max ?? Infinity)) return {};
     if (keys !== undefined && !names.every((name) => fits(keys, name))) {
       reading.violated(json, `Map keys must satisfy constraint: [${keys.constraints.join(", ")}]`);
     }

@@ -59,7 +59,11 @@ test("a SELECT pages through its ranges in order, and Limit counts what is read"
   const keys = "SELECT * FROM songs WHERE album = 'b' AND (track = 3 OR track = 1)";
   expect(await pagesOf(keys, 1)).toEqual([["b1"], ["b3"]]);
   expect(await pagesOf("SELECT * FROM songs WHERE album = 'a' AND year < 1998", 2)).toEqual([[], ["a3"]]);
-  expect((await pagesOf("SELECT * FROM songs WHERE year = 1999", 2)).flat().sort()).toEqual(["a1", "b1", "c1"]);
+  expect((await pagesOf("SELECT * FROM songs WHERE year = 1999", 2)).flat().map(String).sort()).toEqual([
+    "a1",
+    "b1",
+    "c1",
+  ]);
 });
 
 test("a NextToken serves only its own statement", async () => {

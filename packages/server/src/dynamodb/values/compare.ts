@@ -14,7 +14,7 @@ function compareStrings(a: string, b: string): number {
 }
 
 /** Strings by their UTF-8, numbers by value, binaries by unsigned bytes. */
-export const ORDER: Readonly<Record<KeyType, (a: string, b: string) => number>> = {
+const ORDER: Readonly<Record<KeyType, (a: string, b: string) => number>> = {
   S: compareStrings,
   N: compareNumbers,
   B: (a, b) => Buffer.compare(bytesOf(a), bytesOf(b)),

@@ -7,7 +7,7 @@ const CANONICAL_INTEGER = /^(?:0|-?[1-9]\d{0,37})$/;
 const DECIMAL = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
 const ZERO = 48;
 
-/** The canonical text of a number. Throws if it is none, or cannot be stored exactly. */
+/** The canonical text of a number. Throws if the text is no number, or cannot be stored exactly. */
 export function readNumber(text: string): string {
   if (CANONICAL_INTEGER.test(text)) return text;
   const [, sign, whole = "", fraction = "", exponent = "0"] = DECIMAL.exec(text) ?? [];
