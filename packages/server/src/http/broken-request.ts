@@ -25,7 +25,10 @@ export function answerBrokenRequest(
   }
   const { status, headers, body } = door.answerTo(problemOf(error.code));
   const all = Object.entries({ Connection: "close", ...headers, "Content-Length": body.length });
-  const lines = [`HTTP/1.1 ${status} ${STATUS_CODES[status]}`, ...all.map(([name, value]) => `${name}: ${value}`)];
+  const lines = [
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
+    ...all.map(([name, value]) => `${name}: ${String(value)}`),
+  ];
   socket.end(Buffer.concat([Buffer.from(`${lines.join("\r\n")}\r\n\r\n`), body]));
   const deadline = setTimeout(() => socket.destroy(), limits.httpLingerIdleMs).unref();
   socket.once("close", () => clearTimeout(deadline));

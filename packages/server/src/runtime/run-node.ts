@@ -262,13 +262,8 @@ async function startOn(
       log("warn", "--new-admin-token is ignored: this cluster asks for no tokens; --auth turns them on");
     }
     const doors = { node, primitives, access };
-    const registry = new Registry({
-      node,
-      primitives,
-      catalogue,
-      clock: systemClock,
-      timeoutMs: config.requestTimeoutMs,
-    });
+    const ofTables = { node, primitives, catalogue, log, clock: systemClock, timeoutMs: config.requestTimeoutMs };
+    const registry = new Registry(ofTables);
     const served = servedOf({ ...doors, catalogue, registry }, systemClock);
     const tables: Tables = { catalogue, open: (...asked) => new BulkItems(served, ...asked) };
     rest = createRestDoor(server.context, {
@@ -278,7 +273,6 @@ async function startOn(
     const open = (door: HttpDoor, setting: "http" | "dynamodb"): Promise<Address> | undefined =>
       config[setting] && bound(config[setting], setting, (host, port) => server.listen(door, host, port));
     const http = await open(rest, "http");
-    watches.push(activateIndexes({ node, catalogue, registry, log, clock: systemClock }));
     const dynamodb = await open(createDynamoDoor(server.context, served), "dynamodb");
     const whereabouts = {
       address: addressText(config.advertise ?? (peer && reachable(peer))),
@@ -287,16 +281,9 @@ async function startOn(
     httpAddress = whereabouts.http;
     if (isExposed(config)) log("warn", "other machines can use this node without a token, or read what it sends");
     first.begin({ ...whereabouts, isExposed: isExposed(config), version });
-    const expirer = new Expirer({
-      node,
-      primitives,
-      catalogue,
-      log,
-      clock: systemClock,
-      timeoutMs: config.requestTimeoutMs,
-    });
+    const expirer = new Expirer(ofTables);
     expirer.start();
-    watches.push(() => expirer.stop());
+    watches.push(() => expirer.stop(), activateIndexes({ ...ofTables, registry }));
     const refused = await Promise.race([believed(first.node), fatal.received]);
     if (refused instanceof Error) throw refused;
     isStarted = true;

@@ -28,7 +28,7 @@ test("I446: of simultaneous creations of one name one wins, and simultaneous cha
   const answers = await Promise.all(members.map((at) => doors.raw("CreateTable", tableInput("raced"), {}, at)));
   const [won, ...others] = answers.sort((a, b) => a.status - b.status);
   expect(others.map(({ json }) => json["message"])).toEqual(Array(3).fill("Table already exists: raced"));
-  const { TableId, TableArn: ResourceArn } = won?.json["TableDescription"] as Record<string, string>;
+  const { TableId, TableArn: ResourceArn } = (won?.json["TableDescription"] ?? {}) as Record<string, string>;
   for (const at of members)
     expect((await doors.client(at).describeTable({ TableName: "raced" })).Table).toMatchObject({ TableId });
   await Promise.all([

@@ -4,7 +4,7 @@ import type { Capacity, Units } from "../table.js";
 import type { CapacityMembers } from "./members.js";
 
 const UNITS_MAX = 1_000_000_000_000;
-/** In place of a limit on demand: there is none. */
+/** Removes a limit of `OnDemandThroughput`. */
 const NO_LIMIT = -1;
 
 export function tableCapacityOf(before: Capacity, members: CapacityMembers, isProvisioned: boolean): Capacity {
