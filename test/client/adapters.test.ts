@@ -57,7 +57,7 @@ async function shop(store: KvorumStore) {
   app.get("/slow", (request, response) => hold(() => Object.assign(request.session, request.query) && response.end()));
   const server = app.listen(0, "127.0.0.1");
   await once(server, "listening");
-  onTestFinished(() => void server.close().closeAllConnections());
+  onTestFinished(() => server.close().closeAllConnections());
   let cookie = "";
   const get = async (path: string): Promise<string> => {
     const response = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`, {
@@ -165,7 +165,9 @@ describe.each(cases)("$name client, $kind bucket", ({ name, kind, client }) => {
 
   it("express-session: a logout wins over a touch at the same moment", async () => {
     const store = new KvorumStore({ ...options("sessions"), prefix: "race:" });
-    const [set, touch, destroy] = [store.set, store.touch, store.destroy].map((call) => promisify(call.bind(store)));
+    const [set, touch, destroy] = (["set", "touch", "destroy"] as const).map((call) =>
+      promisify(store[call].bind(store)),
+    );
     for (let n = 0; n < 5; n++) {
       await set(`${n}`, { cookie: {} });
       await Promise.all([touch(`${n}`, { cookie: {} }), destroy(`${n}`)]);

@@ -288,7 +288,14 @@ export class NodeParts {
     this.reapService = reaping.service;
     this.reaper = reaping.reaper;
     this.registers = composeRegisters(this, reaping.time);
-    this.streams = this.registers.outboxes = new Streams({ ...this, recorderOf: options.recorderOf });
+    this.streams = this.registers.outboxes = new Streams({
+      environment,
+      deadlines: this.deadlines,
+      peers: this.peers,
+      placements,
+      registers: this.registers,
+      recorderOf: options.recorderOf,
+    });
     this.upkeep = new Upkeep({ environment, membership, placements, stats, registers: this.registers });
 
     const { overwritten } = this;
