@@ -68,6 +68,7 @@ describe("the README's first minute", () => {
     for (const [i, name] of ["n1", "n2", "n3"].entries()) {
       expect(dev.lines[i]).toContain(name);
       expect(dev.lines[i]).toContain(String(base + 10 * i));
+      expect(dev.lines[i]).toContain(`dynamodb http://127.0.0.1:${base + 10 * i + 2}`);
     }
     expect(dev.words.join("")).toContain(tmpdir());
     expect(dev.words.join("")).toContain(`console http://127.0.0.1:${base}/console`);
@@ -136,7 +137,7 @@ describe("the README's first minute", () => {
 describe("dev --data", () => {
   it("keeps the data for the next start, also after Ctrl-C", async () => {
     const data = await mkdtemp(join(tmpdir(), "kvorum-dev-test-"));
-    const base = await freePortBase(12);
+    const base = await freePortBase(13);
     const args = ["--nodes", "2", "--data", data, "--port-base", String(base)];
     try {
       for (const round of [0, 1]) {

@@ -17,8 +17,8 @@ export interface ClusterNodePlan {
   readonly address: string;
   /** The HTTP address as `host:port`. */
   readonly http: string;
-  /** The address of DynamoDB's API as `host:port`. */
-  readonly dynamodb: string;
+  /** The address of DynamoDB's API as `host:port`, if `args` name one. */
+  readonly dynamodb?: string;
   /** Arguments of `kvorum start`. */
   readonly args: readonly string[];
 }
@@ -32,7 +32,7 @@ export class ClusterNode {
   readonly #words: string[] = [];
   #child: ChildProcess | undefined;
 
-  constructor({ name, address, http, dynamodb, args }: ClusterNodePlan) {
+  constructor({ name, address, http, dynamodb = "", args }: ClusterNodePlan) {
     this.name = name;
     this.address = address;
     this.http = http;
