@@ -8,7 +8,7 @@ export interface Awaited {
   readonly partitions: number;
 }
 
-/** Sentences without the last full stop, because a command may end them. Undefined if nobody is awaited. */
+/** Sentences without the last full stop, because a command may end them. Undefined if no member is awaited. */
 export function waitingText(awaited: readonly Awaited[], members: readonly Member[] = []): string | undefined {
   const [first] = awaited;
   if (first === undefined) return undefined;

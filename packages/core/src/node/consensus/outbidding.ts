@@ -61,7 +61,7 @@ export class Outbidding {
     });
   }
 
-  /** Answers an owner. `instance`: the asking one. Whoever knows it as a member refuses the instance that it has replaced. */
+  /** Answers an owner. `instance`: the asking one. An owner that knows it as a member refuses the instance that it has replaced. */
   handle({ partition, epoch, round }: Outbid, instance: number, answer: (message: Message) => void): void {
     const { memberTable, fence, promises } = this.#options;
     const refuse = (detail: string): void => answer({ kind: "failed", failure: fail("overloaded", detail).failure });

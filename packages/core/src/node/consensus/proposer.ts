@@ -41,7 +41,7 @@ export interface ProposerOptions {
 
 /** An attempt in a key's queue. */
 export interface Job extends Attempt, Traceable {
-  /** Set by its sender when nobody waits for it any more. Then it is not begun. */
+  /** Set by its sender when no client waits for it any more. Then it is not begun. */
   readonly isGivenUp: boolean;
   /** Set by the proposer when a proposal contains the job's change. From then on it may take effect. */
   isProposed: boolean;
