@@ -178,10 +178,10 @@ class Search {
   }
 
   /** A point is not worth a visit if the same was reached with only some of its uncertain steps. */
-  #isNew({ content, started, open, used }: Point): boolean {
+  #isNew({ content, started, open, written, used }: Point): boolean {
     const { writer, amount, version = "unread" } = content;
     const held = writer === undefined ? "" : `${version} ${amount} ${writer.ttlSeconds && writer.index}`;
-    const name = `${held}, ${started}, ${open.map(({ index }) => index).join()}`;
+    const name = `${held}, ${started}, ${written}, ${open.map(({ index }) => index).join()}`;
     if (this.#visited.get(name)?.some((earlier) => (earlier & used) === earlier) === true) return false;
     addTo(this.#visited, name, used);
     return true;
