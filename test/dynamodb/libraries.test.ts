@@ -94,10 +94,10 @@ test("ElectroDB keeps two entities in one table, with a collection, conditions a
         },
       } as never,
       config,
-    ) as Entity<string, string, string, any>;
+    );
   const person = entity("person", { done: { type: "number" } }, ["id"]);
   const task = entity("task", { due: required, labels: { type: "set", items: "string" } }, ["due"]);
-  const work = new Service({ person, task }, config) as any;
+  const work = new Service({ person, task }, config);
 
   await work.entities.person.create({ id: "ada", team: "engines" }).go();
   await expect(work.entities.person.create({ id: "ada", team: "looms" }).go()).rejects.toThrow(
@@ -110,7 +110,7 @@ test("ElectroDB keeps two entities in one table, with a collection, conditions a
 
   const finish = () =>
     work.transaction
-      .write((each: any) => [
+      .write((each) => [
         each.task.remove({ id: "01" }).commit(),
         each.person.patch({ id: "ada" }).add({ done: 1 }).commit(),
       ])
@@ -139,7 +139,7 @@ test("Dynamoose creates its table with an index and a TTL, and uses it", async (
   await expect(Cat.create({ name: "Tom" })).rejects.toMatchObject({ name: "ConditionalCheckFailedException" });
   await dynamoose.transaction([Cat.transaction.update({ name: "Kit" }, { $ADD: { age: 4 } })]);
 
-  const names = (cats: readonly any[]) => cats.map(({ name }) => name as string).toSorted();
+  const names = (cats: readonly { name: string }[]) => cats.map(({ name }) => name).toSorted();
   expect(names(await Cat.query("breed").eq("tabby").exec())).toEqual(["Kit", "Tom"]);
   expect(names(await Cat.scan("age").gt(4).parallel(3).exec())).toEqual(["Kit", "Sam"]);
   expect((await client.describeTimeToLive({ TableName: "Cat" })).TimeToLiveDescription).toEqual({
@@ -152,7 +152,7 @@ test("Auth.js signs a user up at one node, in at another, and deletes all that t
   await createTable("next-auth", ["GSI1", "GSI1PK", "GSI1SK"]);
   const [one, other] = [0, 1].map((node) => {
     const marshallOptions = { convertEmptyValues: true, removeUndefinedValues: true, convertClassInstanceToMap: true };
-    return DynamoDBAdapter(DynamoDBDocument.from(clientOf(node), { marshallOptions })) as any;
+    return DynamoDBAdapter(DynamoDBDocument.from(clientOf(node), { marshallOptions }));
   });
   const expires = new Date("2100-01-01T00:00:00Z");
   const user = await one.createUser({ name: "Ada", email: "ada@example.org", emailVerified: null });

@@ -131,7 +131,8 @@ export class Leaf {
   #compareShared(other: Uint8Array): number {
     const bytes = this.#bytes;
     const length = Math.min(this.#shared, other.length);
-    for (let at = 0; at < length; at++) if (bytes[at] !== other[at]) return (bytes[at] as number) - (other[at] as number);
+    for (let at = 0; at < length; at++)
+      if (bytes[at] !== other[at]) return (bytes[at] as number) - (other[at] as number);
     return this.#shared - length;
   }
 

@@ -86,7 +86,9 @@ export function isSound(span: Span, { entries, packed: { cut } }: OwnerPage): bo
   const [first, last] = [entries[0]?.position, entries.at(-1)?.position];
   if (first === undefined || last === undefined) return true;
   if (!contains(span, first) || !contains(span, last) || !isBeforeCut(span, last, cut)) return false;
-  return entries.every(({ position }, at) => at === 0 || compareIn(span, (entries[at - 1] as Entry).position, position) < 0);
+  return entries.every(
+    ({ position }, at) => at === 0 || compareIn(span, (entries[at - 1] as Entry).position, position) < 0,
+  );
 }
 
 export interface MergeRules {
@@ -112,7 +114,10 @@ export function mergePages(span: Span, pages: readonly OwnerPage[], rules: Merge
     return { candidates: full.entries.filter(({ holding }) => holding !== "tombstone"), cut };
   const all = pages
     .flatMap(({ entries }) => entries)
-    .filter(({ position, holding }) => isBeforeCut(span, position, cut) && (!rules.ignoresTombstones || holding !== "tombstone"))
+    .filter(
+      ({ position, holding }) =>
+        isBeforeCut(span, position, cut) && (!rules.ignoresTombstones || holding !== "tombstone"),
+    )
     .sort((a, b) => compareIn(span, a.position, b.position));
   const candidates: Entry[] = [];
   for (let at = 0, end = 1; at < all.length; at = end++) {

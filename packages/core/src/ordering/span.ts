@@ -82,7 +82,9 @@ const [FORWARD, REVERSE] = [1, 2];
 
 /** The cursor from which `rest` goes on. It leaves out the `head` with which all positions begin. */
 export function cursorOf({ from, to, reverse }: Span, head: Uint8Array): string {
-  return encodeBase64url(concat(Uint8Array.of(reverse ? REVERSE : FORWARD), (reverse ? to : from).subarray(head.length)));
+  return encodeBase64url(
+    concat(Uint8Array.of(reverse ? REVERSE : FORWARD), (reverse ? to : from).subarray(head.length)),
+  );
 }
 
 /** Undefined if the text is no cursor for a read in this direction. A cursor can only narrow the span. */

@@ -30,7 +30,7 @@ const rankOf = (type: Type, value: AttributeValue): number =>
 async function allPages(operation: "query" | "scan", input: QueryInput & ScanInput): Promise<Item[]> {
   const items: Item[] = [];
   for (let at = 0, ExclusiveStartKey: Item | undefined; at === 0 || ExclusiveStartKey !== undefined; at++) {
-    const page = await (clients[at % 4]![operation] as any)({ ...input, ExclusiveStartKey });
+    const page = await clients[at % 4]![operation]({ ...input, ExclusiveStartKey });
     expect(page.LastEvaluatedKey !== undefined).toBe(page.ScannedCount === input.Limit);
     items.push(...page.Items);
     ExclusiveStartKey = page.LastEvaluatedKey;

@@ -53,13 +53,10 @@ const settings = z.strictObject({
 }) satisfies z.ZodType<BucketConfig>;
 
 export const bucketConfig = settings.extend({
-  table: z
-    .looseObject({ name: z.string() })
-    .optional()
-    .meta({
-      description:
-        "For the console: the definition of the DynamoDB table whose items the bucket holds. Programs use DescribeTable",
-    }),
+  table: z.looseObject({ name: z.string() }).optional().meta({
+    description:
+      "For the console: the definition of the DynamoDB table whose items the bucket holds. Programs use DescribeTable",
+  }),
 });
 
 export const bucketChange = settings
