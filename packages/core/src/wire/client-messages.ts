@@ -20,15 +20,10 @@ import {
   writeQuorum,
 } from "./codec-parts.js";
 import { clientRequest, unserved, type Described } from "./descriptor.js";
+import { pageRequest, type PageRequest } from "./page-request.js";
 
-/** Asks for a page of a bucket's keys in the whole cluster. An empty cursor means the first page. */
-export interface ClientList {
-  readonly kind: "client-list";
-  readonly bucket: string;
-  readonly prefix: string;
-  readonly limit: number;
-  readonly cursor: string;
-}
+/** Asks for a page of a bucket's keys in the whole cluster. */
+export type ClientList = PageRequest<"client-list">;
 
 export interface ClientListed {
   readonly kind: "client-listed";
@@ -37,14 +32,8 @@ export interface ClientListed {
   readonly cursor: string;
 }
 
-/** Asks for a page of a bucket's keys with their states, for an export. An empty cursor means the first page. */
-export interface ClientStates {
-  readonly kind: "client-states";
-  readonly bucket: string;
-  readonly prefix: string;
-  readonly limit: number;
-  readonly cursor: string;
-}
+/** Asks for a page of a bucket's keys with their states, for an export. */
+export type ClientStates = PageRequest<"client-states">;
 
 export interface KeyWithState {
   readonly key: string;
@@ -185,24 +174,7 @@ function readMore(reader: Reader, protocol: number): string | undefined {
 }
 
 export const clientMessages = {
-  "client-list": clientRequest<ClientList>({
-    number: 80,
-    size: "small",
-    needs: "list",
-    write(writer, message) {
-      writer.string(message.bucket);
-      writer.string(message.prefix);
-      writer.uvarint(message.limit);
-      writer.string(message.cursor);
-    },
-    read: (reader) => ({
-      kind: "client-list",
-      bucket: reader.string(),
-      prefix: reader.string(),
-      limit: reader.uvarint(),
-      cursor: reader.string(),
-    }),
-  }),
+  "client-list": pageRequest("client-list", 80, "list"),
   "client-listed": unserved<ClientListed>({
     number: 81,
     size: "any",
@@ -216,24 +188,7 @@ export const clientMessages = {
       cursor: reader.string(),
     }),
   }),
-  "client-states": clientRequest<ClientStates>({
-    number: 89,
-    size: "small",
-    needs: ["list", "read"],
-    write(writer, message) {
-      writer.string(message.bucket);
-      writer.string(message.prefix);
-      writer.uvarint(message.limit);
-      writer.string(message.cursor);
-    },
-    read: (reader) => ({
-      kind: "client-states",
-      bucket: reader.string(),
-      prefix: reader.string(),
-      limit: reader.uvarint(),
-      cursor: reader.string(),
-    }),
-  }),
+  "client-states": pageRequest("client-states", 89, ["list", "read"]),
   "client-states-said": unserved<ClientStatesSaid>({
     number: 90,
     size: "any",

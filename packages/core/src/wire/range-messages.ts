@@ -13,6 +13,7 @@ import {
 } from "./codec-parts.js";
 import { commandMessages, type Got } from "./command-messages.js";
 import { clientRequest, reply, request, unserved } from "./descriptor.js";
+import { pageRequest, type PageRequest } from "./page-request.js";
 
 /** Asks for a page of one key's items. An empty cursor means the first page. */
 export interface ClientRange {
@@ -35,14 +36,8 @@ export interface ClientRangeSaid {
   readonly cursor: string;
 }
 
-/** Asks for a page of a bucket's keys, or of its items, with their values. An empty cursor means the first page. */
-export interface ClientEntries {
-  readonly kind: "client-entries";
-  readonly bucket: string;
-  readonly prefix: string;
-  readonly limit: number;
-  readonly cursor: string;
-}
+/** Asks for a page of a bucket's keys, or of its items, with their values. */
+export type ClientEntries = PageRequest<"client-entries">;
 
 export interface ClientEntriesSaid {
   readonly kind: "client-entries-said";
@@ -139,24 +134,7 @@ function readPart(reader: Reader): PartSaid {
 }
 
 export const rangeMessages = {
-  "client-entries": clientRequest<ClientEntries>({
-    number: 150,
-    size: "small",
-    needs: ["list", "read"],
-    write(writer, message) {
-      writer.string(message.bucket);
-      writer.string(message.prefix);
-      writer.uvarint(message.limit);
-      writer.string(message.cursor);
-    },
-    read: (reader) => ({
-      kind: "client-entries",
-      bucket: reader.string(),
-      prefix: reader.string(),
-      limit: reader.uvarint(),
-      cursor: reader.string(),
-    }),
-  }),
+  "client-entries": pageRequest("client-entries", 150, ["list", "read"]),
   "client-entries-said": unserved<ClientEntriesSaid>({
     number: 151,
     size: "any",
