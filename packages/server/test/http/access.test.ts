@@ -75,13 +75,17 @@ test("without a valid token, every path has the same answer, whether it exists o
 });
 
 test("a token for one bucket opens no other one, and nothing of the cluster", async () => {
-  for (const { method, path, needs } of guarded) {
+  // This door has no tables. test/access.test.ts tries their routes.
+  for (const { method, path, needs } of guarded.filter(({ path }) => !path.startsWith("/v1/tables"))) {
     if (path.includes(":bucket"))
       expect([path, (await ask(method, pathOf(path), "other")).status]).toEqual([path, 403]);
-    // A transaction names its buckets in its body.
+    // A transaction and a batch name their buckets in their bodies.
     const foreign = '{"operations":[{"op":"get","bucket":"mine","key":"k"},{"op":"get","bucket":"other","key":"k"}]}';
     if (path === "/v1/transactions") expect((await ask(method, path, "mine", foreign)).status).toBe(403);
-    else if (!rightsIn(needs).every(isOfBuckets))
+    else if (path === "/v1/batch") {
+      const answer = await ask(method, path, "mine", '{"operations":[{"op":"get","bucket":"other","key":"k"}]}');
+      expect(answer.json()).toMatchObject({ results: [{ status: 403 }] });
+    } else if (!rightsIn(needs).every(isOfBuckets))
       expect([path, (await ask(method, pathOf(path), "mine")).status]).toEqual([path, 403]);
   }
   expect(asked()).toBe(0);

@@ -135,8 +135,10 @@ export class Shelf {
   }
 
   rowOf({ key, sort, got, value }: PageItem): Row {
-    const values = valued(this.cluster.stateOf({ ok: true, value: got })).map((each) => this.cluster.text(each.value));
-    if ((value && this.cluster.text(value)) !== (values.length === 1 ? values[0] : undefined))
+    const state = this.cluster.stateOf({ ok: true, value: got });
+    const values = valued(state).map((each) => this.cluster.text(each.value));
+    // A tombstone is a sibling too.
+    if ((value && this.cluster.text(value)) !== (state.siblings.length === 1 ? values[0] : undefined))
       throw new Error("another value");
     return { key, sort, values: values.sort() };
   }

@@ -53,6 +53,7 @@ function replicaOn(readDelayMs: number) {
     raiseWith: () => [],
     onDamage: () => void found.push(timeline.nowMs),
     onWrite: () => {},
+    onChange: (_key, _before, _body, _digest, done) => done,
     onDoubtful: () => {},
     onFull: () => {},
   });
