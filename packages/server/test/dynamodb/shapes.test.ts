@@ -46,6 +46,15 @@ test("I461: a body that is deep is refused before it is parsed, and brackets in 
   expect(parseBody(Buffer.from(JSON.stringify([`"${brackets}`])))).toEqual([`"${brackets}`]);
 });
 
+test("I461: so is a map or a list that no item has room for, while the widest item passes", () => {
+  const members = (count: number) => Array.from({ length: count }, (_, at) => `"${at}":0`).join();
+  // These bodies are no JSON, so only the look before parsing can give this message.
+  expect(refusal(() => parseBody(Buffer.from(`{${members(150_001)}`)))).toContain("Item size");
+  expect(refusal(() => parseBody(Buffer.from(`[${"0,".repeat(409_600)}`)))).toContain("Item size");
+  const [map, list] = [`{${members(143_000)}}`, `[${"0,".repeat(409_000)}0]`];
+  expect(parseBody(Buffer.from(`[${map},${list},${list},"${",".repeat(500_000)}"]`))).toHaveLength(4);
+});
+
 test("I461: the older parameters are bounded, since a scan applies them to every item", () => {
   const names = Array.from({ length: 2049 }, (_, at) => `a${at}`);
   const ScanFilter = Object.fromEntries(names.slice(0, 301).map((name) => [name, { ComparisonOperator: "NULL" }]));
