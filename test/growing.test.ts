@@ -7,7 +7,7 @@ import { count } from "../packages/core/test/counts.js";
 import { useCluster, type Cluster, type ClusterView } from "./support/cluster.js";
 import type { KvorumNode } from "./support/node.js";
 import { History } from "./support/operations.js";
-import { judgeOwners } from "./support/owners.js";
+import { hintsDrained, judgeOwners } from "./support/owners.js";
 import { kvorum } from "./support/program.js";
 import { Traffic } from "./support/traffic.js";
 import { until } from "./support/until.js";
@@ -115,6 +115,8 @@ describe("a cluster that grows and shrinks under load", () => {
       await traffic.stop();
       expect(traffic.failures).toEqual([]);
       expect(history.stale(), "at strict quorum").toEqual([]);
+      // An owner that refused a write while the ring changed gets it by a hint, up to ten seconds later.
+      await hintsDrained(all.running);
       expect(await judgeOwners(all.running, "traffic", history)).toEqual([]);
       const counted = await Promise.all(all.running.map((node) => metric(node, "kvorum_keys")));
       const places = (KEYS + new Set(history.keys).size) * 3;
