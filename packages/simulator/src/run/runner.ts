@@ -113,8 +113,10 @@ class Run {
   }
 
   #act(): void {
-    this.#collect();
+    // Writes set off faults, so no client begins before all buckets exist.
+    this.#prepareCollectors();
     this.#contend();
+    this.#collectors?.start(this.script.config.activeMs);
     this.clients.start();
     this.#erring?.start();
     this.#administrators?.start(this.script.config.administrators ?? 0);
@@ -145,14 +147,13 @@ class Run {
     else this.violations.report("registers-recover", "the consistent bucket could not be created");
   }
 
-  #collect(): void {
-    const { ordered, errs, activeMs } = this.script.config;
+  #prepareCollectors(): void {
+    const { ordered, errs } = this.script.config;
     if (ordered !== true || errs === true) return;
     const collections = new Collections(this.world);
     if (!collections.createBuckets())
       return this.violations.report("ranges-recover", "no ordered bucket could be created");
     this.#collectors = new Collectors(this.clients, collections);
-    this.#collectors.start(activeMs);
   }
 
   #heal(): void {
