@@ -38,6 +38,9 @@ export interface SharedReadsOptions {
 
 const READS_AT_ONCE = 32;
 const KEPT = { ms: 10_000, keysMax: 4_096, bytesMax: 16 * 1024 * 1024 };
+/** Far longer than it takes to notice a dead owner, after which reads no longer wait for it. */
+const UNREADABLE_AFTER_MS = 10_000;
+const FAILURE_KEPT_MS = 60_000;
 
 export class SharedReads {
   /** The newest read of each key by its name, the oldest first. */
@@ -46,6 +49,8 @@ export class SharedReads {
   /** The keys that are being read or wait for their turn. */
   readonly #wishes = new Map<string, Wish[]>();
   readonly #queue = new Map<string, Feed>();
+  /** The keys whose last reads have all missed their quorum, with the times of the first and the last of those. */
+  readonly #failing = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
   #running = 0;
   #isStarting = false;
 
@@ -67,8 +72,16 @@ export class SharedReads {
     this.#startReads();
   }
 
+  /** Whether the key's owners are up, and yet it has long been impossible to read: its records may be damaged. */
+  isUnreadable(name: string): boolean {
+    const failing = this.#failing.get(name);
+    return failing !== undefined && failing.lastMs - failing.firstMs >= UNREADABLE_AFTER_MS;
+  }
+
   forgetOld(): void {
-    const oldMs = this.options.environment.clock.monotonicMs() - KEPT.ms;
+    const nowMs = this.options.environment.clock.monotonicMs();
+    const oldMs = nowMs - KEPT.ms;
+    for (const [name, { lastMs }] of this.#failing) if (lastMs < nowMs - FAILURE_KEPT_MS) this.#failing.delete(name);
     for (const [name, read] of this.#kept) {
       if (read.endedAtMs > oldMs && this.#kept.size <= KEPT.keysMax && this.#keptBytes <= KEPT.bytesMax) return;
       this.#forget(name);
@@ -97,6 +110,8 @@ export class SharedReads {
     stats.reads++;
     reader.read(heard.notice.id, named, (outcome) => {
       this.#running--;
+      if (outcome.ok) this.#failing.delete(name);
+      else if (outcome.failure.code === "quorum-not-met") this.#noteFailure(name);
       const read = outcome.ok ? ok(this.#keep(heard, outcome.value, beganAt)) : outcome;
       const ended: Wish[] = [];
       const open: Wish[] = [];
@@ -109,6 +124,13 @@ export class SharedReads {
       for (const { done } of ended) done(read);
       this.#startReads();
     });
+  }
+
+  #noteFailure(name: string): void {
+    const lastMs = this.options.environment.clock.monotonicMs();
+    const firstMs = this.#failing.get(name)?.firstMs;
+    if (firstMs !== undefined || this.#failing.size < KEPT.keysMax)
+      this.#failing.set(name, { firstMs: firstMs ?? lastMs, lastMs });
   }
 
   #keep({ name, names: { key, sort } }: Heard, { got, ...rest }: KeyRead, beganAt: number): SharedRead {

@@ -94,7 +94,8 @@ export class Watcher {
     }
     const mends = isAtEnd && this.position.broken.size > 0 && this.#hasHeardAll();
     this.#read(found, (outcome) => {
-      if (!outcome.ok) return done(outcome);
+      // The oldest key would hold up all others for ever, and only a reset may pass it by.
+      if (!outcome.ok) return done(this.options.reads.isUnreadable((found[0] as Heard).name) ? ok("reset") : outcome);
       const { changes, left } = outcome.value;
       for (const { mirror, notice } of left) {
         const end = reached.get(mirror) as { number: number };
