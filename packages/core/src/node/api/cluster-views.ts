@@ -92,7 +92,7 @@ export interface TombstonesView {
   readonly count: number;
   /** The number that was removed since the node's start. */
   readonly reaped: number;
-  /** The oldest one that this node has to remove; null if there is none. */
+  /** The oldest tombstone that this node has to remove; null without tombstones. */
   readonly oldest: OldestTombstone | null;
 }
 

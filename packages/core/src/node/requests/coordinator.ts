@@ -148,7 +148,7 @@ export class Coordinator {
     });
   }
 
-  /** Reads the state of a key with siblings from its owners, also if this node is none of them. */
+  /** Reads the state of a key with siblings from its owners, also if this node is no owner. */
   readState(order: ReadOrder, done: ReadDone): void {
     this.#read(order, done);
   }

@@ -7,7 +7,7 @@ import type { KeyAttribute, Table } from "./types.js";
 type AttributeValue = Readonly<Record<string, unknown>>;
 export type Item = ReadonlyMap<string, AttributeValue>;
 
-/** The item in the newest version; empty if there is none. */
+/** The item in the newest version; empty if the key has no version. */
 export function itemIn(siblings: readonly Version[]): Item {
   const newest = siblings.toSorted((a, b) => a.timestamp - b.timestamp).at(-1);
   return new Map(Object.entries(JSON.parse(newest?.value ?? "{}") as Record<string, AttributeValue>));

@@ -14,7 +14,7 @@ export function optionsNaming(sort: readonly string[]): string {
 }
 
 /**
- * The entry whose value is the whole record, or the reason why there is none. The first `keyCount` parts are those of the key, and any others those of the
+ * The entry whose value is the whole record, or why the record gives no entry. The first `keyCount` parts are those of the key, and any others those of the
  * sort key.
  */
 export function recordEntry(parts: readonly string[], keyCount: number, json: string): ImportEntry | string {
