@@ -1,15 +1,25 @@
 /** After everything has healed, nothing is pending: no request, no transfer, no disagreement between members. */
 import { recordsToMend } from "../heal/records.js";
+import type { World } from "../world/world.js";
 import type { Bench, Checker } from "./checker.js";
+
+/** Long enough for a round among healthy members, and far too short for one that waits for a timeout. */
+const ROUND_MS = 200;
 
 export function quiet(bench: Bench): Checker {
   return {
     end: () => {
+      // Timers begin rounds without a request, and one of them may be running right now.
+      awaitNoStatesInFlight(bench.world, ROUND_MS);
       for (const name of bench.world.standing) {
         for (const what of pendingOn(bench, name)) bench.report("nothing-stays-pending", `${name}: ${what}`);
       }
     },
   };
+}
+
+export function awaitNoStatesInFlight(world: World, limitMs: number): void {
+  world.until(() => world.standing.every((name) => (world.node(name)?.statesInFlight ?? 0) === 0), limitMs);
 }
 
 function pendingOn(bench: Bench, name: string): string[] {

@@ -9,6 +9,7 @@ import { watchForBugs } from "../check/bugs.js";
 import { judgeFeed } from "../check/feed.js";
 import { Judge } from "../check/judge.js";
 import { demandReapingProgress, demandRingProgress } from "../check/progress.js";
+import { awaitNoStatesInFlight } from "../check/quiet.js";
 import { Administrators } from "../workload/administrators.js";
 import { Clients } from "../workload/clients.js";
 import { Callers } from "../workload/consistent/callers.js";
@@ -199,7 +200,7 @@ class Run {
     for (const watcher of this.#watchers) judgeFeed(stage, watcher);
     world.run(this.#erring === undefined ? QUIET_MS : SPOILED_QUIET_MS);
     // A repair that a fault swallowed counts as in flight until its sender gives it up.
-    world.until(() => world.standing.every((name) => (world.node(name)?.statesInFlight ?? 0) === 0), GIVEN_UP_MS);
+    awaitNoStatesInFlight(world, GIVEN_UP_MS);
     if (this.#administrators !== undefined) {
       world.until(() => world.standing.every((name) => !world.node(name)?.stats().requestsInFlight), ANSWERED_MS);
       world.run(LAST_CHANGE_MS);

@@ -5,6 +5,7 @@ import { nameOf } from "../../history.js";
 import type { Callers } from "../../workload/consistent/callers.js";
 import { AUDIT, BANK, type Asked } from "../../workload/consistent/programs.js";
 import type { Bench } from "../checker.js";
+import { awaitNoStatesInFlight } from "../quiet.js";
 import { contradictions } from "./all.js";
 import { described, explained, type Call } from "./calls.js";
 import { streamContradictions } from "./stream.js";
@@ -31,7 +32,7 @@ export function judgeRegisters(bench: Bench, callers: Callers): void {
   }
   stop();
   // A round is answered by a majority, and ends with the last vote.
-  world.until(() => world.standing.every((name) => world.node(name)?.statesInFlight === 0), MANNER.timeoutMs);
+  awaitNoStatesInFlight(world, MANNER.timeoutMs);
   for (const found of contradictions(callers.calls, { expiry: bench.ends, bank: BANK })) {
     bench.report(found.invariant, explained(found));
   }
