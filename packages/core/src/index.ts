@@ -36,6 +36,8 @@ export * from "./ports/session.js";
 export * from "./ports/storage.js";
 export { decodeGossip, encodeGossip } from "./gossip/codec.js";
 export { adminPrefixes, factProblem } from "./node/membership/facts.js";
+export { assignmentProblem } from "./ring/assignment-check.js";
+export { decodeAssignments } from "./ring/assignment-codec.js";
 export { isNameRefusal } from "./node/membership/refusals.js";
 export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
 export * from "./node/api/api.js";

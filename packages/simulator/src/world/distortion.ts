@@ -4,16 +4,19 @@
  * member's name, an epoch or a stamp from the far future. Others are cut off, or get the number of another kind.
  *
  * Not altered are greetings, since only TLS can prove a name (I159), and what any member may do at an operator's request: membership events,
- * settings of buckets and tokens stay as they are, or become invalid.
+ * assignments, settings of buckets and tokens stay as they are, or become invalid.
  */
 import {
   adminPrefixes,
+  assignmentProblem,
+  decodeAssignments,
   decodeGossip,
   decodeMessage,
   encodeGossip,
   encodeMessage,
   factProblem,
   FRAME_HEADER_BYTES as HEADER_BYTES,
+  MalformedError,
   Reader,
   Writer,
   type Message,
@@ -38,6 +41,7 @@ export class Distortion {
 
   constructor(
     readonly primitives: Primitives,
+    readonly partitions: number,
     readonly rng: Rng,
     /** The share of messages that are altered. */
     readonly share: number,
@@ -148,7 +152,17 @@ export class Distortion {
     if (at === bytes.length || rng.chance(0.2)) return bytes.slice(0, at);
     const changed = bytes.slice();
     changed[at] = rng.chance(0.5) ? (bytes[at] as number) ^ (1 << rng.below(8)) : rng.below(256);
-    return changed;
+    return this.#areAssignments(bytes) && this.#areAssignments(changed) ? bytes : changed;
+  }
+
+  #areAssignments(bytes: Uint8Array): boolean {
+    try {
+      const all = decodeAssignments(this.primitives.text, bytes);
+      return all.length > 0 && all.every((each) => assignmentProblem(each, this.partitions) === undefined);
+    } catch (error) {
+      if (error instanceof MalformedError) return false;
+      throw error;
+    }
   }
 }
 

@@ -333,7 +333,7 @@ export class SimulatedWorld implements World {
    * ends it.
    */
   err(name: string, share: number, holds: (id: Uint8Array) => boolean): () => void {
-    const distortion = new Distortion(this.primitives, this.rng("distortion"), share, holds);
+    const distortion = new Distortion(this.primitives, this.shape.partitions, this.rng("distortion"), share, holds);
     this.#erring = name;
     this.chronicle.fault("err", name);
     this.network.alter = (path, frame) => {
