@@ -219,7 +219,9 @@ export class PutDriver<T> implements StoreListener {
     return true;
   }
 
+  /** A call may fail at once, and so answer the write while its caller still goes through the owners. */
   #give(owner: string): void {
+    if (this.#answered) return;
     const { id } = this.order.request.key;
     const body = this.#body;
     if (!this.#given.includes(owner)) this.#given = [...this.#given, owner];
@@ -308,8 +310,8 @@ export class PutDriver<T> implements StoreListener {
     if (isTwice) this.#accumulator.reply(this.#owners.find((other) => other !== from) ?? from, reply);
     this.#count(from, reply);
     if (!this.#answered && this.#started) this.#follow();
-    if (!this.#answered && this.#started && reply !== "durable") this.#replace(from);
-    if (!this.#answered) this.#proceed();
+    if (this.#started && reply !== "durable") this.#replace(from);
+    this.#proceed();
     if (this.#answered && this.#calls.length === 0 && this.#own !== undefined) this.#finish();
   }
 
@@ -327,7 +329,7 @@ export class PutDriver<T> implements StoreListener {
 
   /** The member will not store the state, so a fallback is asked to keep it. */
   #replace(name: string): void {
-    const owner = this.#accumulator.ownerOf(name);
+    const owner = this.#answered ? undefined : this.#accumulator.ownerOf(name);
     if (owner !== undefined && this.#accumulator.needsFallback(owner)) this.#askFallbackFor(owner);
   }
 
@@ -349,6 +351,7 @@ export class PutDriver<T> implements StoreListener {
   }
 
   #proceed(): void {
+    if (this.#answered) return;
     const { progress } = this.#accumulator;
     if (progress === "waiting") return;
     if (progress === "impossible") return this.#refuseSoon();
