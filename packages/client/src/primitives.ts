@@ -8,6 +8,8 @@ const SHORT_TEXT = 24;
 const KEYED_HASH_BYTES = 16;
 /** Reused buffer for the input of a hash. Contexts and names are short. */
 const hashed = new Uint8Array(512);
+/** Names of buckets, fields and content types come again and again. Comparing bytes is cheaper than making a string. */
+const recentTexts = new Array<string>(256).fill("");
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -25,16 +27,25 @@ export const nodeText: TextCodec = {
   },
   decode(source, start, end) {
     const size = end - start;
+    if (size === 0) return "";
     if (size > SHORT_TEXT) return decoder.decode(source.subarray(start, end));
+    const slot = (size * 131 + (source[start + (size >> 1)] as number) * 31 + (source[end - 1] as number)) & 0xff;
+    const known = recentTexts[slot] as string;
+    if (known.length === size && isAsciiAt(source, start, known)) return known;
     const units = new Array<number>(size);
     for (let i = 0; i < size; i++) {
       const byte = source[start + i] as number;
       if (byte >= 0x80) return decoder.decode(source.subarray(start, end));
       units[i] = byte;
     }
-    return String.fromCharCode(...units);
+    return (recentTexts[slot] = String.fromCharCode(...units));
   },
 };
+
+function isAsciiAt(source: Uint8Array, start: number, text: string): boolean {
+  for (let i = 0; i < text.length; i++) if (source[start + i] !== text.charCodeAt(i)) return false;
+  return true;
+}
 
 /**
  * Returns the hash as a string with one character per byte. `crypto.hash` costs a fifth of creating a hash

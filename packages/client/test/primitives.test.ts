@@ -41,6 +41,11 @@ describe("UTF-8", () => {
     const mark = encoder.encode("\ufeffx");
     expect(text.decode(mark, 0, mark.length)).toBe("\ufeffx");
   });
+
+  test("tells short texts apart that differ in one byte", () => {
+    const names = ["carts", "parts", "cares", "carts", "cärt", "carts"];
+    expect(names.map((name) => text.decode(encoder.encode(name), 0, 5))).toEqual(names);
+  });
 });
 
 describe("the hashes", () => {

@@ -20,6 +20,12 @@ const INITIAL_BYTES = 256;
 /** What decoders return for bytes that are not UTF-8. It may also be meant. */
 const REPLACEMENT = "\ufffd";
 
+export function uvarintBytes(value: number): number {
+  let bytes = 1;
+  for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes++;
+  return bytes;
+}
+
 /** A growing buffer. `length` bytes are written; `take` returns a copy of them, `view` the bytes themselves. */
 export class Writer {
   #bytes: Uint8Array;
@@ -78,13 +84,18 @@ export class Writer {
 
   /** An integer from 0 to 2^53 - 1, in groups of seven bits, least significant first. */
   uvarint(value: number): void {
+    if (value < 0x80) this.u8(value);
+    else this.#longUvarint(value);
+  }
+
+  #longUvarint(value: number): void {
     this.reserve(8);
+    const bytes = this.#bytes;
+    let at = this.length;
     let rest = value;
-    while (rest >= 0x80) {
-      this.#bytes[this.length++] = (rest & 0x7f) | 0x80;
-      rest = Math.floor(rest / 0x80);
-    }
-    this.#bytes[this.length++] = rest;
+    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes[at++] = (rest & 0x7f) | 0x80;
+    bytes[at++] = rest;
+    this.length = at;
   }
 
   /** Bytes without a length. */
@@ -108,20 +119,18 @@ export class Writer {
 
   /** UTF-8 text, preceded by its length in bytes. */
   string(value: string): void {
-    const room = value.length * 3;
-    this.reserve(room + 8);
-    // The length is written first but known only after encoding. Short texts leave one byte for it; long ones are
-    // encoded into a buffer of their own.
-    if (room < 0x80) {
-      const at = this.length++;
-      const size = this.text.encodeInto(value, this.#bytes, this.length);
-      this.#bytes[at] = size;
-      this.length += size;
-      return;
+    this.reserve(value.length * 3 + 8);
+    // The length is known only after encoding. Most texts are ASCII, so its place is left for as many bytes as characters.
+    const start = this.length;
+    this.uvarint(value.length);
+    const from = this.length;
+    const size = this.text.encodeInto(value, this.#bytes, from);
+    if (size !== value.length) {
+      this.#bytes.copyWithin(start + uvarintBytes(size), from, from + size);
+      this.length = start;
+      this.uvarint(size);
     }
-    const encoded = new Uint8Array(room);
-    const size = this.text.encodeInto(value, encoded, 0);
-    this.blob(encoded.subarray(0, size));
+    this.length += size;
   }
 
   /** Overwrites a byte written earlier. */
@@ -209,15 +218,26 @@ export class Reader {
   }
 
   uvarint(): number {
+    const first = this.bytes[this.offset] as number;
+    const isShort = first < 0x80 && this.offset < this.end;
+    if (!isShort) return this.#longUvarint();
+    this.offset++;
+    return first;
+  }
+
+  #longUvarint(): number {
+    const { bytes, offset } = this;
     let value = 0;
     let scale = 1;
     for (let count = 0; count < 8; count++) {
-      const byte = this.u8();
+      if (offset + count >= this.end) this.#advance(count + 1);
+      const byte = bytes[offset + count] as number;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
         // Each number has one encoding: equal values must give equal bytes, because they are compared by hash.
         if (byte === 0 && count > 0) throw new MalformedError("a number that is not in its shortest encoding");
-        if (!Number.isSafeInteger(value)) break;
+        if (value > Number.MAX_SAFE_INTEGER) break;
+        this.offset = offset + count + 1;
         return value;
       }
       scale *= 0x80;

@@ -3,7 +3,7 @@
  * bytes each part takes, so that a message can be filled up to its size limit.
  */
 import { unreachable } from "../base/assert.js";
-import { MalformedError } from "../base/bytes.js";
+import { MalformedError, uvarintBytes } from "../base/bytes.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import { limits } from "../base/limits.js";
 import { isEntryKey } from "./messages.js";
@@ -27,12 +27,6 @@ export const HEAD_BYTES_MAX = 2 + 2 * INSTANCE_BYTES + 2 * COUNT_BYTES_MAX;
 /** Upper bound of one entry together with the head of its delta. */
 export function entryBytesMax(keyBytesMax: number, valueBytesMax: number): number {
   return INSTANCE_BYTES + 4 * 8 + COUNT_BYTES_MAX + 2 * COUNT_BYTES_MAX + keyBytesMax + valueBytesMax + 8;
-}
-
-function uvarintBytes(value: number): number {
-  let bytes = 1;
-  for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes++;
-  return bytes;
 }
 
 export function digestBytes(digest: Digest): number {

@@ -1,5 +1,5 @@
 /** Encodes version vectors, grouped by instance. Equal vectors give equal bytes (docs/formats/key-state.md). */
-import { MalformedError } from "../base/bytes.js";
+import { MalformedError, uvarintBytes } from "../base/bytes.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import { COUNTER_MAX } from "./actor.js";
@@ -115,12 +115,6 @@ function decodeCounter(reader: Reader): number {
   const counter = reader.uvarint();
   if (counter > COUNTER_MAX) throw new MalformedError("a counter above 2^48 - 1");
   return counter;
-}
-
-export function uvarintBytes(value: number): number {
-  let bytes = 1;
-  for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes++;
-  return bytes;
 }
 
 /** The encoded size of one lifetime, without the header of its instance. */

@@ -1,7 +1,7 @@
 /** Numbers are written as a `DataView` writes them, and read back from any position of a larger buffer. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { MalformedError, Reader, Writer } from "../../src/base/bytes.js";
+import { MalformedError, Reader, uvarintBytes, Writer } from "../../src/base/bytes.js";
 import { count } from "../counts.js";
 import { testPrimitives } from "../primitives.js";
 
@@ -79,4 +79,33 @@ describe("numbers of a fixed size", () => {
       }),
     );
   });
+});
+
+describe("numbers and texts of any length", () => {
+  test("are read back, and no further than the end", () => {
+    const anyText = fc.oneof(fc.string({ unit: "grapheme", maxLength: 200, size: "max" }), fc.string());
+    fc.assert(
+      fc.property(fc.maxSafeNat(), fc.nat(53), anyText, (large, bits, value) => {
+        const number = large % 2 ** bits;
+        const writer = new Writer(text, 1);
+        writer.string(value);
+        writer.uvarint(number);
+        const reader = new Reader(text, writer.view());
+        expect([reader.string(), reader.uvarint(), reader.remaining]).toEqual([value, number, 0]);
+        const cut = new Reader(text, writer.view(), writer.length - uvarintBytes(number), writer.length - 1);
+        expect(() => cut.uvarint()).toThrow(MalformedError);
+      }),
+      { numRuns: count(300, 20_000) },
+    );
+  });
+
+  test.each([42, 63, 64, 127, 128, 8_191, 8_192])(
+    "have the length of their bytes before them: %i letters é",
+    (letters) => {
+      const [string, blob] = [new Writer(text, 1), new Writer(text, 1)];
+      string.string("é".repeat(letters));
+      blob.blob(new TextEncoder().encode("é".repeat(letters)));
+      expect(string.take()).toEqual(blob.take());
+    },
+  );
 });
