@@ -13,6 +13,7 @@ type Pair = readonly [Json, Json];
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const COMMA = 0x2c;
+const ZERO = 0x30;
 const COLON = 0x3a;
 const OPEN_LIST = 0x5b;
 const CLOSE_LIST = 0x5d;
@@ -124,10 +125,27 @@ class Scan {
   }
 
   #parsed(bytes: Uint8Array, from: number, end: number): Json | undefined {
+    const plain = plainIn(bytes, from, end, this.text);
+    if (plain !== undefined) return plain;
     const source = this.text.decode(bytes, from, end);
     const parsed = source.includes("\ufffd") ? undefined : parseJson(source);
     return parsed?.ok === true ? parsed.value : undefined;
   }
+}
+
+/** Reads a small whole number, or ASCII without escapes, which most names and changed values are. That saves calling the parser. */
+function plainIn(bytes: Uint8Array, from: number, end: number, text: TextCodec): string | number | undefined {
+  const isText = bytes[from] === QUOTE && bytes[end - 1] === QUOTE && end - from > 1;
+  let number = 0;
+  for (let at = from + Number(isText); at < end - Number(isText); at++) {
+    const byte = bytes[at] as number;
+    if (isText ? byte < 0x20 || byte >= 0x80 || byte === QUOTE || byte === BACKSLASH : byte < ZERO || byte > ZERO + 9) {
+      return undefined;
+    }
+    number = isText ? 0 : number * 10 + byte - ZERO;
+  }
+  if (isText) return text.decode(bytes, from + 1, end - 1);
+  return end - from === 1 || (end > from && end - from <= 15 && bytes[from] !== ZERO) ? number : undefined;
 }
 
 /** The place of the comma or the bracket that ends the member or the element, or of `stop`. `length` if none comes before that. */

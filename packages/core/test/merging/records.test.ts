@@ -82,7 +82,8 @@ describe("a record", () => {
 
   it("is the same whether the values are narrowed or parsed as wholes", () => {
     const rng = new Rng(2);
-    const leaf = (): unknown => rng.pick([1, 22, 1.5, "a", 'q"\\', "],}", null, [], [1], {}, { id: 1 }]);
+    const leaf = (): unknown =>
+      rng.pick([0, 1, 22, -3, 1.5, 2 ** 53, "", "a", "é", 'q"\\', "],}", null, [], [1], {}, { id: 1 }]);
     const make = (depth: number): unknown => {
       const parts = (): unknown[] => Array.from({ length: rng.below(4) }, () => make(depth + 1));
       if (depth > 2 || (depth > 0 && rng.chance(0.4))) return leaf();

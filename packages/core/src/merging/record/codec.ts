@@ -42,12 +42,6 @@ const KINDS = ["absent", "open", "plain", "sealed", "lines", "copy"] as const;
 const PLACEHOLDERS = 2;
 const PAST_MARKS_MAX = 256;
 
-/** The bytes that a node takes without its children, and how many of them are earlier values. */
-export interface NodeSize {
-  readonly all: number;
-  readonly earlier: number;
-}
-
 /** FNV-1a. */
 export function checksumOf(bytes: Uint8Array, end: number, seed: number): number {
   let hash = 0x811c9dc5 ^ seed;
@@ -58,11 +52,14 @@ export function checksumOf(bytes: Uint8Array, end: number, seed: number): number
 const writers = /* @__PURE__ */ new WeakMap<TextCodec, Writer>();
 const copies = /* @__PURE__ */ new CopyPool();
 
-/** `newest`: the largest stamp of the versions that were read. `valueBytes`: the length of the value that is written. */
+/**
+ * `newest`: the largest stamp of the versions that were read. `valueBytes`: the length of the value that is written. `sizes` receives
+ * two numbers for each node, parents first: the bytes that it takes without its children, and how many of them are earlier values.
+ */
 export function encodeRecord(
   root: ChangeNode,
   { newest, valueBytes, text }: { readonly newest: number; readonly valueBytes: number; readonly text: TextCodec },
-  sizes?: Map<ChangeNode, NodeSize>,
+  sizes: number[] = [],
 ): Uint8Array {
   const writer = writers.get(text) ?? new Writer(text);
   writer.reset();
@@ -105,7 +102,7 @@ class Encoder {
   constructor(
     private readonly writer: Writer,
     private readonly newest: number,
-    private readonly sizes: Map<ChangeNode, NodeSize> | undefined,
+    private readonly sizes: number[],
   ) {}
 
   node(node: ChangeNode, start: number): void {
@@ -121,21 +118,22 @@ class Encoder {
       this.#stamp(entry.stamp);
       if (entry.tally !== undefined) this.#tally(entry.tally);
       earlier = writer.length;
-      if (flags & EARLIER) this.#list(entry.earlier, (each) => this.#earlier(each));
+      if (flags & EARLIER) this.#earlier(entry.earlier);
       earlier = writer.length - earlier;
     }
     if (hasChildren) {
       writer.string(shape);
       writer.uvarint(children.size);
     }
-    this.sizes?.set(node, { all: writer.length - start, earlier });
-    if (!hasChildren) return;
-    for (const [token, child] of children) {
-      const at = writer.length;
-      writer.string(token);
-      this.node(child, at);
-    }
+    this.sizes.push(writer.length - start, earlier);
+    if (hasChildren) children.forEach(this.#child);
   }
+
+  readonly #child = (child: ChangeNode, token: string): void => {
+    const start = this.writer.length;
+    this.writer.string(token);
+    this.node(child, start);
+  };
 
   #list<T>(items: readonly T[], write: (item: T) => void): void {
     this.writer.uvarint(items.length);
@@ -151,10 +149,12 @@ class Encoder {
   /** Actors and instances are numbered as they appear, and written in full only the first time. */
   #dot({ actor, n }: Dot): void {
     const { writer } = this;
-    const known = this.#actors.findIndex((other) => compareActors(other, actor) === 0);
+    const actors = this.#actors;
+    let known = actors.length - 1;
+    while (known >= 0 && actors[known] !== actor && compareActors(actors[known] as Actor, actor) !== 0) known--;
     writer.uvarint(known + 1);
     if (known < 0) {
-      this.#actors.push(actor);
+      actors.push(actor);
       const instance = this.#instances.indexOf(actor.instance);
       writer.uvarint(instance + 1);
       if (instance < 0) {
@@ -186,10 +186,13 @@ class Encoder {
     this.writer.uvarint(ownReceiptOf(tally).length);
   }
 
-  #earlier({ since, at, kept }: Earlier): void {
-    this.#marks(since);
-    this.writer.uvarint(at === undefined ? 0 : at + 1);
-    this.#kept(kept);
+  #earlier(all: readonly Earlier[]): void {
+    this.writer.uvarint(all.length);
+    for (const { since, at, kept } of all) {
+      this.#marks(since);
+      this.writer.uvarint(at === undefined ? 0 : at + 1);
+      this.#kept(kept);
+    }
   }
 
   #kept(kept: Kept | Copy): void {
@@ -278,21 +281,22 @@ class Decoder {
     const removals = flags & OTHER_REMOVALS ? this.#marks() : flags & REMOVALS ? marks : NO_MARKS;
     const stamp = this.#stamp();
     const tally = flags & TALLY ? this.#tally() : undefined;
-    const read = flags & EARLIER ? this.#list(() => this.#earlier(), 2) : NO_EARLIER;
+    const read = flags & EARLIER ? this.#allEarlier() : NO_EARLIER;
     const earlier = forgotten === this.#forgotten ? read : NO_EARLIER;
     return { marks, removals, isExact, isAbsent: (flags & REMOVED) !== 0, stamp, earlier, tally };
   }
 
-  #list<T>(read: () => T, most = Infinity): T[] {
+  #list<T>(read: () => T): T[] {
     const items: T[] = [];
-    for (let left = this.reader.count(1, most); left > 0; left--) items.push(read());
+    for (let left = this.reader.count(); left > 0; left--) items.push(read());
     return items;
   }
 
   #marks(): Marks {
     const count = this.reader.uvarint() - PLACEHOLDERS;
     if (count < 0) return count === -PLACEHOLDERS ? this.#own : (this.#past ??= this.#ownPast());
-    const marks: Dot[] = [];
+    if (count === 0) return NO_MARKS;
+    const marks = [this.#dot(undefined)];
     while (marks.length < count) marks.push(this.#dot(marks.at(-1)));
     if (coversAll(this.version.clock, marks)) return marks;
     // The clock was shortened, so no later clock would cover these marks. The version's own dot is an upper bound.
@@ -352,6 +356,11 @@ class Decoder {
     const taken = this.receipts.subarray(0, size);
     this.receipts = this.receipts.subarray(size);
     return taken;
+  }
+
+  #allEarlier(): readonly Earlier[] {
+    const count = this.reader.count(1, 2);
+    return count === 0 ? NO_EARLIER : count === 1 ? [this.#earlier()] : [this.#earlier(), this.#earlier()];
   }
 
   #earlier(): Earlier {

@@ -1,7 +1,7 @@
 /** Keeps a record within its limit. What is dropped joins the entry above it, so a record says less, and nothing false. */
 import type { TextCodec } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
-import { encodeRecord, type NodeSize } from "./codec.js";
+import { encodeRecord } from "./codec.js";
 import { NO_MARKS, OWN, OWN_STAMP, unionOf, type Marks } from "./marks.js";
 import { NO_EARLIER, boundOf, type ChangeNode, type Earlier, type Entry, type KeptValue } from "./record.js";
 
@@ -26,11 +26,11 @@ export function recordBytesMax(valueBytes: number): number {
 /** Encodes the record, which it changes. Undefined if not even its root fits. */
 export function fitted(root: ChangeNode, fitting: Fitting): Uint8Array | undefined {
   const limit = recordBytesMax(fitting.valueBytes);
-  for (let sizes: Map<ChangeNode, NodeSize> | undefined; ; sizes = new Map()) {
+  for (;;) {
+    const sizes: number[] = [];
     shortenMarks(root, fitting.read);
     const bytes = encodeRecord(root, fitting, sizes);
     if (bytes.length <= limit) return bytes;
-    if (sizes === undefined) continue;
     const places = placesIn(root, sizes);
     const counted = places.reduce((sum, { isCounted, size }) => sum + (isCounted ? size.all - size.earlier : 0), 0);
     const over = bytes.length - Math.min(counted, limits.changesCountedBytesMax) - limit;
@@ -71,19 +71,21 @@ interface Place {
   readonly parent: Place | undefined;
   readonly token: string;
   readonly depth: number;
-  readonly size: NodeSize;
+  /** Its bytes without its children, and how many of them are earlier values. */
+  readonly size: { readonly all: number; readonly earlier: number };
   /** The last change at or below it. */
   stamp: number;
   /** Whether it is, or leads to, a counter or an element of a set. These have room beside the limit. */
   isCounted: boolean;
 }
 
-function placesIn(root: ChangeNode, sizes: ReadonlyMap<ChangeNode, NodeSize>): Place[] {
+function placesIn(root: ChangeNode, sizes: readonly number[]): Place[] {
   const places: Place[] = [];
   const visit = (node: ChangeNode, parent: Place | undefined, token: string): Place => {
     const { entry } = node;
     const isCounted = entry?.tally !== undefined || (parent?.node.shape === "[]" && entry?.isAbsent === false);
-    const [depth, size] = [(parent?.depth ?? 0) + 1, sizes.get(node) as NodeSize];
+    const depth = (parent?.depth ?? 0) + 1;
+    const size = { all: sizes[2 * places.length] as number, earlier: sizes[2 * places.length + 1] as number };
     const place: Place = { node, parent, token, depth, size, stamp: entry?.stamp ?? 0, isCounted };
     places.push(place);
     node.children?.forEach((child, name) => {
@@ -109,13 +111,12 @@ function cut(places: readonly Place[], bytes: number, limit: number, mayDropCoun
   };
   const keeping = places.filter(({ size }) => size.earlier > 0).sort(newestEntryFirst);
   const spare = keeping.filter(isSpare).reverse();
-  const protectedNodes = new Set(keeping);
   // Children come before their parents, because none is newer and each is deeper.
   const entries = places
     .filter(({ parent }) => parent !== undefined)
     .sort((a, b) => (a.stamp === b.stamp ? b.depth - a.depth : a.stamp - b.stamp));
   const uncounted = entries.filter(({ isCounted }) => !isCounted);
-  const old = uncounted.filter((place) => !protectedNodes.has(place) && place.node.children === undefined);
+  const old = uncounted.filter(({ size, node }) => size.earlier === 0 && node.children === undefined);
 
   const some = (list: readonly Place[], saving: (place: Place) => number): readonly Place[] => {
     let left = bytes;
