@@ -60,7 +60,8 @@ const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
 
 /** Options that are undefined count as not given. @throws ValidationError that names the wrong option. */
 export function checkOptions(options: object): void {
-  for (const [name, value] of Object.entries(options)) {
+  for (const name of Object.keys(options)) {
+    const value = (options as Record<string, unknown>)[name];
     if (value === undefined) continue;
     const problem = checks.get(name)?.(value, name);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);

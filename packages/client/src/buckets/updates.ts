@@ -8,6 +8,7 @@ import type { Deadline } from "../waits/deadline.js";
 import { writingOf } from "./asked.js";
 import { foundValue, tell, writtenOf, type Resolved, type Written } from "./found.js";
 import { contentTypeOf, keeping } from "./kept.js";
+import { checkOptions } from "./option-check.js";
 import type { UpdateOptions } from "./options.js";
 import type { Draft, Send } from "./shared-write.js";
 import { Turns, type Sharing, type Turn } from "./turns.js";
@@ -73,9 +74,18 @@ export class Updates<T> {
     const bytes = given instanceof Promise ? await deadline.within("codec", given) : given;
     const expiry = ttl === undefined ? base.expiry : { ttl };
     const send: Send = async (draft, replaced, { timeoutMs: timeout, signal }) => {
-      const each = { timeout, signal, w, sloppy, explain, ttl: draft.expiry.ttl, expires: draft.expiry.expires };
       const text = replaced instanceof Uint8Array ? contextText(replaced) : replaced;
-      const writing = writingOf({ context: text, ...each }, this.#versions.options, draft.contentType);
+      const each = {
+        context: text,
+        timeout,
+        signal,
+        w,
+        sloppy,
+        explain,
+        ttl: draft.expiry.ttl,
+        expires: draft.expiry.expires,
+      };
+      const writing = writingOf(each, this.#versions.options, draft.contentType);
       // A change record tells what differs from a read, so it does not fit the context of an earlier update's write.
       return this.#versions.send(key, draft.bytes, writing, typeof replaced === "string" ? draft.basis : undefined);
     };
@@ -135,7 +145,10 @@ export class Updates<T> {
     options: UpdateOptions<T>,
     deadline: Deadline,
   ): Promise<{ readonly basis: Basis; readonly current: Current<T> | undefined }> {
-    const read = await this.#versions.read(key, { ...options, explain: false, timeout: deadline.left("turn") });
+    // Also the options of the write, so that a wrong one is refused before `change` runs.
+    checkOptions(options);
+    const { signal, r, sloppy, hedge } = options;
+    const read = await this.#versions.read(key, { signal, r, sloppy, hedge, timeout: deadline.left("turn") });
     const resolve = options.resolve ?? this.#versions.options.resolve ?? unresolvable;
     const basis = this.#versions.basisOf(read, resolve);
     // A ConflictError would give the program this context.

@@ -46,63 +46,73 @@ function fateOfFields(value: object): Fate {
 /** @throws TypeError that says what the format would change. */
 export function refuseChange(format: Format, value: unknown, read: ReadNumbers | undefined): void {
   const change = changeBy(read instanceof Map ? { ...format, read } : format, value);
-  if (change !== undefined) throw new TypeError(change);
+  if (change !== undefined) throw new TypeError(change(""));
 }
 
+/** Says what would change, given its place in the value. So no place is spelled out for the values that are fine. */
+type Change = (place: string) => string;
+
 /**
- * Returns what the format would change, with its place in the value; undefined if nothing. Fields that are undefined are
- * allowed, although they are left out. Call it after the value was encoded, which refuses cycles.
+ * Undefined if the format would change nothing. Fields that are undefined are allowed, although they are left out. Call it
+ * after the value was encoded, which refuses cycles.
  */
-function changeBy(format: Format, value: unknown, place = ""): string | undefined {
+function changeBy(format: Format, value: unknown): Change | undefined {
   switch (typeof value) {
     case "string":
     case "boolean":
       return undefined;
     case "number":
-      return changeOfNumber(format, value, place);
+      return changeOfNumber(format, value);
     case "bigint":
-      return format.keepsBigint === true ? undefined : changed(format, place, value, "what its toJSON gives");
+      return format.keepsBigint === true ? undefined : changed(format, value, "what its toJSON gives");
     case "object":
-      return value === null ? undefined : changeOfObject(format, value, place);
+      if (value === null) return undefined;
+      return Array.isArray(value) ? changeOfList(format, value) : changeOfObject(format, value);
     default:
-      return changed(format, place, value, "nothing");
+      return changed(format, value, "nothing");
   }
 }
 
-function changeOfNumber(format: Format, value: number, place: string): string | undefined {
+function changeOfNumber(format: Format, value: number): Change | undefined {
   const stored = roundedBy(value, format.read);
-  if (stored === undefined) {
-    return format.keepsNaN || Number.isFinite(value) ? undefined : changed(format, place, value, "null");
-  }
-  const advice = /[.eE]/.test(stored) ? "change such a value with bytes()" : "give the codec { bigint: true }";
-  return `the stored number ${stored} was rounded when it was read, and would become ${value}${place && ` at ${place}`}: ${advice}`;
+  if (stored !== undefined) return rounded(stored, value);
+  return format.keepsNaN || Number.isFinite(value) ? undefined : changed(format, value, "null");
 }
 
-function changeOfObject(format: Format, value: object, place: string): string | undefined {
-  if (Array.isArray(value)) {
-    for (let at = 0; at < value.length; at++) {
-      const item = `${place}[${at}]`;
-      const change =
-        value[at] === undefined ? changed(format, item, undefined, "null") : changeBy(format, value[at], item);
-      if (change !== undefined) return change;
-    }
-    return undefined;
-  }
-  const fate = format.fateOf(value);
-  if (fate === "kept") return undefined;
-  if (fate !== "fields") return changed(format, place, value, fate.into);
-  for (const [name, field] of Object.entries(value)) {
-    if (field === undefined) continue;
-    const change = changeBy(format, field, place === "" ? name : `${place}.${name}`);
-    if (change !== undefined) return change;
+function changeOfList(format: Format, list: readonly unknown[]): Change | undefined {
+  for (let at = 0; at < list.length; at++) {
+    const change = list[at] === undefined ? changed(format, undefined, "null") : changeBy(format, list[at]);
+    if (change !== undefined) return within(at, change);
   }
   return undefined;
 }
 
-function changed(format: Format, place: string, value: unknown, into: string): string {
-  const where = place === "" ? "" : ` at ${place}`;
+function changeOfObject(format: Format, value: object): Change | undefined {
+  const fate = format.fateOf(value);
+  if (fate === "kept") return undefined;
+  if (fate !== "fields") return changed(format, value, fate.into);
+  for (const name of Object.keys(value)) {
+    const field = (value as Record<string, unknown>)[name];
+    const change = field === undefined ? undefined : changeBy(format, field);
+    if (change !== undefined) return within(name, change);
+  }
+  return undefined;
+}
+
+function within(step: string | number, change: Change): Change {
+  return (place) => change(typeof step === "number" ? `${place}[${step}]` : `${place && `${place}.`}${step}`);
+}
+
+function rounded(stored: string, value: number): Change {
+  const advice = /[.eE]/.test(stored) ? "change such a value with bytes()" : "give the codec { bigint: true }";
+  return (place) =>
+    `the stored number ${stored} was rounded when it was read, and would become ${value}${place && ` at ${place}`}: ${advice}`;
+}
+
+function changed(format: Format, value: unknown, into: string): Change {
   const hint = format !== msgpackFormat && isKeptByMsgpack(value) ? ", or use msgpack() or a schema" : "";
-  return `${format.name} would turn the ${nameOf(value)}${where} into ${into}: convert it first${hint}`;
+  return (place) =>
+    `${format.name} would turn the ${nameOf(value)}${place && ` at ${place}`} into ${into}: convert it first${hint}`;
 }
 
 function isKeptByMsgpack(value: unknown): boolean {
