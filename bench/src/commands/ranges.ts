@@ -4,7 +4,7 @@
  */
 import { parseArgs } from "node:util";
 import { bytes, type Kvorum } from "@kvorum/client";
-import { HttpClient } from "../../../packages/server/dist/cli/http-client.js";
+import { HttpClient } from "../../../packages/server/dist/cli/http/http-client.js";
 import { refuse, whole, wholes } from "../arguments.js";
 import { Cluster } from "../cluster.js";
 import { repeat, timed } from "../measure.js";

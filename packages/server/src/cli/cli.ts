@@ -12,7 +12,7 @@ import type { RunningNode } from "../runtime/run-node.js";
 import { version } from "../version.js";
 import { KvorumApi } from "./api.js";
 import { exitCodes, type ExitCode } from "./exit.js";
-import { HttpClient } from "./http-client.js";
+import { HttpClient } from "./http/http-client.js";
 import { widthOf, write, type Io } from "./io.js";
 import { clusterOf } from "./known-members.js";
 import { coloursFor, printable, type Colours } from "./output.js";

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvorumApi } from "./api.js";
-import { HttpClient } from "./http-client.js";
+import { HttpClient } from "./http/http-client.js";
 import type { Io } from "./io.js";
 import { rememberMembers } from "./known-members.js";
 

@@ -1,9 +1,11 @@
 /** The requests of a lock, over HTTP. */
 import { randomUUID } from "node:crypto";
 import type { LockKeys } from "@kvorum/client/internal";
-import { expect, keyPath, type KvorumApi } from "./api.js";
+import { expect } from "./http/replies.js";
+import { keyPath } from "./http/paths.js";
+import type { KvorumApi } from "./api.js";
 import { CliError, failedError } from "./exit.js";
-import type { HttpReply } from "./http-client.js";
+import type { HttpReply } from "./http/messages.js";
 
 /** Makes the bucket consistent first, if it is not yet. */
 export async function httpLockKeys(api: KvorumApi, bucket: string, closed: AbortSignal): Promise<LockKeys> {

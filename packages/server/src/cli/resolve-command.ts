@@ -1,6 +1,6 @@
 /** Commands about a key that Kvorum prints, complete and ready to be pasted into a shell. */
 import { operands, quoted } from "@kvorum/core/checks";
-import type { Envelope } from "./api.js";
+import type { Envelope } from "./http/envelope.js";
 import type { Cli, ClientOptions } from "./cli.js";
 import type { Name } from "./inbox/inbox-api.js";
 

@@ -1,5 +1,5 @@
 /** `resolve --pick` and `--value` at a terminal: shows the siblings side by side, and asks before it replaces them. */
-import type { Envelope } from "./api.js";
+import type { Envelope } from "./http/envelope.js";
 import type { Cli } from "./cli.js";
 import { widthOf } from "./io.js";
 import { coloursFor } from "./output.js";

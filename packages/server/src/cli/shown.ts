@@ -4,7 +4,7 @@
  */
 import { clockJson, peekContext } from "@kvorum/core";
 import { nodeText } from "@kvorum/client/internal";
-import type { Envelope, SiblingView } from "./api.js";
+import type { Envelope, SiblingView } from "./http/envelope.js";
 
 export interface Shown {
   /** The shown versions that still exist, in the order in which they were listed. */

@@ -3,7 +3,7 @@
  * why they conflict.
  */
 import { nestingProblem, parseJson } from "@kvorum/core/checks";
-import type { SiblingView } from "./api.js";
+import type { SiblingView } from "./http/envelope.js";
 import { Differences } from "./differences.js";
 import { columnsOf, formatBytes, formatTime, printable, type Colours } from "./output.js";
 

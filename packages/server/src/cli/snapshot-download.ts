@@ -7,7 +7,8 @@ import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LENGTH_HEADER, OFFSET_HEADER, SNAPSHOT_HEADER } from "../doors/rest/backups/snapshots.js";
 import { resumed } from "../tools/resumed.js";
-import { ConnectionError, type Download } from "./http-client.js";
+import { ConnectionError } from "./http/connection-error.js";
+import type { Download } from "./http/messages.js";
 
 /** Sends the request for a snapshot with these headers. Rejects unless the status is 200. */
 type Ask = (headers: Readonly<Record<string, string>>) => Promise<Download>;

@@ -4,7 +4,7 @@ import { VersionVector, type Dot, type Stamp } from "@kvorum/core";
 import { beforeAll, expect, test } from "vitest";
 import { sealContext } from "../../../core/src/versions/context-token.js";
 import { formatActor, formatDot } from "../../../core/src/versions/actor.js";
-import type { Envelope, SiblingView } from "../../src/cli/api.js";
+import type { Envelope, SiblingView } from "../../src/cli/http/envelope.js";
 import { resolveCommand } from "../../src/cli/resolve-command.js";
 import { shownWith } from "../../src/cli/shown.js";
 

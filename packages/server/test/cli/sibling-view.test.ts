@@ -1,6 +1,6 @@
 /** Siblings in the terminal: side by side, readable, and without control characters. */
 import { expect, test } from "vitest";
-import type { SiblingView } from "../../src/cli/api.js";
+import type { SiblingView } from "../../src/cli/http/envelope.js";
 import { coloursFor } from "../../src/cli/output.js";
 import { siblingTables, valueLine, valuePreview } from "../../src/cli/sibling-view.js";
 

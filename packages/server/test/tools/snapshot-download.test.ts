@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
-import { HttpClient } from "../../src/cli/http-client.js";
+import { HttpClient } from "../../src/cli/http/http-client.js";
 import type { Snapshot } from "../../src/doors/rest/backups/snapshots.js";
 import { open } from "../../src/open.js";
 import { wholeOf } from "../../src/tools/read-backup.js";

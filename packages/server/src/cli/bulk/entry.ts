@@ -1,7 +1,7 @@
 /** One key to import, from a folder or from a record, or the reason why an item of the source is not imported. */
 import type { ItemKey } from "@kvorum/client";
 import type { BucketChange } from "@kvorum/core";
-import type { LazyBody } from "../http-client.js";
+import type { LazyBody } from "../http/messages.js";
 
 export interface ImportEntry extends ItemKey {
   readonly bytes: number;

@@ -3,7 +3,7 @@
  * decides, and the summary lists them.
  */
 import type { ItemKey } from "@kvorum/client";
-import type { SiblingView } from "../api.js";
+import type { SiblingView } from "../http/envelope.js";
 import { eachAtOnce } from "./pool.js";
 import type { BulkStore, StoredValue } from "./store.js";
 

@@ -2,9 +2,10 @@
 import type { ItemKey } from "@kvorum/client";
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { KvorumApi, SiblingView } from "../api.js";
+import type { KvorumApi } from "../api.js";
+import type { SiblingView } from "../http/envelope.js";
 import { CliError } from "../exit.js";
-import { ConnectionError } from "../http-client.js";
+import { ConnectionError } from "../http/connection-error.js";
 import { allKeys } from "./all-keys.js";
 import { bodyOf, versionsOf, type ImportEntry } from "./entry.js";
 import { refuseOtherCluster } from "./same-cluster.js";

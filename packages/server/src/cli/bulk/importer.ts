@@ -2,7 +2,7 @@
 import { ByteWindow, KvorumError } from "@kvorum/client/internal";
 import { limits } from "@kvorum/core/checks";
 import { CliError, messageOf, problemLine } from "../exit.js";
-import { ConnectionError } from "../http-client.js";
+import { ConnectionError } from "../http/connection-error.js";
 import { shownItem, versionsOf, type ImportEntry, type ImportSource, type Rejected, type SourceItem } from "./entry.js";
 import type { ImportedBucket } from "./imported-bucket.js";
 import { KeyCount } from "./key-count.js";

@@ -14,7 +14,8 @@ import {
   type ValuePage,
 } from "@kvorum/client/internal";
 import { NO_CHANGES, type ClusterView } from "@kvorum/core";
-import type { KvorumApi, SiblingView } from "../api.js";
+import type { KvorumApi } from "../api.js";
+import type { SiblingView } from "../http/envelope.js";
 import { readAll } from "../io.js";
 import { allKeys } from "./all-keys.js";
 import { bodyOf, versionsOf, type ImportEntry } from "./entry.js";

@@ -1,6 +1,6 @@
 /** Where `import` stores keys and `export` reads them: the members themselves (member-store.ts), or one node over HTTP (http-store.ts). */
 import type { ItemKey } from "@kvorum/client";
-import type { SiblingView } from "../api.js";
+import type { SiblingView } from "../http/envelope.js";
 import type { ImportEntry } from "./entry.js";
 
 /** An import may make its bucket consistent or ordered, so a store must look at each write. */

@@ -8,7 +8,7 @@ import { lstat, open, readdir, type FileHandle } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { limits, utf8Length } from "@kvorum/core/checks";
 import { messageOf } from "../exit.js";
-import type { LazyBody } from "../http-client.js";
+import type { LazyBody } from "../http/messages.js";
 import { contentTypeOf } from "./content-types.js";
 import type { ImportEntry, Rejected, SourceItem } from "./entry.js";
 

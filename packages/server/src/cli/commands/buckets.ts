@@ -3,7 +3,8 @@ import type { BucketChange, BucketConfig, MergeRule, MergeRules } from "@kvorum/
 import { changesSettings, mergeRuleNames } from "@kvorum/core/checks";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { formatDuration } from "../../config/duration.js";
-import { secondsOf, type KvorumApi } from "../api.js";
+import { secondsOf } from "../http/request-options.js";
+import type { KvorumApi } from "../api.js";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
 import { printable } from "../output.js";
 import { columns } from "../table.js";

@@ -1,7 +1,8 @@
 /** `entries` and `range`: the lists that have values. With `--json` they wait for the last page, because the output is one document. */
 import { limits } from "@kvorum/core/checks";
 import type { Command } from "commander";
-import type { Entry, KvorumApi } from "../api.js";
+import type { Entry } from "../http/envelope.js";
+import type { KvorumApi } from "../api.js";
 import { addClientCommand, addTimeoutOption, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
 import { keyLine, plural, printable } from "../output.js";
 

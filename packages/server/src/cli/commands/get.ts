@@ -2,11 +2,13 @@
 import type { ItemKey } from "@kvorum/client";
 import { shownNames } from "@kvorum/core/checks";
 import { isUtf8 } from "node:buffer";
-import { contextHeader, envelopeOf, versionOf } from "../api.js";
-import type { Envelope, KvorumApi, QuorumOptions, ReadOptions } from "../api.js";
+import { contextHeader, versionOf } from "../http/replies.js";
+import { envelopeOf, type Envelope } from "../http/envelope.js";
+import type { KvorumApi } from "../api.js";
+import type { QuorumOptions, ReadOptions } from "../http/request-options.js";
 import type { Cli, ClientOptions, KeyOptions } from "../cli.js";
 import { exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
-import type { HttpReply } from "../http-client.js";
+import type { HttpReply } from "../http/messages.js";
 import { formatBytes, plural, printable, printableLines } from "../output.js";
 import { resolveCommand } from "../resolve-command.js";
 

@@ -1,6 +1,8 @@
 /** `history`: the values of a key that were overwritten in a last-write-wins bucket, to view and to restore. */
 import type { Command } from "commander";
-import { keyPath, type KvorumApi, type SiblingView } from "../api.js";
+import { keyPath } from "../http/paths.js";
+import type { KvorumApi } from "../api.js";
+import type { SiblingView } from "../http/envelope.js";
 import { addClientCommand, sortOption, type Cli, type ClientOptions, type KeyOptions } from "../cli.js";
 import { exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
 import type { Name } from "../inbox/inbox-api.js";

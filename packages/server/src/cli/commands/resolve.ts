@@ -4,7 +4,8 @@
  */
 import { namesOfPointer, shownNames, type Choice } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
-import type { Envelope, KvorumApi, SiblingView } from "../api.js";
+import type { Envelope, SiblingView } from "../http/envelope.js";
+import type { KvorumApi } from "../api.js";
 import { addClientCommand, sortOption, wholeNumber, type Cli, type KeyOptions } from "../cli.js";
 import { CliError, exitCodes, failedError, notFoundError, usageError, type ExitCode } from "../exit.js";
 import { InboxApi, type Name, type Unmerged } from "../inbox/inbox-api.js";

@@ -8,7 +8,7 @@ import type { MergeView, WriteBack } from "@kvorum/core/checks";
 import { mergeView } from "../../inbox/merge-view.js";
 import { mergerWith } from "../../inbox/merging.js";
 import { decide, type Undecided, type Way } from "../../inbox/rules.js";
-import type { SiblingView } from "../api.js";
+import type { SiblingView } from "../http/envelope.js";
 
 type Told = SiblingView & { readonly deleted?: boolean };
 

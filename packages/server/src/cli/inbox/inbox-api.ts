@@ -1,9 +1,10 @@
 /** The conflict inbox over HTTP (docs/guide/inbox.md), as `kvorum resolve` uses it. */
 import type { ContentKind } from "@kvorum/core";
 import { writeBack, type Choice, type MergeView, type ShownVersion } from "@kvorum/core/checks";
-import type { KvorumApi, SiblingView } from "../api.js";
+import type { KvorumApi } from "../api.js";
+import type { SiblingView } from "../http/envelope.js";
 import { CliError } from "../exit.js";
-import { query, segment } from "../http-client.js";
+import { query, segment } from "../http/paths.js";
 
 export interface Name {
   readonly bucket: string;

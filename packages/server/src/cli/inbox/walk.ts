@@ -4,7 +4,7 @@
  */
 import { letterOf, shownNames } from "@kvorum/core/checks";
 import { CliError, problemLine } from "../exit.js";
-import { ConnectionError } from "../http-client.js";
+import { ConnectionError } from "../http/connection-error.js";
 import type { KvorumApi } from "../api.js";
 import type { Cli } from "../cli.js";
 import { widthOf } from "../io.js";

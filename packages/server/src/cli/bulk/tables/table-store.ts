@@ -1,7 +1,8 @@
 /** The items of one table, over HTTP. Storing an item again changes nothing, so requests are simply repeated. */
-import { expect, type KvorumApi } from "../../api.js";
+import type { KvorumApi } from "../../api.js";
 import { CliError } from "../../exit.js";
-import { jsonOf, query, segment } from "../../http-client.js";
+import { expect, jsonOf } from "../../http/replies.js";
+import { query, segment } from "../../http/paths.js";
 import { persisting } from "../http-store.js";
 
 export interface Refused {

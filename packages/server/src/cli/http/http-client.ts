@@ -4,97 +4,17 @@
  */
 import { Agent as HttpAgent, request as httpRequest, type ClientRequest, type IncomingMessage } from "node:http";
 import type { Agent as HttpsAgent, AgentOptions } from "node:https";
-import type { Readable } from "node:stream";
 import type { PeerCertificate } from "node:tls";
 import type { TlsOptions } from "@kvorum/client";
 import { namedIn } from "@kvorum/client/tls";
 import { tokenIdOf } from "@kvorum/core/checks";
-import { CliError, exitCodes, failedError, messageOf, usageError } from "./exit.js";
-import { readAll } from "./io.js";
-
-/** A body that is opened only when it is sent, such as a file. */
-export interface LazyBody {
-  readonly bytes: number;
-  open(): Readable;
-}
-
-export interface HttpRequest {
-  readonly method: "GET" | "HEAD" | "PUT" | "PATCH" | "POST" | "DELETE";
-  /** Percent-encoded, with the leading slash and the query. */
-  readonly path: string;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: Uint8Array | LazyBody;
-  /**
-   * Send the headers first, and the body only if the server does not refuse them. A {@link LazyBody} is always sent so.
-   */
-  readonly offer?: boolean;
-  /** The server may need so long for its answer, even if that is more than the usual silence. */
-  readonly patienceMs?: number | undefined;
-}
-
-export interface HttpReply {
-  readonly status: number;
-  readonly headers: Readonly<Record<string, string | undefined>>;
-  readonly body: Buffer;
-}
-
-export interface Download extends Omit<HttpReply, "body"> {
-  readonly body: Readable;
-}
-
-/** No answer arrived. `effect` says whether a write may have happened: `none` if there was never a connection. */
-export class ConnectionError extends CliError {
-  constructor(
-    url: string,
-    cause: NodeJS.ErrnoException,
-    readonly effect: "none" | "unknown",
-  ) {
-    const detail = `no answer from ${url}: ${messageOf(cause) || (cause.code ?? "the connection broke")}${adviceFor(url, cause)}`;
-    super(exitCodes.failed, { type: "urn:kvorum:unreachable", title: "No answer", detail, effect });
-    this.code = cause.code ?? "";
-    this.isUnconnected = neverConnected.has(this.code);
-  }
-
-  /** The system's code, such as `ECONNRESET`; empty if there is none. */
-  readonly code: string;
-
-  /** There was no connection at all, so another node can be asked the same. */
-  readonly isUnconnected: boolean;
-}
-
-function adviceFor(url: string, cause: NodeJS.ErrnoException): string {
-  const { code } = cause;
-  if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
-    return "; use one of those in --url, or add it with kvorum certs node --host";
-  if (code === "CERT_HAS_EXPIRED") return "; renew the node's certificate, or look at this machine's clock";
-  if (code === "CERT_NOT_YET_VALID") return "; look at this machine's clock";
-  if (isDistrusted(cause)) return "; --tls names the ca.crt of the cluster";
-  if (cause.message.includes("wrong version number")) return "; this node uses no TLS, so its URL begins with http:";
-  const isHere = /\/\/(127\.|localhost|\[::1\])/.test(url);
-  if (code === "ECONNREFUSED" && isHere) {
-    return "; is a node running there? --url names another one, and kvorum dev starts three";
-  }
-  // So ends a connection to the port of the peer protocol, which does not speak HTTP.
-  const isPeerPort = code === "ECONNRESET" || code?.startsWith("HPE_") === true;
-  return isPeerPort ? "; if that is the peer port (--listen, 7401), take the one of --http (7400)" : "";
-}
-
-/** How long to wait for a refusal after the server has asked for the body: it sends a refusal immediately. */
-const REFUSAL_GRACE_MS = 20;
-const OFFER_UNANSWERED_MS = 1000;
-const neverConnected = new Set([
-  "ECONNREFUSED",
-  "ENOTFOUND",
-  "EAI_AGAIN",
-  "EHOSTUNREACH",
-  "ENETUNREACH",
-  "ECONNTIMEOUT",
-]);
-
-/** Whether the server's certificate was refused. Then nothing was sent. */
-function isDistrusted({ code = "" }: NodeJS.ErrnoException): boolean {
-  return /CERT|ISSUER|LEAF_SIGNATURE/.test(code);
-}
+import { usageError } from "../exit.js";
+import { readAll } from "../io.js";
+import type { HttpRequest, HttpReply, Download } from "./messages.js";
+import { ConnectionError, neverConnected, isDistrusted, StaleConnection } from "./connection-error.js";
+import { targetOf, type Target } from "./target.js";
+import { isForeign, foreignError } from "./foreign-replies.js";
+import { isOffered, sendBody } from "./send-body.js";
 
 export interface HttpClientOptions {
   /** The most connections that are open at the same time. */
@@ -112,13 +32,6 @@ export interface HttpClientOptions {
   readonly member?: string | true | undefined;
   /** Called if the node can't be reached. Resolves with the URL of another member, which is asked from then on. */
   readonly findOther?: ((url: string) => Promise<string | undefined>) | undefined;
-}
-
-interface Target {
-  readonly url: string;
-  readonly hostname: string;
-  readonly port: string;
-  readonly base: string;
 }
 
 export class HttpClient {
@@ -266,29 +179,6 @@ export class HttpClient {
   }
 }
 
-const KEY_PATH = /^\/v1\/kv\/[^/?]+\/[^/?]+(\?|$)/;
-
-/** Whether an answer would pass for a key's value, or for its absence, although no node has said so. */
-function isForeign({ method, path }: HttpRequest, { status, headers, body }: HttpReply): boolean {
-  if (status === 200)
-    return KEY_PATH.test(path) && (headers["kvorum-context"] ?? headers["kvorum-siblings"]) === undefined;
-  if (status !== 404) return false;
-  const type = headers["content-type"] ?? "";
-  if (type.startsWith("application/vnd.kvorum+json")) return false;
-  return !type.startsWith("application/problem+json") || (method !== "HEAD" && !body.includes("urn:kvorum:not-found"));
-}
-
-function foreignError(url: string, { method, path }: HttpRequest, { status, body }: HttpReply): CliError {
-  const advice = body.includes("urn:kvorum:no-such-route")
-    ? "the URL of a node has no path such as /v1, and a node of an earlier release has fewer routes"
-    : "is that the URL of a node?";
-  const detail = `${url} does not serve ${method} ${path.split("?")[0]} as a node does (HTTP ${status}); ${advice}`;
-  return failedError("not-kvorum", "Not a Kvorum node", detail);
-}
-
-/** The server had already closed this kept-alive connection when the request was sent. */
-class StaleConnection extends ConnectionError {}
-
 /** In so many steps a download's silence is measured. */
 const SILENCE_STEPS = 10;
 
@@ -303,50 +193,6 @@ function endIfSilent(incoming: IncomingMessage, silenceMs: number): void {
     if (steps > SILENCE_STEPS) incoming.destroy(new Error(`silent for ${silenceMs / 1000} seconds`));
   }, silenceMs / SILENCE_STEPS).unref();
   incoming.once("close", () => clearInterval(timer));
-}
-
-function isOffered(body: HttpRequest["body"], offer: boolean | undefined): boolean {
-  return body !== undefined && ("open" in body || offer === true);
-}
-
-function sendBody(outgoing: ClientRequest, { body, offer }: HttpRequest): void {
-  if (body === undefined) {
-    outgoing.end();
-  } else if (!isOffered(body, offer)) {
-    outgoing.end(body);
-  } else {
-    offerBody(outgoing, body);
-  }
-}
-
-/**
- * Sends the headers, and the body when the server has asked for it, unless a refusal follows within {@link
- * REFUSAL_GRACE_MS}.
- */
-function offerBody(outgoing: ClientRequest, body: Uint8Array | LazyBody): void {
-  let settled = false;
-  const send = (): void => {
-    if (settled) return;
-    settle();
-    if (!("open" in body)) return void outgoing.end(body);
-    const source = body.open();
-    source.on("error", (error) => outgoing.destroy(error));
-    outgoing.on("close", () => source.destroy());
-    source.pipe(outgoing);
-  };
-  // A server or proxy may ignore `Expect: 100-continue`. After this time the body is sent anyway (RFC 9110 §10.1.1).
-  let timer = setTimeout(send, OFFER_UNANSWERED_MS);
-  const settle = (): void => {
-    settled = true;
-    clearTimeout(timer);
-  };
-  outgoing.on("continue", () => {
-    clearTimeout(timer);
-    timer = setTimeout(send, REFUSAL_GRACE_MS);
-  });
-  outgoing.on("response", settle);
-  outgoing.on("close", settle);
-  outgoing.flushHeaders();
 }
 
 function flat({ headers }: IncomingMessage): Record<string, string | undefined> {
@@ -370,52 +216,4 @@ function httpsOptions(tls: TlsOptions | undefined, asked: () => HttpClientOption
 function tokenOf(text: string): string {
   if (tokenIdOf(text) !== undefined) return text;
   throw usageError("the token is not valid: tokens begin with kvorum_");
-}
-
-function targetOf(text: string): Target {
-  const { protocol, host, hostname, port, pathname } = parseUrl(text);
-  const base = pathname.replace(/\/$/, "");
-  return {
-    url: `${protocol}//${host}${base}`,
-    hostname: hostname.replace(/^\[(.*)\]$/, "$1"),
-    port: port || (protocol === "https:" ? "443" : "80"),
-    base,
-  };
-}
-
-function parseUrl(text: string): URL {
-  try {
-    const url = new URL(text.includes("://") ? text : `http://${text}`);
-    if ((url.protocol === "http:" || url.protocol === "https:") && url.search === "" && url.hash === "") return url;
-  } catch {
-    // Falls through to the error below.
-  }
-  throw usageError(`${JSON.stringify(text)} is no URL of a node; give one such as http://127.0.0.1:7400`);
-}
-
-/**
- * Encodes one segment of a path. `.` and `..` are valid keys, so their dots are encoded: otherwise the server or a
- * proxy would resolve them.
- */
-export function segment(name: string): string {
-  return name === "." || name === ".." ? name.replaceAll(".", "%2E") : encodeURIComponent(name);
-}
-
-/** `?a=1&b=2`, or nothing when every value is undefined. */
-export function query(values: Readonly<Record<string, string | number | boolean | undefined>>): string {
-  const pairs = Object.entries(values).filter(([, value]) => value !== undefined);
-  if (pairs.length === 0) return "";
-  return `?${pairs.map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`).join("&")}`;
-}
-
-/** @throws CliError if the answer is not a JSON object */
-export function jsonOf(reply: HttpReply): Record<string, unknown> {
-  try {
-    const found: unknown = JSON.parse(reply.body.toString("utf8"));
-    if (typeof found === "object" && found !== null && !Array.isArray(found)) return found as Record<string, unknown>;
-  } catch {
-    // Falls through to the error below.
-  }
-  const start = reply.body.toString("utf8", 0, 80);
-  throw failedError("not-kvorum", "Not a Kvorum node", `the answer is no JSON object: ${JSON.stringify(start)}`);
 }

@@ -1,0 +1,55 @@
+/** The error of a request that got no answer: whether it may have arrived, and what the user can do. */
+import { CliError, exitCodes, messageOf } from "../exit.js";
+
+/** No answer arrived. `effect` says whether a write may have happened: `none` if there was never a connection. */
+export class ConnectionError extends CliError {
+  constructor(
+    url: string,
+    cause: NodeJS.ErrnoException,
+    readonly effect: "none" | "unknown",
+  ) {
+    const detail = `no answer from ${url}: ${messageOf(cause) || (cause.code ?? "the connection broke")}${adviceFor(url, cause)}`;
+    super(exitCodes.failed, { type: "urn:kvorum:unreachable", title: "No answer", detail, effect });
+    this.code = cause.code ?? "";
+    this.isUnconnected = neverConnected.has(this.code);
+  }
+
+  /** The system's code, such as `ECONNRESET`; empty if there is none. */
+  readonly code: string;
+
+  /** There was no connection at all, so another node can be asked the same. */
+  readonly isUnconnected: boolean;
+}
+
+/** The server had already closed this kept-alive connection when the request was sent. */
+export class StaleConnection extends ConnectionError {}
+export const neverConnected = new Set([
+  "ECONNREFUSED",
+  "ENOTFOUND",
+  "EAI_AGAIN",
+  "EHOSTUNREACH",
+  "ENETUNREACH",
+  "ECONNTIMEOUT",
+]);
+
+/** Whether the server's certificate was refused. Then nothing was sent. */
+export function isDistrusted({ code = "" }: NodeJS.ErrnoException): boolean {
+  return /CERT|ISSUER|LEAF_SIGNATURE/.test(code);
+}
+
+function adviceFor(url: string, cause: NodeJS.ErrnoException): string {
+  const { code } = cause;
+  if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
+    return "; use one of those in --url, or add it with kvorum certs node --host";
+  if (code === "CERT_HAS_EXPIRED") return "; renew the node's certificate, or look at this machine's clock";
+  if (code === "CERT_NOT_YET_VALID") return "; look at this machine's clock";
+  if (isDistrusted(cause)) return "; --tls names the ca.crt of the cluster";
+  if (cause.message.includes("wrong version number")) return "; this node uses no TLS, so its URL begins with http:";
+  const isHere = /\/\/(127\.|localhost|\[::1\])/.test(url);
+  if (code === "ECONNREFUSED" && isHere) {
+    return "; is a node running there? --url names another one, and kvorum dev starts three";
+  }
+  // So ends a connection to the port of the peer protocol, which does not speak HTTP.
+  const isPeerPort = code === "ECONNRESET" || code?.startsWith("HPE_") === true;
+  return isPeerPort ? "; if that is the peer port (--listen, 7401), take the one of --http (7400)" : "";
+}

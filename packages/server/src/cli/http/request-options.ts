@@ -1,0 +1,89 @@
+/** The options of reads and writes, and the parameters and headers that carry them. */
+import { parseLifetime } from "@kvorum/core/checks";
+import { usageError } from "../exit.js";
+import type { Parameters } from "./paths.js";
+import { contextHeader } from "./replies.js";
+
+/**
+ * How many replies a request needs, and how long it may take. Words such as `quorum` are passed on as they are: the
+ * server checks them.
+ */
+export interface QuorumOptions {
+  readonly r?: string;
+  readonly w?: string;
+  readonly strict?: boolean;
+  readonly timeoutMs?: number;
+}
+
+export interface ReadOptions extends QuorumOptions {
+  readonly local?: boolean;
+  /** The node merges the siblings. */
+  readonly merge?: boolean;
+}
+
+export interface WriteOptions extends QuorumOptions {
+  /** `current`: the write replaces the versions that a quorum has now. */
+  readonly context?: string | undefined;
+  readonly contentType?: string | undefined;
+  readonly ifAbsent?: boolean | undefined;
+  /** With or without the quotes of its ETag. */
+  readonly ifVersion?: string | undefined;
+  /** A duration, seconds, or `none`. */
+  readonly ttl?: string | undefined;
+  /** Milliseconds since the epoch. */
+  readonly expires?: number | undefined;
+  readonly idempotencyKey?: string;
+  /**
+   * 1 for the first attempt. A higher number tells the server that a write with the same idempotency key may already
+   * exist.
+   */
+  readonly attempt?: number;
+  /** The value is not an edit of what the context covers, so its version must not record changes. */
+  readonly isUnrelated?: boolean;
+  /** Send the headers first, and the body only if the server does not refuse them. */
+  readonly offer?: boolean;
+}
+
+export function readQuery({ r, strict, timeoutMs, local, merge }: ReadOptions): Parameters {
+  const asked = { local: local || undefined, siblings: merge === true ? "merge" : undefined };
+  return { r, sloppy: strict === true ? false : undefined, timeout: timeoutMs, ...asked };
+}
+
+export function writeQuery({ r, w, strict, timeoutMs }: QuorumOptions): Parameters {
+  return { r, w, sloppy: strict === true ? false : undefined, timeout: timeoutMs };
+}
+
+export function writeHeaders(
+  { context, ifAbsent, ifVersion, ttl, expires, idempotencyKey, attempt, isUnrelated }: WriteOptions,
+  writer: string | undefined,
+): Record<string, string> {
+  const headers: Record<string, string> = {};
+  if (writer !== undefined) headers["kvorum-writer"] = encodeURIComponent(writer);
+  if (context !== undefined) headers[contextHeader] = headerSafe(context);
+  if (ttl !== undefined) headers["kvorum-ttl"] = secondsOf(ttl);
+  if (expires !== undefined) headers["kvorum-expires"] = String(expires);
+  if (isUnrelated === true) headers["kvorum-changes"] = "unknown";
+  if (ifAbsent === true) headers["if-none-match"] = "*";
+  if (ifVersion !== undefined) headers["if-match"] = entityTagOf(ifVersion);
+  if (idempotencyKey !== undefined) headers["idempotency-key"] = idempotencyKey;
+  if (attempt !== undefined) headers["kvorum-attempt"] = String(attempt);
+  return headers;
+}
+
+/** A lifetime as people write it, `30m`, `90` or `none`, as the server takes it: in seconds. @throws CliError */
+export function secondsOf(ttl: string): string {
+  const seconds = parseLifetime(ttl);
+  if (typeof seconds === "number") return seconds === 0 ? "none" : String(seconds);
+  throw usageError(`--ttl ${seconds}`);
+}
+
+function headerSafe(context: string): string {
+  if (/^[\x21-\x7e]+$/.test(context)) return context;
+  throw usageError("the context is not one that Kvorum gave: contexts are of A-Z a-z 0-9 - _");
+}
+
+function entityTagOf(version: string): string {
+  const [, , bare] = /^("?)([\x21\x23-\x7e]+)\1$/.exec(version) ?? [];
+  if (bare !== undefined) return `"${bare}"`;
+  throw usageError(`--if-version is ${JSON.stringify(version)}: it takes a version as kvorum get and put print it`);
+}
