@@ -6,8 +6,8 @@ import { applyUpdate } from "../../src/dynamodb/expressions/update.js";
 import { isInRange } from "../../src/dynamodb/pages/bounds.js";
 import { parseStatement } from "../../src/dynamodb/partiql/parser.js";
 import { rowOf } from "../../src/dynamodb/partiql/plan.js";
+import { readsOf } from "../../src/dynamodb/partiql/reads.js";
 import type { Select } from "../../src/dynamodb/partiql/statement.js";
-import { readsOf } from "../../src/dynamodb/partiql/where.js";
 import type { KeySchema } from "../../src/dynamodb/values/keys.js";
 import { itemOf, refusal, set, valueOf } from "./plain.js";
 
@@ -29,6 +29,7 @@ test.each([
   ["name = 'x' AND \"a b\"['c'][0] != 2", true],
   ["gone IS MISSING AND name IS NOT MISSING AND z IS NULL AND name IS NOT NULL", true],
   ["n IN [1, 2] AND n NOT IN (3) AND n NOT BETWEEN 2 AND 3", true],
+  ["table IS MISSING", true],
   ["BEGINS_WITH(name, 'x') = false", false],
   ["NOT (size(name) = 1 OR missing(n))", false],
 ])("WHERE %s is %s", (where, expected) => {
@@ -58,10 +59,19 @@ test.each([
   ['SELECT * FROM t.""', "Path component cannot be an empty string"],
   ["SELECT * FROM t WHERE a = ?", "Number of parameters"],
   ["SELECT * FROM t WHERE a < true", "operand type: BOOL"],
-  ["SELECT * FROM t WHERE a = 1e999999999999", "Number overflow"],
+  ["SELECT * FROM t WHERE a = 1e999999999999", "wasn't well formed"],
+  ["INSERT INTO t VALUE {'a': {'b': [0, 1e200]}}", "supported range under root.b[1]"],
+  ["SELECT * FROM t WHERE NOT", "Unexpected term"],
+  ["SELECT * FROM t WHERE a = 1 or", "Missing right-hand side"],
+  ["SELECT * FROM t WHERE a = SET", "Unexpected keyword"],
+  ["SELECT * FROM t WHERE a.select = 1", "Invalid path dot component"],
+  ["SELECT * FROM t\nWHERE UPPER(a) = 'B'", "Unrecognized function: upper at 2:7:5"],
+  ["SELECT count(a) FROM t", "Unexpected path component at 1:8:5"],
+  ["SELECT * FROM t WHERE size() = 1", "number of operands: 0"],
+  ["FROM t REMOVE a WHERE p = 1", "Unexpected token after expression"],
   ["INSERT INTO t VALUE {'a': <<1, 'b'>>}", "Unsupported data type in Bag"],
   ["INSERT INTO t VALUE {'a': 1, 'a': 2}", "Duplicate keys"],
-  ["UPDATE t SET a = set_add(b, <<1>>)", "must equal the SET value"],
+  ["UPDATE t SET a = set_add(b, <<1>>)", "must equal the assignment value at 1:18:7"],
   ["UPDATE t SET a = 1 REMOVE a.b", "overlap"],
   ["DELETE FROM t RETURNING MODIFIED NEW *", "Invalid returning clause: RETURNING MODIFIED NEW *."],
 ])("%s is refused", (source, message) => expect(refusal(() => parse(source))).toContain(message));
@@ -85,7 +95,7 @@ describe("I460: a SELECT reads each item that its WHERE selects, once", () => {
     const items = Array.from({ length: 16 }, (_, at) => itemOf({ p: at >> 2, s: at & 3, x: rng.below(4) }));
     let queries = 0;
     for (let i = 0; i < count(1_000, 100_000); i++) {
-      const source = condition(rng, rng.below(4));
+      const source = rng.pick(["", "p IN [1, 2] AND "]) + condition(rng, rng.below(4));
       const { where } = parse(`SELECT * FROM t WHERE ${source}`) as Select;
       const { ranges } = readsOf(where, [], SCHEMA) ?? {};
       if (ranges === undefined) continue;
@@ -107,7 +117,25 @@ describe("I460: a SELECT reads each item that its WHERE selects, once", () => {
       isForward: true,
     });
     expect(reads("WHERE p = 1 AND (s <= 2 OR s >= 2)")?.ranges).toEqual([{ hash: [one], equal: [] }]);
+    expect(reads("WHERE p = 2 AND s = 1 OR p = 1 AND s = 2")?.ranges).toEqual([
+      { hash: [one], equal: [two] },
+      { hash: [two], equal: [one] },
+    ]);
+    expect(reads("WHERE p = 1 AND (s < 1 OR s > 2 OR s = 2) ORDER BY s DESC")?.ranges).toEqual([
+      { hash: [one], equal: [], last: { name: "s", operator: ">", values: [two] } },
+      { hash: [one], equal: [two] },
+      { hash: [one], equal: [], last: { name: "s", operator: "<", values: [one] } },
+    ]);
     expect(reads("WHERE p = 1 OR x = 1")).toBeUndefined();
+  });
+
+  test.each([
+    ["begins_with(s, 'b') OR begins_with(s, 'a')", 2],
+    ["begins_with(s, 'a') OR s = 'ab'", 1],
+    ["begins_with(s, 'a') OR s > 'a'", 1],
+  ])("%s is read as %i", (branches, length) => {
+    const { where } = parse(`SELECT * FROM t WHERE p = 1 AND (${branches})`) as Select;
+    expect(readsOf(where, [], { ...SCHEMA, range: [{ name: "s", type: "S" }] })?.ranges).toHaveLength(length);
   });
 
   test.each([

@@ -58,6 +58,9 @@ test("a SELECT pages through its ranges in order, and Limit counts what is read"
   expect(await pagesOf(ranges, 3)).toEqual([["c3", "c2", "a3"], ["a2"]]);
   const keys = "SELECT * FROM songs WHERE album = 'b' AND (track = 3 OR track = 1)";
   expect(await pagesOf(keys, 1)).toEqual([["b1"], ["b3"]]);
+  const ends = "SELECT * FROM songs WHERE album = 'b' AND (track <= 1 OR track BETWEEN 3 AND 3)";
+  expect(await pagesOf(ends, 1)).toEqual([["b1"], ["b3"]]);
+  expect(await pagesOf("SELECT * FROM songs WHERE album = 'a' AND album = 'b'", 1)).toEqual([[]]);
   expect(await pagesOf("SELECT * FROM songs WHERE album = 'a' AND year < 1998", 2)).toEqual([[], ["a3"]]);
   expect((await pagesOf("SELECT * FROM songs WHERE year = 1999", 2)).flat().map(String).sort()).toEqual([
     "a1",
@@ -100,12 +103,14 @@ test("a batch reports an error for each statement", async () => {
   const Statements = each(
     `${select} AND track = 1`,
     `${select} AND track = 2 AND year = 1`,
+    `${select} AND track = 7`,
     select,
     "SELECT * FROM gone",
   );
   const { Responses = [] } = await db.batchExecuteStatement({ Statements });
   expect(Responses.map(({ Item, Error }) => Error?.Code ?? Item)).toEqual([
     { name: "a1" },
+    "ValidationError",
     undefined,
     "ValidationError",
     "ResourceNotFound",
@@ -126,8 +131,11 @@ test("a transaction applies all its statements once, or none", async () => {
   const select = (track: number): string => `SELECT plays FROM songs WHERE album = 't' AND track = ${track}`;
   await run(insert(1));
   await expect(
-    db.executeTransaction({ TransactStatements: each(insert(2), insert(1), `EXISTS(${select(3)})`) }),
+    db.executeTransaction({ TransactStatements: each(insert(2), insert(1), `EXISTS(${select(3)} AND plays = 0)`) }),
   ).rejects.toThrow("[None, DuplicateItem, ConditionalCheckFailed]");
+  await expect(db.executeTransaction({ TransactStatements: each(insert(2), `EXISTS(${select(1)})`) })).rejects.toThrow(
+    "TransactStatements[1]: EXISTS() must contain",
+  );
   const update = "UPDATE songs SET plays = plays + 1 WHERE album = 't' AND track = 1";
   const request = { TransactStatements: each(update, insert(3)), ClientRequestToken: "once" };
   await db.executeTransaction(request);

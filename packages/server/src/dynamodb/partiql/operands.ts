@@ -1,5 +1,5 @@
 /** The lower half of PartiQL's grammar: literals, parameters, paths, functions and the predicates of WHERE. */
-import { type DynamoError, invalid } from "../errors.js";
+import { type DynamoError, invalid, rewording } from "../errors.js";
 import { Grammar } from "../expressions/grammar.js";
 import type { Syntax } from "../expressions/meaning.js";
 import { readNumber } from "../values/number.js";
@@ -13,8 +13,16 @@ const STRING = /^'./s;
 const QUOTED_NAME = /^"./s;
 const WORD = /^[A-Za-z_$]/;
 const NUMBER = /^\.?\d/;
+/** A quote or a comment without its end, or a character that PartiQL has no use for. */
+const UNREADABLE = /^(?:['"]$|\/\*|[^\w$'".,:;?*/%|()[\]{}<>=!+-])/;
+const FUNCTION =
+  /^(?:attribute_(?:exists|not_exists|type)|begins_with|contains|size|missing|if_not_exists|list_append)$/;
+const OPERATOR = /^(?:AND|BETWEEN|IN|IS|LIKE|OR)$/i;
 const KEYWORD =
-  /^(?:AND|AS|BETWEEN|BY|DELETE|FALSE|FROM|IN|INSERT|INTO|IS|LIMIT|MISSING|NOT|NULL|OR|ORDER|REMOVE|RETURNING|SELECT|SET|TRUE|UPDATE|WHERE)$/i;
+  /^(?:AND|AS|BETWEEN|BY|DELETE|FALSE|FROM|IN|INSERT|INTO|IS|LIKE|LIMIT|MISSING|NOT|NULL|OR|ORDER|REMOVE|RETURNING|SELECT|SET|TRUE|UPDATE|WHERE)$/i;
+
+/** What errors call an attribute's value. */
+const ROOT = "root";
 
 /** What may follow IS, beside MISSING. */
 const TYPE_NAMES = { NULL: "NULL", BOOL: "BOOL", BOOLEAN: "BOOL", STRING: "S", LIST: "L", STRUCT: "M", TUPLE: "M" };
@@ -33,10 +41,34 @@ export abstract class Operands extends Grammar {
     protected readonly parameters: readonly AttributeValue[],
   ) {
     super(source, TOKEN);
+    if (this.tokens.some(({ text }) => UNREADABLE.test(text))) throw malformed("");
   }
 
   unexpected(): DynamoError {
-    return malformed(this.peek() === "" ? "Unexpected end of statement" : `Unexpected token: ${this.peek()}`);
+    const token = this.peek();
+    if (OPERATOR.test(token)) return malformed("Unexpected operator");
+    if (KEYWORD.test(token)) return malformed("Unexpected keyword");
+    if (token !== "" && token !== ";") return malformed(`Unexpected token: ${token}`);
+    const lacksSide = /^(?:AND|OR)$/i.test(this.peek(-1));
+    return malformed(lacksSide ? "Missing right-hand side expression of infix operator" : "Unexpected term");
+  }
+
+  /** An error that ends with the line, the column and the length of a token: by default of the next one. */
+  protected errorAt(problem: string, at = this.at): DynamoError {
+    const { text = "", start = this.source.length } = this.tokens[at] ?? {};
+    const lines = this.source.slice(0, start).split("\n");
+    return invalid(`${problem} at ${lines.length}:${(lines.at(-1) as string).length + 1}:${text.length}`);
+  }
+
+  /** The name of the function that is called next, in lower case. */
+  protected seenFunction(): string | undefined {
+    return this.peek(1) === "(" && WORD.test(this.peek()) ? this.peek().toLowerCase() : undefined;
+  }
+
+  /** Reads the call that {@link seenFunction} has seen. */
+  protected callArguments(): Syntax[] {
+    this.next();
+    return this.elements("(", ")", () => this.operand());
   }
 
   protected seesName(): boolean {
@@ -44,7 +76,7 @@ export abstract class Operands extends Grammar {
   }
 
   protected name(): string {
-    if (!this.seesName()) throw this.unexpected();
+    if (!this.seesName()) throw this.peek(-1) === "." ? malformed("Invalid path dot component") : this.unexpected();
     const token = this.next();
     if (token === '""') throw invalid("Path component cannot be an empty string");
     return token.startsWith('"') ? unquoted(token) : token;
@@ -67,7 +99,7 @@ export abstract class Operands extends Grammar {
   private typeTest(tested: Syntax): Syntax {
     if (this.take("MISSING")) return this.call("attribute_not_exists", [tested]);
     const name = this.takeOneOf(Object.keys(TYPE_NAMES) as (keyof typeof TYPE_NAMES)[]);
-    if (name === undefined) throw this.unexpected();
+    if (name === undefined) throw malformed("Expected type name");
     return this.call("attribute_type", [tested, { value: { S: TYPE_NAMES[name] } }]);
   }
 
@@ -95,32 +127,32 @@ export abstract class Operands extends Grammar {
 
   private term(): Syntax {
     if (this.sees("(")) return this.enclosed("(", ")", () => this.condition());
-    if (this.peek(1) === "(" && WORD.test(this.peek())) {
-      const name = this.next().toLowerCase();
-      const args = this.operands();
-      return this.call(
-        name === "missing" ? "attribute_not_exists" : name === "exists" ? "attribute_exists" : name,
-        args,
-      );
-    }
-    return this.seesName() ? { path: this.path() } : { value: this.value() };
+    const name = this.seenFunction();
+    if (name === undefined) return this.seesName() ? { path: this.path() } : { value: this.value() };
+    if (!FUNCTION.test(name)) throw this.errorAt(`Unrecognized function: ${name}`);
+    return this.call(name === "missing" ? "attribute_not_exists" : name, this.callArguments());
   }
 
   /** A literal or a parameter. `readValue` makes its sets canonical, and checks its depth. */
   private value(): AttributeValue {
-    return readValue(this.literal());
+    return readValue(this.literal(ROOT));
   }
 
-  protected literal(): AttributeValue {
+  /** @param place Where in its attribute the value is, for errors. An item has none. */
+  protected literal(place?: string): AttributeValue {
     if (this.take("?")) return this.parameter();
     if (STRING.test(this.peek())) return { S: unquoted(this.next()) };
-    if (this.sees("[")) return { L: this.elements("[", "]", () => this.literal()) };
-    if (this.sees("<<")) return setOf(this.elements("<<", ">>", () => this.literal()));
-    if (this.sees("{")) return this.map();
+    if (this.sees("{")) return this.map(place);
+    const called = this.seenFunction();
+    if (called !== undefined) throw this.errorAt(`Unsupported data type: ${called} under key ${place ?? ROOT}`);
+    let index = 0;
+    const element = (): AttributeValue => this.literal(`${place ?? ROOT}[${index++}]`);
+    if (this.sees("[")) return { L: this.elements("[", "]", element) };
+    if (this.sees("<<")) return setOf(this.elements("<<", ">>", element));
     const word = this.takeOneOf(["NULL", "TRUE", "FALSE"]);
     if (word !== undefined) return word === "NULL" ? { NULL: true } : { BOOL: word === "TRUE" };
     const sign = this.takeOneOf(["+", "-"]) ?? "";
-    return { N: readNumber(sign + this.expectLike(NUMBER)) };
+    return { N: numberOf(sign + this.expectLike(NUMBER), place ?? ROOT) };
   }
 
   private parameter(): AttributeValue {
@@ -133,13 +165,13 @@ export abstract class Operands extends Grammar {
     return this.enclosed(open, close, () => (this.sees(close) ? [] : this.several(",", parse)));
   }
 
-  private map(): AttributeValue {
+  private map(place: string | undefined): AttributeValue {
     const map: Record<string, AttributeValue> = {};
     this.elements("{", "}", () => {
       const name = this.key();
       if (attributeOf(map, name) !== undefined) throw invalid(`Duplicate keys found in a map: ${name}`);
       this.expect(":");
-      setAttribute(map, name, this.literal());
+      setAttribute(map, name, this.literal(place === undefined ? ROOT : `${place}.${name}`));
     });
     return { M: map };
   }
@@ -154,6 +186,16 @@ export abstract class Operands extends Grammar {
 
 export const parametersDiffer = (): DynamoError =>
   invalid("Number of parameters in request and statement don't match.");
+
+function numberOf(text: string, place: string): string {
+  // Amazon's lexer keeps a number's scale in 32 bits.
+  const [, fraction = "", exponent = "0"] = /(?:\.(\d*))?e(.+)/i.exec(text) ?? [];
+  if (Math.abs(fraction.length - Number(exponent)) >= 2 ** 31) throw malformed("");
+  return rewording(
+    (problem) => `${problem} under ${place}`,
+    () => readNumber(text),
+  );
+}
 
 function setOf(members: readonly AttributeValue[]): AttributeValue {
   const [type, another] = new Set(members.map(typeOf));

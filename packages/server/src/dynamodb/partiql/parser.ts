@@ -1,20 +1,18 @@
 /** The statements of DynamoDB's subset of PartiQL. */
 import { invalid } from "../errors.js";
-import { actionOf, type Call, checkDisjoint, conditionOf } from "../expressions/meaning.js";
+import { actionOf, checkDisjoint, conditionOf } from "../expressions/meaning.js";
 import { type Action, type Condition, isSamePath, type Path } from "../expressions/tree.js";
-import { readItem, readValue } from "../values/read.js";
-import { isSetType, typeOf } from "../values/value.js";
+import { readItem } from "../values/read.js";
+import { type AttributeValue, isSetType, typeOf } from "../values/value.js";
 import { malformed, Operands, parametersDiffer } from "./operands.js";
 import type { Ordering, Returning, Select, Statement, Write } from "./statement.js";
 
 /**
- * Throws a ValidationException for what is wrong whichever table the statement names.
- * @param parameters One unchecked value for each `?`.
+ * Throws a ValidationException for what is wrong in the statement for every table.
+ * @param parameters One value for each `?`.
  */
-export function parseStatement(source: string, parameters: readonly unknown[] = []): Statement {
-  if (parameters.length > source.length) throw parametersDiffer();
-  const values = parameters.map((json) => readValue(json));
-  return new Parser(source, values).whole();
+export function parseStatement(source: string, parameters: readonly AttributeValue[] = []): Statement {
+  return new Parser(source, parameters).whole();
 }
 
 const leftOver = (): Error => malformed("Unexpected token after expression");
@@ -31,20 +29,26 @@ class Parser extends Operands {
   private statement(): Statement {
     if (this.sees("SELECT")) return this.select();
     if (this.take("INSERT")) return this.insert();
-    if (this.take("UPDATE")) return this.update(this.table());
+    if (this.take("UPDATE")) return this.update(this.table(), () => this.where());
     if (this.take("DELETE")) return this.delete();
     if (this.take("EXISTS")) return this.exists();
     if (!this.take("FROM")) throw malformed("Expected data manipulation");
     // PartiQL's other way to write an update: FROM t WHERE … SET ….
-    return this.update(this.table(), this.where());
+    const [table, where] = [this.table(), this.where()];
+    return this.update(table, () => where);
   }
 
   private select(): Select {
     this.expect("SELECT");
-    const paths = this.take("*") ? undefined : this.several(",", () => this.path());
+    const paths = this.take("*") ? undefined : this.several(",", () => this.selected());
     this.expect("FROM");
     const [table, index] = this.tableOrIndex();
     return { kind: "select", table, index, paths, where: this.where(), order: this.order() };
+  }
+
+  private selected(): Path {
+    if (this.seenFunction() !== undefined) throw this.errorAt("Unexpected path component");
+    return this.path();
   }
 
   private order(): Ordering[] {
@@ -69,7 +73,7 @@ class Parser extends Operands {
     return { kind: "insert", table, item: readItem(attributes) };
   }
 
-  private update(table: string, earlyWhere?: Condition): Write {
+  private update(table: string, whereOf: () => Condition | undefined): Write {
     const update: Action[] = [];
     do {
       const section = this.takeOneOf(["SET", "REMOVE"]);
@@ -77,20 +81,35 @@ class Parser extends Operands {
       update.push(...this.several(",", () => this.action(section)));
     } while (this.sees("SET") || this.sees("REMOVE"));
     checkDisjoint(update.map((action) => action.path));
-    return { kind: "update", table, update, where: earlyWhere ?? this.where(), returning: this.returning() };
+    return { kind: "update", table, update, where: whereOf(), returning: this.returning() };
   }
 
   private action(section: "SET" | "REMOVE"): Action {
     const path = this.path();
     if (section === "REMOVE") return { op: section, path };
     this.expect("=");
-    const operand = this.operand();
-    const changesSet = "name" in operand && (operand.name === "set_add" || operand.name === "set_delete");
-    return changesSet ? setAction(path, operand) : actionOf(section, path, operand);
+    const called = this.seenFunction();
+    const changesSet = called === "set_add" || called === "set_delete";
+    return changesSet ? this.setAction(path, called.toUpperCase()) : actionOf(section, path, this.operand());
+  }
+
+  /** `SET a = set_add(a, …)` is `ADD a …` of an update expression, and `set_delete` is `DELETE`. */
+  private setAction(path: Path, name: string): Action {
+    const { at } = this;
+    const [set, members, surplus] = this.callArguments();
+    if (set === undefined || members === undefined || surplus !== undefined)
+      throw this.errorAt(`${name} must have exactly two arguments`, at);
+    if (!("path" in set) || !isSamePath(set.path, path))
+      throw this.errorAt(`The first argument to ${name} must equal the assignment value`, at);
+    // Amazon points at the first argument here.
+    if (!("value" in members) || !isSetType(typeOf(members.value)))
+      throw this.errorAt(`The second argument to ${name} must be a value with type SET`, at + 2);
+    return { op: name === "SET_ADD" ? "ADD" : "DELETE", path, value: members.value };
   }
 
   private delete(): Write {
     this.expect("FROM");
+    if (!this.seesName()) throw malformed("Expected identifier for simple path");
     const [table, where, returning] = [this.table(), this.where(), this.returning()];
     if (returning === undefined || returning === "ALL_OLD") return { kind: "delete", table, where, returning };
     const clause = `RETURNING ${returning.replace("UPDATED", "MODIFIED").replace("_", " ")} *`;
@@ -121,16 +140,4 @@ class Parser extends Operands {
     this.expect("*");
     return `${which === "ALL" ? which : "UPDATED"}_${when}` as Returning;
   }
-}
-
-/** `SET a = set_add(a, …)` is `ADD a …` of an update expression, and `set_delete` is `DELETE`. */
-function setAction(path: Path, { name, args }: Call): Action {
-  const [set, members, surplus] = args;
-  if (set === undefined || !("path" in set) || !isSamePath(set.path, path)) {
-    throw invalid(`The first argument to ${name.toUpperCase()} must equal the SET value`);
-  }
-  if (members === undefined || surplus !== undefined || !("value" in members) || !isSetType(typeOf(members.value))) {
-    throw invalid(`The second argument to ${name.toUpperCase()} must be a value with type SET`);
-  }
-  return { op: name === "set_add" ? "ADD" : "DELETE", path, value: members.value };
 }

@@ -6,8 +6,9 @@ import { type PlannedWrite, planWrite, type WriteRules } from "../items/write.js
 import { missingIn, type Selection, selectionOf } from "../pages/selection.js";
 import { indexNamed, isGlobal, type Table } from "../table.js";
 import { type AttributeValue, type Item, setAttribute } from "../values/value.js";
+import { readsOf } from "./reads.js";
 import type { Select, Write } from "./statement.js";
-import { itemNamedBy, readsOf } from "./where.js";
+import { itemNamedBy } from "./where.js";
 
 const allOf = (conditions: readonly Condition[]): Condition => ({ op: "AND", conditions });
 
@@ -33,6 +34,12 @@ export function planStatement(
   const condition = allOf([{ op: "attribute_exists", operands }, ...rest]);
   if (statement.kind === "exists") return planWrite(table, { action: "check", condition, ...shared });
   return planWrite(table, { action: "update", update: statement.update, condition, ...shared });
+}
+
+/** An EXISTS must name an item and ask something of it. */
+export function checkExists(table: Table, { where }: Pick<Select, "where">): void {
+  if ((itemNamedBy(where, table.key)?.rest.length ?? 0) === 0)
+    throw invalid("EXISTS() must contain a single item read with additional condition");
 }
 
 export interface PlannedSelect {
@@ -61,10 +68,10 @@ export function planSelect(table: Table, select: Select, isConsistent: boolean):
   return { selection: { ...selection, filter: where }, ranges: reads?.ranges ?? [undefined] };
 }
 
-/** The key of the item that a SELECT in a batch or a transaction reads. */
+/** The key of the item that a SELECT in a batch or a transaction reads. Its WHERE may have nothing else. */
 export function keyOfSelect(table: Table, { index, where }: Select, api: string): Item {
   const named = index === undefined ? itemNamedBy(where, table.key) : undefined;
-  if (named !== undefined) return named.key;
+  if (named?.rest.length === 0) return named.key;
   throw invalid(`Select statements within ${api} must specify the primary key in the where clause.`);
 }
 

@@ -1,6 +1,5 @@
 /** PartiQL's operations: ExecuteStatement, BatchExecuteStatement and ExecuteTransaction. */
 import { DynamoError, invalid, rewording } from "../../../dynamodb/errors.js";
-import { holds } from "../../../dynamodb/expressions/evaluate.js";
 import { consumedByTable, consumedCapacity, isMetered, readUnits, unitsOf } from "../../../dynamodb/items/capacity.js";
 import type { Metering, Usage } from "../../../dynamodb/items/capacity.js";
 import { decodeItem } from "../../../dynamodb/items/stored.js";
@@ -8,12 +7,13 @@ import type { PlannedWrite, Written } from "../../../dynamodb/items/write.js";
 import { BATCH_WRITES_MAX, STATEMENT_LENGTH_MAX, TRANSACTION_ACTIONS_MAX } from "../../../dynamodb/limits.js";
 import * as members from "../../../dynamodb/members.js";
 import { parseStatement } from "../../../dynamodb/partiql/parser.js";
-import { keyOfSelect, planStatement, rowOf } from "../../../dynamodb/partiql/plan.js";
+import { checkExists, keyOfSelect, planStatement, rowOf } from "../../../dynamodb/partiql/plan.js";
 import type { Select, Statement, Write } from "../../../dynamodb/partiql/statement.js";
 import { boolean, integer, list, readRequest, required, structure, text } from "../../../dynamodb/shapes.js";
 import type { Structure } from "../../../dynamodb/shapes.js";
 import type { Table } from "../../../dynamodb/table.js";
-import type { Item } from "../../../dynamodb/values/value.js";
+import { readValue } from "../../../dynamodb/values/read.js";
+import type { AttributeValue, Item } from "../../../dynamodb/values/value.js";
 import { rightsToWrite, sizeOf } from "../items/answers.js";
 import { checkDistinct } from "../items/ids.js";
 import { fetchItem, writeItem } from "../items/single.js";
@@ -23,7 +23,7 @@ import { readRows } from "../partiql/select.js";
 
 const GIVEN = {
   Statement: required(text({ min: 1, max: STATEMENT_LENGTH_MAX })),
-  Parameters: list(members.attributeValue, { min: 1 }),
+  Parameters: list(members.attributeValue, { min: 1, max: STATEMENT_LENGTH_MAX }),
   ReturnValuesOnConditionCheckFailure: members.returnValuesOnConditionCheckFailure,
 };
 type Given = Structure<typeof GIVEN> & { readonly ConsistentRead?: boolean };
@@ -50,8 +50,10 @@ const DUPLICATE = "Duplicate primary key exists in table";
 
 const isSelect = (statement: Statement): statement is Select => statement.kind === "select";
 
-function parseAlone({ Statement, Parameters }: Given): Statement {
-  const statement = parseStatement(Statement, Parameters);
+const parametersOf = ({ Parameters = [] }: Given): AttributeValue[] => Parameters.map((json) => readValue(json));
+
+function parseAlone(given: Given): Statement {
+  const statement = parseStatement(given.Statement, parametersOf(given));
   if (statement.kind === "exists") throw invalid("EXISTS can only be used in ExecuteTransaction write requests.");
   return statement;
 }
@@ -74,8 +76,7 @@ async function write(context: Context, planned: PlannedWrite): Promise<Written> 
 }
 
 function rowIn(select: Select, stored: Uint8Array | undefined): Item | undefined {
-  const item = stored && decodeItem(stored);
-  return item && (select.where === undefined || holds(select.where, item)) ? rowOf(select, item) : undefined;
+  return stored && rowOf(select, decodeItem(stored));
 }
 
 export const executeStatement: Operation = async (json, context) => {
@@ -162,8 +163,8 @@ export const batchExecuteStatement: Operation = async (json, context) => {
 const inStatement = <T>(at: number, check: () => T): T =>
   rewording((problem) => `Validation failed in TransactStatements[${at}]: ${problem}`, check);
 
-function parseInTransaction({ Statement, Parameters }: Given): Statement {
-  const statement = parseStatement(Statement, Parameters);
+function parseInTransaction(source: string, parameters: readonly AttributeValue[]): Statement {
+  const statement = parseStatement(source, parameters);
   if (isSelect(statement)) {
     if (statement.index !== undefined) throw invalid("Reads on indices are not supported within transactions.");
   } else if (statement.returning !== undefined) {
@@ -175,11 +176,16 @@ function parseInTransaction({ Statement, Parameters }: Given): Statement {
 export const executeTransaction: Operation = async (json, context) => {
   const request = readRequest(TRANSACTION, json);
   const { TransactStatements: given, ReturnConsumedCapacity: metering } = request;
-  const statements = given.map((each, at) => inStatement(at, () => parseInTransaction(each)));
+  const statements = given.map((each, at) => {
+    const parameters = parametersOf(each);
+    return inStatement(at, () => parseInTransaction(each.Statement, parameters));
+  });
   if (statements.every(isSelect)) return selectTogether(context, statements, metering);
   if (statements.some(isSelect)) {
     throw invalid("ExecuteTransaction API does not support both read and write operations in the same request.");
   }
+  for (const [at, each] of statements.entries())
+    if (each.kind === "exists") inStatement(at, () => checkExists(context.table(each.table, "read"), each));
   const writes = planEach([...statements.entries()], ([at, each]) => plan(context, each as Write, given[at], metering));
   const { usages, isReplayed } = await writeTogether(context, writes, request.ClientRequestToken).catch(
     (error: unknown) => rethrowNamingDuplicates(error, writes),

@@ -8,6 +8,7 @@ import { Page } from "../../../dynamodb/pages/page.js";
 import type { Selection } from "../../../dynamodb/pages/selection.js";
 import { checkStartKey } from "../../../dynamodb/pages/start-key.js";
 import { planSelect, type PlannedSelect, rowOf } from "../../../dynamodb/partiql/plan.js";
+import { endsRange } from "../../../dynamodb/partiql/reads.js";
 import type { Select } from "../../../dynamodb/partiql/statement.js";
 import { readItem } from "../../../dynamodb/values/read.js";
 import type { Item } from "../../../dynamodb/values/value.js";
@@ -40,14 +41,14 @@ export async function readRows(context: Context, select: Select, paging: Paging)
   const table = context.table(select.table, "read");
   const planned = planSelect(table, select, paging.isConsistent);
   const { selection, ranges } = planned;
-  if (ranges[0] === undefined) context.allowed(select.table, "list");
+  if (ranges.includes(undefined)) context.allowed(select.table, "list");
   const of = context.primitives.hash64(Buffer.from(JSON.stringify([table.id, select]))).toString(16);
   let { at, after } =
     paging.nextToken === undefined ? { at: 0, after: undefined } : positionIn(paging.nextToken, of, planned);
   let room = paging.limit ?? Infinity;
   let bytes = 0;
   const pages: Page[] = [];
-  do {
+  while (at < ranges.length && room > 0 && bytes < PAGE_BYTES_MAX) {
     const { page, lastKey } = await readRange(context, {
       ...selection,
       range: ranges[at],
@@ -58,8 +59,9 @@ export async function readRows(context: Context, select: Select, paging: Paging)
     room -= page.scannedCount;
     bytes += page.size;
     after = lastKey;
-    if (after === undefined) at++;
-  } while (after === undefined && at < ranges.length && room > 0 && bytes < PAGE_BYTES_MAX);
+    if (after !== undefined) break;
+    at++;
+  }
   const next: Position = { of, at, after };
   return {
     rows: pages.flatMap(({ shown }) =>
@@ -70,12 +72,18 @@ export async function readRows(context: Context, select: Select, paging: Paging)
   };
 }
 
-/** A range that fixes the table's whole key is read like a GetItem, which is cheaper and leaves no page behind it. */
+/**
+ * Unlike a Query, it leaves no empty page behind the last key that a range of the table can hold. A range that fixes the
+ * whole key is read like a GetItem, which is cheaper.
+ */
 async function readRange(context: Context, selection: Selection): Promise<PageRead> {
-  const { table, index, range } = selection;
-  const values = range === undefined || index !== undefined ? [] : [...range.hash, ...range.equal];
-  const attributes = attributesOf(table.key);
-  if (values.length < attributes.length) return readPage(context, selection);
+  const { table, index, range, isReverse } = selection;
+  if (range === undefined || index !== undefined) return readPage(context, selection);
+  const [values, attributes] = [[...range.hash, ...range.equal], attributesOf(table.key)];
+  if (values.length < attributes.length) {
+    const { page, lastKey } = await readPage(context, selection);
+    return { page, lastKey: lastKey && endsRange(lastKey, range, isReverse !== true) ? undefined : lastKey };
+  }
   const key = Object.fromEntries(attributes.map(({ name }, at) => [name, values[at]])) as Item;
   const stored = await fetchItem(context, table, key);
   const page = new Page(selection);

@@ -1,0 +1,132 @@
+/** The ranges of keys that a SELECT reads, in the order of its ORDER BY (I460). */
+import { invalid } from "../errors.js";
+import { holds } from "../expressions/evaluate.js";
+import type { KeyRange } from "../expressions/key-condition.js";
+import type { Condition, KeyTerm } from "../expressions/tree.js";
+import { SELECT_RANGES_MAX } from "../limits.js";
+import { compareValues, equalValues } from "../values/compare.js";
+import type { KeySchema } from "../values/keys.js";
+import { attributeOf, type AttributeValue, type Item, type KeyValue } from "../values/value.js";
+import type { Ordering } from "./statement.js";
+import { checkFits, isEquality, termsOn } from "./where.js";
+
+export interface Reads {
+  /** Disjoint. They may hold more than the WHERE selects, so it also serves as a filter. */
+  readonly ranges: readonly KeyRange[];
+  readonly isForward: boolean;
+}
+
+/** A term for each of the first attributes of a key. Only the last one may be other than an equality. */
+type Branch = readonly KeyTerm[];
+
+const firstValue = ({ values }: KeyTerm): KeyValue => values[0] as KeyValue;
+
+/** The queries that answer a SELECT. Undefined if it does not fix the partition key, and needs a scan. */
+export function readsOf(
+  where: Condition | undefined,
+  order: readonly Ordering[],
+  schema: KeySchema,
+): Reads | undefined {
+  const isDescending = (names: readonly { readonly name: string }[]): boolean =>
+    order.find(({ name }) => names.some((each) => each.name === name))?.isDescending ?? false;
+  const isForward = !isDescending(schema.range);
+  const counts: number[] = [];
+  let branches: readonly Branch[] = [[]];
+  for (const [at, attribute] of [...schema.hash, ...schema.range].entries()) {
+    const role = at < schema.hash.length ? "hash" : "range";
+    const isReversed = role === "hash" ? isDescending([attribute]) : !isForward;
+    const longer: Branch[] = [];
+    let count = 0;
+    for (const branch of branches) {
+      const isOpen = branch.length === at && branch.every(isEquality);
+      const known = Object.fromEntries(branch.map((term) => [term.name, firstValue(term)]));
+      const found = isOpen ? where && termsOn(attribute.name, where, known) : undefined;
+      if (role === "hash" && found?.every(isEquality) !== true) return checkUnordered(where, order);
+      for (const value of found?.flatMap((term) => term.values) ?? []) checkFits(attribute, value, role);
+      const terms = found && disjoint(found);
+      if (isReversed) terms?.reverse();
+      longer.push(...(terms?.map((term) => [...branch, term]) ?? [branch]));
+      count = Math.max(count, terms?.every(isEquality) ? terms.length : Infinity);
+      if (longer.length > SELECT_RANGES_MAX) break;
+    }
+    if (longer.length > SELECT_RANGES_MAX) {
+      if (role === "range") break;
+      throw invalid("Too many decomposed read operations for a given query.");
+    }
+    branches = longer;
+    counts.push(count);
+  }
+  checkOrder(order, schema, counts);
+  return { ranges: branches.map((branch) => rangeOf(branch, schema)), isForward };
+}
+
+function rangeOf(branch: Branch, { hash }: KeySchema): KeyRange {
+  const values = branch.filter(isEquality).map(firstValue);
+  const range = { hash: values.slice(0, hash.length), equal: values.slice(hash.length) };
+  const last = branch[values.length];
+  return last === undefined ? range : { ...range, last };
+}
+
+const lowOf = ({ operator, values }: KeyTerm): AttributeValue | undefined =>
+  operator.startsWith("<") ? undefined : values[0];
+const highOf = ({ operator, values }: KeyTerm): AttributeValue | undefined =>
+  operator.startsWith(">") ? undefined : values.at(-1);
+
+/** The terms in ascending order, each once. Undefined if two overlap, so that an item would be read twice. */
+function disjoint(terms: readonly KeyTerm[]): KeyTerm[] | undefined {
+  const sorted = [...new Map(terms.map((term) => [JSON.stringify(term), term])).values()].sort((a, b) => {
+    const [one, two] = [lowOf(a), lowOf(b)];
+    if (one === undefined || two === undefined) return one === undefined ? -1 : 1;
+    return compareValues(one, two) || (a.operator === ">" ? 1 : -1);
+  });
+  return sorted.every((term, at) => at === 0 || precedes(sorted[at - 1] as KeyTerm, term)) ? sorted : undefined;
+}
+
+function precedes(a: KeyTerm, b: KeyTerm): boolean {
+  const [high, low] = [highOf(a), lowOf(b)];
+  if (high === undefined || low === undefined) return false;
+  if (a.operator === "begins_with" && holds({ op: a.operator, operands: [{ value: low }, { value: high }] }))
+    return false;
+  return (compareValues(high, low) || (a.operator === "<" || b.operator === ">" ? -1 : 1)) < 0;
+}
+
+/** Whether the item of a table is the last one that the range can hold, in the direction in which it is read. */
+export function endsRange(item: Item, { last }: KeyRange, isForward: boolean): boolean {
+  if (last === undefined || last.operator === "begins_with") return false;
+  return equalValues(isForward ? highOf(last) : lowOf(last), attributeOf(item, last.name));
+}
+
+/** A scan has no order. */
+function checkUnordered(where: Condition | undefined, order: readonly Ordering[]): undefined {
+  if (order.length === 0) return;
+  const need =
+    where === undefined
+      ? "WHERE clause in the statement"
+      : "at least one non-optional hash key condition in WHERE clause";
+  throw invalid(`Must have ${need} when using ORDER BY clause.`);
+}
+
+/**
+ * Items are read in the order of the key, and never sorted. So ORDER BY may leave out an earlier key attribute only if
+ * that has one value.
+ * @param counts How many values each of the first key attributes has at most, for one value of those before it.
+ */
+function checkOrder(order: readonly Ordering[], schema: KeySchema, counts: readonly number[]): void {
+  const names = [...schema.hash, ...schema.range].map(({ name }) => name);
+  let previous = -1;
+  for (const [at, { name, isDescending }] of order.entries()) {
+    const place = names.indexOf(name);
+    if (place === -1) throw invalid(`Variable reference ${name} in ORDER BY clause must be part of the primary key`);
+    const skipped = names.findIndex((_, each) => each > previous && each < place && (counts[each] ?? Infinity) > 1);
+    if (skipped !== -1 && skipped < schema.hash.length) {
+      throw invalid(
+        "Must have hash key in ORDER BY clause when more than one hash key condition specified in WHERE clause.",
+      );
+    }
+    const turns = previous >= schema.hash.length && isDescending !== order[at - 1]?.isDescending;
+    if (skipped !== -1 || place <= previous || turns) {
+      throw invalid("The ORDER BY clause must name key attributes in their order, and sort keys in one direction");
+    }
+    previous = place;
+  }
+}
