@@ -26,7 +26,8 @@ export type Reading =
 
 /** `reports` are by member, and were all made in the electorate's epoch. */
 export function judgeRead({ epoch, readers, writers }: Electorate, reports: ReadonlyMap<string, Report>): Reading {
-  const missing = writers.flat().filter((member) => !reports.has(member));
+  const missing: string[] = [];
+  for (const set of writers) for (const member of set) if (!reports.has(member)) missing.push(member);
   let isOpen = isMajority(writers, missing);
   for (const report of reports.values()) {
     // Votes of an earlier epoch were counted among other owners.

@@ -111,6 +111,12 @@ export class Owners {
     return name === this.#options.environment.self || this.#memberOf(name).isAlive;
   }
 
+  /** Sorts other members. So the surveys of one turn share a message, and an owner that pauses delays few of them. */
+  leastSurveyedFirst(members: string[]): string[] {
+    const { calls } = this.#surveys;
+    return members.sort((a, b) => calls.loadOf(this.#memberOf(a)) - calls.loadOf(this.#memberOf(b)));
+  }
+
   prepare(member: string, partition: number, term: Term, listener: Listener, isRepeated = false): void {
     const { environment, peers, acceptor } = this.#options;
     if (member === environment.self)

@@ -1,7 +1,10 @@
-/** Reads a register at any node, in one round trip, if the owners' votes show what is chosen (consensus/reading.ts). */
+/**
+ * Reads a register at any node, if the owners' votes show what is chosen (consensus/reading.ts). Usually any majority agrees,
+ * so the other owners are asked only if the first ones differ, fail or are slow.
+ */
 import type { KeyId } from "../../base/key-id.js";
 import { compareBallots, NO_BALLOT, type Ballot } from "../../consensus/ballot.js";
-import type { Electorate } from "../../consensus/majorities.js";
+import { majorityOf, type Electorate } from "../../consensus/majorities.js";
 import { judgeRead, type Reading, type Report } from "../../consensus/reading.js";
 import { decodeRegister, NO_REGISTER, type Register } from "../../consensus/register.js";
 import type { CallRecord } from "../api/request.js";
@@ -24,7 +27,11 @@ export class Reader implements Listener {
   readonly #states: { readonly ballot: Ballot; readonly body: Uint8Array }[] = [];
   readonly #electorate: Electorate;
   #done: ((register: Register | undefined) => void) | undefined;
-  #askOthers: (() => void) | undefined;
+  #listener: Listener = this;
+  /** The other owners that seem alive and were not asked yet, the least busy first. */
+  #unasked: string[] = [];
+  #unanswered = 0;
+  #isSlow = false;
 
   /** `done` gets undefined if only the proposer can tell. */
   constructor(
@@ -40,22 +47,34 @@ export class Reader implements Listener {
   start(calls: CallRecord[] | undefined): void {
     const { environment, placements, owners } = this.parts;
     const { self, clock } = environment;
-    const { key } = this;
-    const { all } = placements.of(key.partition);
-    const term = { epoch: this.#electorate.epoch, round: 0 };
-    const listener = calls === undefined ? this : traced(this, [{ calls }], "state", clock);
-    const asked = all.filter((member) => member !== self && owners.seemsAlive(member));
+    const { all } = placements.of(this.key.partition);
+    const others = all.filter((member) => member !== self && owners.seemsAlive(member));
+    const isOwner = all.includes(self);
     for (const set of this.#electorate.writers) {
       for (const member of set)
-        if (!asked.includes(member) && (member !== self || !all.includes(self))) this.#reports.set(member, UNHEARD);
+        if (member === self ? !isOwner : !others.includes(member)) this.#reports.set(member, UNHEARD);
     }
-    const askOthers = (): void => {
-      const survey = { id: key.id, term, known: this.#states[0]?.ballot ?? NO_BALLOT };
-      for (const member of asked) owners.survey(member, key, survey, listener);
-    };
-    if (!all.includes(self)) return asked.length === 0 ? this.#end(undefined) : askOthers();
-    this.#askOthers = askOthers;
-    owners.survey(self, key, { id: key.id, term, known: NO_BALLOT }, listener);
+    if (calls !== undefined) this.#listener = traced(this, [{ calls }], "state", clock);
+    this.#unasked = owners.leastSurveyedFirst(others);
+    if (isOwner) this.#ask([self]);
+    else this.#askOthers();
+  }
+
+  #askOthers(): void {
+    const { readers, writers } = this.#electorate;
+    const isFirst = this.#reports.size <= 1 && writers.length === 1 && !this.#isSlow;
+    const [own] = this.#reports.values();
+    const count = isFirst ? majorityOf(readers) - Number(own?.kind === "vote" || own?.kind === "nothing") : Infinity;
+    if (this.#unasked.length === 0) this.#end(undefined);
+    else this.#ask(this.#unasked.splice(0, Math.max(1, count)));
+  }
+
+  #ask(members: readonly string[]): void {
+    const { key } = this;
+    const term = { epoch: this.#electorate.epoch, round: 0 };
+    const survey = { id: key.id, term, known: this.#states[0]?.ballot ?? NO_BALLOT };
+    this.#unanswered += members.length;
+    for (const member of members) this.parts.owners.survey(member, key, survey, this.#listener);
   }
 
   hear(member: string, heard: Heard): void {
@@ -67,13 +86,15 @@ export class Reader implements Listener {
     if (reading.kind === "absent") return this.#end(NO_REGISTER);
     if (reading.kind === "chosen") return this.#end(this.#stateOf(reading.ballot));
     if (reading.kind === "unclear") return this.#end(undefined);
-    const askOthers = this.#askOthers;
-    this.#askOthers = undefined;
-    askOthers?.();
+    if (--this.#unanswered === 0) this.#askOthers();
+    else if (this.#isSlow) this.slow();
   }
 
-  /** The proposer needs only a majority, so it is faster than waiting for the last owner. */
   slow(): void {
+    if (this.#done === undefined) return;
+    this.#isSlow = true;
+    if (this.#unasked.length > 0) return this.#askOthers();
+    // The proposer needs only a majority, so it is faster than waiting for the last owner.
     const { readers } = this.#electorate;
     if (readers.filter((member) => this.#reports.has(member)).length > readers.length / 2) this.#end(undefined);
   }

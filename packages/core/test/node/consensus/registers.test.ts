@@ -89,6 +89,15 @@ describe("a register", () => {
     );
   });
 
+  it("is read from no more than a majority while its owners agree", () => {
+    r.put("n1", "calm", "v");
+    cluster.timeline.run(100);
+    for (const name of names) {
+      const { trace } = valueOf(cluster.get(name, "calm", { id: r.id("calm"), explain: true }));
+      expect(trace?.replicas.filter(({ asked }) => asked === "state")).toHaveLength(2);
+    }
+  });
+
   it("I351: lets 64 writers on one key share rounds, so that none waits long", () => {
     const rounds = r.count("rounds");
     let [done, longestMs] = [0, 0];
@@ -161,6 +170,19 @@ describe("when owners fail", () => {
     for (const name of others) version = versionOf(r.put(name, "k", name, { ifMatch: [version] }));
     expect(cluster.timeline.nowMs - sinceMs).toBeLessThan(2_000);
     expect(r.count("takeovers")).toBe(1);
+  });
+
+  it.each([1, 2])("a read asks the third owner if another is silent (%i), and needs no proposer", (place) => {
+    const r = new RegisterCluster(3);
+    const { cluster } = r;
+    const owners = r.owners("k");
+    const version = versionOf(r.put(owners[0], "k", "v"));
+    cluster.timeline.run(100);
+    cluster.cut(owners[0], owners[place] as string);
+    const sinceMs = cluster.timeline.nowMs;
+    expect(r.read(owners[0], "k")).toEqual({ value: "v", version });
+    expect(cluster.timeline.nowMs - sinceMs).toBeLessThan(100);
+    expect(r.count("writeBacks")).toBe(0);
   });
 
   it("I350: the minority refuses in time and says why, while an available bucket goes on", () => {
