@@ -23,6 +23,8 @@ export interface Table {
   readonly isProtected: boolean;
   /** The rest is only repeated to clients: nothing is throttled or billed. */
   readonly capacity: Capacity;
+  /** When it last began to be paid per request. */
+  readonly onDemandAtMs?: number | undefined;
   readonly tableClass?: string | undefined;
 }
 

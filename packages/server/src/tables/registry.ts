@@ -54,6 +54,11 @@ const PASSING: readonly FailureCode[] = [
   "overloaded",
   "not-owner",
 ];
+/**
+ * A definition that grows must leave this much of its fact unused. Any change can make it compress a little worse, and a
+ * full table must still be able to activate or delete an index, and to lose its protection.
+ */
+const SPARE_ROOM = "A".repeat(96);
 const NOTHING = new Uint8Array();
 
 export class Registry {
@@ -93,7 +98,9 @@ export class Registry {
     if (table === before.table) return next;
     const revision = tableBuckets.revisionAfter(revisionOf(before));
     if (table === undefined) return { ...next, table, dropped: before.table && { ...before.table, revision } };
-    const refusal = tableBuckets.refusalOf(bucketOf({ ...table, revision }));
+    const bucket = bucketOf({ ...table, revision });
+    const spare = grows(before.table, table) ? SPARE_ROOM : "";
+    const refusal = tableBuckets.refusalOf({ ...bucket, definition: bucket.definition + spare });
     if (refusal?.ok === false) throw new NodeFailure(refusal.failure);
     return { ...next, table: { ...table, revision } };
   }
@@ -166,6 +173,11 @@ export class Registry {
 
 function revisionOf({ table, dropped }: Entry): number {
   return Math.max(table?.revision ?? 0, dropped?.revision ?? 0);
+}
+
+/** By more than `false` is longer than `true`. */
+function grows(before: Table | undefined, after: Table): boolean {
+  return before === undefined || JSON.stringify(after).length > JSON.stringify(before).length + 1;
 }
 
 function bucketOf(table: Table): TableBucket {

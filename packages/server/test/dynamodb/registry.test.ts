@@ -6,9 +6,11 @@ import { count } from "../../../core/test/counts.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import type { Table } from "../../src/dynamodb/table.js";
 import { named, newTable } from "../../src/dynamodb/tables/create.js";
+import { describeTable } from "../../src/dynamodb/tables/describe.js";
 import type { CreateTable } from "../../src/dynamodb/tables/members.js";
 import { Catalogue } from "../../src/tables/catalogue.js";
 import { Registry, type Named } from "../../src/tables/registry.js";
+import { TableSizes } from "../../src/tables/sizes.js";
 import { tableInput } from "./door.js";
 import { S, VirtualTables } from "./virtual-tables.js";
 
@@ -91,6 +93,48 @@ test("a table whose register was lost keeps its items, and can still be deleted"
   expect((await change("orders", creating("orders"))).table?.id).toBe("orders");
   await change("orders", dropping);
   expect(catalogue.all()).toEqual([]);
+});
+
+test("a table whose definition has no more room can still lose its protection", async () => {
+  const { change } = doorOf(new VirtualTables(1), "n1");
+  const setting = (more: Partial<Table>) =>
+    change("full", ({ table = tableOf("full"), tags }) => ({ table: { ...table, ...more }, tags }));
+  const noise = Array.from({ length: 300 }, () => randomUUID()).join("");
+  let length = 0;
+  for (let step = 8_192; step >= 2; step /= 2)
+    await setting({ isProtected: true, tableClass: noise.slice(0, length + step) }).then(
+      () => (length += step),
+      (error: Error) => expect(error.message).toContain("use shorter names"),
+    );
+  expect((await setting({ isProtected: false })).table?.isProtected).toBe(false);
+});
+
+test("sizes are exact for a small table, estimated for a larger one, and stay while no majority answers", async () => {
+  const world = new VirtualTables();
+  const key = { hash: [{ name: "g", type: "S" }], range: [] } as const;
+  const projection = { type: "KEYS_ONLY", attributes: [] } as const;
+  world.define("sized", {
+    globalIndexes: [{ name: "some", id: "g0", status: "ACTIVE", key, projection, capacity: {} }],
+  });
+  const table = world.catalogue.find("sized") as Table;
+  const sizes = new TableSizes(world.cluster.node("n1"), world.clock);
+  const sizeAfter = async (from: number, to: number) => {
+    for (let at = from; at < to; at++) {
+      const Item = { pk: S(`${10 + at}`), text: S("x".repeat(40_000)), ...(at % 2 === 0 && { g: S("g") }) };
+      await world.call("PutItem", { TableName: "sized", Item });
+    }
+    world.cluster.timeline.run(2_000);
+    return world.wait(sizes.of(table));
+  };
+  const moment = { status: "ACTIVE", size: await sizeAfter(0, 3) } as const;
+  expect(describeTable(table, { region: "", account: "" }, moment)).toMatchObject({
+    ...{ ItemCount: 3, TableSizeBytes: 3 * 40_008 + 4 },
+    GlobalSecondaryIndexes: [{ ItemCount: 2, IndexSizeBytes: 12 }],
+  });
+  const larger = await sizeAfter(3, 30);
+  expect([larger.count, Math.floor(larger.bytes / 40_008)]).toEqual([30, 30]);
+  for (const member of ["n2", "n3"]) world.cluster.kill(member);
+  expect(await sizeAfter(0, 0)).toEqual(larger);
 });
 
 test.each(["dead", "cut off"])("creating and dropping takes well under a second while a member is %s", async (how) => {

@@ -153,6 +153,7 @@ it("refuses what names no stream, shard or place", async () => {
   expect(await errorOf(iterator({ ShardId: "s".repeat(30) }))).toBe("ResourceNotFoundException");
   await db.deleteTable({ TableName });
   expect(await errorOf(streams.getRecords({ ShardIterator }))).toBe("ResourceNotFoundException");
+  expect(await errorOf(streams.listStreams({ TableName }))).toBe("ResourceNotFoundException");
   expect(doors.errors).toEqual([]);
 });
 

@@ -19,7 +19,7 @@ const index = (IndexName: string, ...names: string[]): GlobalSecondaryIndex => (
 });
 const described = async (TableName: string) => (await doors.client().describeTable({ TableName })).Table;
 
-test("a description repeats what the table was created with, but claims no encryption and no size", async () => {
+test("a description repeats what the table was created with, but claims no encryption", async () => {
   const TableName = await doors.table({
     ...{ BillingMode: "PROVISIONED", ProvisionedThroughput: UNITS, SSESpecification: { Enabled: true } },
     AttributeDefinitions: defined("sk", "pk", "at"),
@@ -27,12 +27,11 @@ test("a description repeats what the table was created with, but claims no encry
     GlobalSecondaryIndexes: [{ ...index("global", "at"), ProvisionedThroughput: UNITS }],
     StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" },
   });
-  await doors.client().putItem({ TableName, Item: KEY });
   const table = await described(TableName);
   const arn = table?.TableArn as string;
   expect(arn).toMatch(new RegExp(`^arn:aws:dynamodb:eu-west-1:\\d{12}:table/${TableName}$`));
   expect(table).toMatchObject({
-    ...{ TableStatus: "ACTIVE", ItemCount: 1, TableSizeBytes: 0, KeySchema: keyOf("pk", "sk") },
+    ...{ TableStatus: "ACTIVE", ItemCount: 0, TableSizeBytes: 0, KeySchema: keyOf("pk", "sk") },
     AttributeDefinitions: defined("at", "pk", "sk"),
     ProvisionedThroughput: UNITS,
     WarmThroughput: { Status: "ACTIVE" },
@@ -76,7 +75,8 @@ const WRONG_TABLES: readonly (readonly [string, Partial<CreateTableInput>])[] = 
     "kvorum:writes=available has no stream",
     { Tags: AVAILABLE, StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } },
   ],
-  ["no resource policies", { ResourcePolicy: "{}" }],
+  ["Resource policies are not supported", { ResourcePolicy: "{}" }],
+  ["Vector indexes are not supported", { VectorIndexes: [{} as never] }],
 ];
 
 test.each(WRONG_TABLES)("CreateTable refuses: %s", async (message, more) => {
@@ -131,7 +131,8 @@ test("UpdateTable changes billing, streams and protection, and refuses what woul
   const update = async (more: Partial<UpdateTableInput>) =>
     (await client.updateTable({ TableName, ...more })).TableDescription;
   await expect(update({})).rejects.toThrow("At least one of");
-  await expect(update({ ReplicaUpdates: [{ Create: { RegionName: "x" } }] })).rejects.toThrow("no global tables");
+  await expect(update({ ReplicaUpdates: [{ Create: { RegionName: "x" } }] })).rejects.toThrow("Global tables are");
+  await expect(update({ GlobalSecondaryIndexUpdates: [{ Update: { IndexName: "one" } }] })).rejects.toThrow("One of");
   const provisioned = { BillingMode: "PROVISIONED", ProvisionedThroughput: UNITS } as const;
   await expect(update(provisioned)).rejects.toThrow("must be specified for index: one");
   await update({
@@ -139,6 +140,7 @@ test("UpdateTable changes billing, streams and protection, and refuses what woul
     GlobalSecondaryIndexUpdates: [{ Update: { IndexName: "one", ProvisionedThroughput: UNITS } }],
   });
   await expect(update(provisioned)).rejects.toThrow("will not change");
+  expect((await described(TableName))?.BillingModeSummary?.BillingMode).toBe("PROVISIONED");
   expect(await update({ BillingMode: "PAY_PER_REQUEST" })).toMatchObject({
     GlobalSecondaryIndexes: [{ ProvisionedThroughput: { ReadCapacityUnits: 0 } }],
   });

@@ -17,7 +17,7 @@ export function contextOf(
   { caller, accessKeyId, region }: Sender,
   { operation, body }: Pick<Context, "operation" | "body">,
 ): Context {
-  const { node, primitives, catalogue, registry, itemCounts, access, account } = served;
+  const { node, primitives, catalogue, registry, sizes, access, account } = served;
   const { clock, log, limits, metrics } = exchange.door;
   const { headers, socket } = exchange.request;
   const attempt = ATTEMPT.exec(String(headers["amz-sdk-request"]))?.[1];
@@ -58,7 +58,7 @@ export function contextOf(
   // One literal without spreads: every request builds it.
   // prettier-ignore
   return {
-    node, primitives, clock, log, catalogue, registry, itemCounts, account, region, caller, accessKeyId, operation, body,
+    node, primitives, clock, log, catalogue, registry, sizes, account, region, caller, accessKeyId, operation, body,
     deadlineAtMs, options, allowed, table,
     hotKeys: metrics.hotKeys,
     host: headers.host ?? "",

@@ -13,7 +13,7 @@ import { begin } from "../../http/exchange.js";
 import type { CorsRules } from "../../http/origins.js";
 import { Refusal } from "../../http/refusal.js";
 import type { HttpDoor } from "../../http/server.js";
-import { ItemCounts } from "../../tables/item-counts.js";
+import { TableSizes } from "../../tables/sizes.js";
 import { contextOf } from "./call.js";
 import { authenticate } from "./callers.js";
 import { answerTo, Exchange } from "./exchange.js";
@@ -45,9 +45,9 @@ const targets = new Map<unknown, Target>(
   ),
 );
 
-export function servedOf(options: Omit<Served, "account" | "itemCounts">, clock: Clock): Served {
+export function servedOf(options: Omit<Served, "account" | "sizes">, clock: Clock): Served {
   const { node } = options;
-  return { ...options, account: accountOf(node.cluster().cluster), itemCounts: new ItemCounts(node, clock) };
+  return { ...options, account: accountOf(node.cluster().cluster), sizes: new TableSizes(node, clock) };
 }
 
 export function createDynamoDoor(http: HttpContext, served: Served): HttpDoor {

@@ -4,7 +4,7 @@ import type { Home } from "../../dynamodb/arn.js";
 import type { Table } from "../../dynamodb/table.js";
 import type { HotKeys } from "../../observability/traffic/hot-keys.js";
 import type { Catalogue } from "../../tables/catalogue.js";
-import type { ItemCounts } from "../../tables/item-counts.js";
+import type { TableSizes } from "../../tables/sizes.js";
 import type { Registry } from "../../tables/registry.js";
 
 /**
@@ -19,7 +19,7 @@ export interface Served extends Pick<Home, "account"> {
   readonly primitives: Primitives;
   readonly catalogue: Catalogue;
   readonly registry: Registry;
-  readonly itemCounts: ItemCounts;
+  readonly sizes: TableSizes;
   readonly access: AccessControl;
 }
 

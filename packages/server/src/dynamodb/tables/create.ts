@@ -12,8 +12,6 @@ import { saysAvailable, tagsOf, type Tags } from "./tags.js";
 /** Without its name and bucket, which {@link named} adds. @throws DynamoError */
 export function newTable(request: CreateTable, { nowMs, unique }: Occasion): { table: Table; tags: Tags } {
   const { AttributeDefinitions: definitions, LocalSecondaryIndexes: local, StreamSpecification: stream } = request;
-  if (request.ResourcePolicy !== undefined)
-    throw invalid("Kvorum has no resource policies: a token says which tables its holder may use");
   const isProvisioned = request.BillingMode !== "PAY_PER_REQUEST";
   const capacity = tableCapacityOf({}, request, isProvisioned);
   if (request.KeySchema.length > definitions.length)
@@ -27,6 +25,7 @@ export function newTable(request: CreateTable, { nowMs, unique }: Occasion): { t
     localIndexes: local === undefined ? [] : localIndexesOf(local, definitions, key),
     globalIndexes: globalIndexesOf(request, isProvisioned),
     isProtected: request.DeletionProtectionEnabled === true,
+    onDemandAtMs: isProvisioned ? undefined : nowMs,
     tableClass: request.TableClass,
   };
   checkIndexes(table);

@@ -4,10 +4,20 @@ import { enabledStream, type Capacity, type GlobalIndex, type Index, type Table 
 import type { KeySchema } from "../values/keys.js";
 import { keyAttributesOf } from "./schema.js";
 
+export interface Size {
+  readonly count: number;
+  readonly bytes: number;
+}
+
+export interface TableSize extends Size {
+  /** By name. */
+  readonly indexes: ReadonlyMap<string, Size>;
+}
+
 export interface Moment {
   /** A table is `ACTIVE` as soon as a change is answered. Only that answer names the change, as Amazon's does. */
   readonly status: "CREATING" | "ACTIVE" | "UPDATING" | "DELETING";
-  readonly itemCount?: number;
+  readonly size?: TableSize;
   /** The global indexes that this change has deleted. */
   readonly deleted?: readonly GlobalIndex[];
 }
@@ -15,13 +25,19 @@ export interface Moment {
 /** What Amazon says of a new table that is paid per request. */
 const WARM = { read: 12_000, write: 4_000 };
 
-export function describeTable(table: Table, home: Home, { status, itemCount = 0, deleted = [] }: Moment): object {
+export function describeTable(table: Table, home: Home, { status, size, deleted = [] }: Moment): object {
   const arn = tableArn(home, table.name);
-  const created = table.createdAtMs / 1000;
+  const ofIndex = (index: Index): object => describeIndex(index, arn, size?.indexes.get(index.name));
+  const ofGlobal = (index: GlobalIndex, shown: Moment["status"]): object => ({
+    ...ofIndex(index),
+    IndexStatus: shown,
+    Backfilling: index.status === "CREATING" ? true : undefined,
+    ...describeCapacity(index.capacity),
+  });
   const [enabled, latest] = [enabledStream(table), table.streams.at(-1)];
   const globalIndexes = [
-    ...table.globalIndexes.map((index) => describeGlobal(index, arn, status === "CREATING" ? status : index.status)),
-    ...deleted.map((index) => describeGlobal(index, arn, "DELETING")),
+    ...table.globalIndexes.map((index) => ofGlobal(index, status === "CREATING" ? status : index.status)),
+    ...deleted.map((index) => ofGlobal(index, "DELETING")),
   ];
   return {
     AttributeDefinitions: keyAttributesOf(table).map(({ name, type }) => ({
@@ -31,16 +47,14 @@ export function describeTable(table: Table, home: Home, { status, itemCount = 0,
     TableName: table.name,
     KeySchema: describeKey(table.key),
     TableStatus: status,
-    CreationDateTime: created,
+    CreationDateTime: table.createdAtMs / 1000,
     ...describeCapacity(table.capacity),
-    TableSizeBytes: 0,
-    ItemCount: itemCount,
+    TableSizeBytes: size?.bytes ?? 0,
+    ItemCount: size?.count ?? 0,
     TableArn: arn,
     TableId: table.id,
-    BillingModeSummary: table.capacity.provisioned
-      ? undefined
-      : { BillingMode: "PAY_PER_REQUEST", LastUpdateToPayPerRequestDateTime: created },
-    LocalSecondaryIndexes: unlessEmpty(table.localIndexes.map((index) => describeIndex(index, arn))),
+    BillingModeSummary: describeBilling(table),
+    LocalSecondaryIndexes: unlessEmpty(table.localIndexes.map(ofIndex)),
     GlobalSecondaryIndexes: unlessEmpty(globalIndexes),
     StreamSpecification: enabled && { StreamEnabled: true, StreamViewType: enabled.viewType },
     LatestStreamLabel: latest?.label,
@@ -57,23 +71,23 @@ export function describeKey({ hash, range }: KeySchema): object[] {
   ];
 }
 
-function describeIndex({ name, key, projection }: Index, arn: string): object {
+function describeIndex({ name, key, projection }: Index, arn: string, size: Size | undefined): object {
   return {
     IndexName: name,
     KeySchema: describeKey(key),
     Projection: { ProjectionType: projection.type, NonKeyAttributes: unlessEmpty(projection.attributes) },
-    IndexSizeBytes: 0,
-    ItemCount: 0,
+    IndexSizeBytes: size?.bytes ?? 0,
+    ItemCount: size?.count ?? 0,
     IndexArn: `${arn}/index/${name}`,
   };
 }
 
-function describeGlobal(index: GlobalIndex, arn: string, status: Moment["status"]): object {
+/** Amazon has none for a table that has always been provisioned. */
+function describeBilling({ capacity, onDemandAtMs }: Table): object | undefined {
+  if (onDemandAtMs === undefined) return undefined;
   return {
-    ...describeIndex(index, arn),
-    IndexStatus: status,
-    Backfilling: index.status === "CREATING" ? true : undefined,
-    ...describeCapacity(index.capacity),
+    BillingMode: capacity.provisioned ? "PROVISIONED" : "PAY_PER_REQUEST",
+    LastUpdateToPayPerRequestDateTime: onDemandAtMs / 1000,
   };
 }
 

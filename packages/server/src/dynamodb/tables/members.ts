@@ -1,6 +1,7 @@
 /** The members of CreateTable and UpdateTable, with their bounds. */
+import { invalid } from "../errors.js";
 import { indexName, tableCalled } from "../members.js";
-import { boolean, integer, list, oneOf, required, structure, text, type Read } from "../shapes.js";
+import { boolean, integer, list, oneOf, required, structure, text, type Read, type Shape } from "../shapes.js";
 import { projectionTypes, streamViewTypes } from "../table.js";
 
 export const keyAttributeName = text({ min: 1, max: 255 });
@@ -49,6 +50,15 @@ const StreamSpecification = structure({ StreamEnabled: required(boolean), Stream
 export const tagKey = text({ min: 1, max: 128 });
 export const tagList = list(structure({ Key: required(tagKey), Value: required(text({ max: 256 })) }));
 
+/** A member that asks for something that Kvorum lacks. To ignore it would be to pretend. An empty list asks for nothing. */
+const unserved = (feature: string, advice: string): Shape<undefined> => ({
+  read(json) {
+    if (!Array.isArray(json) || json.length > 0) throw invalid(`${feature} are not supported: ${advice}`);
+  },
+});
+const ofGlobalTables = unserved("Global tables", "the members of one cluster can be in several zones");
+const ofVectorIndexes = unserved("Vector indexes", "Kvorum has local and global ones");
+
 const SETTINGS = {
   BillingMode: oneOf("PROVISIONED", "PAY_PER_REQUEST"),
   ...CAPACITY,
@@ -56,6 +66,7 @@ const SETTINGS = {
   SSESpecification: structure({ Enabled: boolean }),
   TableClass: oneOf("STANDARD", "STANDARD_INFREQUENT_ACCESS"),
   DeletionProtectionEnabled: boolean,
+  GlobalTableSettingsReplicationMode: ofGlobalTables,
 };
 
 export const CREATE_TABLE = structure({
@@ -66,7 +77,9 @@ export const CREATE_TABLE = structure({
   GlobalSecondaryIndexes: list(globalIndex),
   LocalSecondaryIndexes: list(localIndex),
   Tags: tagList,
-  ResourcePolicy: text(),
+  ResourcePolicy: unserved("Resource policies", "a token says which tables its holder may use"),
+  GlobalTableSourceArn: ofGlobalTables,
+  VectorIndexes: ofVectorIndexes,
 });
 
 export const UPDATE_TABLE = structure({
@@ -76,7 +89,11 @@ export const UPDATE_TABLE = structure({
   GlobalSecondaryIndexUpdates: list(
     structure({ Update: structure({ IndexName, ...CAPACITY }), Create: globalIndex, Delete: structure({ IndexName }) }),
   ),
-  ReplicaUpdates: list(structure({})),
+  ReplicaUpdates: ofGlobalTables,
+  MultiRegionConsistency: ofGlobalTables,
+  GlobalTableWitnessUpdates: ofGlobalTables,
+  DisassociationProtectionEnabled: ofGlobalTables,
+  VectorIndexUpdates: ofVectorIndexes,
 });
 
 export type CreateTable = Read<typeof CREATE_TABLE>;

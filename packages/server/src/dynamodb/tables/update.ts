@@ -11,12 +11,10 @@ import { checkStreamMembers, streamsAfter } from "./stream-settings.js";
 export function checkUpdate(request: UpdateTable): void {
   const { TableName: _name, AttributeDefinitions: definitions, GlobalSecondaryIndexUpdates, ...others } = request;
   const updates = GlobalSecondaryIndexUpdates ?? [];
-  if (updates.length === 0 && Object.keys(others).length === 0)
+  if (updates.length === 0 && Object.values(others).every((member) => member === undefined))
     throw invalid(
       "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates or SSESpecification or ReplicaUpdates is required",
     );
-  if (request.ReplicaUpdates !== undefined)
-    throw invalid("Kvorum has no global tables: the members of one cluster can be in several zones");
   if (request.BillingMode === "PROVISIONED" && request.ProvisionedThroughput === undefined)
     throw invalidParameter("ProvisionedThroughput must be specified when BillingMode is PROVISIONED");
   if (request.StreamSpecification?.StreamEnabled === true) checkStreamMembers(request.StreamSpecification);
@@ -27,6 +25,11 @@ export function checkUpdate(request: UpdateTable): void {
     throw invalidParameter(`One of ${actions} must not be null`);
   if (updates.some((update) => Object.keys(update).length > 1))
     throw invalidParameter(`Only one of ${actions} may be specified`);
+  const idle = updates.find(({ Update }) => Update !== undefined && Object.keys(Update).length === 1)?.Update;
+  if (idle !== undefined)
+    throw invalidParameter(
+      `One of ProvisionedThroughput, OnDemandThroughput or WarmThroughput must be specified for index: ${idle.IndexName}`,
+    );
   const twice = repeated(updates.flatMap((update) => Object.values(update).map(({ IndexName }) => IndexName)));
   if (twice !== undefined)
     throw invalidParameter(
@@ -49,6 +52,7 @@ export function updatedTable(table: Table, request: UpdateTable, occasion: Occas
         ? table.streams
         : streamsAfter(table, stream.StreamEnabled ? stream : { StreamEnabled: false }, occasion.nowMs),
     isProtected: request.DeletionProtectionEnabled ?? table.isProtected,
+    onDemandAtMs: isProvisioned || table.capacity.provisioned === undefined ? table.onDemandAtMs : occasion.nowMs,
     tableClass: request.TableClass ?? table.tableClass,
   };
   checkIndexes(updated);

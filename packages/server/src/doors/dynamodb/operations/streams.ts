@@ -1,5 +1,5 @@
 /** The four operations of DynamoDB Streams. */
-import { firstPageAt, limits, type StreamPosition, type StreamRead } from "@kvorum/core";
+import { firstPageAt, limits, refusalOf, type StreamPosition, type StreamRead } from "@kvorum/core";
 import { parseArn, tableArn } from "../../../dynamodb/arn.js";
 import { DynamoError, invalid } from "../../../dynamodb/errors.js";
 import { tableName } from "../../../dynamodb/members.js";
@@ -11,6 +11,7 @@ import { describeKey } from "../../../dynamodb/tables/describe.js";
 import { NodeFailure } from "../../../inbox/node-keys.js";
 import { held } from "../items/holding.js";
 import type { Context, Operation } from "../operation.js";
+import { found } from "./tables.js";
 
 const RIGHTS = ["read", "list"] as const;
 const STREAMS_MAX = 100;
@@ -56,10 +57,13 @@ interface Found extends Stream {
 
 export const listStreams: Operation = async (json, context) => {
   const { TableName, Limit = STREAMS_MAX, ExclusiveStartStreamArn: after = "" } = readRequest(LIST, json);
-  const name = TableName && context.allowed(TableName, RIGHTS);
-  const streams = context.catalogue
-    .all()
-    .filter((table) => (name === undefined ? mayRead(context, table) : table.name === name))
+  const { catalogue, caller } = context;
+  const only = TableName && context.allowed(TableName, RIGHTS);
+  const tables =
+    only === undefined
+      ? catalogue.all().filter(({ name }) => refusalOf(caller, RIGHTS, name) === undefined)
+      : [found(catalogue.find(only), only)];
+  const streams = tables
     .flatMap((table) => streamsOf(context, table))
     .filter(({ arn }) => arn > after)
     .sort((a, b) => (a.arn < b.arn ? -1 : 1));
@@ -172,17 +176,9 @@ function find(context: Context, arn: string): Found {
   const { table: name, part, account } = parseArn(arn) ?? {};
   if (name === undefined || part?.startsWith("stream/") !== true) throw invalid("Invalid StreamArn");
   const table = account === context.account ? context.catalogue.find(context.allowed(name, RIGHTS)) : undefined;
-  const found = table && streamsOf(context, table).find(({ label }) => part === `stream/${label}`);
-  if (found === undefined) throw notFound(`Stream: ${arn} not found`);
-  return found;
-}
-
-function mayRead(context: Context, { name }: Table): boolean {
-  try {
-    return context.allowed(name, RIGHTS) === name;
-  } catch {
-    return false;
-  }
+  const stream = table && streamsOf(context, table).find(({ label }) => part === `stream/${label}`);
+  if (stream === undefined) throw notFound(`Stream: ${arn} not found`);
+  return stream;
 }
 
 function notFound(what: string): DynamoError {

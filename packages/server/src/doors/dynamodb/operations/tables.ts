@@ -2,9 +2,8 @@
 import { createHash, randomUUID } from "node:crypto";
 import { bucketRights } from "@kvorum/core";
 import { DynamoError, invalid } from "../../../dynamodb/errors.js";
-import { asObject } from "../../../dynamodb/json.js";
 import { indexName as plainName, tableCalled } from "../../../dynamodb/members.js";
-import { boolean, integer, readRequest, required, structure, type Shape } from "../../../dynamodb/shapes.js";
+import { boolean, integer, readRequest, required, structure } from "../../../dynamodb/shapes.js";
 import type { Table } from "../../../dynamodb/table.js";
 import { named, newTable } from "../../../dynamodb/tables/create.js";
 import { describeTable as description } from "../../../dynamodb/tables/describe.js";
@@ -26,7 +25,7 @@ const UPDATE_TTL = structure({
 const TABLES_MAX = 2_500;
 
 export const createTable: Operation = async (json, context) => {
-  const request = readNamed(CREATE_TABLE, json);
+  const request = readRequest(CREATE_TABLE, json);
   const { table, tags } = newTable(request, occasionOf(context));
   const name = context.allowed(request.TableName, "configure");
   if (name !== request.TableName) readRequest(OF_TABLE, { TableName: name });
@@ -43,18 +42,18 @@ export const createTable: Operation = async (json, context) => {
 };
 
 export const updateTable: Operation = async (json, context) => {
-  const request = readNamed(UPDATE_TABLE, json);
+  const request = readRequest(UPDATE_TABLE, json);
   checkUpdate(request);
   const name = context.allowed(request.TableName, "configure");
   const indexesBefore = context.catalogue.find(name)?.globalIndexes ?? [];
   const table = await redefine(context, name, (before) => updatedTable(before, request, occasionOf(context)));
   const deleted = indexesBefore.filter((index) => !table.globalIndexes.some(({ id }) => id === index.id));
-  const itemCount = await context.itemCounts.of(table.bucket);
-  return { TableDescription: description(table, context, { status: "UPDATING", deleted, itemCount }) };
+  const size = await context.sizes.of(table);
+  return { TableDescription: description(table, context, { status: "UPDATING", deleted, size }) };
 };
 
 export const deleteTable: Operation = async (json, context) => {
-  const name = context.allowed(readNamed(OF_TABLE, json).TableName, ["configure", "write"]);
+  const name = context.allowed(readRequest(OF_TABLE, json).TableName, ["configure", "write"]);
   const { dropped } = await change(context, name, ({ table }) => {
     if (found(table, name).isProtected)
       throw invalid(
@@ -68,8 +67,7 @@ export const deleteTable: Operation = async (json, context) => {
 
 export const describeTable: Operation = async (json, context) => {
   const table = described(json, context);
-  const itemCount = await context.itemCounts.of(table.bucket);
-  return { Table: description(table, context, { status: "ACTIVE", itemCount }) };
+  return { Table: description(table, context, { status: "ACTIVE", size: await context.sizes.of(table) }) };
 };
 
 export const listTables: Operation = async (json, { catalogue, caller }) => {
@@ -98,7 +96,7 @@ export const describeTimeToLive: Operation = async (json, context) => {
 
 /** Terraform asks for it. Amazon's first status is `ENABLED` for every table, and only the second one means something. */
 export const describeContinuousBackups: Operation = async (json, context) => {
-  const name = visible(context, readNamed(OF_TABLE, json).TableName);
+  const name = visible(context, readRequest(OF_TABLE, json).TableName);
   if (context.catalogue.find(name) === undefined)
     throw new DynamoError("TableNotFoundException", `Table not found: ${name}`);
   const PointInTimeRecoveryDescription = { PointInTimeRecoveryStatus: "DISABLED" };
@@ -141,18 +139,12 @@ function lastOf({ table, dropped }: Entry, name: string): Table {
   return found(table ?? dropped, name);
 }
 
-/** The operations on tables have their own words for a missing name. */
-function readNamed<T>(shape: Shape<T>, json: unknown): T {
-  if ((asObject(json)["TableName"] ?? null) !== null) return readRequest(shape, json);
-  throw invalid("The parameter 'TableName' is required but was not present in the request");
-}
-
 function described(json: unknown, context: Context): Table {
-  const name = visible(context, readNamed(OF_TABLE, json).TableName);
+  const name = visible(context, readRequest(OF_TABLE, json).TableName);
   return found(context.catalogue.find(name), name);
 }
 
-function found(table: Table | undefined, name: string): Table {
+export function found(table: Table | undefined, name: string): Table {
   if (table !== undefined) return table;
   throw new DynamoError("ResourceNotFoundException", `Requested resource not found: Table: ${name} not found`);
 }
