@@ -89,11 +89,27 @@ describe("single calls", () => {
     ["PutItem", { Item: { ...Key, sk: S("1") } }, "Type mismatch for key sk expected: N actual: S"],
     ["PutItem", { Item: { ...Key, holder: N(1) } }, "Index Key holder Expected: S Actual: N IndexName: byOwner"],
     ["PutItem", { Item: { ...Key, holder: S("") } }, "IndexName: byOwner, IndexKey: holder"],
+    [
+      "PutItem",
+      { Item: { ...Key, holder: S("é".repeat(1025)) } },
+      "2050 bytes Max Size: 2048 bytes IndexName: byOwner",
+    ],
     ["UpdateItem", { Key, ...setting("SET sk = :v", N(2)) }, "Cannot update attribute sk"],
     ["UpdateItem", { Key, ...setting("SET holder = :v", S("")) }, "attempted to update a secondary index key"],
     ["UpdateItem", { Key, UpdateExpression: "SET score = pk" }, "Index Key score Expected: N Actual: S"],
   ])("I467: %s refuses %j", async (operation, request, text) => {
     expect(await call(operation, { TableName: "indexed", ...request })).toEqual(invalid(text));
+  });
+
+  it("I467: an index leaves out older items whose value could not be its key", async () => {
+    tables.define("grown");
+    const holders = [S("x".repeat(2048)), S("x".repeat(2049)), S("\ud800"), S(""), N(1)];
+    for (const [n, holder] of holders.entries())
+      await call("PutItem", { TableName: "grown", Item: { pk: S(`${n}`), holder } });
+    tables.define("grown", { globalIndexes: [byOwner] });
+    const { Items } = await call("Scan", { TableName: "grown", IndexName: "byOwner" });
+    expect(Items).toEqual([{ pk: S("0"), holder: holders[0] }]);
+    expect(await call("UpdateItem", adding("grown", "1"))).toEqual({});
   });
 
   it("count the units of the table, and of each index whose entry changes", async () => {

@@ -2,13 +2,21 @@
 import { invalid } from "../errors.js";
 import { project } from "../expressions/project.js";
 import type { Index } from "../table.js";
-import { checkKeyValue, type KeySchema } from "../values/keys.js";
-import { attributeOf, type Item, scalarOf, typeOf } from "../values/value.js";
+import { checkKeyValue, emptyKeyText, isKeyValue, KEY_BYTES_MAX, type KeySchema } from "../values/keys.js";
+import { valueSize } from "../values/size.js";
+import { attributeOf, type Item, type KeyValue, typeOf } from "../values/value.js";
 import { attributesOf, itemMismatch } from "./keys.js";
+
+const ROLES = ["hash", "range"] as const;
 
 /** An item from before the index may have a value that no write could give it now. Such an item is left out. */
 export function isIndexed(indexKey: KeySchema, item: Item): boolean {
-  return attributesOf(indexKey).every(({ name, type }) => (attributeOf(item, name)?.[type] ?? "") !== "");
+  return ROLES.every((role) =>
+    indexKey[role].every(({ name, type }) => {
+      const value = attributeOf(item, name);
+      return value?.[type] !== undefined && isKeyValue(value, role);
+    }),
+  );
 }
 
 /** The attributes of the item that the index projects. */
@@ -22,7 +30,7 @@ export function entryOf(tableKey: KeySchema, { key, projection }: Index, item: I
 /** Throws unless each of these attributes that belongs to an index's key has its type, and a value that a key may have. */
 export function checkIndexKeys(indexes: readonly Index[], written: Item, by: "put" | "update"): void {
   for (const index of indexes) {
-    for (const role of ["hash", "range"] as const) {
+    for (const role of ROLES) {
       for (const { name, type } of index.key[role]) {
         const value = attributeOf(written, name);
         if (value === undefined) continue;
@@ -30,15 +38,20 @@ export function checkIndexKeys(indexes: readonly Index[], written: Item, by: "pu
           const types = `Expected: ${type} Actual: ${typeOf(value)}`;
           throw itemMismatch(`Type mismatch for Index Key ${name} ${types} IndexName: ${index.name}`);
         }
-        if (scalarOf(value) === "") throw invalid(emptyKeyText(index.name, name, type, by));
+        const bytes = valueSize(value);
+        if (bytes === 0) throw invalid(emptyText(index.name, name, value, by));
+        if (bytes > KEY_BYTES_MAX[role]) {
+          const sizes = `Actual Size: ${bytes} bytes Max Size: ${KEY_BYTES_MAX[role]} bytes`;
+          throw itemMismatch(`Size limit exceeded for Index Key ${name} ${sizes} IndexName: ${index.name}`);
+        }
         checkKeyValue(name, value, role);
       }
     }
   }
 }
 
-function emptyKeyText(index: string, name: string, type: string, by: "put" | "update"): string {
-  const empty = `The AttributeValue for a key attribute cannot contain an empty ${type === "S" ? "string" : "binary"} value.`;
+function emptyText(index: string, name: string, value: KeyValue, by: "put" | "update"): string {
+  const empty = emptyKeyText(value);
   const why =
     by === "put"
       ? `A value specified for a secondary index key is not supported. ${empty} IndexName: ${index}, IndexKey: ${name}`

@@ -30,27 +30,31 @@ export function keyValueOf(text: string, type: KeyType): KeyValue {
   return type === "N" ? { N: numberOfSortable(text) } : { B: Buffer.from(text, "hex").toString("base64") };
 }
 
-const LONE_SURROGATE = /\p{Surrogate}/u;
+export const KEY_BYTES_MAX = { hash: PARTITION_KEY_BYTES_MAX, range: SORT_KEY_BYTES_MAX };
+
+/** UTF-8 cannot tell lone surrogates apart, so two such keys would name one item. */
+const hasLoneSurrogate = ({ S }: KeyValue): boolean => S !== undefined && /\p{Surrogate}/u.test(S);
+
+/** Whether {@link checkKeyValue} accepts the value. */
+export function isKeyValue(value: KeyValue, role: keyof KeySchema): boolean {
+  const bytes = valueSize(value);
+  return bytes > 0 && bytes <= KEY_BYTES_MAX[role] && !hasLoneSurrogate(value);
+}
 
 /** Throws unless a value of the right type may be the key attribute `name`: it is not empty, and not too long. */
 export function checkKeyValue(name: string, value: KeyValue, role: keyof KeySchema): void {
-  const bytes = valueSize(value);
-  if (bytes === 0) {
-    throw invalid(
-      "One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain an empty " +
-        `${value.S === undefined ? "binary" : "string"} value. Key: ${name}`,
-    );
+  if (isKeyValue(value, role)) return;
+  if (scalarOf(value) === "") {
+    throw invalid(`One or more parameter values are not valid. ${emptyKeyText(value)} Key: ${name}`);
   }
-  if (role === "hash" && bytes > PARTITION_KEY_BYTES_MAX) {
-    throw invalidParameter(`Size of hashkey has exceeded the maximum size limit of${PARTITION_KEY_BYTES_MAX} bytes`);
-  }
-  if (role === "range" && bytes > SORT_KEY_BYTES_MAX) {
-    throw invalidParameter(
-      `Aggregated size of all range keys has exceeded the size limit of ${SORT_KEY_BYTES_MAX} bytes`,
-    );
-  }
-  // UTF-8 cannot tell lone surrogates apart, so two such keys would name one item.
-  if (value.S !== undefined && LONE_SURROGATE.test(value.S)) {
+  if (hasLoneSurrogate(value))
     throw invalidParameter(`The value of a key attribute is not valid Unicode. Key: ${name}`);
-  }
+  throw invalidParameter(
+    role === "hash"
+      ? `Size of hashkey has exceeded the maximum size limit of${KEY_BYTES_MAX.hash} bytes`
+      : `Aggregated size of all range keys has exceeded the size limit of ${KEY_BYTES_MAX.range} bytes`,
+  );
 }
+
+export const emptyKeyText = ({ S }: KeyValue): string =>
+  `The AttributeValue for a key attribute cannot contain an empty ${S === undefined ? "binary" : "string"} value.`;
