@@ -1,5 +1,8 @@
 /** The operations on items, as their clients see them. */
 import { describe, expect, it } from "vitest";
+import { encodeItem } from "../../src/dynamodb/items/stored.js";
+import { Page } from "../../src/dynamodb/pages/page.js";
+import { selectionOf } from "../../src/dynamodb/pages/selection.js";
 import type { GlobalIndex, Index } from "../../src/dynamodb/table.js";
 import { adding, at, N, S, VirtualTables } from "./virtual-tables.js";
 
@@ -110,6 +113,14 @@ describe("single calls", () => {
     const { Items } = await call("Scan", { TableName: "grown", IndexName: "byOwner" });
     expect(Items).toEqual([{ pk: S("0"), holder: holders[0] }]);
     expect(await call("UpdateItem", adding("grown", "1"))).toEqual({});
+  });
+
+  it("the scan of a local index can end a page at an item that the index lacks", async () => {
+    const page = new Page(selectionOf(tables.catalogue.find("indexed")!, { indexName: "byRank", isConsistent: false }));
+    page.add(encodeItem(Key));
+    expect([page.scannedCount, page.shown]).toEqual([0, []]);
+    const next = await call("Scan", { TableName: "indexed", IndexName: "byRank", ExclusiveStartKey: page.lastKey });
+    expect([page.lastKey, next]).toMatchObject([Key, { Count: 0 }]);
   });
 
   it("count the units of the table, and of each index whose entry changes", async () => {

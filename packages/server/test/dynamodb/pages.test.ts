@@ -177,6 +177,8 @@ describe("limits, projections and refusals", () => {
     const fetched = await query({ ...local, ProjectionExpression: "note", Limit: 1 });
     expect(fetched).toMatchObject({ Items: [{ note: { S: "note 5" } }], LastEvaluatedKey: entryOf(5) });
     expect(fetched.ConsumedCapacity).toMatchObject({ CapacityUnits: 75, Table: { CapacityUnits: 74 } });
+    const filtered = await clients[0]!.scan({ TableName, ...local, FilterExpression: "attribute_exists(note)" });
+    expect(filtered).toMatchObject({ Count: 0, ScannedCount: 5 });
   });
 
   test("a global index takes several attributes in each part of its key", async () => {
@@ -193,6 +195,7 @@ describe("limits, projections and refusals", () => {
     [{ IndexName: "other" }, "The table does not have the specified index: other"],
     [{ IndexName: "global", ConsistentRead: true }, "Consistent reads are not supported on global secondary indexes"],
     [{ FilterExpression: "sk > :a" }, "can only contain non-primary key attributes: Primary key attribute: sk"],
+    [{ IndexName: "local", FilterExpression: "note = :a" }, "does not project one or more filter attributes: [note]"],
     [{ ProjectionExpression: "team.x" }, "Key attributes must be scalars"],
     [{ Select: "SPECIFIC_ATTRIBUTES" }, "Must specify the AttributesToGet or ProjectionExpression"],
     [{ Select: "COUNT", ProjectionExpression: "note" }, "Cannot specify the ProjectionExpression"],

@@ -2,9 +2,10 @@
 import { holds } from "../expressions/evaluate.js";
 import { project } from "../expressions/project.js";
 import { readUnits, sumOf, unitsOf, type Usage } from "../items/capacity.js";
-import { entryOf } from "../items/entries.js";
+import { entryOf, isIndexed } from "../items/entries.js";
 import { decodeItem } from "../items/stored.js";
 import { PAGE_BYTES_MAX } from "../limits.js";
+import { isGlobal } from "../table.js";
 import { itemSize } from "../values/size.js";
 import type { Item } from "../values/value.js";
 import type { Selection } from "./selection.js";
@@ -45,9 +46,11 @@ export class Page {
   }
 
   add(stored: Uint8Array): void {
-    const { table, index, filter, projection, isFetched, isWhole, isConsistent } = this.selection;
-    this.#count++;
+    const { table, index, range, filter, projection, isFetched, isWhole, isConsistent } = this.selection;
     this.#last = stored;
+    // The scan of a local index reads the whole table.
+    if (index && !isGlobal(index) && range === undefined && !isIndexed(index.key, decodeItem(stored))) return;
+    this.#count++;
     if (filter === undefined && projection === undefined && (index === undefined || index.projection.type === "ALL")) {
       this.#unsized.push(stored);
       this.#unsizedBytes += stored.length;
@@ -56,11 +59,10 @@ export class Page {
     }
     const item = decodeItem(stored);
     const entry = index === undefined ? item : entryOf(table.key, index, item);
-    const seen = isFetched ? item : entry;
     this.#bytes += itemSize(entry);
     if (isFetched) this.#fetchUnits += readUnits(itemSize(item), isConsistent);
-    if (filter !== undefined && !holds(filter, seen)) return;
-    this.shown.push(projection === undefined ? (isWhole === true ? item : entry) : project(projection, seen));
+    if (filter !== undefined && !holds(filter, entry)) return;
+    this.shown.push(projection === undefined ? (isWhole === true ? item : entry) : project(projection, item));
   }
 
   /** Of the items that were read, by Amazon's rules. */

@@ -48,7 +48,8 @@ export function selectionOf(table: Table, asked: Asked): Selection {
     const member = asked.isOlder === true ? "QueryFilter" : "Filter Expression";
     throw invalid(`${member} can only contain non-primary key attributes: Primary key attribute: ${testedKey}`);
   }
-  return { ...asked, table, index, range, isFetched: index !== undefined && needsTable(table, index, asked, tested) };
+  if (index !== undefined && range !== undefined) checkHolds(table, index, tested);
+  return { ...asked, table, index, range, isFetched: index !== undefined && needsTable(table, index, asked) };
 }
 
 function readableIndex(table: Table, { indexName, isConsistent }: Asked): Index | undefined {
@@ -61,6 +62,13 @@ function readableIndex(table: Table, { indexName, isConsistent }: Asked): Index 
   return index;
 }
 
+/** A filter sees only what the index holds. For a scan the rest is missing, and a query may not name it. */
+export function checkHolds(table: Table, index: Index, tested: readonly Path[]): void {
+  const missing = missingIn(table, index, tested).join(", ");
+  if (missing === "") return;
+  throw invalidParameter(`Secondary index ${index.name} does not project one or more filter attributes: [${missing}]`);
+}
+
 /** The attributes among these paths that the index does not hold. */
 export function missingIn(table: Table, index: Index, paths: readonly Path[]): string[] {
   if (index.projection.type === "ALL") return [];
@@ -68,10 +76,10 @@ export function missingIn(table: Table, index: Index, paths: readonly Path[]): s
   return [...new Set(paths.map(([name]) => name))].filter((name) => !held.has(name));
 }
 
-function needsTable(table: Table, index: Index, { isWhole, projection = [] }: Asked, tested: readonly Path[]): boolean {
+function needsTable(table: Table, index: Index, { isWhole, projection = [] }: Asked): boolean {
   if (index.projection.type === "ALL") return false;
   const missing = missingIn(table, index, projection);
-  if (!isGlobal(index)) return isWhole === true || missing.length > 0 || missingIn(table, index, tested).length > 0;
+  if (!isGlobal(index)) return isWhole === true || missing.length > 0;
   if (isWhole === true) {
     throw invalidParameter(
       `Select type ALL_ATTRIBUTES is not supported for global secondary index ${index.name} because its projection type is not ALL`,

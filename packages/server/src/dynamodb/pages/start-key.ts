@@ -4,7 +4,7 @@ import type { KeyRange } from "../expressions/key-condition.js";
 import { attributesOf, checkKey, keyOf } from "../items/keys.js";
 import type { Index, Table } from "../table.js";
 import type { KeySchema } from "../values/keys.js";
-import type { Item } from "../values/value.js";
+import { attributeOf, type Item } from "../values/value.js";
 import { isInRange } from "./bounds.js";
 
 interface Source {
@@ -14,9 +14,18 @@ interface Source {
 
 export const BAD_START_KEY = "The provided starting key is invalid";
 
-/** In an index it has the index's key attributes and the table's, since index keys repeat. */
+/** Is a string, a number and base64. */
+const ANY_KEY = "1000";
+
+/**
+ * In an index it has the index's key attributes and the table's, since index keys repeat. The scan of a local index may
+ * run out of time at an item that the index lacks. It goes on by the table's key alone, so any value does for the rest.
+ */
 export function pageKeyOf({ table, index }: Source, item: Item): Item {
-  return { ...(index && keyOf(index.key, item)), ...keyOf(table.key, item) };
+  const ofIndex = (index ? attributesOf(index.key) : []).map(
+    ({ name, type }) => [name, attributeOf(item, name) ?? { [type]: ANY_KEY }] as const,
+  );
+  return { ...Object.fromEntries(ofIndex), ...keyOf(table.key, item) };
 }
 
 export function checkStartKey(key: Item, { table, index, range }: Source & { range: KeyRange | undefined }): void {

@@ -154,15 +154,15 @@ export class RandomRequests extends RandomExpressions {
     };
   }
 
-  private page(source: keyof typeof KEYS, olderFilter: string | undefined): Json {
+  private page(source: keyof typeof KEYS, isScan: boolean, isOlder: boolean): Json {
     const filter = (): Json =>
-      olderFilter ? this.olderConditions(olderFilter) : { FilterExpression: this.condition() };
-    // Dynalite does not fetch what a local index lacks, and does not refuse to project what a global one lacks.
-    const shown = source === "table" ? this.projected(olderFilter !== undefined) : { IndexName: source };
+      isOlder ? this.olderConditions(isScan ? "ScanFilter" : "QueryFilter") : { FilterExpression: this.condition() };
+    // Dynalite does not fetch what a local index lacks, and refuses no projection or filter for what an index lacks.
+    const shown = source === "table" ? this.projected(isOlder) : { IndexName: source };
     const isProjected = "ProjectionExpression" in shown || "AttributesToGet" in shown;
     return {
       ...shown,
-      ...(source === "local" ? {} : this.maybe(2, filter)),
+      ...((isScan || source === "table") && this.maybe(2, filter)),
       ...this.maybe(2, () => ({ Limit: 1 + this.rng.below(4) })),
       ...(!isProjected && this.maybe(8, () => ({ Select: "COUNT" }))),
     };
@@ -173,14 +173,14 @@ export class RandomRequests extends RandomExpressions {
   }
 
   Scan(isOlder: boolean): Json {
-    return this.page(this.source(), isOlder ? "ScanFilter" : undefined);
+    return this.page(this.source(), true, isOlder);
   }
 
   Query(isOlder: boolean): Json {
     const source = this.source();
     const [hash, range] = KEYS[source];
     const isBounded = range in this.types && !this.oneIn(3);
-    const page = { ...this.page(source, isOlder ? "QueryFilter" : undefined), ScanIndexForward: this.oneIn(2) };
+    const page = { ...this.page(source, false, isOlder), ScanIndexForward: this.oneIn(2) };
     if (isOlder) {
       const term = (name: string, ComparisonOperator: string): Json => ({
         [name]: { ComparisonOperator, AttributeValueList: [this.keyValue(name)] },

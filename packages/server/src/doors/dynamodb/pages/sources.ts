@@ -1,7 +1,6 @@
 /** Where the items of a Query or a Scan come from. Each source gives stored items in order, a batch at a time. */
 import type { ItemPage, PageItem, PageQuery, Reply } from "@kvorum/core";
 import type { KeyRange } from "../../../dynamodb/expressions/key-condition.js";
-import { isIndexed } from "../../../dynamodb/items/entries.js";
 import { indexIdOf, indexKeyOf } from "../../../dynamodb/items/index-keys.js";
 import { namesOfKey } from "../../../dynamodb/items/keys.js";
 import { itemBytesIn } from "../../../dynamodb/items/merging.js";
@@ -28,7 +27,7 @@ export function storedItems(context: Context, selection: Selection, room: Room):
   if (isGlobal(index)) return indexed(context, selection, index, room);
   // The members' indexes may lack a recent write, so a consistent read of a local index cannot use them. Its scans never
   // do: they must have one order, whether they are consistent or not.
-  if (range === undefined) return scanned(context, selection, () => Infinity, index);
+  if (range === undefined) return scanned(context, selection, () => Infinity);
   return isConsistent ? sortedNow(context, selection, index, range) : indexed(context, selection, index, room);
 }
 
@@ -46,18 +45,16 @@ function ranged(context: Context, selection: Selection, { hash, equal, last }: K
   );
 }
 
-async function* scanned(context: Context, selection: Selection, room: Room, index?: Index): Batches {
+function scanned(context: Context, selection: Selection, room: Room): Batches {
   const { table, startKey, segment } = selection;
   const after = startKey && namesOfKey(table.key, startKey);
-  const all = batches(context, selection, room, (query, reply) =>
+  return batches(context, selection, room, (query, reply) =>
     context.node.ranges.scan(
       { ...query, segment, after: query.cursor === undefined ? after : undefined },
       context.options("read"),
       reply,
     ),
   );
-  for await (const batch of all)
-    yield index === undefined ? batch : batch.filter((stored) => isIndexed(index.key, decodeItem(stored)));
 }
 
 function indexed(context: Context, selection: Selection, index: Index, room: Room): Batches {
