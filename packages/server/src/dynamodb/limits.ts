@@ -2,6 +2,8 @@
 
 /** Names and values of an item, its key included, as `itemSize` counts them. */
 export const ITEM_BYTES_MAX = 409_600;
+/** Not Amazon's: an item as it is stored. Only tens of thousands of numbers such as 1e125, written out, take more. */
+export const ITEM_JSON_BYTES_MAX = 4 * 1024 * 1024;
 export const PARTITION_KEY_BYTES_MAX = 2048;
 export const SORT_KEY_BYTES_MAX = 1024;
 export const ATTRIBUTE_NAME_BYTES_MAX = 65_535;

@@ -53,7 +53,7 @@ describe("single calls", () => {
   });
 
   it("create an item by an update, unless that only removes", async () => {
-    await call("UpdateItem", { ...at("plain", "b"), UpdateExpression: "REMOVE x" });
+    await call("UpdateItem", { ...at("plain", "b"), UpdateExpression: "REMOVE x, y.z" });
     expect(await itemOf("plain", "b")).toBeUndefined();
     await call("UpdateItem", at("plain", "b"));
     expect(await itemOf("plain", "b")).toEqual({ pk: S("b") });
@@ -80,6 +80,15 @@ describe("single calls", () => {
       invalid("Item size has"),
     );
     expect(await call("UpdateItem", adding("plain", "d"))).toEqual(invalid("Item size to update"));
+    const unused = { ...at("plain", "d"), ...setting("SET v = if_not_exists(v, :v)", S("x".repeat(409_600))) };
+    expect(await call("UpdateItem", { ...unused, ConditionExpression: "a = b" })).toEqual(
+      invalid("Item size to update"),
+    );
+  });
+
+  it("refuse an item that is small only until its numbers are written out", async () => {
+    const v = { NS: Array.from({ length: 34_000 }, (_, n) => `${n}e121`) };
+    expect(await call("PutItem", { TableName: "plain", Item: { pk: S("e"), v } })).toEqual(invalid("written out"));
   });
 
   const Key = { pk: S("k"), sk: N(1) };

@@ -21,6 +21,17 @@ const wrongType = (): DynamoError => invalid("An operand in the update expressio
 /** The paths that `UPDATED_OLD` and `UPDATED_NEW` project. */
 export const updatedPaths = (update: Update): Path[] => update.map((action) => action.path);
 
+/** The size of the names that an update writes, and of the values that it brings for them, at each use. */
+export function broughtBytes(update: Update): number {
+  const inTerm = (term: Term): number =>
+    "op" in term ? inTerm(term.left) + inTerm(term.right) : "value" in term ? valueSize(term.value) : 0;
+  const inAction = (action: Action): number =>
+    action.op === "REMOVE"
+      ? 0
+      : Buffer.byteLength(action.path[0]) + inTerm(action.op === "SET" ? action.term : { value: action.value });
+  return update.reduce((bytes, action) => bytes + inAction(action), 0);
+}
+
 /**
  * Returns the new item, which shares its unchanged parts with `item`. For a missing item, pass its key.
  * Throws a ValidationException if the update does not fit the item. The caller checks the size of the whole result.

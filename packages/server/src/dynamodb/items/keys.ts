@@ -5,7 +5,7 @@ import type { Table } from "../table.js";
 import { checkKeyValue, type KeyAttribute, type KeySchema, keyText, keyValueOf } from "../values/keys.js";
 import { attributeOf, type AttributeValue, type Item, setAttribute, typeOf } from "../values/value.js";
 
-/** A ValidationException that only the table's definition shows. A transaction makes a cancellation reason of it. */
+/** A ValidationException of an action that does not fit its table. A transaction makes a cancellation reason of it. */
 export class SchemaMismatch extends DynamoError {
   constructor(message: string) {
     super("ValidationException", message);

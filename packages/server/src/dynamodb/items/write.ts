@@ -1,10 +1,10 @@
 /** One write of an item: what can be checked before the item is read, and what the write then makes of it. */
-import { DynamoError, invalid, invalidParameter } from "../errors.js";
+import { DynamoError, invalid } from "../errors.js";
 import { holds } from "../expressions/evaluate.js";
 import { project } from "../expressions/project.js";
 import type { Condition, Update } from "../expressions/tree.js";
-import { applyUpdate, updatedPaths, updateTooLarge } from "../expressions/update.js";
-import { ITEM_BYTES_MAX } from "../limits.js";
+import { applyUpdate, broughtBytes, updatedPaths, updateTooLarge } from "../expressions/update.js";
+import { ITEM_BYTES_MAX, ITEM_JSON_BYTES_MAX } from "../limits.js";
 import { type Index, type Table, WRITES_TAG } from "../table.js";
 import type { KeySchema } from "../values/keys.js";
 import { itemTooLarge } from "../values/read.js";
@@ -12,7 +12,15 @@ import { itemSize } from "../values/size.js";
 import type { Item } from "../values/value.js";
 import { type Usage, writeUsage } from "./capacity.js";
 import { checkIndexKeys } from "./entries.js";
-import { attributesOf, checkKey, checkKeyIn, checkKeysAreScalars, keyOf } from "./keys.js";
+import {
+  attributesOf,
+  checkKey,
+  checkKeyIn,
+  checkKeysAreScalars,
+  itemMismatch,
+  keyOf,
+  SchemaMismatch,
+} from "./keys.js";
 import { decodeItem, encodeItem } from "./stored.js";
 
 export type ReturnValues = "NONE" | "ALL_OLD" | "ALL_NEW" | "UPDATED_OLD" | "UPDATED_NEW";
@@ -81,12 +89,18 @@ export function checkItemSize(item: Item, json: Uint8Array): void {
   if (json.length > ITEM_BYTES_MAX && itemSize(item) > ITEM_BYTES_MAX) throw itemTooLarge();
 }
 
+function storable(item: Item): Uint8Array {
+  const bytes = encodeItem(item);
+  if (bytes.length <= ITEM_JSON_BYTES_MAX) return bytes;
+  throw invalid(`${itemTooLarge().message}: with its numbers written out, its JSON is larger than 4 MB`);
+}
+
 /** Throws the errors that do not depend on the stored item. */
 export function planWrite(table: Table, request: WriteRequest): PlannedWrite {
   const { action, condition, update, returns, showsFailed, isMetered } = request;
   const indexes = table.localIndexes.concat(table.globalIndexes);
   const given = request.action === "put" ? request.item : request.key;
-  const encoded = encodeItem(given);
+  const encoded = storable(given);
   if (action === "put") {
     checkItemSize(given, encoded);
     checkKeyIn(table.key, given);
@@ -106,11 +120,14 @@ function checkUpdate(table: Table, indexes: readonly Index[], update: Update): v
   for (const action of update) {
     const [name] = action.path;
     if (attributesOf(table.key).some((attribute) => attribute.name === name))
-      throw invalidParameter(`Cannot update attribute ${name}. This attribute is part of the key`);
+      throw itemMismatch(`Cannot update attribute ${name}. This attribute is part of the key`);
     if (action.op === "SET" && action.path.length === 1 && "value" in action.term)
       checkIndexKeys(indexes, { [name]: action.term.value }, "update");
   }
   checkKeysAreScalars(table, updatedPaths(update));
+  // Also if the condition fails, or if `if_not_exists` would leave the item small.
+  if (broughtBytes(update.filter(({ op }) => op === "SET")) > ITEM_BYTES_MAX)
+    throw new SchemaMismatch(updateTooLarge().message);
 }
 
 /** Throws if the condition fails, or if the update does not fit the item. Items are parsed only where that is needed. */
@@ -127,7 +144,7 @@ export function applyWrite({ rules, given }: ItemWrite, stored: Uint8Array | und
     [after, next] = [isMetered === true ? decodeItem(given) : undefined, given];
   } else if (action === "update") {
     after = updated(rules, before, given);
-    next = after && encodeItem(after);
+    next = after && storable(after);
   } else if (action === "check") {
     [after, next] = [before, stored];
   }
@@ -136,9 +153,9 @@ export function applyWrite({ rules, given }: ItemWrite, stored: Uint8Array | und
 }
 
 function updated({ update = [], table }: WriteRules, before: Item | undefined, key: Uint8Array): Item | undefined {
-  const after = applyUpdate(update, before ?? decodeItem(key));
   const onlyRemoves = update.length > 0 && update.every(({ op }) => op === "REMOVE" || op === "DELETE");
   if (before === undefined && onlyRemoves) return undefined;
+  const after = applyUpdate(update, before ?? decodeItem(key));
   if (itemSize(after) > ITEM_BYTES_MAX) throw updateTooLarge();
   if (table !== undefined) checkIndexKeys(table.indexes, project(updatedPaths(update), after), "update");
   return after;

@@ -6,19 +6,29 @@ import { NUMBER_DIGITS_MAX, NUMBER_EXPONENT_MAX, NUMBER_EXPONENT_MIN } from "../
 const CANONICAL_INTEGER = /^(?:0|-?[1-9]\d{0,37})$/;
 const DECIMAL = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
 const ZERO = 48;
+const OVERFLOW = "Number overflow. Attempting to store a number with magnitude larger than supported range";
+const UNDERFLOW = "Number underflow. Attempting to store a number with magnitude smaller than supported range";
 
 /** The canonical text of a number. Throws if the text is no number, or cannot be stored exactly. */
 export function readNumber(text: string): string {
   if (CANONICAL_INTEGER.test(text)) return text;
   const [, sign, whole = "", fraction = "", exponent = "0"] = DECIMAL.exec(text) ?? [];
-  if (sign === undefined) {
+  if (sign === undefined || Math.abs(Number(exponent)) >= 2 ** 63) {
     throw invalid(`The parameter cannot be converted to a numeric value${text === "" ? "" : `: ${echo(text)}`}`);
   }
   const digits = whole + fraction;
   const first = digits.search(/[1-9]/);
-  if (first === -1) return "0";
+  if (first === -1) {
+    checkExponent(Number(exponent));
+    return "0";
+  }
   const significant = digits.slice(first, lastNotZero(digits) + 1);
   return (sign === "-" ? "-" : "") + plain(significant, whole.length - first + Number(exponent));
+}
+
+function checkExponent(exponent: number): void {
+  if (exponent > NUMBER_EXPONENT_MAX) throw invalid(OVERFLOW);
+  if (exponent < NUMBER_EXPONENT_MIN) throw invalid(UNDERFLOW);
 }
 
 function lastNotZero(text: string): number {
@@ -32,12 +42,7 @@ function lastNotZero(text: string): number {
  * the memory. Big could do this too, but takes seconds for an item full of long numbers.
  */
 function plain(digits: string, point: number): string {
-  if (point - 1 > NUMBER_EXPONENT_MAX) {
-    throw invalid("Number overflow. Attempting to store a number with magnitude larger than supported range");
-  }
-  if (point - 1 < NUMBER_EXPONENT_MIN) {
-    throw invalid("Number underflow. Attempting to store a number with magnitude smaller than supported range");
-  }
+  checkExponent(point - 1);
   if (digits.length > NUMBER_DIGITS_MAX) {
     throw invalid(`Attempting to store more than ${NUMBER_DIGITS_MAX} significant digits in a Number`);
   }
@@ -45,10 +50,15 @@ function plain(digits: string, point: number): string {
   return point >= digits.length ? digits.padEnd(point, "0") : `${digits.slice(0, point)}.${digits.slice(point)}`;
 }
 
-/** Throws instead of rounding. */
-export const sum = (a: string, b: string): string => readNumber(new Big(a).plus(b).toString());
+/** Throws instead of rounding. Amazon calls a result with too many digits an overflow. */
+function exactly(result: Big): string {
+  if (result.c.length > NUMBER_DIGITS_MAX) throw invalid(OVERFLOW);
+  return readNumber(result.toString());
+}
 
-export const difference = (a: string, b: string): string => readNumber(new Big(a).minus(b).toString());
+export const sum = (a: string, b: string): string => exactly(new Big(a).plus(b));
+
+export const difference = (a: string, b: string): string => exactly(new Big(a).minus(b));
 
 function pointOf(number: string): number {
   const point = number.indexOf(".");
