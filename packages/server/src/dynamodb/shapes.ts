@@ -19,6 +19,8 @@ export type Read<S> = S extends Shape<infer T> ? T : never;
 export interface Bounds {
   readonly min?: number;
   readonly max?: number;
+  /** For a few members, Amazon's message leaves the value out, and spells the path as the request does. */
+  readonly isTerse?: boolean;
 }
 
 const VIOLATIONS_MAX = 10;
@@ -27,21 +29,20 @@ const SHOWN_MAX = 200;
 
 /** Where in the request the reader is, and what it has found. Text is made only when a constraint is broken. */
 export class Reading {
-  readonly path: (string | number)[] = [];
+  readonly path: (string | number | { readonly name: string; readonly inMessages: string })[] = [];
   readonly violations: string[] = [];
 
   /** @param constraint Such as "Member must not be null". */
-  violated(json: unknown, constraint: string): void {
+  violated(json: unknown, constraint: string, isTerse = false): void {
     if (this.violations.length === VIOLATIONS_MAX) return;
-    const value = json === undefined || json === null ? "null" : `'${echo(shown(json, 0))}'`;
-    this.violations.push(
-      `Value ${value} at '${echo(this.path.join("."))}' failed to satisfy constraint: ${constraint}`,
-    );
+    const value = isTerse ? "" : json === undefined || json === null ? "null " : `'${echo(shown(json, 0))}' `;
+    const steps = this.path.map((step) => (typeof step !== "object" ? step : isTerse ? step.name : step.inMessages));
+    this.violations.push(`Value ${value}at '${echo(steps.join("."))}' failed to satisfy constraint: ${constraint}`);
   }
 
-  bound(json: unknown, measure: "length" | "value", actual: number, { min, max }: Bounds): void {
-    if (min !== undefined && actual < min) this.violated(json, atLeast(measure, min));
-    if (max !== undefined && actual > max) this.violated(json, atMost(measure, max));
+  bound(json: unknown, measure: "length" | "value", actual: number, { min, max, isTerse }: Bounds): void {
+    if (min !== undefined && actual < min) this.violated(json, atLeast(measure, min), isTerse);
+    if (max !== undefined && actual > max) this.violated(json, atMost(measure, max), isTerse);
   }
 
   /** Reads an element of a list (counted from 1) or of a map. */
@@ -139,11 +140,13 @@ export const list = <T>(element: Shape<T>, bounds: Bounds = {}): Shape<T[]> => (
   },
 });
 
+type Lengths = Required<Pick<Bounds, "min" | "max">>;
+
 export interface MapLimits extends Bounds {
   /** A shape for the keys, with all its constraints: the message lists them, and not only the broken one. */
   readonly keys?: Shape<string> & { readonly constraints: readonly string[] };
   /** For a map of lists: the bounds of each list's length. */
-  readonly lengths?: Required<Bounds>;
+  readonly lengths?: Lengths;
 }
 
 export const map = <T>(element: Shape<T>, limits: MapLimits = {}): Shape<Record<string, T>> => ({
@@ -166,7 +169,7 @@ export const map = <T>(element: Shape<T>, limits: MapLimits = {}): Shape<Record<
   },
 });
 
-const isWithin = (value: number, { min, max }: Required<Bounds>): boolean => value >= min && value <= max;
+const isWithin = (value: number, { min, max }: Lengths): boolean => value >= min && value <= max;
 
 function fits(shape: Shape<unknown>, json: unknown): boolean {
   const reading = new Reading();
@@ -193,11 +196,12 @@ export function structure<M extends Members>(members: M): Shape<Structure<M>> {
     read(json, reading) {
       const object = asObject(json);
       const result: Record<string, unknown> = {};
-      for (const { name, shape, inMessages } of declared) {
+      for (const step of declared) {
+        const { name, shape } = step;
         const member = object[name] ?? null;
         if (member === null && shape.required !== true) continue;
         if (member === null && shape.missing !== undefined) throw invalid(shape.missing);
-        reading.path.push(inMessages);
+        reading.path.push(step);
         if (member === null) reading.violated(member, NOT_NULL);
         else result[name] = shape.read(member, reading);
         reading.path.pop();

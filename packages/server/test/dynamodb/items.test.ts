@@ -179,6 +179,14 @@ describe("batches", () => {
     expect(await itemOf("plain", "first")).toBeUndefined();
   });
 
+  it("refuse too few keys, and projections of both kinds", async () => {
+    const Keys = [{ pk: S("b1") }];
+    const reading = (other: object): Promise<unknown> =>
+      call("BatchGetItem", { RequestItems: { plain: { Keys, AttributesToGet: ["a"] }, other } });
+    expect(await reading({ Keys: [] })).toEqual(invalid("Value at 'RequestItems.other.member.Keys' failed"));
+    expect(await reading({ Keys, ProjectionExpression: "a" })).toEqual(invalid("Can not use both"));
+  });
+
   it("leave the keys beyond 16 MB unprocessed", async () => {
     const Keys = Array.from({ length: 42 }, (_, n) => ({ pk: S(`large${n}`) }));
     const v = S("x".repeat(409_000));
@@ -192,7 +200,7 @@ describe("batches", () => {
         TransactItems: Keys.slice(0, count).map((Key) => ({ Get: { TableName: "other", Key } })),
       });
     expect(await reading(10)).toHaveProperty("Responses.length", 10);
-    expect(await reading(11)).toEqual(invalid("larger than 4 MB"));
+    expect(await reading(11)).toEqual(invalid("cannot exceed 4MB. Payload Size: 4499"));
   });
 });
 
@@ -223,8 +231,10 @@ describe("transactions", () => {
         failed,
       ],
     });
-    const gets = [at("plain", "t2"), at("other", "t1")].map((Get) => ({ Get }));
-    expect(await call("TransactGetItems", { TransactItems: gets })).toEqual({ Responses: [{}, { Item }] });
+    const gets = [at("plain", "t2"), at("other", "t1"), { ...at("plain", "t1"), ProjectionExpression: "z" }].map(
+      (Get) => ({ Get }),
+    );
+    expect(await call("TransactGetItems", { TransactItems: gets })).toEqual({ Responses: [{}, { Item }, {}] });
   });
 
   it("tell plain errors from keys that do not fit", async () => {
@@ -234,6 +244,11 @@ describe("transactions", () => {
     expect(await beside(at("plain", ""))).toEqual(invalid("empty string value"));
     expect(await beside(at("missing", "t3"))).toMatchObject({ error: "ResourceNotFoundException" });
     expect(codesOf(await beside(at("indexed", "t3")))).toEqual(["None", "ValidationError"]);
+    const TransactItems = [
+      { Update: { ...at("plain", "t3"), UpdateExpression: "REMOVE pk" } },
+      { Delete: at("indexed", "t3") },
+    ];
+    expect(codesOf(await call("TransactWriteItems", { TransactItems }))).toEqual(["ValidationError", "None"]);
   });
 
   it("I469: take effect once for a token, which a cancellation does not use up", async () => {

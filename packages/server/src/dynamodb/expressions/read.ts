@@ -77,8 +77,8 @@ function parseAll(request: ExpressionMembers, olderKeys: KeyCondition | undefine
   return { update, condition, filter, projection, keyCondition: keys === undefined ? olderKeys : keyConditionOf(keys) };
 }
 
-/** Returns whether the request has an expression. */
-function checkCombination(request: ExpressionMembers, kind: RequestKind): boolean {
+/** Throws if the request mixes expressions and older parameters. Returns whether it has an expression. */
+export function checkCombination(request: ExpressionMembers, kind: RequestKind): boolean {
   const { expressions, older } = KINDS[kind];
   const isGiven = (name: keyof ExpressionMembers): boolean => request[name] !== undefined;
   const given = expressions.filter(isGiven);

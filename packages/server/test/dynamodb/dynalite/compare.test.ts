@@ -51,6 +51,8 @@ const MISFITS = /invalid for update|does not exist in the item|has an incorrect 
 function errorOf({ __type: type, message }: Json, { UpdateExpression: update }: Json): unknown {
   if (MISFITS.test(String(message)) && /, [#a-z]|. (?:SET|REMOVE|ADD|DELETE)/.test(String(update))) return { type };
   if (String(type).endsWith("SerializationException")) return { type };
+  // Amazon words this bound in a Query in another way than in a Scan, and dynalite does not.
+  if (/at 'limit'/i.test(String(message))) return { type };
   return { type, message: BEGINNINGS.exec(String(message))?.[0] ?? message };
 }
 

@@ -1,7 +1,7 @@
 /** Writes or reads several items as one transaction. */
 import type { Outcome } from "@kvorum/core";
 import { DynamoError, invalid } from "../../../dynamodb/errors.js";
-import type { Action, Term } from "../../../dynamodb/expressions/tree.js";
+import { broughtBytes } from "../../../dynamodb/expressions/update.js";
 import { readUnits, unitsOf, type Usage } from "../../../dynamodb/items/capacity.js";
 import { SchemaMismatch } from "../../../dynamodb/items/keys.js";
 import { decodeItem, textOf } from "../../../dynamodb/items/stored.js";
@@ -9,7 +9,7 @@ import { errorIn, WRITE_ITEM, writtenIn } from "../../../dynamodb/items/write-fu
 import { needsConsistency, type PlannedWrite } from "../../../dynamodb/items/write.js";
 import { TRANSACTION_BYTES_MAX } from "../../../dynamodb/limits.js";
 import type { Table } from "../../../dynamodb/table.js";
-import { itemSize, valueSize } from "../../../dynamodb/values/size.js";
+import { itemSize } from "../../../dynamodb/values/size.js";
 import type { Item } from "../../../dynamodb/values/value.js";
 import { NodeFailure } from "../../../inbox/node-keys.js";
 import type { Context } from "../operation.js";
@@ -43,7 +43,7 @@ const CONFLICT: Reason = { Code: "TransactionConflict", Message: "Transaction is
 /** An item's JSON is larger than the size that Amazon counts, usually by a third at most. */
 const STORED_BYTES_MAX = 8 * TRANSACTION_BYTES_MAX;
 
-const tooLarge = (): DynamoError => invalid("Transaction request cannot be larger than 4 MB");
+const TOO_LARGE = "Transaction payload size cannot exceed 4MB.";
 
 export function cancelled(reasons: readonly Reason[]): DynamoError {
   const codes = reasons.map(({ Code }) => Code).join(", ");
@@ -51,16 +51,16 @@ export function cancelled(reasons: readonly Reason[]): DynamoError {
   return new DynamoError("TransactionCanceledException", message, { CancellationReasons: reasons });
 }
 
-/** Plans each step. Those that do not fit their table's schema cancel the transaction; other errors are plain ones. */
+/** Plans each step. The first that does not fit its table is the reason of a cancellation; other errors are plain ones. */
 export function planEach<Step, Planned>(steps: readonly Step[], plan: (step: Step) => Planned): Planned[] {
   const planned: Planned[] = [];
-  const reasons = steps.map((step) => {
+  const reasons = steps.map((step, at) => {
     try {
       planned.push(plan(step));
       return INNOCENT;
     } catch (error) {
-      if (error instanceof SchemaMismatch) return reasonOf(error);
-      throw error;
+      if (!(error instanceof SchemaMismatch)) throw error;
+      return planned.length === at ? reasonOf(error) : INNOCENT;
     }
   });
   if (planned.length < steps.length) throw cancelled(reasons);
@@ -83,13 +83,8 @@ export async function writeTogether(
 ): Promise<Committed> {
   const { node, primitives, accessKeyId } = context;
   const ids = idsOf(context, writes);
-  if (
-    isTooLarge(
-      writes.map(({ given }) => given),
-      valueBytesOf(writes),
-    )
-  )
-    throw tooLarge();
+  const items = writes.map(({ given }) => given);
+  checkSize(items, broughtBytes(writes.flatMap(({ rules }) => rules.update ?? [])));
   const invocation = invocationOf(context).toString(16);
   const transaction = {
     token: token === undefined ? invocation : `${accessKeyId} ${token}`,
@@ -144,13 +139,7 @@ export async function fetchTogether(
   const items = await held<readonly (Uint8Array | undefined)[]>(context, (reply) =>
     context.node.functions.readTogether(ids, STORED_BYTES_MAX, context.options("read"), reply),
   ).catch((error: unknown) => rethrow(error, reads.length, false));
-  if (
-    isTooLarge(
-      items.filter((item) => item !== undefined),
-      0,
-    )
-  )
-    throw tooLarge();
+  checkSize(items.filter((item) => item !== undefined));
   return items;
 }
 
@@ -163,24 +152,15 @@ function idsOf(context: Context, items: readonly { readonly table: Table; readon
 }
 
 /** No item is larger than its JSON, so most need not be parsed. */
-function isTooLarge(items: readonly Uint8Array[], moreBytes: number): boolean {
-  const exceeds = (sizeOf: (item: Uint8Array) => number): boolean =>
-    items.reduce((bytes, item) => bytes + sizeOf(item), moreBytes) > TRANSACTION_BYTES_MAX;
-  return exceeds(({ length }) => length) && exceeds((item) => itemSize(decodeItem(item)));
-}
-
-/** Of the values that the updates bring. */
-function valueBytesOf(writes: readonly PlannedWrite[]): number {
-  const inTerm = (term: Term): number =>
-    "op" in term ? inTerm(term.left) + inTerm(term.right) : "value" in term ? valueSize(term.value) : 0;
-  const inAction = (action: Action): number =>
-    action.op === "SET" ? inTerm(action.term) : action.op === "REMOVE" ? 0 : valueSize(action.value);
-  return writes.flatMap(({ rules }) => rules.update ?? []).reduce((bytes, action) => bytes + inAction(action), 0);
+function checkSize(items: readonly Uint8Array[], moreBytes = 0): void {
+  if (items.reduce((sum, { length }) => sum + length, moreBytes) <= TRANSACTION_BYTES_MAX) return;
+  const bytes = items.reduce((sum, item) => sum + itemSize(decodeItem(item)), moreBytes);
+  if (bytes > TRANSACTION_BYTES_MAX) throw invalid(`${TOO_LARGE} Payload Size: ${bytes}`);
 }
 
 function rethrow(error: unknown, steps: number, isRetry: boolean): never {
   const { code, effect } = error instanceof NodeFailure ? error.problem : { code: undefined, effect: undefined };
-  if (code === "too-large") throw tooLarge();
+  if (code === "too-large") throw invalid(TOO_LARGE);
   if (code === "idempotency-mismatch") {
     const message = "The request uses the same ClientRequestToken as an earlier one, but has other parameters";
     throw new DynamoError("IdempotentParameterMismatchException", message);

@@ -1,7 +1,7 @@
 /** BatchGetItem and BatchWriteItem. A batch is checked whole, and then each item is read or written by itself. */
 import { type DynamoError, invalid } from "../../../dynamodb/errors.js";
 import { project } from "../../../dynamodb/expressions/project.js";
-import { readExpressions } from "../../../dynamodb/expressions/read.js";
+import { checkCombination, readExpressions } from "../../../dynamodb/expressions/read.js";
 import { consumedByTable, isMetered, readUnits, unitsOf, type Usage } from "../../../dynamodb/items/capacity.js";
 import {
   checkKey,
@@ -26,14 +26,15 @@ import { earlierAttemptsMs } from "../items/invocations.js";
 import { fetchItem, writeItem } from "../items/single.js";
 import type { Context, Operation } from "../operation.js";
 
+const BY_TABLE = { min: 1, isTerse: true, keys: members.tableName };
 const KEYS = structure({
-  Keys: required(list(members.attributeMap, { min: 1, max: BATCH_KEYS_MAX })),
+  Keys: required(list(members.attributeMap, { min: 1, max: BATCH_KEYS_MAX, isTerse: true })),
   ConsistentRead: boolean,
   ...members.PROJECTION_MEMBERS,
 });
 const GET = structure({
+  RequestItems: required(map(KEYS, BY_TABLE)),
   ReturnConsumedCapacity: members.returnConsumedCapacity,
-  RequestItems: required(map(KEYS, { min: 1, keys: members.tableName })),
 });
 
 const WRITE_REQUEST = structure({
@@ -43,9 +44,7 @@ const WRITE_REQUEST = structure({
 const WRITE = structure({
   ReturnConsumedCapacity: members.returnConsumedCapacity,
   ReturnItemCollectionMetrics: members.returnItemCollectionMetrics,
-  RequestItems: required(
-    map(list(WRITE_REQUEST), { min: 1, keys: members.tableName, lengths: { min: 1, max: BATCH_WRITES_MAX } }),
-  ),
+  RequestItems: required(map(list(WRITE_REQUEST), { ...BY_TABLE, lengths: { min: 1, max: BATCH_WRITES_MAX } })),
 });
 
 const tooMany = (operation: string): DynamoError => invalid(`Too many items requested for the ${operation} call`);
@@ -58,6 +57,8 @@ export const batchGetItem: Operation = async (json, context) => {
     const keys = request.Keys.map((key) => readItem(key));
     return { name, request, keys, projection: readExpressions(request, "projection").projection };
   });
+  // One table may not use an expression while another uses the older parameter.
+  checkCombination(Object.assign({}, ...Object.values(RequestItems)) as Read<typeof KEYS>, "projection");
   const reads = asked.flatMap((ofTable) => {
     const table = context.table(ofTable.name, "read");
     for (const key of ofTable.keys) checkKey(table.key, key);

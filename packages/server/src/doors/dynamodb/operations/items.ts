@@ -21,13 +21,7 @@ const RETURNS = {
 
 const GET = structure({ ...TABLE, Key, ConsistentRead: boolean, ...members.PROJECTION_MEMBERS });
 const PUT = structure({ ...TABLE, Item: required(members.attributeMap), ...members.CONDITION_MEMBERS, ...RETURNS });
-const UPDATE = structure({
-  ...TABLE,
-  ReturnItemCollectionMetrics: RETURNS.ReturnItemCollectionMetrics,
-  ...(RETURNS as Omit<typeof RETURNS, "ReturnItemCollectionMetrics">),
-  Key,
-  ...members.UPDATE_MEMBERS,
-});
+const UPDATE = structure({ ...TABLE, ...RETURNS, Key, ...members.UPDATE_MEMBERS });
 const DELETE = structure({ ...TABLE, ...RETURNS, Key, ...members.CONDITION_MEMBERS });
 
 const ITEM_START = Buffer.from('{"Item":');
@@ -43,14 +37,13 @@ export const getItem: Operation = async (json, context) => {
   checkKeysAreScalars(table, projection);
   const stored = await fetchItem(context, table, key);
   const metering = request.ReturnConsumedCapacity;
-  if (!isMetered(metering)) {
-    const isWhole = stored !== undefined && projection === undefined;
-    return isWhole ? Buffer.concat([ITEM_START, stored, ITEM_END]) : { Item: shownItem(stored, projection) };
+  if (stored !== undefined && projection === undefined && !isMetered(metering)) {
+    return Buffer.concat([ITEM_START, stored, ITEM_END]);
   }
-  const usage = unitsOf(readUnits(sizeOf(stored), request.ConsistentRead === true));
+  const usage = isMetered(metering) ? unitsOf(readUnits(sizeOf(stored), request.ConsistentRead === true)) : undefined;
   return {
     Item: shownItem(stored, projection),
-    ConsumedCapacity: consumedCapacity(metering, request.TableName, usage),
+    ConsumedCapacity: usage && consumedCapacity(metering, request.TableName, usage),
   };
 };
 

@@ -17,13 +17,18 @@ const PAGE_MEMBERS = {
   IndexName: member.indexName,
   ReturnConsumedCapacity: member.returnConsumedCapacity,
   TableName: required(member.tableName),
-  Limit: integer({ min: 1 }),
   ExclusiveStartKey: member.attributeMap,
   ConsistentRead: boolean,
 };
-const QUERY = structure({ ...PAGE_MEMBERS, ...member.QUERY_MEMBERS, ScanIndexForward: boolean });
+const QUERY = structure({
+  ...PAGE_MEMBERS,
+  Limit: integer({ min: 1, isTerse: true }),
+  ...member.QUERY_MEMBERS,
+  ScanIndexForward: boolean,
+});
 const SCAN = structure({
   ...PAGE_MEMBERS,
+  Limit: integer({ min: 1 }),
   ...member.SCAN_MEMBERS,
   TotalSegments: integer({ min: 1, max: SEGMENTS_MAX }),
   Segment: integer({ min: 0, max: SEGMENTS_MAX - 1 }),
@@ -42,7 +47,7 @@ async function answer(request: Request, kind: "query" | "scan", context: Context
     Count: page.shown.length,
     ScannedCount: page.scannedCount,
     LastEvaluatedKey: lastKey,
-    ConsumedCapacity: isMetered(mode) ? consumedCapacity(mode, table.name, page.usage) : undefined,
+    ConsumedCapacity: isMetered(mode) ? consumedCapacity(mode, request.TableName, page.usage) : undefined,
   });
   if (request.Select === "COUNT") return Buffer.from(rest);
   const parts: Uint8Array[] = [Buffer.from('{"Items":[')];

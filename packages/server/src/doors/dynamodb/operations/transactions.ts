@@ -2,7 +2,7 @@
 import { invalid } from "../../../dynamodb/errors.js";
 import { readExpressions } from "../../../dynamodb/expressions/read.js";
 import { consumedByTable, isMetered, readUnits, unitsOf } from "../../../dynamodb/items/capacity.js";
-import { checkKey } from "../../../dynamodb/items/keys.js";
+import { checkKey, checkKeysAreScalars } from "../../../dynamodb/items/keys.js";
 import { checkItemSize, planWrite, type WriteRequest } from "../../../dynamodb/items/write.js";
 import { TRANSACTION_ACTIONS_MAX } from "../../../dynamodb/limits.js";
 import * as members from "../../../dynamodb/members.js";
@@ -29,10 +29,10 @@ const ACTION = structure({
   Update: structure({ Key, UpdateExpression: required(text()), ...SHARED }),
 });
 const WRITE = structure({
+  ClientRequestToken: text({ min: 1, max: 36 }),
   TransactItems: required(list(ACTION, ACTIONS)),
   ReturnConsumedCapacity: members.returnConsumedCapacity,
   ReturnItemCollectionMetrics: members.returnItemCollectionMetrics,
-  ClientRequestToken: text({ min: 1, max: 36 }),
 });
 
 const { ProjectionExpression, ExpressionAttributeNames } = members.PROJECTION_MEMBERS;
@@ -90,14 +90,21 @@ export const transactGetItems: Operation = async (json, context) => {
     key: readItem(get.Key),
     projection: readExpressions(get, "projection").projection,
   }));
-  const reads = asked.map(({ name, key }) => ({ table: context.table(name, "read"), key }));
-  planEach(reads, ({ table, key }) => checkKey(table.key, key));
+  const reads = asked.map((each) => ({ ...each, table: context.table(each.name, "read") }));
+  planEach(reads, ({ table, key, projection }) => {
+    checkKey(table.key, key);
+    checkKeysAreScalars(table, projection);
+  });
   const items = await fetchTogether(context, reads);
   const usages = isMetered(metering)
     ? asked.map(({ name }, at) => [name, unitsOf(2 * readUnits(sizeOf(items[at]), true))] as const)
     : [];
   return {
-    Responses: asked.map(({ projection }, at) => ({ Item: shownItem(items[at], projection) })),
+    // Unlike GetItem, it shows no item of which the projection leaves nothing.
+    Responses: asked.map(({ projection }, at) => {
+      const Item = shownItem(items[at], projection) ?? {};
+      return Object.keys(Item).length === 0 ? {} : { Item };
+    }),
     ConsumedCapacity: consumedByTable(metering, usages, "ReadCapacityUnits"),
   };
 };
