@@ -162,8 +162,8 @@ describe("key conditions", () => {
     ["p > :0", table, "not supported"],
     ["p = :0", { hash: [{ name: "p", type: "S" }], range: [] }, "does not match schema type"],
     ["p = :0 AND s = :0", index, "missed key schema element: q"],
-    ["p = :0 AND q = :0 AND t = :0", index, "missed key schema element: s"],
-    ["p = :0 AND q = :0 AND s > :0 AND t = :0", index, "not supported"],
+    ["p = :0 AND q = :0 AND t = :0", index, "RANGE key attributes s must have equality conditions"],
+    ["p = :0 AND q = :0 AND s > :0 AND t = :0", index, "a condition is present on key attribute t"],
   ])("%s is refused", (source, schema, message) => expect(refusal(() => rangeOf(source, schema))).toContain(message));
 });
 

@@ -76,13 +76,25 @@ export function keyRangeOf(condition: KeyCondition, schema: KeySchema): KeyRange
   };
   const hashTerms = schema.hash.map((attribute) => termFor(attribute, "hash"));
   if (condition.length > attributes || !hashTerms.every(isEquality)) throw unsupported();
+  checkLeftToRight(condition, schema.range);
   const rangeAttributes = schema.range.slice(0, condition.length - hashTerms.length);
   const rangeTerms = rangeAttributes.map((attribute) => termFor(attribute, "range"));
   const last = rangeTerms.at(-1)?.operator === "=" ? undefined : rangeTerms.pop();
-  if (!rangeTerms.every(isEquality)) throw unsupported();
   const hash = hashTerms.flatMap((term) => term.values);
   const equal = rangeTerms.flatMap((term) => term.values);
   return last === undefined ? { hash, equal } : { hash, equal, last };
+}
+
+/** Each RANGE attribute before the last one that the condition names needs an equality. */
+function checkLeftToRight(condition: KeyCondition, attributes: readonly KeyAttribute[]): void {
+  const terms = attributes.map(({ name }) => condition.find((term) => term.name === name));
+  const last = terms.findLastIndex((term) => term !== undefined);
+  const open = attributes.filter((_, at) => at < last && terms[at]?.operator !== "=").map(({ name }) => name);
+  if (open.length === 0) return;
+  throw invalid(
+    `RANGE key attributes ${open.join(", ")} must have equality conditions specified in the query because a ` +
+      `condition is present on key attribute ${terms[last]?.name}`,
+  );
 }
 
 const isEquality = (term: KeyTerm): boolean => term.operator === "=";
