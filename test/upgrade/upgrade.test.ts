@@ -103,6 +103,15 @@ describe("a cluster of the last release", () => {
     const [old, current] = programs as [(typeof programs)[number], (typeof programs)[number]];
     const names = current.kvorum.consistentBucket("names", { codec: today.text() });
     await expect(names.put("ada", "1")).rejects.toThrow(/consistentBucket.*upgrade all members/);
+    const later = current.kvorum.bucket("later", { codec: today.text() });
+    for (const call of [
+      () => later.watch().next(),
+      () => later.entries().next(),
+      () => later.collection("k").range().next(),
+      () => later.collection("k").put("s", "1"),
+      () => current.kvorum.deleteBucket("later"),
+    ])
+      await expect(call()).rejects.toThrow("needs every member to run release 0.2");
     const settings = {};
     await changeSettings(nodes, settings);
     const ready = new Set(nodes);

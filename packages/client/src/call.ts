@@ -3,6 +3,7 @@
  * twice.
  */
 import { FOREIGN_CLUSTER, isWrite, refusalTexts, UNAUTHORIZED, type Failure, type Message } from "@kvorum/core";
+import { laterFeatureOf } from "./earlier-release.js";
 import {
   ClosedError,
   errorOf,
@@ -71,6 +72,8 @@ export class Call<T> implements Waiter {
   /** Whether every member that was asked speaks another protocol. */
   #isForeign = true;
   #isUnauthorized = false;
+  /** Set if a member was left out because its release does not know the request. */
+  #needsUpgrade: string | undefined;
   /** Whether a member of another cluster has refused the request, and whether one of ours has answered. */
   #metOther = false;
   #metOwn = false;
@@ -140,7 +143,7 @@ export class Call<T> implements Waiter {
     for (;;) {
       const member = (this.#member = this.dispatcher.next(this.asked.question, this.#tried));
       if (member === undefined) return this.fail(full ? this.#overloaded() : this.#unreachable());
-      const result = member.request(this.#message, leftMs, this);
+      const result = this.#isTooEarly(member) ? "skipped" : member.request(this.#message, leftMs, this);
       if (result === "taken") {
         if (trace !== undefined) trace.target = member.address;
         return;
@@ -149,6 +152,13 @@ export class Call<T> implements Waiter {
       full ||= result === "full";
       this.#tried = [...this.#tried, member];
     }
+  }
+
+  #isTooEarly(member: Member): boolean {
+    const feature = member.isEarlier ? laterFeatureOf(this.#message) : undefined;
+    if (feature === undefined) return false;
+    this.#needsUpgrade = `${feature} needs every member to run release 0.2 or later, and ${member.address} runs 0.1`;
+    return true;
   }
 
   #failed(failure: Failure): void {
@@ -203,6 +213,8 @@ export class Call<T> implements Waiter {
   }
 
   #unreachable(): KvorumError {
+    if (this.#needsUpgrade !== undefined)
+      return new ValidationError("bad-parameter", this.#needsUpgrade, { effect: this.#effect() });
     const reasons = this.#reasons === "" ? "" : `: ${this.#reasons}`;
     if (this.#reasons !== "" && this.#isForeign) {
       return new KvorumError("protocol", `no member is there${reasons}. \`kvorum members\` shows the peer ports`);

@@ -52,6 +52,7 @@ export class MemberConnection {
   readonly #handshake: Handshake;
   #refused = false;
   #greeted = false;
+  #isEarlier = false;
   readonly #dialledMs: number;
   #bytesSeen = 0;
   #quietSinceMs: number | undefined;
@@ -87,6 +88,11 @@ export class MemberConnection {
   /** Whether the member has greeted, so that it will read the requests sent now. */
   get greeted(): boolean {
     return this.#greeted && this.open;
+  }
+
+  /** Whether the member has greeted in the protocol of an earlier release. */
+  get isEarlier(): boolean {
+    return this.#isEarlier && this.open;
   }
 
   get isGathering(): boolean {
@@ -134,6 +140,7 @@ export class MemberConnection {
     switch (this.#handshake.judge(frame)) {
       case "greeted":
         this.#greeted = true;
+        this.#isEarlier = frame.earlierProtocol !== undefined;
         this.#frames.allow(framesFrom("answering"));
         if (this.peer.clusterId === NO_CLUSTER) this.peer.clusterId = frame.clusterId;
         return;

@@ -55,6 +55,11 @@ export class Member {
     return this.#connection?.greeted === true;
   }
 
+  /** Whether the member is connected, and runs an earlier release. */
+  get isEarlier(): boolean {
+    return this.#connection?.isEarlier === true;
+  }
+
   /** Whether requests are about to be sent to the member. */
   get isGathering(): boolean {
     return this.#connection?.isGathering === true;
