@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import keyvTestSuite, { keyvIteratorTests } from "@keyv/test-suite";
-import { bytes, connect, type Kvorum } from "@kvorum/client";
+import { Bucket, bytes, connect, UnreachableError, type Kvorum } from "@kvorum/client";
 import { KvorumStore } from "@kvorum/client/express-session";
 import { KeyvKvorum } from "@kvorum/client/keyv";
 import { openFake } from "@kvorum/client/testing";
@@ -18,6 +18,7 @@ import { open } from "kvorum";
 import { startCluster } from "kvorum/testing";
 import { createStorage } from "unstorage";
 import * as vitest from "vitest";
+import { count } from "../../packages/core/test/counts.js";
 
 const { afterAll, describe, expect, it, onTestFinished } = vitest;
 
@@ -69,6 +70,12 @@ async function shop(store: KvorumStore) {
   return { get, held: () => new Promise<() => void>((resolve) => (hold = resolve)) };
 }
 
+/** Some cases of Keyv's suite read a value before it expires, within a second or three. They run only where no disk is involved. */
+const withoutTimedCases = {
+  ...vitest,
+  it: (title: string, run: () => Promise<void>) => /expire|array value/.test(title) || it(title, run),
+} as typeof vitest;
+
 const cases = Object.entries(clients).flatMap(([name, client]) =>
   ["available", "consistent"].map((kind) => ({ name, kind, client: client as Kvorum })),
 );
@@ -76,11 +83,11 @@ const cases = Object.entries(clients).flatMap(([name, client]) =>
 describe.each(cases)("$name client, $kind bucket", ({ name, kind, client }) => {
   const options = (library: string) => ({ client, bucket: `${library}-${kind}`, consistent: kind === "consistent" });
 
-  // Some of its cases expect an answer within one second, so it runs where no disk is involved.
-  if (name === "fake")
+  if (name === "fake" || (name === "connected" && count(0, 1) > 0))
     describe("Keyv's own test suite", () => {
-      keyvTestSuite(vitest, Keyv, () => new KeyvKvorum(options("suite")));
-      keyvIteratorTests(vitest, Keyv, () => new KeyvKvorum(options("iterator")));
+      const runner = name === "fake" ? vitest : withoutTimedCases;
+      keyvTestSuite(runner, Keyv, () => new KeyvKvorum(options("suite")));
+      keyvIteratorTests(runner, Keyv, () => new KeyvKvorum(options("iterator")));
     });
 
   it("Keyv: namespaces, expiry, and many writers of one key", async () => {
@@ -183,6 +190,22 @@ it("shows the newest of concurrent values, and the next write leaves one", async
   expect(await storage.getItem("k")).toBe(2);
   await storage.setItem("k", 3);
   expect((await bucket.get("k"))?.siblings).toHaveLength(1);
+});
+
+it("unstorage: a watch outlasts a list that fails after a reset", async () => {
+  const client = await openFake();
+  onTestFinished(() => client.close());
+  const [own, other] = [1, 2].map(() => createStorage({ driver: kvorumDriver({ client }) }));
+  const seen: string[] = [];
+  onTestFinished(await own.watch((_, key) => seen.push(key)));
+  const keys = vitest.vi.spyOn(Bucket.prototype, "keys").mockImplementationOnce(() => {
+    throw new UnreachableError("the cluster is away");
+  });
+  onTestFinished(() => keys.mockRestore());
+  await client.deleteBucket("unstorage");
+  await expect.poll(() => keys.mock.calls.length, { timeout: 60_000 }).toBeGreaterThan(1);
+  await other.setItem("k", 1);
+  await expect.poll(() => seen, { timeout: 60_000 }).toContain("k");
 });
 
 it("finds out that a bucket is consistent, and obeys its time to live", async () => {

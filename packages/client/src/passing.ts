@@ -1,5 +1,9 @@
 /** Tells temporary errors, for which a retry may succeed, from permanent ones. */
-import type { KvorumErrorCode } from "./errors.js";
+import { KvorumError, type KvorumErrorCode } from "./errors.js";
+import { pause, type CallEnds } from "./waits/aborts.js";
+
+const PAUSE_FIRST_MS = 10;
+const PAUSE_MAX_MS = 1_000;
 
 const passing: ReadonlySet<KvorumErrorCode> = new Set<KvorumErrorCode>([
   "overloaded",
@@ -21,4 +25,16 @@ interface Said {
 
 export function isPassing({ code, members }: Said): boolean {
   return passing.has(code) && members === undefined;
+}
+
+/** Repeats `ask` for as long as its errors are temporary. */
+export async function untilAnswered<T>(ask: () => Promise<T>, ends: CallEnds): Promise<T> {
+  for (let pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(PAUSE_MAX_MS, 2 * pauseMs)) {
+    try {
+      return await ask();
+    } catch (error) {
+      if (!(error instanceof KvorumError) || !isPassing(error)) throw error;
+    }
+    await pause(pauseMs * (0.5 + Math.random() / 2), ends);
+  }
 }

@@ -3,6 +3,7 @@ import type { Bucket } from "../buckets/bucket.js";
 import { bytes } from "../codecs/codecs.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import type { Kvorum } from "../kvorum.js";
+import { untilAnswered } from "../passing.js";
 import { warn } from "../warnings.js";
 
 export interface AdapterOptions {
@@ -27,7 +28,7 @@ interface Opened {
   readonly ttl: number;
 }
 
-/** How many keys of a list are read or deleted at once. */
+/** How many keys of a list are deleted at once. */
 const PAGE_KEYS = 64;
 /** Ends an update without a write. */
 const IS_GONE = new Error("the key has no value");
@@ -84,14 +85,16 @@ export class PlainStore {
   }
 
   async *entries(prefix: string): AsyncGenerator<readonly [string, Uint8Array]> {
-    for await (const keys of this.#pages(prefix)) {
-      const found = await Promise.all(keys.map((key) => this.get(key)));
-      for (const [at, each] of found.entries()) if (each !== undefined) yield [keys[at] as string, each.value];
-    }
+    const { bucket } = await this.#open();
+    // The adapters write no sort keys.
+    for await (const { key, sort, value } of bucket.entries({ prefix })) if (!sort) yield [key, value];
   }
 
   async clear(prefix: string): Promise<void> {
-    for await (const keys of this.#pages(prefix)) await Promise.all(keys.map((key) => this.delete(key)));
+    const page: string[] = [];
+    const deletePage = (): Promise<unknown> => Promise.all(page.splice(0).map((key) => this.delete(key)));
+    for await (const key of this.keys(prefix)) if (page.push(key) === PAGE_KEYS) await deletePage();
+    await deletePage();
   }
 
   /** Resolves when the watch has begun, with the function that ends it. After a reset, each key counts as changed. */
@@ -99,20 +102,20 @@ export class PlainStore {
     const ending = new AbortController();
     const events = (await this.#open()).bucket.watch({ prefix, signal: ending.signal });
     await events.next();
+    const reportAll = async (): Promise<void> => {
+      for await (const key of this.keys(prefix)) if (!ending.signal.aborted) onChange(key, false);
+    };
     const follow = async (): Promise<void> => {
       for await (const event of events) {
         if (event.type === "change") onChange(event.key, event.deleted);
-        else if (event.type === "reset") for await (const key of this.keys(prefix)) onChange(key, false);
+        // A reset often follows an outage, which the list may still meet.
+        else if (event.type === "reset") await untilAnswered(reportAll, { closed: ending.signal });
       }
     };
-    follow().catch((error: unknown) => warn("KVORUM_WATCH_ENDED", `a storage's watch has ended: ${String(error)}`));
+    follow().catch((error: unknown) => {
+      if (!ending.signal.aborted) warn("KVORUM_WATCH_ENDED", `a storage's watch has ended: ${String(error)}`);
+    });
     return () => ending.abort();
-  }
-
-  async *#pages(prefix: string): AsyncGenerator<readonly string[]> {
-    const page: string[] = [];
-    for await (const key of this.keys(prefix)) if (page.push(key) === PAGE_KEYS) yield page.splice(0);
-    yield page;
   }
 
   /** Asks for the bucket's kind once, and again after a failure. */

@@ -46,7 +46,8 @@ export async function* rangeOf<Found extends object>(
   options: Omit<RangeOptions<never>, "resolve">,
 ): AsyncGenerator<Sorted<Found>, void, undefined> {
   const { bucket, transport, consistent } = source;
-  const { prefix, start, end, reverse, r } = options;
+  const { prefix, start, end, reverse } = options;
+  const r = consistent ? undefined : options.r;
   // Checked here, because the wire would change half a surrogate pair, and has no room for huge texts.
   const problem = boundsProblem([prefix, start, end]);
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
@@ -68,8 +69,8 @@ export async function* rangeOf<Found extends object>(
   }
 }
 
-/** A list does not name the kind of its keys, as a read does, so the node cannot refuse it (SPEC, I383). */
-function refuseOtherKind(consistent: boolean, { version }: ReadResult): void {
+/** A list or a watch does not name the kind of its keys, as a read does, so the node cannot refuse it (SPEC, I383). */
+export function refuseOtherKind(consistent: boolean, { version }: ReadResult): void {
   if (consistent === (version !== undefined)) return;
   if (consistent) throw new KvorumError("kind-fixed", "the bucket is not consistent any more: it was deleted");
   throw new ValidationError(

@@ -1,13 +1,12 @@
 /** The changes of a bucket as an async iterable. It asks for the next page when the program has consumed the last, so memory holds one page. */
 import { sharedLimits, sortProblem, keyProblem } from "@kvorum/core";
-import { KvorumError, ValidationError } from "../errors.js";
+import { ValidationError } from "../errors.js";
 import { itemKeyOf, shownKey, type ItemKey } from "../key.js";
-import { isPassing } from "../passing.js";
+import { untilAnswered } from "../passing.js";
 import type { ReadResult } from "../read-result.js";
 import type { ChangePage } from "../transports/transport.js";
-import { pause } from "../waits/aborts.js";
 import { errorAt } from "./error-at.js";
-import type { ValueSource } from "./value-lists.js";
+import { refuseOtherKind, type ValueSource } from "./value-lists.js";
 
 export interface WatchOptions {
   /** Only this key; in an ordered bucket, all its items. */
@@ -33,8 +32,6 @@ export type WatchEvent<Found> = { readonly cursor: string } & (
   | ({ readonly type: "unreadable"; readonly error: unknown } & ItemKey)
 );
 
-const PAUSE_FIRST_MS = 10;
-const PAUSE_MAX_MS = 1_000;
 /** A position of the largest cluster is shorter. A member would close the connection for a much longer text. */
 const CURSOR_LENGTH_MAX = 16 * 1024;
 
@@ -47,31 +44,22 @@ export async function* watchOf<Found extends object>(
   const { bucket, transport } = source;
   const { key = "", prefix = "", signal } = options;
   let cursor = options.cursor ?? "";
-  const next = (waitMs: number): Promise<ChangePage> =>
-    transport.watch(
-      { bucket, key, prefix, cursor, waitMs },
-      { signal, timeoutMs: waitMs + sharedLimits.requestTimeoutMs },
-    );
-  const untilAnswered = async <T>(ask: () => Promise<T>): Promise<T> => {
-    for (let pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(PAUSE_MAX_MS, 2 * pauseMs)) {
-      try {
-        return await ask();
-      } catch (error) {
-        if (!(error instanceof KvorumError) || !isPassing(error)) throw error;
-      }
-      await pause(pauseMs * (0.5 + Math.random() / 2), { signal, closed: transport.closed });
-    }
+  const ends = { signal, closed: transport.closed };
+  const next = (waitMs: number): Promise<ChangePage> => {
+    const each = { signal, timeoutMs: waitMs + sharedLimits.requestTimeoutMs };
+    return untilAnswered(() => transport.watch({ bucket, key, prefix, cursor, waitMs }, each), ends);
   };
   try {
     const problem = problemOf(options);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    if (prepare !== undefined) await untilAnswered(prepare);
-    let page = await untilAnswered(() => next(0));
+    if (prepare !== undefined) await untilAnswered(prepare, ends);
+    let page = await next(0);
     yield { type: "ready", cursor: (cursor ||= page.cursor) };
     for (;;) {
       if (page.isReset) yield { type: "reset", cursor: page.cursor };
       for (const [at, change] of page.changes.entries()) {
         signal?.throwIfAborted();
+        if (change.read.siblings.length > 0) refuseOtherKind(source.consistent, change.read);
         // A page's cursor lies behind all its changes.
         yield await eventOf(
           source,
@@ -81,7 +69,7 @@ export async function* watchOf<Found extends object>(
         );
       }
       cursor = page.cursor;
-      page = await untilAnswered(() => next(sharedLimits.watchWaitMs));
+      page = await next(sharedLimits.watchWaitMs);
     }
   } catch (error) {
     if (signal?.aborted !== true) throw errorAt(bucket, error);

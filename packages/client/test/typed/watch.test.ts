@@ -44,6 +44,16 @@ test("a watch of a consistent bucket creates it, and follows one collection", as
   expect(await next(events)).toMatchObject({ type: "reset" });
 });
 
+test("a watch refuses the keys of the other kind of bucket (I383)", async () => {
+  const kv = await fake();
+  const events = kv.bucket("seats", { codec: text() }).watch();
+  const seats = kv.consistentBucket("seats", { codec: text() });
+  await seats.get("12a");
+  await next(events);
+  await seats.put("12a", "ada");
+  await expect(events.next()).rejects.toThrow("open it with consistentBucket");
+});
+
 test("a key that cannot be resolved does not end the watch", async () => {
   const kv = await fake();
   const notes = kv.bucket("notes", { codec: json<string>(), resolve: resolvers.threeWay() });
