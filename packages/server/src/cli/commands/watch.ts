@@ -34,58 +34,59 @@ export function addWatchCommand(program: Command, cli: Cli): void {
     .option("--prefix <prefix>", "only keys that begin with it; with a key, only sort keys")
     .option("--limit <count>", "end after so many changes", wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option("--cursor <id>", "go on after the event with this id, which --json prints in one document a line")
-    .action((bucket: string, key: string | undefined, options: WatchOptions) =>
-      cli.client(options, async (api) => {
-        const problem = bucketProblem(bucket);
-        if (problem !== undefined) throw usageError(problem);
-        if (key !== undefined && options.key !== undefined) throw usageError("name the key once");
-        const path = `/v1/watch/${segment(bucket)}${query({ key: key ?? options.key, prefix: options.prefix })}`;
-        const stop = new StopRequest(cli.io);
-        const ended = new AbortController();
-        await Promise.race([stop.requested, follow(cli, api, path, options, ended.signal)]).finally(() => {
-          ended.abort();
-          stop.dispose();
-        });
-      }),
-    );
+    .action(async (bucket: string, key: string | undefined, options: WatchOptions) => {
+      const problem = bucketProblem(bucket);
+      if (problem !== undefined) throw usageError(problem);
+      if (key !== undefined && options.key !== undefined) throw usageError("name the key once");
+      const pathAt = (cursor: string | undefined): string =>
+        `/v1/watch/${segment(bucket)}${query({ key: key ?? options.key, prefix: options.prefix, cursor })}`;
+      const stop = new StopRequest(cli.io);
+      const ended = new AbortController();
+      await Promise.race([stop.requested, follow(cli, pathAt, options, ended.signal)]).finally(() => {
+        ended.abort();
+        stop.dispose();
+      });
+    });
 }
 
 /** Only the first attempt fails at once: a wrong address should not look like a quiet bucket. */
 async function follow(
   cli: Cli,
-  api: KvorumApi,
-  path: string,
+  pathAt: (cursor: string | undefined) => string,
   options: WatchOptions,
   signal: AbortSignal,
 ): Promise<void> {
   let { cursor, limit: left = Infinity } = options;
   let connections = 0;
   for (;;) {
-    const body = await open(api, path, cursor).catch((error: unknown) => {
+    // A client looks for another member only once, and a watch may outlive several.
+    const { http } = cli.apiOf(options, 1);
+    const close = (): void => http.close();
+    signal.addEventListener("abort", close);
+    try {
+      for await (const { event, id, data = "{}" } of blocksOf(await open(http, pathAt(cursor)))) {
+        cursor = id ?? cursor;
+        if (event === "ready" && connections++ > 0) cli.say("connected again");
+        else if (event !== undefined) await show(cli, options, event, id, data);
+        if (event === "change" && --left === 0) return;
+      }
+      if (!signal.aborted) cli.say("the connection has ended; connecting again");
+    } catch (error) {
       if (connections === 0 || !isPassing(error)) throw error;
-    });
-    for await (const { event, id, data = "{}" } of body === undefined ? [] : blocksOf(body)) {
-      cursor = id ?? cursor;
-      if (event === "ready" && connections++ > 0) cli.say("connected again");
-      else if (event !== undefined) await show(cli, options, event, id, data);
-      if (event === "change" && --left === 0) return;
+    } finally {
+      signal.removeEventListener("abort", close);
+      close();
     }
-    if (signal.aborted) return;
-    if (body !== undefined) cli.say("the connection has ended; connecting again");
     await sleep(RETRY_MS, undefined, { signal });
   }
 }
 
-async function open({ http }: KvorumApi, path: string, cursor: string | undefined): Promise<Readable> {
+async function open(http: KvorumApi["http"], path: string): Promise<Readable> {
   // This goes over to another member if the node is gone.
   await http.send({ method: "HEAD", path: "/health/live" });
-  const reply = await http.download({ method: "GET", path: path + cursorIn(path, cursor) });
+  const reply = await http.download({ method: "GET", path });
   if (reply.status !== 200) expect({ ...reply, body: await readAll(reply.body) }, 200);
   return reply.body;
-}
-
-function cursorIn(path: string, cursor: string | undefined): string {
-  return path.includes("?") ? query({ cursor }).replace("?", "&") : query({ cursor });
 }
 
 function isPassing(error: unknown): boolean {
