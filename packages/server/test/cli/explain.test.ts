@@ -15,7 +15,7 @@ function explained(agree: boolean, ...replicas: ReplicaView[]): readonly string[
 }
 
 test("if all answers agree, it says so, and names the replicas that did not answer", () => {
-  expect(explained(true, replica("n1", "ok", "a:1"), replica("n2", "ok", "a:1"), replica("n3", "timeout"))).toEqual([
+  expect(explained(false, replica("n1", "ok", "a:1"), replica("n2", "ok", "a:1"), replica("n3", "timeout"))).toEqual([
     "2 replicas answered, and all agree: nothing to repair.",
     "- n3 (up) did not answer in time: what it holds is not known, and is repaired when it answers again.",
   ]);
@@ -34,5 +34,6 @@ test("if replicas differ, it names for each the versions that it lacks and which
     "- n2 does not hold b:2 (held by n1); the merge keeps it, unless n2 has replaced it already.",
     "- n3 holds nothing; it would get a:1 (held by n1, n2), b:2 (held by n1).",
   ]);
-  expect(explained(false, replica("n1", "ok", "a:1"), replica("n2", "ok", "a:1"))[1]).toContain("different histories");
+  const other = { ...replica("n2", "ok", "a:1"), digest: "other" };
+  expect(explained(false, replica("n1", "ok", "a:1"), other)[1]).toContain("different histories");
 });

@@ -34,10 +34,12 @@ export function Replicas({ name, versions }: Props) {
 
 function Table({ of: { replicas, agree, partition } }: { readonly of: Explanation }) {
   const answered = replicas.filter(({ reply }) => reply === "ok" || reply === "not-found");
+  // `agree` is also false if an owner has not answered.
+  const isSame = agree || new Set(answered.map(({ digest }) => digest)).size === 1;
   return (
     <>
       <p>
-        {agree ? (
+        {isSame ? (
           `${count(answered.length, "replica")} of partition ${partition} answered, and all hold the same.`
         ) : (
           <>

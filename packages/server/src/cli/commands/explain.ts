@@ -49,10 +49,12 @@ function versionOf({ dot, timestamp, deleted }: ReplicaView["siblings"][number],
  * The result in sentences, the most important one first. If a replica lacks a version, it may have replaced it already:
  * only a merge of the states shows that.
  */
-export function findings({ replicas, agree }: Explanation): readonly string[] {
+export function findings({ replicas, agree: ownersAgree }: Explanation): readonly string[] {
   const answered = replicas.filter(({ reply }) => reply === "ok" || reply === "not-found");
   const silent = replicas.filter(({ reply }) => reply === "timeout" || reply === "error").map(silence);
   if (answered.length === 0) return ["No replica answered: nothing is known of this key.", ...silent];
+  // The node's verdict is also false if an owner has not answered.
+  const agree = ownersAgree || new Set(answered.map(({ digest }) => digest)).size === 1;
   if (agree && answered.every(({ reply }) => reply === "not-found")) {
     return ["Every replica that answered holds nothing of this key.", ...silent];
   }
