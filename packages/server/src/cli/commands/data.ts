@@ -137,6 +137,8 @@ export function addDataCommands(program: Command, cli: Cli): void {
         api.delete(bucket, { key, sort }, { ...each, context }),
       );
       await told(cli, options, isThere ? "deleted" : "nothing stood there", stored, 0);
+      if (!isThere && sort === undefined && (await api.isOrdered(bucket)))
+        cli.say("the bucket is ordered, and the key's items stay: --sort names one");
     }),
   );
 }
