@@ -179,7 +179,10 @@ async function recordSource(cli: Cli, file: string, { key, sort, encoding }: Imp
   const { readInput } = await import("../bulk/input/read-input.js");
   const name = file === "-" ? "stdin" : file;
   const found = file === "-" ? undefined : await readable(file, () => stat(file));
-  if (found?.isDirectory() === true) throw usageError(`${file} cannot be read: it is a folder; give it with --dir`);
+  if (found?.isDirectory() === true)
+    throw usageError(
+      `${file} cannot be read: it is a folder; give it with --dir, or create the table first if it is an export of DynamoDB`,
+    );
   const stream = found === undefined ? cli.io.stdin : createReadStream(file, { highWaterMark: CHUNK_BYTES });
   const pieces = readInput(stream, { key, sort, encoding, onNote: (note) => cli.say(printable(`${name} ${note}`)) });
   const next = (more: string): Promise<IteratorResult<readonly SourceItem[]>> =>
