@@ -4,8 +4,10 @@
  * and certificates.
  */
 import { readFile, stat } from "node:fs/promises";
+import { Agent } from "node:https";
 import { join } from "node:path";
 import { connect as dial, type SecureContextOptions } from "node:tls";
+import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { connect, text, type ConnectOptions, type Kvorum, type TlsOptions } from "@kvorum/client";
 import { describe, expect, it } from "vitest";
 import { useCluster, type ClusterView } from "./support/cluster.js";
@@ -14,10 +16,12 @@ import { freePort } from "./support/node.js";
 import { kvorum, type Ended } from "./support/program.js";
 import { until } from "./support/until.js";
 
+process.env["AWS_EC2_METADATA_DISABLED"] = "true";
+
 const ALL = ["read", "list", "write", "configure"];
 const WRONG = `kvorum_${"0".repeat(52)}`;
 const COMMON = `kvorum_${"1f".repeat(26)}`;
-const cluster = useCluster({ flags: ["--auth", "--join-token", COMMON], isSecure: true });
+const cluster = useCluster({ flags: ["--auth", "--join-token", COMMON], isSecure: true, hasDynamodb: true });
 
 const admin = (): string => cluster().node(0).http.token as string;
 const run = (args: readonly string[], token: string | undefined, stdin?: string): Promise<Ended> =>
@@ -304,6 +308,19 @@ describe("with TLS", () => {
     await (await seatsOf("planning", ["read", "configure"])).get("1");
     await feed.put("1", "ada", { ifAbsent: true });
     expect(await booking.get("1")).toMatchObject({ value: "ada" });
+  });
+
+  it("serves DynamoDB's SDK with an access key, also if the SDK's clock is wrong", async () => {
+    const made = await run(["token", "create", "sdk", "--dynamodb", "--json"], admin());
+    const credentials = JSON.parse(made.stdout) as Record<"accessKeyId" | "secretAccessKey", string>;
+    const requestHandler = { httpsAgent: new Agent({ ca: await readFile(cluster().authority) }) };
+    const reaching = { endpoint: cluster().node(0).dynamodb, region: "local", requestHandler };
+    // It corrects its clock by the Date of the first refusal.
+    const db = new DynamoDB({ ...reaching, credentials, systemClockOffset: -3_600_000 });
+    expect((await db.listTables({})).TableNames).toEqual([]);
+    const stranger = new DynamoDB({ ...reaching, credentials: { ...credentials, secretAccessKey: "wrong" } });
+    await expect(stranger.listTables({})).rejects.toMatchObject({ name: "InvalidSignatureException" });
+    db.destroy();
   });
 
   it("a client certificate has the rights of the token with its name, until that is revoked", async () => {
