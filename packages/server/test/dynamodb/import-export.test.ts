@@ -4,6 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { afterAll, expect, it } from "vitest";
+import type { KvorumApi } from "../../src/cli/api.js";
+import { TableStore } from "../../src/cli/bulk/tables/table-store.js";
 import { runCli } from "../cli/run-cli.js";
 import { useDoors } from "./door.js";
 
@@ -62,6 +64,13 @@ it("refuses the items that PutItem refuses, by their lines, and stores the other
   expect((await kvorum("import", TableName, await fileOf("key,value\na,b\n"))).err).toContain(
     "has no items of DynamoDB",
   );
+});
+
+it("does not take a table that is busy for a bucket, whose export would be empty", async () => {
+  const statuses = [503, 200];
+  const send = async () => ({ status: statuses.shift(), headers: {}, body: Buffer.from('{"items":[]}') });
+  const api = { http: { send }, json: async () => ({ buckets: [] }) } as unknown as KvorumApi;
+  expect(await new TableStore(api, "busy").isMeant("export")).toBe(true);
 });
 
 it("takes a name for a bucket's if there is such a bucket, or an option of buckets", async () => {

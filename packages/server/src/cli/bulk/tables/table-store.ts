@@ -23,13 +23,20 @@ export class TableStore {
 
   /** Whether the name means a table: there is one that the token may use in this way, and no bucket of that name. */
   async isMeant(use: "import" | "export"): Promise<boolean> {
-    try {
-      await (use === "import" ? this.#post([]) : this.#page(undefined));
-    } catch (error) {
-      // Also a node of an earlier release says 404. Other trouble is reported by the requests for the bucket.
-      if (error instanceof CliError) return false;
-      throw error;
-    }
+    const isThere = async (): Promise<boolean> => {
+      try {
+        await (use === "import" ? this.#post([]) : this.#page(undefined));
+        return true;
+      } catch (error) {
+        // Also a node of an earlier release says 404. A busy table must not be taken for an empty bucket.
+        if (error instanceof CliError && error.problem.status !== 503) return false;
+        throw error;
+      }
+    };
+    const unlessUnreachable = (error: unknown): void => {
+      if (!(error instanceof CliError)) throw error;
+    };
+    if (!(await persisting(isThere, unlessUnreachable))) return false;
     const { buckets } = await this.api.json<{ buckets: readonly { name: string }[] }>("/v1/buckets");
     return buckets.every(({ name }) => name !== this.name);
   }
