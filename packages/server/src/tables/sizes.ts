@@ -46,7 +46,9 @@ export class TableSizes {
     if (count === 0) return sizeOf(table, [], 0);
     const [query, options] = [{ bucket: table.bucket, ...SAMPLE }, { door: "node", timeoutMs: ASK_MS } as const];
     const page = await asked<ItemPage>((reply) => this.node.ranges.scan(query, options, reply)).catch(unanswered);
-    if (page === undefined) return { ...(await (last?.size ?? sizeOf(table, [], 0))), count };
+    // A page that ran out of time may be empty, and tells nothing then.
+    if (page === undefined || (page.items.length === 0 && page.cursor !== null))
+      return { ...(await (last?.size ?? sizeOf(table, [], 0))), count };
     const sample = page.items.flatMap(({ value }) => (value === undefined ? [] : [decodeItem(value)]));
     return sizeOf(table, sample, page.cursor === null ? page.items.length : count);
   }

@@ -37,6 +37,8 @@ interface Position {
   readonly after?: Item | undefined;
 }
 
+const KEYS_AT_ONCE = 25;
+
 export async function readRows(context: Context, select: Select, paging: Paging): Promise<Rows> {
   const table = context.table(select.table, "read");
   const planned = planSelect(table, select, paging.isConsistent);
@@ -48,19 +50,22 @@ export async function readRows(context: Context, select: Select, paging: Paging)
   let room = paging.limit ?? Infinity;
   let bytes = 0;
   const pages: Page[] = [];
-  while (at < ranges.length && room > 0 && bytes < PAGE_BYTES_MAX) {
-    const { page, lastKey } = await readRange(context, {
-      ...selection,
-      range: ranges[at],
-      startKey: after,
-      limit: room,
-    });
-    pages.push(page);
-    room -= page.scannedCount;
-    bytes += page.size;
-    after = lastKey;
-    if (after !== undefined) break;
-    at++;
+  const { clock, deadlineAtMs } = context;
+  const enoughAtMs = (clock.monotonicMs() + deadlineAtMs) / 2;
+  // A whole key has one item at most, so as many of them as the page has room for can be read at once.
+  const atOnce = ranges.every((range) => keyIn({ ...selection, range }) !== undefined) ? KEYS_AT_ONCE : 1;
+  while (at < ranges.length) {
+    const wave = ranges.slice(at, at + Math.min(room, atOnce));
+    const reads = wave.map((range) => readRange(context, { ...selection, range, startKey: after, limit: room }));
+    for (const { page, lastKey } of await Promise.all(reads)) {
+      if (bytes >= PAGE_BYTES_MAX) break;
+      pages.push(page);
+      room -= page.scannedCount;
+      bytes += page.size;
+      after = lastKey;
+      if (after === undefined) at++;
+    }
+    if (after !== undefined || room === 0 || bytes >= PAGE_BYTES_MAX || clock.monotonicMs() > enoughAtMs) break;
   }
   const next: Position = { of, at, after };
   return {
@@ -72,19 +77,23 @@ export async function readRows(context: Context, select: Select, paging: Paging)
   };
 }
 
-/**
- * Unlike a Query, it leaves no empty page behind the last key that a range of the table can hold. A range that fixes the
- * whole key is read like a GetItem, which is cheaper.
- */
+/** The key of the table that the range fixes, if it fixes all of it. */
+function keyIn({ table, index, range }: Selection): Item | undefined {
+  const values = range === undefined || index !== undefined ? [] : [...range.hash, ...range.equal];
+  const attributes = attributesOf(table.key);
+  if (values.length < attributes.length) return undefined;
+  return Object.fromEntries(attributes.map(({ name }, at) => [name, values[at]])) as Item;
+}
+
+/** Unlike a Query, it leaves no empty page behind the last key that a range of the table can hold. */
 async function readRange(context: Context, selection: Selection): Promise<PageRead> {
   const { table, index, range, isReverse } = selection;
-  if (range === undefined || index !== undefined) return readPage(context, selection);
-  const [values, attributes] = [[...range.hash, ...range.equal], attributesOf(table.key)];
-  if (values.length < attributes.length) {
+  const key = keyIn(selection);
+  if (key === undefined) {
     const { page, lastKey } = await readPage(context, selection);
-    return { page, lastKey: lastKey && endsRange(lastKey, range, isReverse !== true) ? undefined : lastKey };
+    const isOver = lastKey && range && index === undefined && endsRange(lastKey, range, isReverse !== true);
+    return { page, lastKey: isOver === true ? undefined : lastKey };
   }
-  const key = Object.fromEntries(attributes.map(({ name }, at) => [name, values[at]])) as Item;
   const stored = await fetchItem(context, table, key);
   const page = new Page(selection);
   if (stored !== undefined) page.add(stored);
