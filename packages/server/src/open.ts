@@ -5,7 +5,8 @@ import type { Log } from "@kvorum/core";
 import { nodeOptionNames, openConfigOf, type NodeOptions, type OpenConfig } from "./config/open-options.js";
 import { EmbeddedKvorum } from "./doors/embedded/embedded.js";
 import { guardedApi } from "./doors/embedded/guarded-api.js";
-import { runNode, type NodeInProcess } from "./runtime/run-node.js";
+import { runNode } from "./runtime/run-node.js";
+import type { NodeInProcess } from "./runtime/running-node.js";
 
 /** The settings of the node and the defaults of its buckets. */
 export interface OpenOptions extends NodeOptions, ClientDefaults {

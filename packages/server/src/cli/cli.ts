@@ -8,7 +8,7 @@ import { formatAddress, isWildcard, parseAddress } from "../config/address.js";
 import { formatDuration } from "../config/duration.js";
 import type { NodeConfig } from "../config/node-config.js";
 import { typedPath } from "../config/typed-text.js";
-import type { RunningNode } from "../runtime/run-node.js";
+import type { RunningNode } from "../runtime/running-node.js";
 import { version } from "../version.js";
 import { KvorumApi } from "./api.js";
 import { exitCodes, type ExitCode } from "./exit.js";

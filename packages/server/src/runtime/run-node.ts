@@ -3,11 +3,8 @@
  * clock and random numbers.
  */
 import { getRandomValues, randomInt } from "node:crypto";
-import { once } from "node:events";
-import { createServer } from "node:net";
-import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createPrimitives, mergeText, systemClock, type EmbeddedApi } from "@kvorum/client/internal";
+import { createPrimitives, mergeText, systemClock } from "@kvorum/client/internal";
 import {
   Faults,
   limits,
@@ -22,9 +19,8 @@ import {
   type AdvertisedAddresses,
 } from "@kvorum/core";
 import { ConfigError } from "../config/config-error.js";
-import { formatAddress, isWildcard, type Address } from "../config/address.js";
+import { formatAddress, type Address } from "../config/address.js";
 import { isExposed } from "../config/exposure.js";
-import type { NodeConfig } from "../config/node-config.js";
 import { openDataFolder, type DataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
 import { goneText, watchFolder } from "../data-folder/gone.js";
@@ -63,39 +59,10 @@ import { endProcessOnBrokenInvariant } from "./broken-invariant.js";
 import { requireTokens } from "./first-tokens.js";
 import { StorageError } from "./storage-error.js";
 import { watchDescriptors } from "./watch-descriptors.js";
-
-/** The configuration of a node. Without `listen` it runs alone, without `http` it serves no HTTP. */
-export interface RunConfig extends Omit<NodeConfig, "http" | "listen"> {
-  readonly http: Address | undefined;
-  readonly listen: Address | undefined;
-}
-
-/** A node that accepts requests. */
-export interface RunningNode {
-  /** The address at which HTTP is served, as `host:port`; empty if it is not. */
-  readonly httpAddress: string;
-  readonly peerAddress: string;
-  /** The address of DynamoDB's API; undefined if it is not served. */
-  readonly dynamodbAddress?: string | undefined;
-  /** Whether clients must use TLS, so that URLs begin with `https:`. */
-  readonly isSecure: boolean;
-  /** Refuses new requests, waits for running ones, then closes everything. */
-  stop(): Promise<void>;
-  /** Resolves with the reason if the node cannot continue. */
-  readonly failed: Promise<Error>;
-  /**
-   * Resolves when the node has left its cluster, as an operator asked, and has given its data to the others. The caller
-   * then stops it.
-   */
-  readonly departed: Promise<"departed">;
-}
-
-/** A node for the program that it runs in, which calls it through `api`. */
-export interface NodeInProcess extends RunningNode {
-  readonly api: EmbeddedApi;
-  readonly access: Access;
-  readonly primitives: Primitives;
-}
+import type { RunConfig, NodeInProcess } from "./running-node.js";
+import { settingsOf } from "./core-settings.js";
+import { hostsOf, bound, refuseTaken, reachable, addressText } from "./addresses.js";
+import { called, Signal } from "./promises.js";
 
 /**
  * Starts a node. Rejects with {@link ConfigError}, {@link DataFolderError} or {@link StorageError} for problems that an
@@ -300,35 +267,6 @@ async function startOn(
   }
 }
 
-function settingsOf(config: RunConfig): ConstructorParameters<typeof Starter>[0]["settings"] {
-  return {
-    zone: config.zone,
-    changesZone: config.changesZone === true,
-    weight: 1,
-    fastPath: true,
-    watchBufferBytes: limits.watchBufferBytes,
-    receiptsMax: limits.receiptsMax,
-    archivedReceiptBytesMax: limits.archivedReceiptBytesMax,
-    seeds: config.seeds.map(formatAddress),
-    gossipIntervalMs: config.gossipIntervalMs,
-    siblingsMax: config.siblingsMax,
-    siblingsBytesMax: config.siblingsBytesMax,
-    valueBytesMax: config.valueBytesMax,
-    requestsInFlightMax: 4096,
-    slowRequestMs: config.slowRequestMs,
-    readRepair: config.readRepair,
-    hints: config.hints,
-    handoffIntervalMs: config.handoffIntervalMs,
-    hintRedirectAfterMs: config.hintTtlMs,
-    antiEntropy: config.antiEntropy,
-    antiEntropyIntervalMs: config.antiEntropyIntervalMs,
-    reapIntervalMs: config.reapIntervalMs,
-    messageLifeMs: config.messageLifeMs,
-    orderCacheBytesMax: config.orderCacheBytesMax,
-    lwwHistoryMs: config.lwwHistoryMs,
-  };
-}
-
 function errorOf(kind: Parameters<StartOptions["onFatal"]>[0], reason: string, data: string): Error {
   switch (kind) {
     case "config":
@@ -342,31 +280,6 @@ function errorOf(kind: Parameters<StartOptions["onFatal"]>[0], reason: string, d
       );
     case "storage":
       return new StorageError(reason);
-  }
-}
-
-/** The host names that HTTP clients may use for this node. Requests to others are refused (I120). */
-function hostsOf({ http, dynamodb, listen, advertise, httpAdvertise, httpHosts }: RunConfig): readonly string[] {
-  const hosts = [http, dynamodb, listen, advertise, httpAdvertise].flatMap((address) => address?.host ?? []);
-  return [...hosts, hostname(), ...httpHosts];
-}
-
-/** Listens on an address. If that fails, the error names the setting, because the operator can change it. */
-async function bound(
-  address: Address,
-  setting: string,
-  listen: (host: string, port: number) => Promise<{ readonly port: number }>,
-): Promise<Address> {
-  try {
-    const { port } = await listen(address.host, address.port);
-    return { host: address.host, port };
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    const why =
-      code === "EADDRINUSE"
-        ? "another program listens there; stop it, or give another port (of all nodes: kvorum dev --port-base 8400)"
-        : message;
-    throw new ConfigError(`${setting} ${formatAddress(address)} can't be bound: ${why}`, { cause: error });
   }
 }
 
@@ -385,46 +298,4 @@ const LOOK_MS = 5;
 async function believed(node: Node): Promise<void> {
   const endMs = systemClock.monotonicMs() + BELIEVED_MS;
   while (!node.ready() && systemClock.monotonicMs() < endMs) await sleep(LOOK_MS);
-}
-
-/**
- * Refuses an HTTP address that is in use, before the node starts. The HTTP server itself starts later, when a new node
- * has already founded or joined a cluster: if it failed then, the data folder would no longer be empty at the next
- * attempt.
- */
-async function refuseTaken(address: Address | undefined, setting: string): Promise<void> {
-  if (address === undefined) return;
-  const probe = createServer();
-  await bound(address, setting, async (host, port) => {
-    probe.listen({ host, port });
-    await once(probe, "listening");
-    return { port };
-  });
-  await called((done) => probe.close(() => done()));
-}
-
-/**
- * The address to tell others, if the node listens on all addresses of its machine: the loopback address, which works
- * for nodes on the same machine.
- */
-function reachable(address: Address): Address {
-  return isWildcard(address) ? { host: "127.0.0.1", port: address.port } : address;
-}
-
-function addressText(address: Address | undefined): string {
-  return address === undefined ? "" : formatAddress(address);
-}
-
-function called(run: (done: () => void) => void): Promise<void> {
-  return new Promise((resolve) => run(resolve));
-}
-
-/** A promise that is resolved from outside. Only the first value counts. */
-class Signal<T> {
-  #resolve: (value: T) => void = () => {};
-  readonly received = new Promise<T>((resolve) => (this.#resolve = resolve));
-
-  send(value: T): void {
-    this.#resolve(value);
-  }
 }

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import type { RunningNode } from "../../src/runtime/run-node.js";
+import type { RunningNode } from "../../src/runtime/running-node.js";
 import type { NodeConfig } from "../../src/config/node-config.js";
 import { ConfigError } from "../../src/config/config-error.js";
 import { DataFolderError } from "../../src/data-folder/errors.js";

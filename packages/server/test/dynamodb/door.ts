@@ -7,7 +7,8 @@ import type { Log } from "@kvorum/core";
 import { afterAll, beforeAll, vi } from "vitest";
 import { untilServing } from "../../src/cli/dev-serving.js";
 import { openConfigOf, type NodeOptions } from "../../src/config/open-options.js";
-import { runNode, type NodeInProcess } from "../../src/runtime/run-node.js";
+import { runNode } from "../../src/runtime/run-node.js";
+import type { NodeInProcess } from "../../src/runtime/running-node.js";
 
 // The SDK would otherwise look for credentials and its region at Amazon's metadata address.
 process.env["AWS_EC2_METADATA_DISABLED"] = "true";

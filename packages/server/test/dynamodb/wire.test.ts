@@ -5,7 +5,7 @@ import type { TokenRecord } from "@kvorum/core";
 import { describe, expect, test } from "vitest";
 import { openConfigOf } from "../../src/config/open-options.js";
 import { accessKeyOf } from "../../src/dynamodb/access-keys.js";
-import type { NodeInProcess } from "../../src/runtime/run-node.js";
+import type { NodeInProcess } from "../../src/runtime/running-node.js";
 import { tableInput, useDoors } from "./door.js";
 
 const KEY = { pk: { S: "a" }, sk: { S: "b" } };

@@ -9,7 +9,7 @@ import type { ClusterView } from "@kvorum/core";
 import { openConfigOf } from "../../config/open-options.js";
 import type { NodeConfig } from "../../config/node-config.js";
 import { ADMIN_TOKEN_FILE } from "../../data-folder/member-key.js";
-import type { RunningNode } from "../../runtime/run-node.js";
+import type { RunningNode } from "../../runtime/running-node.js";
 import { checkFolder } from "../../tools/check-folder.js";
 import type { Restored } from "../../tools/restore-folder.js";
 import type { KvorumApi } from "../api.js";

@@ -1,0 +1,33 @@
+/** Turns a node's configuration into the settings that the core takes. */
+import { limits, Starter } from "@kvorum/core";
+import { formatAddress } from "../config/address.js";
+import type { RunConfig } from "./running-node.js";
+
+export function settingsOf(config: RunConfig): ConstructorParameters<typeof Starter>[0]["settings"] {
+  return {
+    zone: config.zone,
+    changesZone: config.changesZone === true,
+    weight: 1,
+    fastPath: true,
+    watchBufferBytes: limits.watchBufferBytes,
+    receiptsMax: limits.receiptsMax,
+    archivedReceiptBytesMax: limits.archivedReceiptBytesMax,
+    seeds: config.seeds.map(formatAddress),
+    gossipIntervalMs: config.gossipIntervalMs,
+    siblingsMax: config.siblingsMax,
+    siblingsBytesMax: config.siblingsBytesMax,
+    valueBytesMax: config.valueBytesMax,
+    requestsInFlightMax: 4096,
+    slowRequestMs: config.slowRequestMs,
+    readRepair: config.readRepair,
+    hints: config.hints,
+    handoffIntervalMs: config.handoffIntervalMs,
+    hintRedirectAfterMs: config.hintTtlMs,
+    antiEntropy: config.antiEntropy,
+    antiEntropyIntervalMs: config.antiEntropyIntervalMs,
+    reapIntervalMs: config.reapIntervalMs,
+    messageLifeMs: config.messageLifeMs,
+    orderCacheBytesMax: config.orderCacheBytesMax,
+    lwwHistoryMs: config.lwwHistoryMs,
+  };
+}

@@ -1,0 +1,15 @@
+/** Promises for the callbacks of the core and its ports. */
+
+export function called(run: (done: () => void) => void): Promise<void> {
+  return new Promise((resolve) => run(resolve));
+}
+
+/** A promise that is resolved from outside. Only the first value counts. */
+export class Signal<T> {
+  #resolve: (value: T) => void = () => {};
+  readonly received = new Promise<T>((resolve) => (this.#resolve = resolve));
+
+  send(value: T): void {
+    this.#resolve(value);
+  }
+}

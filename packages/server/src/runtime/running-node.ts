@@ -1,0 +1,38 @@
+/** What `runNode` takes, and the node that it returns. */
+import type { EmbeddedApi } from "@kvorum/client/internal";
+import type { Access, Primitives } from "@kvorum/core";
+import type { Address } from "../config/address.js";
+import type { NodeConfig } from "../config/node-config.js";
+
+/** The configuration of a node. Without `listen` it runs alone, without `http` it serves no HTTP. */
+export interface RunConfig extends Omit<NodeConfig, "http" | "listen"> {
+  readonly http: Address | undefined;
+  readonly listen: Address | undefined;
+}
+
+/** A node that accepts requests. */
+export interface RunningNode {
+  /** The address at which HTTP is served, as `host:port`; empty if it is not. */
+  readonly httpAddress: string;
+  readonly peerAddress: string;
+  /** The address of DynamoDB's API; undefined if it is not served. */
+  readonly dynamodbAddress?: string | undefined;
+  /** Whether clients must use TLS, so that URLs begin with `https:`. */
+  readonly isSecure: boolean;
+  /** Refuses new requests, waits for running ones, then closes everything. */
+  stop(): Promise<void>;
+  /** Resolves with the reason if the node cannot continue. */
+  readonly failed: Promise<Error>;
+  /**
+   * Resolves when the node has left its cluster, as an operator asked, and has given its data to the others. The caller
+   * then stops it.
+   */
+  readonly departed: Promise<"departed">;
+}
+
+/** A node for the program that it runs in, which calls it through `api`. */
+export interface NodeInProcess extends RunningNode {
+  readonly api: EmbeddedApi;
+  readonly access: Access;
+  readonly primitives: Primitives;
+}
