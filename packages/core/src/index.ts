@@ -87,7 +87,7 @@ export * from "./wire/frame.js";
 export * from "./wire/handshake.js";
 export * from "./wire/message-codecs.js";
 export type * from "./wire/client-messages.js";
-export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/command-messages.js";
+export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";
 export { conflictOrders } from "./wire/messages.js";
 export type * from "./wire/messages.js";
 export * from "./wire/operation-tag.js";

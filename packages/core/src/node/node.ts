@@ -12,7 +12,7 @@ import { FOREIGN_CLUSTER, OWN_PROCESS } from "../wire/handshake.js";
 import type { ClientPuts, ClientPutsSaid } from "../wire/client-messages.js";
 import type { GetCommand, Got, Hello, OperationTag, PutCommand, PutDone } from "../wire/messages.js";
 import type { Transact, Transacted } from "../wire/transaction-messages.js";
-import { writeKindOf } from "../wire/command-messages.js";
+import { writeKindOf } from "../wire/put-messages.js";
 import { operationTag } from "../wire/operation-tag.js";
 import type { DoorReports } from "./admin/door-reports.js";
 import { nodeStats } from "./admin/node-stats.js";

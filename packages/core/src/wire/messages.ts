@@ -2,19 +2,22 @@
 import type { Described, Descriptor, Taker } from "./descriptor.js";
 import { adminMessages } from "./admin-messages.js";
 import { clientMessages } from "./client-messages.js";
-import { commandMessages } from "./command-messages.js";
 import { exchangeMessages } from "./exchange-messages.js";
+import { failureMessages } from "./failure-messages.js";
+import { getMessages } from "./get-messages.js";
 import { greetingMessages } from "./greeting-messages.js";
 import { hintMessages } from "./hint-messages.js";
 import { listMessages } from "./list-messages.js";
 import { membershipMessages } from "./membership-messages.js";
 import { outbidMessages } from "./outbid-messages.js";
+import { putMessages } from "./put-messages.js";
 import { rangeMessages } from "./range-messages.js";
 import { reapMessages } from "./reap-messages.js";
 import { registerMessages } from "./register-messages.js";
 import { replicaMessages } from "./replica-messages.js";
 import { reportMessages } from "./report-messages.js";
 import { ringMessages } from "./ring-messages.js";
+import { routingMessages } from "./routing-messages.js";
 import { sharedMessages } from "./shared/shared-messages.js";
 import { startMessages } from "./start-messages.js";
 import { streamMessages } from "./stream-messages.js";
@@ -22,32 +25,38 @@ import { transactionMessages } from "./transaction-messages.js";
 import { transferMessages } from "./transfer-messages.js";
 import { watchMessages } from "./watch-messages.js";
 
-export type * from "./command-messages.js";
+export type { Failed } from "./failure-messages.js";
+export type { GetCommand, Got } from "./get-messages.js";
 export type { Challenge, Hello, Proof, Refused } from "./greeting-messages.js";
 export type * from "./list-messages.js";
 export { conflictOrders, conflictScopes } from "./list-messages.js";
 export type * from "./membership-messages.js";
+export type { OperationTag, PutCommand, PutDone } from "./put-messages.js";
 export type * from "./range-messages.js";
 export type * from "./replica-messages.js";
+export type { AskRing, RingTable } from "./routing-messages.js";
 export type { Transact, Transacted } from "./transaction-messages.js";
 export type { Pull, Pulled } from "./transfer-messages.js";
 
 const topics = {
   ...adminMessages,
   ...clientMessages,
-  ...commandMessages,
   ...exchangeMessages,
+  ...failureMessages,
+  ...getMessages,
   ...greetingMessages,
   ...hintMessages,
   ...listMessages,
   ...membershipMessages,
   ...outbidMessages,
+  ...putMessages,
   ...rangeMessages,
   ...reapMessages,
   ...registerMessages,
   ...replicaMessages,
   ...reportMessages,
   ...ringMessages,
+  ...routingMessages,
   ...sharedMessages,
   ...startMessages,
   ...transactionMessages,

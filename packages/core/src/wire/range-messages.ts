@@ -11,7 +11,7 @@ import {
   writeOneOf,
   writeQuorum,
 } from "./codec-parts.js";
-import { commandMessages, type Got } from "./command-messages.js";
+import { getMessages, type Got } from "./get-messages.js";
 import { clientRequest, reply, request, unserved } from "./descriptor.js";
 import { pageRequest, type PageRequest } from "./page-request.js";
 
@@ -143,7 +143,7 @@ export const rangeMessages = {
         writer.string(key);
         writeFlags(writer, sort !== undefined);
         if (sort !== undefined) writer.string(sort);
-        commandMessages.got.write(writer, got);
+        getMessages.got.write(writer, got);
       });
       writer.string(message.cursor);
     },
@@ -152,7 +152,7 @@ export const rangeMessages = {
       entries: readList(reader, () => ({
         key: reader.string(),
         sort: readFlags(reader, 1)(0) ? reader.string() : undefined,
-        got: commandMessages.got.read(reader, 2),
+        got: getMessages.got.read(reader, 2),
       })),
       cursor: reader.string(),
     }),
@@ -183,13 +183,13 @@ export const rangeMessages = {
     write(writer, message) {
       writeList(writer, message.items, ({ sort, got }) => {
         writer.string(sort);
-        commandMessages.got.write(writer, got);
+        getMessages.got.write(writer, got);
       });
       writer.string(message.cursor);
     },
     read: (reader) => ({
       kind: "client-range-said",
-      items: readList(reader, () => ({ sort: reader.string(), got: commandMessages.got.read(reader, 2) })),
+      items: readList(reader, () => ({ sort: reader.string(), got: getMessages.got.read(reader, 2) })),
       cursor: reader.string(),
     }),
   }),

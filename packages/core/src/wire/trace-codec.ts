@@ -66,3 +66,21 @@ function writeMs(writer: Writer, ms: number): void {
 function readMs(reader: Reader): number {
   return reader.uvarint() / 1_000;
 }
+
+/**
+ * The highest bit in the last byte of a command (its hops) asks for a trace; in the last byte of an answer (its
+ * fallbacks) it says that a trace follows.
+ */
+const TRACED = 0x80;
+
+export function writeCount(writer: Writer, count: number, isTraced: boolean): void {
+  writer.u8(isTraced ? count | TRACED : count);
+}
+
+export function countOf(byte: number): number {
+  return byte & ~TRACED;
+}
+
+export function isTraced(byte: number): boolean {
+  return byte >= TRACED;
+}

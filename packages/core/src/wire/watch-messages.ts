@@ -2,7 +2,7 @@
 import type { Reader, Writer } from "../base/bytes.js";
 import { readBallot, writeBallot, type Ballot } from "../consensus/ballot.js";
 import { readFlags, readList, writeFlags, writeList } from "./codec-parts.js";
-import { commandMessages, type Got } from "./command-messages.js";
+import { getMessages, type Got } from "./get-messages.js";
 import { clientRequest, reply, request, unserved } from "./descriptor.js";
 
 /** Says that a member's copy of a key has changed. It has no value: the serving node reads the key. */
@@ -164,7 +164,7 @@ export const watchMessages = {
         writer.string(key);
         writeFlags(writer, sort !== undefined);
         if (sort !== undefined) writer.string(sort);
-        commandMessages.got.write(writer, got);
+        getMessages.got.write(writer, got);
       });
       writer.string(cursor);
     },
@@ -174,7 +174,7 @@ export const watchMessages = {
       changes: readList(reader, () => ({
         key: reader.string(),
         sort: readFlags(reader, 1)(0) ? reader.string() : undefined,
-        got: commandMessages.got.read(reader, protocol),
+        got: getMessages.got.read(reader, protocol),
       })),
       cursor: reader.string(),
     }),

@@ -13,7 +13,7 @@ import { fail, type Outcome } from "../../base/failure.js";
 import { BucketNames, SLASH } from "../../base/key-id.js";
 import type { Log } from "../../ports/log.js";
 import type { Link } from "../../ports/network.js";
-import { rightsFor } from "../../wire/command-messages.js";
+import { rightsFor } from "../../wire/put-messages.js";
 import { descriptors, type Hello, type Message } from "../../wire/messages.js";
 import { rightsToWatch } from "../../wire/watch-messages.js";
 import type { Environment } from "../environment.js";

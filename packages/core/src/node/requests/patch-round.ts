@@ -21,7 +21,7 @@ import { compareOperations, type Operation } from "../../versions/operation.js";
 import { decodePast, encodePast, type PastOperation } from "../../versions/past-operation.js";
 import { findOperation } from "../../versions/retries.js";
 import type { Sibling } from "../../versions/sibling.js";
-import { NO_CHANGES, type PutDone } from "../../wire/command-messages.js";
+import { NO_CHANGES, type PutDone } from "../../wire/put-messages.js";
 import { lastExpiry } from "../../deciding/write-back.js";
 import { recordOf, type Change, type Held } from "../replica/held.js";
 import type { Parsed } from "../replica/states.js";

@@ -7,7 +7,7 @@ import type { BucketChange } from "../../../src/node/api/api.js";
 import { RecentStates } from "../../../src/node/replica/recent-states.js";
 import { CURRENT_CONTEXT } from "../../../src/versions/context-token.js";
 import type { Sibling } from "../../../src/versions/sibling.js";
-import { NO_CHANGES } from "../../../src/wire/command-messages.js";
+import { NO_CHANGES } from "../../../src/wire/put-messages.js";
 import type { PutCommand } from "../../../src/wire/messages.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";

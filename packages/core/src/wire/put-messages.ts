@@ -1,8 +1,6 @@
-/** Reads and writes of single keys on their way to a coordinator, their answers, and the table by which a client finds the coordinator. */
+/** A client's write of one key on its way to a coordinator, and the answer. */
 import { assert } from "../base/assert.js";
 import type { Reader, Writer } from "../base/bytes.js";
-import type { Failure } from "../base/failure.js";
-import { readStamp, type Stamp } from "../base/hlc.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import type { Trace } from "../base/trace.js";
 import {
@@ -16,46 +14,7 @@ import {
   writeQuorum,
 } from "./codec-parts.js";
 import { clientRequest, reply } from "./descriptor.js";
-import { readFailure, writeFailure } from "./failure-codec.js";
-import { readTrace, writeTrace } from "./trace-codec.js";
-
-/** A client's read, sent to the node that should coordinate it. `hops`: how often it was forwarded, at most 1. */
-export interface GetCommand {
-  readonly kind: "get";
-  readonly id: Uint8Array;
-  readonly r: QuorumArg | undefined;
-  readonly sloppy: boolean;
-  readonly local: boolean;
-  /**
-   * Set if an update of a register will write after this read, so that the read waits for its turn. 0 for the update's first attempt; if it has lost
-   * against another one, how many milliseconds ago it began.
-   */
-  readonly lostForMs?: number | undefined;
-  readonly hops: number;
-  /** Whether the answer must include the request's trace. */
-  readonly explain?: boolean | undefined;
-}
-
-/** The merged state, including tombstones, and a context that covers it. An empty body means that the key was never written. */
-export interface Got {
-  readonly kind: "got";
-  readonly body: Uint8Array;
-  readonly context: Uint8Array;
-  readonly needed: number;
-  readonly received: number;
-  readonly fallbacks: number;
-  /**
-   * The bucket's `MergeSettings` as JSON, unless they are the defaults. They come with every read, so a client needs no
-   * cache of them. With last-write-wins, `changes` is `off`.
-   */
-  readonly merging?: string | undefined;
-  /** When the newest of the values was set that have expired, and which the body therefore lacks. */
-  readonly expiredStamp?: Stamp | undefined;
-  /** In a consistent bucket, the version of the value. The body then has that one value or is empty, and so is the context. */
-  readonly version?: string | undefined;
-  /** Present if the request asked for it. */
-  readonly trace?: Trace;
-}
+import { countOf, isTraced, readTrace, writeCount, writeTrace } from "./trace-codec.js";
 
 /** Identifies a write, so that its retries are recognised. */
 export interface OperationTag {
@@ -147,95 +106,7 @@ export interface PutDone {
   readonly trace?: Trace;
 }
 
-export interface Failed {
-  readonly kind: "failed";
-  readonly failure: Failure;
-}
-
-/** Asks for the owners of all partitions, so that a client can send requests directly to a replica. */
-export interface AskRing {
-  readonly kind: "ring";
-}
-
-export interface RingTable {
-  readonly kind: "ring-table";
-  readonly version: string;
-  readonly members: readonly { readonly name: string; readonly address: string }[];
-  /** By partition, its owners as indexes into `members`. */
-  readonly owners: readonly (readonly number[])[];
-  /** The maximum size of a value in bytes. */
-  readonly valueBytesMax: number;
-}
-
-export const commandMessages = {
-  get: clientRequest<GetCommand>({
-    number: 9,
-    size: "small",
-    senders: ["client", "member"],
-    carries: "no-state",
-    needs: "read",
-    write(writer, message) {
-      writer.blob(message.id);
-      writeQuorum(writer, message.r);
-      writeFlags(writer, message.sloppy, message.local, message.lostForMs !== undefined);
-      writeCount(writer, message.hops, message.explain === true);
-      if (message.lostForMs !== undefined) writer.uvarint(message.lostForMs);
-    },
-    read(reader) {
-      const id = reader.blob();
-      const r = readQuorum(reader);
-      const bits = readBits(reader, 3);
-      const passing = reader.u8();
-      const [sloppy, local] = [hasFlag(bits, 0), hasFlag(bits, 1)];
-      const lostForMs = hasFlag(bits, 2) ? reader.uvarint() : undefined;
-      const get = { kind: "get", id, r, sloppy, local, lostForMs, hops: countOf(passing) } as const;
-      return isTraced(passing) ? { ...get, explain: true } : get;
-    },
-  }),
-  got: reply<Got>({
-    number: 10,
-    size: "any",
-    // The answer to a forwarded read goes on to a client as it is.
-    check: ({ body }, valid) => valid.state(body),
-    write(writer, message) {
-      writer.blob(message.body);
-      writer.blob(message.context);
-      writer.u8(message.needed);
-      writer.u8(message.received);
-      writeCount(writer, message.fallbacks, message.trace !== undefined);
-      if (message.trace !== undefined) writeTrace(writer, message.trace);
-      const { merging, expiredStamp, version } = message;
-      writeFlags(writer, merging !== undefined, expiredStamp !== undefined, version !== undefined);
-      if (merging !== undefined) writer.string(merging);
-      if (expiredStamp !== undefined) writer.uvarint(expiredStamp);
-      if (version !== undefined) writer.string(version);
-    },
-    read(reader, protocol) {
-      const body = reader.blob();
-      const context = reader.blob();
-      const needed = reader.u8();
-      const received = reader.u8();
-      const last = reader.u8();
-      const trace = isTraced(last) ? readTrace(reader) : undefined;
-      const more = protocol > 1 ? readBits(reader, 3) : 0;
-      const merging = hasFlag(more, 0) ? reader.string() : undefined;
-      const expiredStamp = hasFlag(more, 1) ? readStamp(reader) : undefined;
-      const fallbacks = countOf(last);
-      const version = hasFlag(more, 2) ? reader.string() : undefined;
-      const answer = {
-        kind: "got" as const,
-        body,
-        context,
-        needed,
-        received,
-        fallbacks,
-        merging,
-        expiredStamp,
-        version,
-      };
-      return trace === undefined ? answer : { ...answer, trace };
-    },
-  }),
+export const putMessages = {
   put: clientRequest<PutCommand>({
     number: 11,
     size: "any",
@@ -373,60 +244,7 @@ export const commandMessages = {
       return trace === undefined ? answer : { ...answer, trace };
     },
   }),
-  failed: reply<Failed>({
-    number: 13,
-    size: "any",
-    write: (writer, message) => writeFailure(writer, message.failure),
-    read: (reader) => ({ kind: "failed", failure: readFailure(reader) }),
-  }),
-  ring: clientRequest<AskRing>({
-    number: 25,
-    size: "small",
-    senders: ["client", "member"],
-    carries: "no-state",
-    needs: "credential",
-    write: () => {},
-    read: () => ({ kind: "ring" }),
-  }),
-  "ring-table": reply<RingTable>({
-    number: 26,
-    size: "any",
-    write(writer, message) {
-      writer.string(message.version);
-      writeList(writer, message.members, (member) => {
-        writer.string(member.name);
-        writer.string(member.address);
-      });
-      writeList(writer, message.owners, (owners) => writeList(writer, owners, (owner) => writer.uvarint(owner)));
-      writer.uvarint(message.valueBytesMax);
-    },
-    read: (reader) => ({
-      kind: "ring-table",
-      version: reader.string(),
-      members: readList(reader, () => ({ name: reader.string(), address: reader.string() })),
-      owners: readList(reader, () => readList(reader, () => reader.uvarint())),
-      valueBytesMax: reader.uvarint(),
-    }),
-  }),
 };
-
-/**
- * The highest bit in the last byte of a command (its hops) asks for a trace; in the last byte of an answer (its
- * fallbacks) it says that a trace follows.
- */
-const TRACED = 0x80;
-
-function writeCount(writer: Writer, count: number, isTraced: boolean): void {
-  writer.u8(isTraced ? count | TRACED : count);
-}
-
-function countOf(byte: number): number {
-  return byte & ~TRACED;
-}
-
-function isTraced(byte: number): boolean {
-  return byte >= TRACED;
-}
 
 function writeVersions(writer: Writer, versions: readonly string[]): void {
   writeList(writer, versions, (version) => writer.string(version));

@@ -1,0 +1,116 @@
+/** A client's read of one key on its way to a coordinator, and the answer. */
+import { readStamp, type Stamp } from "../base/hlc.js";
+import type { QuorumArg } from "../base/quorum-arg.js";
+import type { Trace } from "../base/trace.js";
+import { hasFlag, readBits, readQuorum, writeFlags, writeQuorum } from "./codec-parts.js";
+import { clientRequest, reply } from "./descriptor.js";
+import { countOf, isTraced, readTrace, writeCount, writeTrace } from "./trace-codec.js";
+
+/** A client's read, sent to the node that should coordinate it. `hops`: how often it was forwarded, at most 1. */
+export interface GetCommand {
+  readonly kind: "get";
+  readonly id: Uint8Array;
+  readonly r: QuorumArg | undefined;
+  readonly sloppy: boolean;
+  readonly local: boolean;
+  /**
+   * Set if an update of a register will write after this read, so that the read waits for its turn. 0 for the update's first attempt; if it has lost
+   * against another one, how many milliseconds ago it began.
+   */
+  readonly lostForMs?: number | undefined;
+  readonly hops: number;
+  /** Whether the answer must include the request's trace. */
+  readonly explain?: boolean | undefined;
+}
+
+/** The merged state, including tombstones, and a context that covers it. An empty body means that the key was never written. */
+export interface Got {
+  readonly kind: "got";
+  readonly body: Uint8Array;
+  readonly context: Uint8Array;
+  readonly needed: number;
+  readonly received: number;
+  readonly fallbacks: number;
+  /**
+   * The bucket's `MergeSettings` as JSON, unless they are the defaults. They come with every read, so a client needs no
+   * cache of them. With last-write-wins, `changes` is `off`.
+   */
+  readonly merging?: string | undefined;
+  /** When the newest of the values was set that have expired, and which the body therefore lacks. */
+  readonly expiredStamp?: Stamp | undefined;
+  /** In a consistent bucket, the version of the value. The body then has that one value or is empty, and so is the context. */
+  readonly version?: string | undefined;
+  /** Present if the request asked for it. */
+  readonly trace?: Trace;
+}
+
+export const getMessages = {
+  get: clientRequest<GetCommand>({
+    number: 9,
+    size: "small",
+    senders: ["client", "member"],
+    carries: "no-state",
+    needs: "read",
+    write(writer, message) {
+      writer.blob(message.id);
+      writeQuorum(writer, message.r);
+      writeFlags(writer, message.sloppy, message.local, message.lostForMs !== undefined);
+      writeCount(writer, message.hops, message.explain === true);
+      if (message.lostForMs !== undefined) writer.uvarint(message.lostForMs);
+    },
+    read(reader) {
+      const id = reader.blob();
+      const r = readQuorum(reader);
+      const bits = readBits(reader, 3);
+      const passing = reader.u8();
+      const [sloppy, local] = [hasFlag(bits, 0), hasFlag(bits, 1)];
+      const lostForMs = hasFlag(bits, 2) ? reader.uvarint() : undefined;
+      const get = { kind: "get", id, r, sloppy, local, lostForMs, hops: countOf(passing) } as const;
+      return isTraced(passing) ? { ...get, explain: true } : get;
+    },
+  }),
+  got: reply<Got>({
+    number: 10,
+    size: "any",
+    // The answer to a forwarded read goes on to a client as it is.
+    check: ({ body }, valid) => valid.state(body),
+    write(writer, message) {
+      writer.blob(message.body);
+      writer.blob(message.context);
+      writer.u8(message.needed);
+      writer.u8(message.received);
+      writeCount(writer, message.fallbacks, message.trace !== undefined);
+      if (message.trace !== undefined) writeTrace(writer, message.trace);
+      const { merging, expiredStamp, version } = message;
+      writeFlags(writer, merging !== undefined, expiredStamp !== undefined, version !== undefined);
+      if (merging !== undefined) writer.string(merging);
+      if (expiredStamp !== undefined) writer.uvarint(expiredStamp);
+      if (version !== undefined) writer.string(version);
+    },
+    read(reader, protocol) {
+      const body = reader.blob();
+      const context = reader.blob();
+      const needed = reader.u8();
+      const received = reader.u8();
+      const last = reader.u8();
+      const trace = isTraced(last) ? readTrace(reader) : undefined;
+      const more = protocol > 1 ? readBits(reader, 3) : 0;
+      const merging = hasFlag(more, 0) ? reader.string() : undefined;
+      const expiredStamp = hasFlag(more, 1) ? readStamp(reader) : undefined;
+      const fallbacks = countOf(last);
+      const version = hasFlag(more, 2) ? reader.string() : undefined;
+      const answer = {
+        kind: "got" as const,
+        body,
+        context,
+        needed,
+        received,
+        fallbacks,
+        merging,
+        expiredStamp,
+        version,
+      };
+      return trace === undefined ? answer : { ...answer, trace };
+    },
+  }),
+};

@@ -1,0 +1,50 @@
+/** The table by which a client finds the owners of a key. */
+import { readList, writeList } from "./codec-parts.js";
+import { clientRequest, reply } from "./descriptor.js";
+
+/** Asks for the owners of all partitions, so that a client can send requests directly to a replica. */
+export interface AskRing {
+  readonly kind: "ring";
+}
+
+export interface RingTable {
+  readonly kind: "ring-table";
+  readonly version: string;
+  readonly members: readonly { readonly name: string; readonly address: string }[];
+  /** By partition, its owners as indexes into `members`. */
+  readonly owners: readonly (readonly number[])[];
+  /** The maximum size of a value in bytes. */
+  readonly valueBytesMax: number;
+}
+
+export const routingMessages = {
+  ring: clientRequest<AskRing>({
+    number: 25,
+    size: "small",
+    senders: ["client", "member"],
+    carries: "no-state",
+    needs: "credential",
+    write: () => {},
+    read: () => ({ kind: "ring" }),
+  }),
+  "ring-table": reply<RingTable>({
+    number: 26,
+    size: "any",
+    write(writer, message) {
+      writer.string(message.version);
+      writeList(writer, message.members, (member) => {
+        writer.string(member.name);
+        writer.string(member.address);
+      });
+      writeList(writer, message.owners, (owners) => writeList(writer, owners, (owner) => writer.uvarint(owner)));
+      writer.uvarint(message.valueBytesMax);
+    },
+    read: (reader) => ({
+      kind: "ring-table",
+      version: reader.string(),
+      members: readList(reader, () => ({ name: reader.string(), address: reader.string() })),
+      owners: readList(reader, () => readList(reader, () => reader.uvarint())),
+      valueBytesMax: reader.uvarint(),
+    }),
+  }),
+};
