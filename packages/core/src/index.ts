@@ -52,7 +52,7 @@ export * from "./base/transaction.js";
 export { Node } from "./node/node.js";
 export { injectedBugs, type InjectedBug } from "./node/api/injected-bugs.js";
 export { WRONG_TREE } from "./node/anti-entropy/tree-keeper.js";
-export { treeDigest } from "./node/replica/replica.js";
+export { treeDigest } from "./node/replica/index-entry.js";
 export { Format2Records } from "./node/migration/format-2.js";
 export { reinstate, type Reinstated } from "./node/start/reinstating.js";
 export { beginJoining, beginNewCluster, copyOf, type CopyOf } from "./node/start/restoring.js";

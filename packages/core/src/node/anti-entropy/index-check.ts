@@ -6,7 +6,8 @@ import type { KeyDigest } from "../../merkle/descent.js";
 
 import type { Storage } from "../../ports/storage.js";
 import type { Environment } from "../environment.js";
-import { treeDigest, type Replica } from "../replica/replica.js";
+import { treeDigest } from "../replica/index-entry.js";
+import type { Replica } from "../replica/replica.js";
 
 /** Long enough for writes to end that ran during the first comparison. */
 const SECOND_LOOK_MS = 1_000;

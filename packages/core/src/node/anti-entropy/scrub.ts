@@ -6,7 +6,7 @@ import { compareBytes } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import type { KeyDigest } from "../../merkle/descent.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
-import { treeDigest } from "../replica/replica.js";
+import { treeDigest } from "../replica/index-entry.js";
 import { IndexCheck, type IndexCheckOptions } from "./index-check.js";
 
 export interface ScrubOptions extends IndexCheckOptions {

@@ -26,7 +26,7 @@ export function composeRanges(
   const { replica, states, stats, deleted, registers, suffrage } = parts;
   const orders = new OrderCache({ environment, replica, deadlines });
   const own = new OwnIndexes({ environment, deadlines, placements, buckets, replica, states, stats, indexesOf });
-  replica.followers.push(orders, own);
+  replica.writer.followers.push(orders, own);
   const service = new RangeService({
     environment,
     placements,

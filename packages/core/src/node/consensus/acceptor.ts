@@ -24,7 +24,7 @@ export interface AcceptorOptions {
   readonly environment: Environment;
   readonly placements: Pick<Placements, "of" | "keyOf" | "isOwner">;
   readonly fence: Pick<Fence, "refusal">;
-  readonly replica: Pick<Replica, "glance" | "readRaw" | "modify" | "replaceByVote">;
+  readonly replica: Pick<Replica, "glance" | "readRaw" | "modify" | "writer">;
   readonly deleted: Pick<DeletedBuckets, "covers">;
   readonly promises: Promises;
   readonly suffrage: Suffrage;
@@ -112,7 +112,7 @@ export class Acceptor {
     const record = isPlain ? replica.glance(key) : undefined;
     if (record !== undefined) {
       const refusal = this.#vote(key, record === "absent" ? undefined : bodyIn(record), register, proposer);
-      return refusal === undefined ? replica.replaceByVote(key, record, body, stored) : say(refusal);
+      return refusal === undefined ? replica.writer.replaceByVote(key, record, body, stored) : say(refusal);
     }
     const decide = (held: Held): Decided => {
       const refusal = isDamaged(held) ? ABSTAINS : this.#vote(key, recordOf(held)?.body, register, proposer);

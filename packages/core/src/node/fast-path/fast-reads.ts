@@ -180,7 +180,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
     this.phase = placement.phase;
     this.#first = digest;
     this.#digest = digest;
-    this.#setbacks = reads.options.replica.setbacks;
+    this.#setbacks = reads.options.replica.writer.setbacks;
   }
 
   start(first: readonly OtherOwner[], nowMs: number): void {
@@ -242,7 +242,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
     const { request } = this.order;
     const { replica } = this.reads.options;
     const record = replica.glance(request.key);
-    const isBack = replica.setbacks !== this.#setbacks || (record === "absent" && this.#digest !== undefined);
+    const isBack = replica.writer.setbacks !== this.#setbacks || (record === "absent" && this.#digest !== undefined);
     if (record === undefined || isBack) return this.#goGeneral();
     this.#isAnswered = true;
     request.answeredAtMs = nowMs;

@@ -19,7 +19,8 @@ import { scanSlowly } from "../ranges/slow-scan.js";
 import { Waiters } from "../ranges/waiters.js";
 import { recordOf } from "../replica/held.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
-import type { Follower, Replica } from "../replica/replica.js";
+import type { Follower } from "../replica/record-writer.js";
+import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 

@@ -11,7 +11,7 @@ import { decodeRecord, digestOf, RecordEncoder } from "../../replication/record.
 import { decodeState } from "../../versions/state-codec.js";
 import { decodeIdentity, identityMetaName } from "../api/identity.js";
 import { BucketTags, NO_TAG } from "../replica/bucket-tags.js";
-import { markOf, treeDigest } from "../replica/replica.js";
+import { markOf, treeDigest } from "../replica/index-entry.js";
 import { States } from "../replica/states.js";
 
 const PAST_OPERATION_BYTES = 60;

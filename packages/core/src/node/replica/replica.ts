@@ -1,24 +1,18 @@
 /**
- * A replica: reads this node's copies of keys, merges states that arrive, and writes the result (Dynamo §4.3, §4.5).
+ * A replica: reads this node's copies of keys, merges states that arrive, and has record-writer.ts store the result (Dynamo §4.3, §4.5).
  *
  * Reading, changing and writing a key is one step: changes of one key run one after the other.
  */
 import { assert } from "../../base/assert.js";
-import type { Primitives } from "../../base/primitives.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import type { Term } from "../../consensus/ballot.js";
 import { ballotIn, isRegisterBody, laterOf } from "../../consensus/register.js";
-import { NO_DIGEST } from "../../merkle/sum.js";
-import { MARK_MAX, type MetaWrite, type ReadOutcome, type RecordKey, type Storage } from "../../ports/storage.js";
-import type { RecordWrite, Scanned, StorageError, StoredRecord } from "../../ports/storage.js";
+import type { MetaWrite, ReadOutcome, RecordKey, Scanned, StoredRecord } from "../../ports/storage.js";
 import {
   bodyIn,
   decodeRecord,
-  digestIn,
-  digestOf,
   isPlainRecord,
   lifetimeIn,
-  RecordEncoder,
   type LifetimeMark,
   type LocalRecord,
 } from "../../replication/record.js";
@@ -28,30 +22,16 @@ import { encodePast } from "../../versions/past-operation.js";
 import { operationsGone } from "../../versions/retries.js";
 import { lifetimeAfterMerge } from "../../versions/write.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
-import type { Actors } from "./actors.js";
-import type { BucketTags } from "./bucket-tags.js";
 import type { DeletedBuckets } from "./deleted-buckets.js";
 import type { ConflictMode, KeyState } from "../../versions/key-state.js";
-import type { OverwrittenValues } from "./overwritten-values.js";
-import type { PartitionStats, StateSummary } from "./partition-stats.js";
-import { isSameBeside, recordOf, type Change, type Decided, type Held, type Kept, type Removal } from "./held.js";
+import { recordOf, type Change, type Decided, type Held, type Kept } from "./held.js";
 import { FastMerge } from "./fast-merge.js";
 import { RecentStates } from "./recent-states.js";
-import type { InjectedBug } from "../api/injected-bugs.js";
-import type { Parsed, States } from "./states.js";
-import type { TreesToKeep } from "./trees-to-keep.js";
+import type { Parsed } from "./states.js";
+import { NO_META, RecordWriter, type RecordWriterOptions } from "./record-writer.js";
 
-export interface ReplicaOptions {
-  readonly primitives: Primitives;
-  readonly storage: Storage;
-  readonly states: States;
-  readonly actors: Actors;
-  readonly stats: PartitionStats;
-  readonly tags: BucketTags;
-  readonly trees: TreesToKeep;
-  readonly overwritten: Pick<OverwrittenValues, "keep" | "keepMissing">;
+export interface ReplicaOptions extends RecordWriterOptions {
   readonly deleted: DeletedBuckets;
-  readonly injectedBugs: ReadonlySet<InjectedBug>;
   /** Whether states may be merged without decoding them (fast-merge.ts). */
   readonly hasFastPath: boolean;
   readonly epochs: InFlightEpochs;
@@ -62,35 +42,12 @@ export interface ReplicaOptions {
   readonly modeOf: (id: Uint8Array) => ConflictMode;
   /** Called once for each damaged record. If a scan has found it, only the key's hash is known, and its id is empty. */
   readonly onDamage: (key: KeyId) => void;
-  /** Called before a state of this partition is stored. */
-  readonly onWrite: (partition: number) => void;
   /** Called when a record is read that may lack writes. */
   readonly onDoubtful: (key: KeyId) => void;
-  /** Called before a new state is stored. Returns what to call after the flush, in place of `done`. `before`: only of a register. */
-  readonly onChange: (
-    key: KeyId,
-    before: Uint8Array | undefined,
-    body: Uint8Array,
-    digest: bigint,
-    done: Stored,
-  ) => Stored;
-  /** Called when the disk had no space for a change in this partition. The change was undone. */
-  readonly onFull: (partition: number) => void;
-}
-
-type Stored = (status: StoredStatus) => void;
-/** Keeps something in memory that is derived from this node's records. */
-export interface Follower {
-  /** Called before a record is stored or removed. `before` is undefined if none could be read, and valid only during the call. */
-  changed(key: KeyId, before: Uint8Array | undefined, after: Uint8Array | undefined): void;
-  /** The disk had no space for a change, so the key has an earlier record again. */
-  undone(key: KeyId): void;
 }
 
 type Turn = () => void;
 
-const NO_META: readonly MetaWrite[] = [];
-const NO_RECORDS: readonly RecordWrite[] = [];
 const NO_FACTS = (): readonly MetaWrite[] => NO_META;
 const ABSENT: Held = { kind: "absent" };
 
@@ -102,21 +59,19 @@ export class Replica {
   readonly #busy = new Map<bigint, Turn[]>();
   readonly #damaged = new Set<bigint>();
   readonly #options: ReplicaOptions;
-  readonly #encoder: RecordEncoder;
   readonly #fast: FastMerge;
-  readonly #acknowledgesEarly: boolean;
+  readonly #writer: RecordWriter;
+  /** Without the methods that may only be called in a key's turn. */
+  readonly writer: Omit<RecordWriter, "keep" | "remove">;
   /** What this replica remembers of writes whose versions were replaced. */
   readonly operations = new OperationMemory();
   readonly recent = new RecentStates();
-  readonly followers: Follower[] = [];
   damagedRecords = 0;
-  /** How often the store went back to earlier states, because the disk was full. Otherwise a state only grows. */
-  setbacks = 0;
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
-    this.#acknowledgesEarly = options.injectedBugs.has("ack-before-flush");
-    this.#encoder = new RecordEncoder(options.primitives);
+    this.#writer = new RecordWriter(options, this.recent, this.#damaged);
+    this.writer = this.#writer;
     this.#fast = new FastMerge(options.actors, this.operations, options.injectedBugs);
   }
 
@@ -130,54 +85,6 @@ export class Replica {
     if (this.#options.deleted.isUnswept(key.id)) return undefined;
     const record = storage.peek?.(addressOf(key));
     return record === undefined || record === "absent" || isPlainRecord(record) ? record : undefined;
-  }
-
-  /** Writes a state with one version in place of what {@link glance} has just shown: nothing, or such a state. */
-  replace(
-    key: KeyId,
-    before: Uint8Array | "absent",
-    body: Uint8Array,
-    lifetime: LifetimeMark | undefined,
-    meta: readonly MetaWrite[],
-    done: (status: StoredStatus) => void,
-  ): void {
-    const { primitives, trees, states, stats, overwritten } = this.#options;
-    const digest = digestOf(primitives, key.hash, body);
-    const summary = states.summary(body);
-    // The record is only valid until the store is used.
-    const bodyBefore = before === "absent" ? undefined : bodyIn(before);
-    const summaryBefore = bodyBefore && states.outline(bodyBefore);
-    if (bodyBefore !== undefined) this.recent.replaced(key.hash, bodyBefore, body);
-    this.#tellFollowers(key, bodyBefore, body);
-    const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
-    trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
-    const stored = this.#options.onChange(key, undefined, body, digest, done);
-    this.#apply(key, { body, digest, incomplete: false, lifetime }, markOf(summary), kept, meta, stored);
-    if (summary !== summaryBefore) stats.changed(key, summaryBefore, summary);
-  }
-
-  /** Writes a register's state as this node's vote, in place of what {@link glance} has just shown. */
-  replaceByVote(
-    key: KeyId,
-    before: Uint8Array | "absent",
-    body: Uint8Array,
-    done: (status: StoredStatus) => void,
-  ): void {
-    const { primitives, trees, states, stats } = this.#options;
-    const digest = digestOf(primitives, key.hash, body);
-    const summary = states.summary(body);
-    const bodyBefore = before === "absent" ? undefined : bodyIn(before);
-    this.#tellFollowers(key, bodyBefore, body);
-    stats.changed(key, bodyBefore && states.outline(bodyBefore), summary);
-    trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
-    this.#apply(
-      key,
-      { body, digest, incomplete: false, lifetime: undefined, voted: true },
-      markOf(summary),
-      NO_RECORDS,
-      NO_META,
-      this.#options.onChange(key, bodyBefore, body, digest, done),
-    );
   }
 
   /** Reads what this node has of a key. A tombstone that is about to be removed counts as absent. */
@@ -229,8 +136,8 @@ export class Replica {
       this.#readStored(key, (held) => {
         try {
           const decided = this.#withoutDeleted(key, decide(this.#options.deleted.heldLeft(key, held)));
-          if (decided !== undefined && "remove" in decided) this.#remove(key, held, decided, done);
-          else if (decided !== undefined) this.#keep(key, held, decided, done);
+          if (decided !== undefined && "remove" in decided) this.#writer.remove(key, held, decided, done);
+          else if (decided !== undefined) this.#writer.keep(key, held, decided, done);
         } finally {
           this.#nextTurn(key.hash);
         }
@@ -310,7 +217,7 @@ export class Replica {
     if (record === undefined || this.#options.deleted.remainsOf(key.id, body) !== body) return false;
     const held = record === "absent" ? undefined : { body: bodyIn(record), lifetime: lifetimeIn(record) };
     const merged = this.#fast.merge(key, held, body);
-    if (merged !== undefined) this.replace(key, record, body, merged.lifetime, NO_META, done);
+    if (merged !== undefined) this.#writer.replace(key, record, body, merged.lifetime, NO_META, done);
     return merged !== undefined;
   }
 
@@ -372,106 +279,6 @@ export class Replica {
     this.#options.onDamage(key);
   }
 
-  #keep(key: KeyId, held: Held, change: Change, done: (status: StoredStatus) => void): void {
-    const { primitives, storage, states, stats, overwritten } = this.#options;
-    const before = recordOf(held);
-    const { meta = [] } = change;
-    assert(change.body.length > 0, "a record contains a state");
-    const sameBody = before !== undefined && before.body === change.body;
-    if (sameBody && isSameBeside(before, change)) {
-      // The record is the same, but may not be flushed yet. An empty batch becomes durable after it.
-      storage.apply({ meta }, (error) => done(error ?? "durable"));
-      return;
-    }
-    const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
-    // Field by field, as on every path that each write takes: a spread with more fields after it costs a microsecond,
-    // and its object outlives the write.
-    const { body, incomplete, lifetime, reaped, voted } = change;
-    const record: LocalRecord = { body, digest, incomplete, lifetime, reaped, voted };
-    this.#damaged.delete(key.hash);
-    this.#tellTree(key, held, treeDigest(record));
-    const summary = states.summary(body, change.state);
-    // Nothing is merged with a register's earlier values, and it loses none to a concurrent write.
-    const isReplaced = !sameBody && before !== undefined && !isRegisterBody(body);
-    if (isReplaced) this.recent.replaced(key.hash, before.body, body);
-    const kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
-    if (!sameBody) this.#tellFollowers(key, before?.body, body);
-    const stored = sameBody ? done : this.#options.onChange(key, before?.body, body, digest, done);
-    this.#apply(key, record, markOf(summary), kept, meta, stored);
-    if (!sameBody) stats.changed(key, before && states.outline(before.body), summary);
-  }
-
-  #apply(
-    key: KeyId,
-    record: LocalRecord,
-    mark: number,
-    kept: readonly RecordWrite[],
-    meta: readonly MetaWrite[],
-    done: (status: StoredStatus) => void,
-  ): void {
-    const { storage, tags } = this.#options;
-    const { partition, hash, id } = key;
-    this.#options.onWrite(partition);
-    const isEarly = this.#acknowledgesEarly;
-    const tag = tags.tagFor(id);
-    const fact = tags.factFor(tag);
-    const value = this.#encoder.encode(hash, record);
-    const write = { partition, hash, key: id, value, digest: treeDigest(record), mark, tag };
-    const records = kept.length === 0 ? [write] : [write, ...kept];
-    storage.apply({ records, meta: fact === undefined ? meta : [...meta, fact] }, (error) => {
-      if (error === undefined && fact !== undefined) tags.proven(tag);
-      this.#applied(key, error);
-      if (!isEarly) done(error ?? "durable");
-    });
-    if (isEarly) done("durable");
-  }
-
-  #remove(key: KeyId, held: Held, { meta = [] }: Removal, done: (status: StoredStatus) => void): void {
-    const { storage, states, stats } = this.#options;
-    const before = recordOf(held);
-    this.#damaged.delete(key.hash);
-    this.#tellTree(key, held, NO_DIGEST);
-    this.#tellFollowers(key, before?.body, undefined);
-    const { partition, hash, id } = key;
-    storage.apply({ records: [{ partition, hash, key: id, value: undefined }], meta }, (error) => {
-      this.#applied(key, error);
-      done(error ?? "durable");
-    });
-    stats.changed(key, before && states.outline(before.body), undefined);
-  }
-
-  #tellFollowers(key: KeyId, before: Uint8Array | undefined, after: Uint8Array | undefined): void {
-    for (const follower of this.followers) follower.changed(key, before, after);
-  }
-
-  #applied(key: KeyId, error: StorageError | undefined): void {
-    const { actors, trees, onFull } = this.#options;
-    if (error !== "full") return;
-    this.setbacks++;
-    // The store went back to the earlier record. Other members may have a dot already that it does not know (I5).
-    actors.retireAll();
-    trees.doubt(key.partition);
-    for (const follower of this.followers) follower.undone(key);
-    onFull(key.partition);
-  }
-
-  /**
-   * Updates the hash tree. Must be called before the batch is applied: if the store refuses the batch immediately, the
-   * tree must already contain the change that is then undone.
-   */
-  #tellTree(key: KeyId, held: Held, digest: bigint): void {
-    const { trees, storage, injectedBugs } = this.#options;
-    const before = recordOf(held);
-    const counted = before === undefined ? NO_DIGEST : treeDigest(before);
-    if (injectedBugs.has("tree-outside-batch")) {
-      storage.apply({}, () => trees.changed(key.partition, key.hash, counted, digest));
-    } else {
-      trees.changed(key.partition, key.hash, counted, digest);
-    }
-    // The tree has the digest of the damaged record from the index; it is not known here.
-    if (held.kind === "unknown" && held.damaged && before === undefined) trees.doubt(key.partition);
-  }
-
   #nextTurn(hash: bigint): void {
     const waiting = this.#busy.get(hash);
     assert(waiting !== undefined, "changes of one key run one after the other");
@@ -487,21 +294,6 @@ function copied(held: Held, arrived: Uint8Array, complete: boolean): Change {
   const incomplete = held.kind === "unknown" && held.damaged && !complete;
   if (record !== undefined && laterOf(record.body, arrived) === record.body) return { ...record, incomplete };
   return { body: arrived, incomplete, lifetime: undefined };
-}
-
-/** The digest under which a record counts in the hash tree, and lies in the store's index. */
-export function treeDigest(record: LocalRecord): bigint {
-  return record.reaped === true ? NO_DIGEST : record.digest;
-}
-
-/**
- * The number of values, for the index; MARK_MAX when some expire, one raced a delete or a register needs upkeep, so that the
- * record must be read to know.
- */
-export function markOf({ valued, expiries, versions, needsUpkeep }: StateSummary): number {
-  return expiries.length > 0 || needsUpkeep === true || versions.length > valued
-    ? MARK_MAX
-    : Math.min(MARK_MAX, valued);
 }
 
 function addressOf(key: KeyId): RecordKey {

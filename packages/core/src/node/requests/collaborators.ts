@@ -64,7 +64,7 @@ export interface PutParts extends Pick<Environment, "self" | "identity" | "setti
   readonly epochs: InFlightEpochs;
   readonly membership: Pick<Membership, "seemsAlive" | "status">;
   readonly placements: Pick<Placements, "of" | "fallbacks">;
-  readonly replica: Pick<Replica, "modify" | "replace">;
+  readonly replica: Pick<Replica, "modify" | "writer">;
   readonly fence: Pick<Fence, "isVouchedFor" | "vouch">;
   readonly ownersAtRest: OwnersAtRest;
   readonly stores: SharedStores;

@@ -141,7 +141,7 @@ export class PutDriver<T> implements StoreListener {
     this.#body = body;
     const meta = this.#spread(call.askedAtMs);
     const done = (status: StoredStatus): void => this.#stored(call, status, body);
-    this.node.replica.replace(this.order.request.key, record, body, lifetime, meta, done);
+    this.node.replica.writer.replace(this.order.request.key, record, body, lifetime, meta, done);
   }
 
   #askSelf(): CallRecord {

@@ -1,0 +1,232 @@
+/** Stores or removes a key's record, and updates what is derived from it: the hash tree, the statistics and the followers. */
+import { assert } from "../../base/assert.js";
+import type { Primitives } from "../../base/primitives.js";
+import type { KeyId } from "../../base/key-id.js";
+import { isRegisterBody } from "../../consensus/register.js";
+import { NO_DIGEST } from "../../merkle/sum.js";
+import type { MetaWrite, Storage, RecordWrite, StorageError } from "../../ports/storage.js";
+import {
+  bodyIn,
+  digestIn,
+  digestOf,
+  RecordEncoder,
+  type LifetimeMark,
+  type LocalRecord,
+} from "../../replication/record.js";
+import type { StoredStatus } from "../../wire/shared/statuses.js";
+import type { Actors } from "./actors.js";
+import type { BucketTags } from "./bucket-tags.js";
+import type { OverwrittenValues } from "./overwritten-values.js";
+import type { PartitionStats } from "./partition-stats.js";
+import { isSameBeside, recordOf, type Change, type Held, type Removal } from "./held.js";
+import type { RecentStates } from "./recent-states.js";
+import type { InjectedBug } from "../api/injected-bugs.js";
+import type { States } from "./states.js";
+import type { TreesToKeep } from "./trees-to-keep.js";
+import { treeDigest, markOf } from "./index-entry.js";
+
+export interface RecordWriterOptions {
+  readonly primitives: Primitives;
+  readonly storage: Storage;
+  readonly states: States;
+  readonly actors: Actors;
+  readonly stats: PartitionStats;
+  readonly tags: BucketTags;
+  readonly trees: TreesToKeep;
+  readonly overwritten: Pick<OverwrittenValues, "keep" | "keepMissing">;
+  readonly injectedBugs: ReadonlySet<InjectedBug>;
+  /** Called before a state of this partition is stored. */
+  readonly onWrite: (partition: number) => void;
+  /** Called before a new state is stored. Returns what to call after the flush, in place of `done`. `before`: only of a register. */
+  readonly onChange: (
+    key: KeyId,
+    before: Uint8Array | undefined,
+    body: Uint8Array,
+    digest: bigint,
+    done: Stored,
+  ) => Stored;
+  /** Called when the disk had no space for a change in this partition. The change was undone. */
+  readonly onFull: (partition: number) => void;
+}
+
+type Stored = (status: StoredStatus) => void;
+
+/** Keeps something in memory that is derived from this node's records. */
+export interface Follower {
+  /** Called before a record is stored or removed. `before` is undefined if none could be read, and valid only during the call. */
+  changed(key: KeyId, before: Uint8Array | undefined, after: Uint8Array | undefined): void;
+  /** The disk had no space for a change, so the key has an earlier record again. */
+  undone(key: KeyId): void;
+}
+
+export const NO_META: readonly MetaWrite[] = [];
+const NO_RECORDS: readonly RecordWrite[] = [];
+
+export class RecordWriter {
+  readonly #options: RecordWriterOptions;
+  readonly #recent: RecentStates;
+  readonly #damaged: Set<bigint>;
+  readonly #encoder: RecordEncoder;
+  readonly #acknowledgesEarly: boolean;
+  readonly followers: Follower[] = [];
+  /** How often the store went back to earlier states, because the disk was full. Otherwise a state only grows. */
+  setbacks = 0;
+
+  /** `damaged`: the hashes of the keys that were reported as damaged. A key leaves it when its record is written or removed. */
+  constructor(options: RecordWriterOptions, recent: RecentStates, damaged: Set<bigint>) {
+    this.#options = options;
+    this.#recent = recent;
+    this.#damaged = damaged;
+    this.#acknowledgesEarly = options.injectedBugs.has("ack-before-flush");
+    this.#encoder = new RecordEncoder(options.primitives);
+  }
+
+  /** Writes a state with one version in place of what `Replica.glance` has just shown: nothing, or such a state. */
+  replace(
+    key: KeyId,
+    before: Uint8Array | "absent",
+    body: Uint8Array,
+    lifetime: LifetimeMark | undefined,
+    meta: readonly MetaWrite[],
+    done: (status: StoredStatus) => void,
+  ): void {
+    const { primitives, trees, states, stats, overwritten } = this.#options;
+    const digest = digestOf(primitives, key.hash, body);
+    const summary = states.summary(body);
+    // The record is only valid until the store is used.
+    const bodyBefore = before === "absent" ? undefined : bodyIn(before);
+    const summaryBefore = bodyBefore && states.outline(bodyBefore);
+    if (bodyBefore !== undefined) this.#recent.replaced(key.hash, bodyBefore, body);
+    this.#tellFollowers(key, bodyBefore, body);
+    const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
+    trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
+    const stored = this.#options.onChange(key, undefined, body, digest, done);
+    this.#apply(key, { body, digest, incomplete: false, lifetime }, markOf(summary), kept, meta, stored);
+    if (summary !== summaryBefore) stats.changed(key, summaryBefore, summary);
+  }
+
+  /** Writes a register's state as this node's vote, in place of what `Replica.glance` has just shown. */
+  replaceByVote(
+    key: KeyId,
+    before: Uint8Array | "absent",
+    body: Uint8Array,
+    done: (status: StoredStatus) => void,
+  ): void {
+    const { primitives, trees, states, stats } = this.#options;
+    const digest = digestOf(primitives, key.hash, body);
+    const summary = states.summary(body);
+    const bodyBefore = before === "absent" ? undefined : bodyIn(before);
+    this.#tellFollowers(key, bodyBefore, body);
+    stats.changed(key, bodyBefore && states.outline(bodyBefore), summary);
+    trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
+    this.#apply(
+      key,
+      { body, digest, incomplete: false, lifetime: undefined, voted: true },
+      markOf(summary),
+      NO_RECORDS,
+      NO_META,
+      this.#options.onChange(key, bodyBefore, body, digest, done),
+    );
+  }
+
+  /** Writes the record that `Replica.modify` has decided on, in place of `held`. */
+  keep(key: KeyId, held: Held, change: Change, done: (status: StoredStatus) => void): void {
+    const { primitives, storage, states, stats, overwritten } = this.#options;
+    const before = recordOf(held);
+    const { meta = [] } = change;
+    assert(change.body.length > 0, "a record contains a state");
+    const sameBody = before !== undefined && before.body === change.body;
+    if (sameBody && isSameBeside(before, change)) {
+      // The record is the same, but may not be flushed yet. An empty batch becomes durable after it.
+      storage.apply({ meta }, (error) => done(error ?? "durable"));
+      return;
+    }
+    const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
+    // Field by field, as on every path that each write takes: a spread with more fields after it costs a microsecond,
+    // and its object outlives the write.
+    const { body, incomplete, lifetime, reaped, voted } = change;
+    const record: LocalRecord = { body, digest, incomplete, lifetime, reaped, voted };
+    this.#damaged.delete(key.hash);
+    this.#tellTree(key, held, treeDigest(record));
+    const summary = states.summary(body, change.state);
+    // Nothing is merged with a register's earlier values, and it loses none to a concurrent write.
+    const isReplaced = !sameBody && before !== undefined && !isRegisterBody(body);
+    if (isReplaced) this.#recent.replaced(key.hash, before.body, body);
+    const kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
+    if (!sameBody) this.#tellFollowers(key, before?.body, body);
+    const stored = sameBody ? done : this.#options.onChange(key, before?.body, body, digest, done);
+    this.#apply(key, record, markOf(summary), kept, meta, stored);
+    if (!sameBody) stats.changed(key, before && states.outline(before.body), summary);
+  }
+
+  remove(key: KeyId, held: Held, { meta = [] }: Removal, done: (status: StoredStatus) => void): void {
+    const { storage, states, stats } = this.#options;
+    const before = recordOf(held);
+    this.#damaged.delete(key.hash);
+    this.#tellTree(key, held, NO_DIGEST);
+    this.#tellFollowers(key, before?.body, undefined);
+    const { partition, hash, id } = key;
+    storage.apply({ records: [{ partition, hash, key: id, value: undefined }], meta }, (error) => {
+      this.#applied(key, error);
+      done(error ?? "durable");
+    });
+    stats.changed(key, before && states.outline(before.body), undefined);
+  }
+
+  #apply(
+    key: KeyId,
+    record: LocalRecord,
+    mark: number,
+    kept: readonly RecordWrite[],
+    meta: readonly MetaWrite[],
+    done: (status: StoredStatus) => void,
+  ): void {
+    const { storage, tags } = this.#options;
+    const { partition, hash, id } = key;
+    this.#options.onWrite(partition);
+    const isEarly = this.#acknowledgesEarly;
+    const tag = tags.tagFor(id);
+    const fact = tags.factFor(tag);
+    const value = this.#encoder.encode(hash, record);
+    const write = { partition, hash, key: id, value, digest: treeDigest(record), mark, tag };
+    const records = kept.length === 0 ? [write] : [write, ...kept];
+    storage.apply({ records, meta: fact === undefined ? meta : [...meta, fact] }, (error) => {
+      if (error === undefined && fact !== undefined) tags.proven(tag);
+      this.#applied(key, error);
+      if (!isEarly) done(error ?? "durable");
+    });
+    if (isEarly) done("durable");
+  }
+
+  #tellFollowers(key: KeyId, before: Uint8Array | undefined, after: Uint8Array | undefined): void {
+    for (const follower of this.followers) follower.changed(key, before, after);
+  }
+
+  #applied(key: KeyId, error: StorageError | undefined): void {
+    const { actors, trees, onFull } = this.#options;
+    if (error !== "full") return;
+    this.setbacks++;
+    // The store went back to the earlier record. Other members may have a dot already that it does not know (I5).
+    actors.retireAll();
+    trees.doubt(key.partition);
+    for (const follower of this.followers) follower.undone(key);
+    onFull(key.partition);
+  }
+
+  /**
+   * Updates the hash tree. Must be called before the batch is applied: if the store refuses the batch immediately, the
+   * tree must already contain the change that is then undone.
+   */
+  #tellTree(key: KeyId, held: Held, digest: bigint): void {
+    const { trees, storage, injectedBugs } = this.#options;
+    const before = recordOf(held);
+    const counted = before === undefined ? NO_DIGEST : treeDigest(before);
+    if (injectedBugs.has("tree-outside-batch")) {
+      storage.apply({}, () => trees.changed(key.partition, key.hash, counted, digest));
+    } else {
+      trees.changed(key.partition, key.hash, counted, digest);
+    }
+    // The tree has the digest of the damaged record from the index; it is not known here.
+    if (held.kind === "unknown" && held.damaged && before === undefined) trees.doubt(key.partition);
+  }
+}
