@@ -10,7 +10,7 @@ import { encodeFrame, FrameParser, type Frame } from "../../src/wire/frame.js";
 import { encodeMessage } from "../../src/wire/message-codecs.js";
 import type { Message } from "../../src/wire/messages.js";
 import { testPrimitives } from "../primitives.js";
-import { messagesByKind } from "./arbitrary-messages.js";
+import { messagesByKind } from "./arbitrary/messages.js";
 
 const { text } = testPrimitives;
 const page = readFileSync(new URL("../../../../docs/formats/frame.md", import.meta.url), "utf8");

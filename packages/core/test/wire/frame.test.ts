@@ -5,7 +5,7 @@ import { MalformedError, Writer } from "../../src/base/bytes.js";
 import { encodeFrame, FRAME_HEADER_BYTES, FrameParser, PROTOCOL_VERSION, type Frame } from "../../src/wire/frame.js";
 import { count } from "../counts.js";
 import { testPrimitives } from "../primitives.js";
-import { anyClusterId, anyEnvelope } from "./arbitrary-messages.js";
+import { anyClusterId, anyEnvelope } from "./arbitrary/messages.js";
 
 const { text } = testPrimitives;
 const FRAME_BYTES_MAX = 100_000;

@@ -7,7 +7,7 @@ import { decodeMessage, encodeMessage } from "../../src/wire/message-codecs.js";
 import type { Message } from "../../src/wire/messages.js";
 import { count } from "../counts.js";
 import { testPrimitives } from "../primitives.js";
-import { anyMessage, messagesByKind } from "./arbitrary-messages.js";
+import { anyMessage, messagesByKind } from "./arbitrary/messages.js";
 
 const { text } = testPrimitives;
 

@@ -10,7 +10,7 @@ import { Writer } from "../../src/base/bytes.js";
 import { encodeFrame, FrameParser, isSpoken, PROTOCOL_VERSION, RELEASE } from "../../src/wire/frame.js";
 import type { Message } from "../../src/wire/messages.js";
 import { testPrimitives } from "../primitives.js";
-import { messagesByKind } from "./arbitrary-messages.js";
+import { messagesByKind } from "./arbitrary/messages.js";
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
 const versions = JSON.parse(read("../../../../test/upgrade/versions.json")) as readonly {

@@ -30,7 +30,7 @@ import { write } from "../../../core/src/versions/write.js";
 import type { Stamp } from "../../../core/src/base/hlc.js";
 import { FrameParser, encodeFrame } from "../../../core/src/wire/frame.js";
 import type { Message } from "../../../core/src/wire/messages.js";
-import { messagesByKind } from "../../../core/test/wire/arbitrary-messages.js";
+import { messagesByKind } from "../../../core/test/wire/arbitrary/messages.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { EntryList, LISTED_WORDS } from "../../../store/src/format/entry-list.js";
 import { decodeIndexFile, encodeIndexFile } from "../../../store/src/format/index-file.js";

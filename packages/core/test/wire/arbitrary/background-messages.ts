@@ -1,0 +1,87 @@
+/** Arbitrary messages of anti-entropy, transfers and reaping. */
+import { reapSteps, reapAnswers } from "../../../src/base/reap-answers.js";
+import fc from "fast-check";
+import { bytes, text, byte, u16, u32, u64, natural, list, state, kind, type ByKind } from "./fields.js";
+
+export const backgroundMessages = {
+  pull: fc.record({ kind: kind("pull"), partition: u16, epoch: natural, hashes: list(u64), bytesMax: natural }),
+  pulled: fc.record({ kind: kind("pulled"), states: list(fc.record(state)), more: fc.boolean() }),
+  compare: fc.record({ kind: kind("compare"), set: fc.option(bytes(), { nil: undefined }), setHash: u64, sum: u64 }),
+  compared: fc.record({
+    kind: kind("compared"),
+    verdict: fc.constantFrom("same" as const, "differs" as const, "busy" as const, "other-set" as const),
+    set: bytes(),
+  }),
+  branch: fc.record({
+    kind: kind("branch"),
+    nodes: list(fc.record({ level: byte, path: u32, keys: fc.boolean() })),
+  }),
+  branched: fc.record({
+    kind: kind("branched"),
+    nodes: list(
+      fc.oneof(
+        fc.record({
+          kind: fc.constant("children" as const),
+          sums: fc.array(fc.oneof(u64, fc.constant(0n)), { minLength: 16, maxLength: 16 }),
+        }),
+        fc.record({ kind: fc.constant("keys" as const), keys: list(fc.record({ hash: u64, digest: u64 })) }),
+      ),
+    ),
+  }),
+  recheck: fc.record({ kind: kind("recheck"), hashes: list(u64) }),
+  rechecked: fc.record({ kind: kind("rechecked"), digests: list(u64) }),
+  merge: fc.record({ kind: kind("merge"), states: list(fc.record(state)), wanted: list(u64) }),
+  merged: fc.record({
+    kind: kind("merged"),
+    kept: natural,
+    states: list(fc.record(state)),
+    complete: fc.boolean(),
+  }),
+  repair: fc.record({ kind: kind("repair"), start: fc.boolean() }),
+  "repair-status": fc.record({
+    kind: kind("repair-status"),
+    running: fc.boolean(),
+    ...{ exchanges: natural, keysRepaired: natural, bytesSent: natural, finishedAt: natural },
+    ...{ done: natural, total: natural },
+  }),
+  index: fc.record({ kind: kind("index"), partition: u16, epoch: natural, fromHash: u64, limit: natural }),
+  indexed: fc.record({
+    kind: kind("indexed"),
+    entries: list(fc.record({ hash: u64, digest: u64 })),
+    ...{ more: fc.boolean(), total: natural },
+    remembered: list(fc.record({ hash: u64, past: bytes() })),
+  }),
+  weigh: fc.record({ kind: kind("weigh") }),
+  weighed: fc.record({
+    kind: kind("weighed"),
+    partitions: list(fc.record({ partition: u16, keys: natural, bytes: natural })),
+  }),
+  reap: fc.record({
+    kind: kind("reap"),
+    step: fc.constantFrom(...reapSteps),
+    partition: u16,
+    epoch: natural,
+    records: list(fc.record({ id: bytes(), digest: u64 })),
+  }),
+  reaped: fc.record({ kind: kind("reaped"), answers: list(fc.constantFrom(...reapAnswers)) }),
+  quiescence: fc.record({
+    kind: kind("quiescence"),
+    boot: natural,
+    epoch: natural,
+    about: fc.option(
+      fc.record({ departures: natural, partitions: list(fc.record({ partition: fc.nat(0xffff), epoch: natural })) }),
+      { nil: undefined },
+    ),
+  }),
+  "quiescence-said": fc.record({
+    kind: kind("quiescence-said"),
+    boot: natural,
+    epoch: natural,
+    isDrained: fc.boolean(),
+    waitsFor: text,
+    partitions: fc.option(
+      list(fc.record({ partition: fc.nat(0xffff), isHeld: fc.boolean(), isProven: fc.boolean(), noted: list(text) })),
+      { nil: undefined },
+    ),
+  }),
+} satisfies Partial<ByKind>;

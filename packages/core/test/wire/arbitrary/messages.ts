@@ -1,0 +1,23 @@
+/** Arbitrary messages of every kind, for property tests. Leaving out a kind does not compile. */
+import fc from "fast-check";
+import type { Envelope, Message } from "../../../src/wire/messages.js";
+import { u32, u64, type ByKind } from "./fields.js";
+import { clientMessages } from "./client-messages.js";
+import { replicaMessages } from "./replica-messages.js";
+import { registerMessages } from "./register-messages.js";
+import { backgroundMessages } from "./background-messages.js";
+import { clusterMessages } from "./cluster-messages.js";
+
+export const messagesByKind: ByKind = {
+  ...clientMessages,
+  ...replicaMessages,
+  ...registerMessages,
+  ...backgroundMessages,
+  ...clusterMessages,
+};
+
+export const anyMessage: fc.Arbitrary<Message> = fc.oneof(...Object.values<fc.Arbitrary<Message>>(messagesByKind));
+
+export const anyEnvelope: fc.Arbitrary<Envelope> = fc.record({ requestId: u32, deadlineMs: u32, message: anyMessage });
+
+export const anyClusterId = u64;
