@@ -1,5 +1,6 @@
 /** Metrics of connections: how many are open, how much memory they use, and how many were closed to free memory. */
-import { Counter, Gauge, type Registry } from "prom-client";
+import type { Registry } from "prom-client";
+import { addCounters, addGauges } from "./readings.js";
 
 export interface DoorLoad {
   readonly count: number;
@@ -9,38 +10,25 @@ export interface DoorLoad {
 
 /** `door` is the second word of the metrics' names, as in `kvorum_http_connections`. */
 export function addDoorMetrics(registry: Registry, door: string, load: DoorLoad, bytesMax: number): void {
-  const registers = [registry];
-  new Gauge({
-    name: `kvorum_${door}_connections`,
-    help: "Open connections",
-    registers,
-    collect() {
-      this.set(load.count);
-    },
-  });
-  new Gauge({
-    name: `kvorum_${door}_held_bytes`,
-    help: "Memory of half-read requests and of answers that wait to be read",
-    registers,
-    collect() {
-      this.set(load.bytes);
-    },
-  });
-  new Gauge({
-    name: `kvorum_${door}_held_limit_bytes`,
-    help: "The most that they may use together; beyond it, connections are cut and requests refused",
-    registers,
-    collect() {
-      this.set(bytesMax);
-    },
-  });
-  new Counter({
-    name: `kvorum_${door}_connections_cut_total`,
-    help: "Connections that kept this node waiting and were cut, because others needed the room",
-    registers,
-    collect() {
-      this.reset();
-      this.inc(load.cut);
-    },
-  });
+  const stats = (): DoorLoad => load;
+  addGauges(registry, stats, [
+    [`kvorum_${door}_connections`, "Open connections", (now) => now.count],
+    [
+      `kvorum_${door}_held_bytes`,
+      "Memory of half-read requests and of answers that wait to be read",
+      (now) => now.bytes,
+    ],
+    [
+      `kvorum_${door}_held_limit_bytes`,
+      "The most that they may use together; beyond it, connections are cut and requests refused",
+      () => bytesMax,
+    ],
+  ]);
+  addCounters(registry, stats, [
+    [
+      `kvorum_${door}_connections_cut_total`,
+      "Connections that kept this node waiting and were cut, because others needed the room",
+      (now) => now.cut,
+    ],
+  ]);
 }

@@ -1,7 +1,8 @@
 /** The metrics of one node for Prometheus. Each node has a registry of its own, because a process may run several. */
 import { Counter, Gauge, Registry, collectDefaultMetrics, type Metric } from "prom-client";
-import { consensusTotals, type Total } from "./consensus-metrics.js";
+import { consensusTotals } from "./consensus-metrics.js";
 import { Distribution } from "./distribution.js";
+import { addCounters, addGauges, type Reading } from "./readings.js";
 import { addStoreMetrics } from "./store-metrics.js";
 import { systemClock } from "@kvorum/client/internal";
 import type { LogStats } from "@kvorum/store";
@@ -138,7 +139,7 @@ export class NodeMetrics {
         for (const [status, count] of Object.entries(stats().members)) this.set({ status }, count);
       },
     });
-    const gauges: readonly [string, string, (now: NodeStats) => number][] = [
+    addGauges(this.registry, stats, [
       ["kvorum_keys", "Live keys that this node holds as an owner", (now) => now.liveKeys],
       ["kvorum_conflicts", "Keys with several siblings that this node holds", (now) => now.conflicts],
       ["kvorum_watchers", "Watchers that wait at this node for a change", (now) => now.watch.watchers],
@@ -184,23 +185,11 @@ export class NodeMetrics {
       ["kvorum_hints_oldest_seconds", "Age of the oldest of them", (now) => now.oldestHintAgeMs / 1_000],
       ["kvorum_order_cache_bytes", "Memory of the sorted keys of collections", (now) => now.orderCacheBytes],
       ["kvorum_table_index_bytes", "Memory of the global indexes of tables", (now) => now.indexBytes],
-    ];
-    for (const [name, help, value] of gauges) {
-      const registers = [this.registry];
-      // The node counts these itself. The values are copied when Prometheus asks.
-      new Gauge({
-        name,
-        help,
-        registers,
-        collect() {
-          this.set(value(stats()));
-        },
-      });
-    }
+    ]);
   }
 
   #addTotals(stats: () => NodeStats): void {
-    const totals: readonly Total[] = [
+    const totals: readonly Reading<NodeStats>[] = [
       ["kvorum_read_repairs_total", "Replicas brought up to date after a read", (now) => now.readRepairs],
       ["kvorum_antientropy_bytes_sent_total", "Bytes that anti-entropy sent", (now) => now.antiEntropyBytesSent],
       [
@@ -245,17 +234,6 @@ export class NodeMetrics {
         for (const [kind, count] of Object.entries(stats().faults)) this.inc({ kind }, count);
       },
     });
-    for (const [name, help, value] of totals) {
-      const registers = [this.registry];
-      new Counter({
-        name,
-        help,
-        registers,
-        collect() {
-          this.reset();
-          this.inc(value(stats()));
-        },
-      });
-    }
+    addCounters(this.registry, stats, totals);
   }
 }

@@ -1,7 +1,8 @@
 /** Metrics of the peer protocol: its connections with members and clients, and what is sent over them. */
 import { limits } from "@kvorum/core";
-import { Counter, type Registry } from "prom-client";
+import type { Registry } from "prom-client";
 import { addDoorMetrics } from "./door-metrics.js";
+import { addCounters } from "./readings.js";
 
 export interface PeerTraffic {
   readonly inbound: number;
@@ -17,7 +18,6 @@ export interface PeerTraffic {
 }
 
 export function addPeerMetrics(registry: Registry, stats: () => PeerTraffic): void {
-  const registers = [registry];
   addDoorMetrics(
     registry,
     "peer",
@@ -34,7 +34,7 @@ export function addPeerMetrics(registry: Registry, stats: () => PeerTraffic): vo
     },
     limits.peerBytesMax,
   );
-  const totals: readonly [string, string, (now: PeerTraffic) => number][] = [
+  addCounters(registry, stats, [
     ["kvorum_peer_sent_bytes_total", "Bytes sent to members and clients", (now) => now.bytesSent],
     ["kvorum_peer_received_bytes_total", "Bytes received from members and clients", (now) => now.bytesReceived],
     ["kvorum_peer_frames_sent_total", "Messages sent", (now) => now.framesSent],
@@ -46,16 +46,5 @@ export function addPeerMetrics(registry: Registry, stats: () => PeerTraffic): vo
     ],
     ["kvorum_peer_malformed_total", "Connections that were closed because of invalid bytes", (now) => now.malformed],
     ["kvorum_peer_refused_total", "Connections that one side did not accept", (now) => now.refused],
-  ];
-  for (const [name, help, value] of totals) {
-    new Counter({
-      name,
-      help,
-      registers,
-      collect() {
-        this.reset();
-        this.inc(value(stats()));
-      },
-    });
-  }
+  ]);
 }

@@ -1,0 +1,33 @@
+/** Metrics whose numbers are counted elsewhere, and copied when Prometheus asks. */
+import { Counter, Gauge, type Registry } from "prom-client";
+
+/** A metric without labels, and how its value is read from the statistics. */
+export type Reading<Stats> = readonly [name: string, help: string, value: (now: Stats) => number];
+
+export function addGauges<Stats>(registry: Registry, stats: () => Stats, readings: readonly Reading<Stats>[]): void {
+  for (const [name, help, value] of readings) {
+    new Gauge({
+      name,
+      help,
+      registers: [registry],
+      collect() {
+        this.set(value(stats()));
+      },
+    });
+  }
+}
+
+export function addCounters<Stats>(registry: Registry, stats: () => Stats, readings: readonly Reading<Stats>[]): void {
+  for (const [name, help, value] of readings) {
+    new Counter({
+      name,
+      help,
+      registers: [registry],
+      collect() {
+        // A counter cannot be set.
+        this.reset();
+        this.inc(value(stats()));
+      },
+    });
+  }
+}
