@@ -1,5 +1,6 @@
 /** Who may import whom (ARCHITECTURE.md). Types count as imports. `test/structure.test.ts` shows that each rule can fail. */
 const rooms = "access|ring|replication|quorum|versions|gossip|merkle|ordering";
+const adapters = "storage|transport|tls|data-folder|migration|config";
 /** The one place where ports get their adapters. */
 const composition = "^packages/server/src/runtime/run-node\\.ts$";
 
@@ -147,13 +148,19 @@ module.exports = {
       to: { path: "^(bench|packages/(simulator|console))/" },
     },
     {
-      name: "adapters-import-no-doors",
+      name: "only-composition-imports-doors",
       severity: "error",
       from: {
-        path: "^packages/server/src/(storage|transport|data-folder|migration|config|runtime)",
+        path: "^packages/server/src/runtime",
         pathNot: composition,
       },
       to: { path: "^packages/server/src/(doors|http|inbox|observability|cli)" },
+    },
+    {
+      name: "adapters-import-only-each-other",
+      severity: "error",
+      from: { path: `^packages/server/src/(${adapters})/` },
+      to: { path: "^packages/server/src/[^/]+/", pathNot: `^packages/server/src/(${adapters})/` },
     },
     {
       name: "composition-imports-no-cli",

@@ -1,8 +1,9 @@
 /** What a node must know to run. These types import nothing but types of ours: programs that use `open` compile them. */
 import type { LogLevel } from "@kvorum/core";
-import type { LogFormat } from "../runtime/log.js";
 import type { Address } from "./address.js";
 import type { Engine } from "./engine.js";
+
+export type LogFormat = "text" | "json";
 
 /** Everything that `runNode` needs to know. Times are in milliseconds. */
 export interface NodeConfig {

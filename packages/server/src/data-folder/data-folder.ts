@@ -4,7 +4,7 @@
  */
 import { mkdir, readdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { refuseFormat2Holder } from "../migration/format-2-lock.js";
+import { refuseFormat2Holder } from "./format-2-lock.js";
 import { DataFolderError } from "./errors.js";
 import { createFormat, FORMAT, FORMAT_FILE, isFormatLeftover, readFormat } from "./format-file.js";
 import { HOLDER_FILE } from "./holder.js";

@@ -6,7 +6,7 @@ import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT, markMigrated, markMigrating, needsConversion } from "../data-folder/format-file.js";
 import { loadEngine, type OpenedStorage, type OpenStorage } from "../storage/open-storage.js";
 import { convertRecords } from "./convert-records.js";
-import { refuseFormat2Holder, removeFormat2Locks } from "./format-2-lock.js";
+import { refuseFormat2Holder, removeFormat2Locks } from "../data-folder/format-2-lock.js";
 
 const PROGRESS_MS = 2_000;
 

@@ -1,8 +1,6 @@
 /** Writes the log of a node, one line for each event: as text for people, or as JSON for programs that collect logs. */
 import { logLevels, type Log, type LogLevel } from "@kvorum/core";
-
-export const logFormats = ["text", "json"] as const;
-export type LogFormat = (typeof logFormats)[number];
+import type { LogFormat } from "../config/node-config.js";
 
 export interface LogOptions {
   readonly format: LogFormat;

@@ -5,7 +5,7 @@
 import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { DataFolderError } from "../data-folder/errors.js";
+import { DataFolderError } from "./errors.js";
 
 const LOCK_FILE = /^LOCK\.(?:\d+|tmp-[0-9a-f]+)$/;
 /** `started`: the id of the boot and the tick in which the process began; empty on systems without /proc. */
