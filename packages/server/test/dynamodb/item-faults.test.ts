@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { ConflictViews, Outcome } from "@kvorum/core";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { Expirer } from "../../src/doors/dynamodb/items/expirer.js";
+import { inTurn } from "../../src/doors/dynamodb/items/turns.js";
 import { adding, at, N, S, VirtualTables } from "./virtual-tables.js";
 
 const NODES = ["n1", "n2", "n3"];
@@ -134,12 +135,33 @@ describe("an available table", () => {
     expect([conflicts(), await itemOf("n")]).toMatchObject([{ value: { conflicts: [] } }, { n: N(15) }]);
   });
 
+  it("lets the writes of an item take turns at a node, so that they make no siblings", async () => {
+    const appending = (n: number): Promise<unknown> =>
+      tables.begin("UpdateItem", {
+        ...at("carts", "l"),
+        AttributeUpdates: { l: { Action: "ADD", Value: { L: [N(n)] } } },
+      });
+    await tables.wait(Promise.all([0, 1, 2, 3].map(appending)));
+    expect(await itemOf("l")).toEqual({ pk: S("l"), l: { L: [0, 1, 2, 3].map(N) } });
+  });
+
+  it("I470: lets a write go on when the one before it is stuck", async () => {
+    const context = { node: cluster.node("n1"), clock: tables.clock, deadlineAtMs: tables.clock.monotonicMs() + 100 };
+    const id = Buffer.from("stuck");
+    void inTurn(context, id, () => new Promise(() => {}));
+    const beganAtMs = await tables.wait(inTurn(context, id, async () => tables.clock.monotonicMs()));
+    expect(context.deadlineAtMs - beganAtMs).toBeCloseTo(50, -1);
+  });
+
   it("I465: does not repeat a put over later writes", async () => {
     const put = { TableName: "carts", Item: { pk: S("p"), v: N(0) } };
     await call("PutItem", put, { id: "put" });
     for (const n of [1, 2, 3]) await call("UpdateItem", setting("carts", "p", "v", N(n)));
     for (const node of all) expect(await call("PutItem", put, { id: "put", attempt: 2, at: node })).toEqual({});
     expect(await itemOf("p")).toEqual({ pk: S("p"), v: N(3) });
+    const showing = { ...put, ReturnValues: "ALL_OLD" };
+    await call("PutItem", showing, { id: "old" });
+    expect(await call("PutItem", showing, { id: "old", attempt: 2 })).toMatchObject({ error: "InternalServerError" });
   });
 
   it("takes an item whose JSON is larger than a bucket's values may be", async () => {

@@ -86,6 +86,13 @@ describe("single calls", () => {
     );
   });
 
+  it("do not count an item's entry in a local index towards its size", async () => {
+    const Key = { pk: S("wide"), sk: N(1) };
+    const Item = { ...Key, score: N(1), v: S("x".repeat(300_000)) };
+    expect(await call("PutItem", { TableName: "indexed", Item })).toEqual({});
+    await call("DeleteItem", { TableName: "indexed", Key });
+  });
+
   it("refuse an item that is small only until its numbers are written out", async () => {
     const v = { NS: Array.from({ length: 34_000 }, (_, n) => `${n}e121`) };
     expect(await call("PutItem", { TableName: "plain", Item: { pk: S("e"), v } })).toEqual(invalid("written out"));

@@ -9,6 +9,7 @@ import { readAvailable, writeAvailable } from "./available.js";
 import { type Calling, held } from "./holding.js";
 import { itemId } from "./ids.js";
 import { answerForgotten, earlierAttemptsMs, operationName } from "./invocations.js";
+import { inTurn } from "./turns.js";
 
 /** The item as it is stored. In a consistent table the read is linearizable. `key` must have been checked. */
 export async function fetchItem(context: Calling, table: Table, key: Item): Promise<Uint8Array | undefined> {
@@ -29,7 +30,7 @@ export async function writeItem(context: Calling, write: PlannedWrite, step = 0)
   const id = itemId(context, table, key);
   context.hotKeys?.saw(id, true);
   const name = operationName(context, step);
-  if (table.isAvailable) return writeAvailable(context, id, write, name);
+  if (table.isAvailable) return inTurn(context, id, () => writeAvailable(context, id, write, name));
   const operation = { function: WRITE_ITEM, argument: write, name };
   const earlierMs = earlierAttemptsMs(context);
   const startedAtMs = clock.monotonicMs();
