@@ -70,7 +70,7 @@ export function checkHolds(table: Table, index: Index, tested: readonly Path[]):
 }
 
 /** The attributes among these paths that the index does not hold. */
-export function missingIn(table: Table, index: Index, paths: readonly Path[]): string[] {
+function missingIn(table: Table, index: Index, paths: readonly Path[]): string[] {
   if (index.projection.type === "ALL") return [];
   const held = new Set([...namesIn(table.key), ...namesIn(index.key), ...index.projection.attributes]);
   return [...new Set(paths.map(([name]) => name))].filter((name) => !held.has(name));

@@ -1,9 +1,9 @@
 /** Checks a statement against its table, and turns it into the reads or the write of the item operations. */
-import { invalid, invalidParameter } from "../errors.js";
+import { invalid } from "../errors.js";
 import type { KeyRange } from "../expressions/key-condition.js";
 import { type Condition, type Path, pathsOf, valueAt } from "../expressions/tree.js";
 import { type PlannedWrite, planWrite, type WriteRules } from "../items/write.js";
-import { missingIn, type Selection, selectionOf } from "../pages/selection.js";
+import { checkHolds, type Selection, selectionOf } from "../pages/selection.js";
 import { indexNamed, isGlobal, type Table } from "../table.js";
 import { type AttributeValue, type Item, setAttribute } from "../values/value.js";
 import { readsOf } from "./reads.js";
@@ -57,11 +57,7 @@ export function planSelect(table: Table, select: Select, isConsistent: boolean):
     throw invalid("Strongly consistent read is not supported on Global Secondary Indexes");
   }
   const reads = readsOf(where, order, (index ?? table).key);
-  const untestable = index && reads && where ? missingIn(table, index, pathsOf(where)) : [];
-  if (untestable.length > 0) {
-    const names = untestable.join(", ");
-    throw invalidParameter(`Secondary index ${indexName} does not project one or more filter attributes: [${names}]`);
-  }
+  if (index && reads && where) checkHolds(table, index, pathsOf(where));
   const projection = paths && [...new Set(paths.map(([name]) => name))].map((name): Path => [name]);
   const selection = selectionOf(table, { indexName, projection, isConsistent, isReverse: reads?.isForward === false });
   // Unlike the filter of a Query, this one may name keys.
