@@ -6,7 +6,7 @@ import type { Stamp } from "../base/hlc.js";
 import { NO_STAMP } from "../base/hlc.js";
 import type { Dot } from "./actor.js";
 import { compareDots } from "./actor.js";
-import { compareOperations } from "./operation.js";
+import { compareOperations, isCounting } from "./operation.js";
 import { isExpired, sameContent, valueStamp } from "./sibling.js";
 import type { Sibling } from "./sibling.js";
 import { VersionVector } from "./version-vector.js";
@@ -149,6 +149,6 @@ function withoutDuplicates(siblings: readonly Sibling[]): readonly Sibling[] {
 
 /** Whether two siblings are attempts of one write. With different contents something is wrong, and both must remain visible. */
 function areDuplicates(a: Sibling, b: Sibling): boolean {
-  if (a.operation === undefined || b.operation === undefined) return false;
+  if (a.operation === undefined || b.operation === undefined || isCounting(a.operation)) return false;
   return compareOperations(a.operation, b.operation) === 0 && compareDots(a.dot, b.dot) !== 0 && sameContent(a, b);
 }

@@ -10,16 +10,33 @@ export interface Operation {
   readonly check: bigint;
 }
 
-/** The upper half of the `check` of a write by which an undo restores a version. Every release passes a check on as it is. */
+/** Upper halves of a `check` that say what kind of write it is. Every release passes a check on as it is. */
 const RESTORING = 0x756e646fn;
+const COUNTING = 0x636e7472n;
+
+function marked<O extends Operation>(operation: O, mark: bigint): O {
+  return { ...operation, check: (mark << 32n) | BigInt.asUintN(32, operation.check) };
+}
 
 /** The operation as that of an undo, whose write may go beyond the usual bounds on siblings. */
 export function asRestoring<O extends Operation>(operation: O): O {
-  return { ...operation, check: (RESTORING << 32n) | BigInt.asUintN(32, operation.check) };
+  return marked(operation, RESTORING);
 }
 
 export function isRestoring(operation: Operation | undefined): boolean {
   return operation !== undefined && operation.check >> 32n === RESTORING;
+}
+
+/**
+ * The operation as that of a write whose change record has a receipt (decision 64). If it gets two dots, both versions stay: a
+ * merge counts the increment once, but only if each writer that covers one of the dots has also seen its receipt.
+ */
+export function asCounting<O extends Operation>(operation: O): O {
+  return marked(operation, COUNTING);
+}
+
+export function isCounting({ check }: Operation): boolean {
+  return check >> 32n === COUNTING;
 }
 
 export const OPERATION_ID_BYTES = 16;

@@ -12,7 +12,7 @@ import { limits } from "../base/limits.js";
 import type { Dot } from "./actor.js";
 import { compareDots } from "./actor.js";
 import { holdsDot, type KeyState } from "./key-state.js";
-import { compareOperations } from "./operation.js";
+import { compareOperations, isCounting } from "./operation.js";
 import type { Operation } from "./operation.js";
 import { decodePast, type PastOperation } from "./past-operation.js";
 import type { Sibling } from "./sibling.js";
@@ -128,7 +128,7 @@ export function withoutReplacedDuplicates(
   const known = operationsOf({ siblings });
   let left = STEPS_MAX;
   const isReplaced = ({ operation, dot }: Sibling): boolean => {
-    if (operation === undefined || (left -= known.length) < 0) return false;
+    if (operation === undefined || isCounting(operation) || (left -= known.length) < 0) return false;
     const isDuplicate = (other: PastOperation): boolean =>
       compareOperations(other.operation, operation) === 0 && compareDots(other.dot, dot) !== 0;
     const remembered = past(operation);

@@ -6,6 +6,7 @@ import { formatDot } from "../../src/versions/actor.js";
 import type { CausalContext } from "../../src/versions/context.js";
 import { EMPTY_CONTEXT, contextOfAdopted } from "../../src/versions/context.js";
 import { valued, versionsOf } from "../../src/versions/key-state.js";
+import { asCounting } from "../../src/versions/operation.js";
 import { compareStrings } from "../../src/versions/order.js";
 import { count } from "../counts.js";
 import { Replica, canon, decoded, encoded, operationOf, stepsArbitrary } from "./support.js";
@@ -94,6 +95,18 @@ describe("two dots of one operation are one version wherever they meet", () => {
     b.put({ operation: retry, value: "not v" });
     a.receive(b.state);
     expect(valued(a.state)).toHaveLength(2);
+  });
+
+  it("keeps both dots of a write that counts by its receipt, until a writer has seen each", () => {
+    const [a, b] = cluster();
+    const operation = asCounting(retry);
+    const shown = a.put({ operation, value: "v" });
+    b.put({ operation, value: "v" });
+    a.receive(b.state);
+    expect(versionsOf(a.state)).toHaveLength(2);
+    a.put({ context: shown.context, value: "w" });
+    expect(versionsOf(a.state).map(({ value }) => Buffer.from(value).toString())).toEqual(["w", "v"]);
+    expect(known(a, operation)).toBe("000000000001.1.1:1");
   });
 
   it("a context that covers one of the dots removes both", () => {

@@ -1,6 +1,6 @@
 /** Items when answers are lost, members die, the network splits and time passes. */
-import { describe, expect, it } from "vitest";
-import type { ConflictViews, Outcome } from "@kvorum/core";
+import { describe, expect, it, vi } from "vitest";
+import { versionsOf, type ConflictViews, type Node, type Outcome } from "@kvorum/core";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { Expirer } from "../../src/doors/dynamodb/items/expirer.js";
 import { inTurn } from "../../src/doors/dynamodb/items/turns.js";
@@ -100,6 +100,26 @@ describe("I473: a request", () => {
     cluster.restart("n2");
     expect(await tables.wait(answers)).toEqual([{ Attributes: { n: N(1) } }, {}, {}]);
   });
+});
+
+it("I471: a merge sees both dots of an increment that two owners have taken, and counts it once", async () => {
+  const tables = new VirtualTables();
+  const { cluster } = tables;
+  tables.define("carts", { isAvailable: true });
+  await tables.call("UpdateItem", adding("carts", "k"), { at: "n3" });
+  await tables.pass(100);
+  const put = vi.spyOn(cluster.node("n1"), "put");
+  for (const name of ["n1", "n2"]) cluster.cut(name, "n3");
+  await tables.call("UpdateItem", adding("carts", "k"));
+  const [[, command]] = put.mock.calls as [Parameters<Node["put"]>];
+  const n3 = cluster.node("n3");
+  const request = n3.request(command.id, { door: "dynamodb", timeoutMs: 1_000 });
+  expect(cluster.wait((done) => n3.put(request, { ...command, w: "one" }, done))).toMatchObject({ ok: true });
+  for (const name of ["n1", "n2"]) cluster.heal(name, "n3");
+  cluster.settle();
+  const got = cluster.get("n1", "", { id: command.id, r: "all" });
+  expect(versionsOf(cluster.stateOf(got))).toHaveLength(2);
+  expect(await tables.call("GetItem", at("carts", "k"))).toMatchObject({ Item: { n: N(2) } });
 });
 
 describe("an available table", () => {

@@ -113,6 +113,8 @@ export function needsNoItem({ condition, update = [] }: WriteRules): boolean {
   return condition === undefined && update.every((action) => action.path.length === 1 && isAddition(action));
 }
 
+export const hasIncrement = (update: Update): boolean => update.some(isIncrement);
+
 /** `ADD n :x`, `SET n = n + :x`, and the same with a number that starts at zero. */
 function isIncrement(action: Action): boolean {
   if (action.op !== "SET") return action.op === "ADD" && action.value.N !== undefined;

@@ -3,6 +3,7 @@
  * Both steps ask a quorum, and make do with one replica when none answers: so no split refuses them (I470).
  */
 import {
+  asCounting,
   EMPTY_STATE,
   equalBytes,
   NO_CHANGES,
@@ -15,7 +16,14 @@ import {
 } from "@kvorum/core";
 import type { Failure, KeyState, PutDone, QuorumArg, Reply, RequestOptions, Sibling } from "@kvorum/core";
 import { unitsOf } from "../../../dynamodb/items/capacity.js";
-import { besideConflicts, changesOf, merged, needsNoItem, stateIn } from "../../../dynamodb/items/merging.js";
+import {
+  besideConflicts,
+  changesOf,
+  hasIncrement,
+  merged,
+  needsNoItem,
+  stateIn,
+} from "../../../dynamodb/items/merging.js";
 import { decodeItem, ITEM_TYPE } from "../../../dynamodb/items/stored.js";
 import { applyWrite, returned, type PlannedWrite, type Written } from "../../../dynamodb/items/write.js";
 import { NodeFailure } from "../../../inbox/node-keys.js";
@@ -105,7 +113,8 @@ export async function writeAvailable(
   const put = putOf(id, value, isAsRead ? found.context : contextOf(context, id, replaced));
   const changes = value && changesOf(primitives, replaced, value, update, operationId.subarray(0, 8));
   // Attempts may differ in what they have read. Then the coordinator takes the second for another write, and refuses it.
-  const operation = node.operationOf(key, put, 1);
+  const tag = node.operationOf(key, put, 1);
+  const operation = hasIncrement(update) ? asCounting(tag) : tag;
   let w: QuorumArg = found.from === "quorum" ? "quorum" : "one";
   try {
     await held<PutDone>(context, (reply) => {
