@@ -77,6 +77,7 @@ export { CURRENT_CONTEXT, peekContext } from "./versions/context-token.js";
 export { EMPTY_STATE, live, versionsOf, valued, type KeyState } from "./versions/key-state.js";
 export { operationsOf } from "./versions/retries.js";
 export { SessionMemory, type Knowledge, type ReadVerdict } from "./versions/reading/session-memory.js";
+export { receiptsIn } from "./merging/record/codec.js";
 export { asCounting, asRestoring, isRestoring } from "./versions/operation.js";
 export { compareAge, valueStamp } from "./versions/sibling.js";
 export { touchOf } from "./versions/touch.js";

@@ -24,6 +24,7 @@ const VALUES: Item = {
   ":as": { SS: ["a"] },
   ":bs": { SS: ["b"] },
   ":both": { SS: ["a", "b"] },
+  ":many": { SS: Array.from({ length: 300 }, (_, n) => `member ${n}`) },
   ":map": { M: { n: { N: "5" } } },
 };
 
@@ -120,6 +121,14 @@ describe("I471: concurrent updates", () => {
     const read = record.state.siblings;
     record.update("ADD n :1", read, 1, 7).update("ADD n :9").update("ADD n :1", read, 2, 7);
     expect(record.shown).toEqual({ n: { N: "10" } });
+  });
+
+  it("keeps the receipts of increments beside the record of a large set", () => {
+    const record = new Record().update("ADD n :1, s :as").update("ADD s :many");
+    const read = record.state.siblings;
+    record.update("ADD n :1", read, 1, 7);
+    for (let times = 0; times < 4; times++) record.update("ADD n :1");
+    expect(record.update("ADD n :1", read, 2, 7).shown?.["n"]).toEqual({ N: "6" });
   });
 
   it("loses no increment, however old the reads are", () => {

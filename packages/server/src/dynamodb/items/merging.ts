@@ -1,5 +1,14 @@
 /** The item that SDKs see of concurrent versions in an available table: merged by attribute, and the newest where they conflict. */
-import { compareAge, decodeState, EMPTY_STATE, mergeVersions, Reader, recordChanges, versionsOf } from "@kvorum/core";
+import {
+  compareAge,
+  decodeState,
+  EMPTY_STATE,
+  mergeVersions,
+  Reader,
+  receiptsIn,
+  recordChanges,
+  versionsOf,
+} from "@kvorum/core";
 import type { Got, Hashing, Json, KeyState, MergeRules, OpenPath, Sibling, Step } from "@kvorum/core";
 import type { Action, Path, Term, Update } from "../expressions/tree.js";
 import { readItem } from "../values/read.js";
@@ -101,7 +110,7 @@ export function changesOf(
 ): Uint8Array | undefined {
   const increments = new Set(update.filter(isIncrement).map(({ path }) => JSON.stringify(stepsToNumber(path))));
   const isIncremented = (steps: readonly Step[]): boolean => increments.has(JSON.stringify(steps));
-  const isCrowded = replaced.some(({ changes }) => (changes?.length ?? 0) > RECEIPT_BYTES);
+  const isCrowded = replaced.some(({ changes }) => receiptsIn(changes).length > RECEIPT_BYTES);
   const counting = increments.size === 0 ? {} : { receipt, isIncremented, isSettled: () => isCrowded };
   return recordChanges(replaced, { value, contentType: ITEM_TYPE }, ITEM_RULES, { text, keyedHash, ...counting });
 }
