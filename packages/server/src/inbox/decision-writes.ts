@@ -1,8 +1,9 @@
 /** What writing a decision and undoing it share. Their writes have names, by which their versions are recognised later. */
 import { conflictStory, peekContext, type KeyState, type Sibling } from "@kvorum/core";
 import type { ShownVersion } from "@kvorum/core/checks";
-import { valueDocument } from "../doors/rest/keys/envelope.js";
-import { NodeFailure, type KeyWrite, type Name, type NodeKeys } from "./node-keys.js";
+import { valueDocument } from "../value-document.js";
+import { type KeyWrite, type Name, type NodeKeys } from "./node-keys.js";
+import { NodeFailure } from "../node-failure.js";
 
 export function decisionWrite(resolution: string): string {
   return `resolve ${resolution}`;

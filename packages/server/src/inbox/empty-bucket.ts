@@ -1,7 +1,8 @@
 /** Deletes all keys of a bucket, a page at a time. */
 import type { KeyPage } from "@kvorum/core";
 import { eachOf } from "./at-once.js";
-import { NodeFailure, type NodeKeys } from "./node-keys.js";
+import { type NodeKeys } from "./node-keys.js";
+import { NodeFailure } from "../node-failure.js";
 
 const KEYS_AT_A_TIME = 500;
 

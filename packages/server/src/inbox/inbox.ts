@@ -17,7 +17,8 @@ import { linesOf, type HistoryLine } from "./history.js";
 import { readRecord } from "./key-record.js";
 import { mergeView } from "./merge-view.js";
 import { mergerOf } from "./merging.js";
-import { NodeFailure, nameIn, nameOf, type Name, type NodeKeys } from "./node-keys.js";
+import { nameIn, nameOf, type Name, type NodeKeys } from "./node-keys.js";
+import { NodeFailure } from "../node-failure.js";
 import { namedBy, readNotes, type Note, type Notes } from "./notes.js";
 import { asFirstWritten, restoredFrom } from "./undo.js";
 

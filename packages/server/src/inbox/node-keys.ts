@@ -7,35 +7,16 @@ import {
   asRestoring,
   decodeState,
   type Clock,
-  type Failure,
   type KeyId,
   type KeyState,
   type Log,
   type NodeApi,
   type Primitives,
 } from "@kvorum/core";
-import type { ConflictQuery, ConflictViews, Got, Outcome, PutDone, Reply } from "@kvorum/core";
+import type { ConflictQuery, ConflictViews, Got, PutDone, Reply } from "@kvorum/core";
 import type { Table } from "../dynamodb/table.js";
+import { asked, NodeFailure } from "../node-failure.js";
 import type { Catalogue } from "../tables/catalogue.js";
-
-/** The node refused the request or failed. */
-export class NodeFailure extends Error {
-  override readonly name = "NodeFailure";
-
-  constructor(readonly problem: Failure) {
-    super(problem.detail);
-  }
-}
-
-/** The node's answer as a promise. @throws NodeFailure */
-export function asked<T>(question: (reply: Reply<T>) => void): Promise<T> {
-  return new Promise((resolve, reject) => {
-    question((outcome: Outcome<T>) => {
-      if (outcome.ok) resolve(outcome.value);
-      else reject(new NodeFailure(outcome.failure));
-    });
-  });
-}
 
 /** `sort` is there exactly in an ordered bucket. */
 export interface Name {

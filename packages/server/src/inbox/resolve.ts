@@ -10,7 +10,8 @@ import { decisionWrite, expiring, isWrittenBy, shownIn, shownVersion, unharmed }
 import { remember, storedRule, type Resolution, type Rule } from "./history.js";
 import { changeRecord, dropState, storeState, type KeyRecord } from "./key-record.js";
 import { changesOf, mergerOf } from "./merging.js";
-import { NodeFailure, type KeyWrite, type Name, type NodeKeys } from "./node-keys.js";
+import { type KeyWrite, type Name, type NodeKeys } from "./node-keys.js";
+import { NodeFailure } from "../node-failure.js";
 import { setNote } from "./notes.js";
 import { decide, type Undecided, type Way } from "./rules.js";
 import { asItemWrite } from "./table-items.js";

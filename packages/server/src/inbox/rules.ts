@@ -5,7 +5,7 @@
 import { compareDecimals, canonicalJson, isJsonList, isJsonNumber, parseJson, sameJson } from "@kvorum/core";
 import type { Held, Json, Merge, MergeVersion, OpenPath, Sibling } from "@kvorum/core";
 import { writeBack, type WriteBack } from "@kvorum/core/checks";
-import { valueDocument } from "../doors/rest/keys/envelope.js";
+import { valueDocument } from "../value-document.js";
 import { shownVersion } from "./decision-writes.js";
 import type { Rule } from "./history.js";
 import type { Merger } from "./merging.js";

@@ -6,7 +6,8 @@ import { decodeItem, ITEM_TYPE } from "../dynamodb/items/stored.js";
 import { ITEM_BYTES_MAX } from "../dynamodb/limits.js";
 import type { Table } from "../dynamodb/table.js";
 import { itemSize } from "../dynamodb/values/size.js";
-import { NodeFailure, type KeyWrite, type Name } from "./node-keys.js";
+import { type KeyWrite, type Name } from "./node-keys.js";
+import { NodeFailure } from "../node-failure.js";
 
 export interface TableName {
   readonly name: string;

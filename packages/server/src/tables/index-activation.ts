@@ -1,7 +1,7 @@
 /** Makes an index that was added to a table `ACTIVE`, when the members have built it. */
 import type { Clock, Log, Node } from "@kvorum/core";
 import type { GlobalIndex, Table } from "../dynamodb/table.js";
-import { asked, NodeFailure } from "../inbox/node-keys.js";
+import { asked, NodeFailure } from "../node-failure.js";
 import type { Catalogue } from "./catalogue.js";
 import type { Registry } from "./registry.js";
 

@@ -8,7 +8,7 @@ import type { Clock, FailureCode, Got, Node, Primitives, PutDone, Reply, TableBu
 import { ITEM_RULES } from "../dynamodb/items/merging.js";
 import type { Table } from "../dynamodb/table.js";
 import type { Tags } from "../dynamodb/tables/tags.js";
-import { asked, NodeFailure } from "../inbox/node-keys.js";
+import { asked, NodeFailure } from "../node-failure.js";
 import { encodeTable, type Catalogue } from "./catalogue.js";
 
 export interface Named {

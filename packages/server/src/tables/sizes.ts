@@ -9,7 +9,7 @@ import type { Table } from "../dynamodb/table.js";
 import type { Size, TableSize } from "../dynamodb/tables/describe.js";
 import { itemSize } from "../dynamodb/values/size.js";
 import type { Item } from "../dynamodb/values/value.js";
-import { asked, NodeFailure } from "../inbox/node-keys.js";
+import { asked, NodeFailure } from "../node-failure.js";
 
 const FRESH_MS = 2_000;
 /** A member that hangs must not delay a description. The count is then estimated from the others. */

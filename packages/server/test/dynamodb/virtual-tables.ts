@@ -10,7 +10,7 @@ import { ITEM_RULES } from "../../src/dynamodb/items/merging.js";
 import { tableFunctions } from "../../src/dynamodb/items/write-function.js";
 import { recorderOf } from "../../src/dynamodb/streams/records.js";
 import type { Table } from "../../src/dynamodb/table.js";
-import { NodeFailure } from "../../src/inbox/node-keys.js";
+import { NodeFailure } from "../../src/node-failure.js";
 import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
 
 /** What an SDK says about a request, and the node that gets it. */

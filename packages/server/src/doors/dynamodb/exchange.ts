@@ -4,7 +4,7 @@ import type { Failure } from "@kvorum/core";
 import { DynamoError, type ErrorType } from "../../dynamodb/errors.js";
 import { HttpExchange } from "../../http/exchange.js";
 import type { Answer, HttpProblem } from "../../http/refusal.js";
-import { NodeFailure } from "../../inbox/node-keys.js";
+import { NodeFailure } from "../../node-failure.js";
 
 type Problem = HttpProblem | Failure;
 

@@ -26,7 +26,7 @@ import {
 } from "../../../dynamodb/items/merging.js";
 import { decodeItem, ITEM_TYPE } from "../../../dynamodb/items/stored.js";
 import { applyWrite, returned, type PlannedWrite, type Written } from "../../../dynamodb/items/write.js";
-import { NodeFailure } from "../../../inbox/node-keys.js";
+import { NodeFailure } from "../../../node-failure.js";
 import { type Calling, held } from "./holding.js";
 import { answerForgotten } from "./invocations.js";
 

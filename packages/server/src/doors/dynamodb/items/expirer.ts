@@ -8,7 +8,7 @@ import { expiredAt, expiryIndexId } from "../../../dynamodb/items/expiry.js";
 import { keyOfNames } from "../../../dynamodb/items/keys.js";
 import { planWrite } from "../../../dynamodb/items/write.js";
 import type { Table } from "../../../dynamodb/table.js";
-import { NodeFailure } from "../../../inbox/node-keys.js";
+import { NodeFailure } from "../../../node-failure.js";
 import type { Context } from "../operation.js";
 import { type Calling, held } from "./holding.js";
 import { writeItem } from "./single.js";

@@ -3,7 +3,7 @@
  * member is noticed. So the door repeats the call itself, until the request's deadline.
  */
 import type { Failure, FailureCode, Outcome, Reply } from "@kvorum/core";
-import { NodeFailure } from "../../../inbox/node-keys.js";
+import { NodeFailure } from "../../../node-failure.js";
 import type { Context } from "../operation.js";
 
 /** What reads and writes of items use of a request. The deletion of expired items has no request, and makes its own. */

@@ -4,7 +4,7 @@ import { errorIn, WRITE_ITEM, writtenIn } from "../../../dynamodb/items/write-fu
 import type { PlannedWrite, Written } from "../../../dynamodb/items/write.js";
 import type { Table } from "../../../dynamodb/table.js";
 import type { Item } from "../../../dynamodb/values/value.js";
-import { NodeFailure } from "../../../inbox/node-keys.js";
+import { NodeFailure } from "../../../node-failure.js";
 import { readAvailable, writeAvailable } from "./available.js";
 import { type Calling, held } from "./holding.js";
 import { itemId } from "./ids.js";

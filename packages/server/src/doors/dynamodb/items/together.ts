@@ -11,7 +11,7 @@ import { TRANSACTION_BYTES_MAX } from "../../../dynamodb/limits.js";
 import type { Table } from "../../../dynamodb/table.js";
 import { itemSize } from "../../../dynamodb/values/size.js";
 import type { Item } from "../../../dynamodb/values/value.js";
-import { NodeFailure } from "../../../inbox/node-keys.js";
+import { NodeFailure } from "../../../node-failure.js";
 import type { Context } from "../operation.js";
 import { held } from "./holding.js";
 import { areDistinct, itemId } from "./ids.js";

@@ -19,7 +19,7 @@ import type { Table } from "../../../dynamodb/table.js";
 import { readItem } from "../../../dynamodb/values/read.js";
 import { itemSize } from "../../../dynamodb/values/size.js";
 import type { Item } from "../../../dynamodb/values/value.js";
-import { NodeFailure } from "../../../inbox/node-keys.js";
+import { NodeFailure } from "../../../node-failure.js";
 import { collectionMetricsByTable } from "../items/answers.js";
 import { checkDistinct } from "../items/ids.js";
 import { earlierAttemptsMs } from "../items/invocations.js";

@@ -8,7 +8,7 @@ import { iteratorText, positionOf, readIterator, sequenceNumberOf } from "../../
 import { shardOf, shownRecord } from "../../../dynamodb/streams/records.js";
 import type { Stream, Table } from "../../../dynamodb/table.js";
 import { describeKey } from "../../../dynamodb/tables/describe.js";
-import { NodeFailure } from "../../../inbox/node-keys.js";
+import { NodeFailure } from "../../../node-failure.js";
 import { held } from "../items/holding.js";
 import type { Context, Operation } from "../operation.js";
 import { found } from "./tables.js";

@@ -15,7 +15,7 @@ import { undo } from "../../../inbox/undo.js";
 import { hasAll, requireAll, scoped } from "../credentials.js";
 import * as documents from "./documents.js";
 import { bulkOrder, bulkUndoOrder, noteChange, resolveOrder, undoOrder } from "./schemas.js";
-import { valueDocument } from "../keys/envelope.js";
+import { valueDocument } from "../../../value-document.js";
 import type { Exchange } from "../exchange.js";
 import { keysOf, order, SMALL, work } from "../keys/key-work.js";
 import {

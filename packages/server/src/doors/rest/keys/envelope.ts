@@ -2,19 +2,16 @@
  * The envelope: a JSON document with all siblings of a key, each with its value, dot, clock and origin, and with the
  * context that covers them.
  */
-import { isUtf8 } from "node:buffer";
 import { contextText as textOf } from "@kvorum/client/internal";
 import { Reader, clockJson, compareAge, decodeState, formatDot, stampMs, valued } from "@kvorum/core";
 import type { Got, KeyNames, Origin, Primitives, Sibling, Trace } from "@kvorum/core";
+import { valueDocument, type ValueDocument } from "../../../value-document.js";
 import { entityTag } from "./conditions.js";
 
 export const ENVELOPE_TYPE = "application/vnd.kvorum+json";
 
 /** One sibling as JSON. */
-export interface SiblingDocument {
-  readonly value: string;
-  /** `utf8` if the value is valid UTF-8, otherwise `base64`. */
-  readonly encoding: "utf8" | "base64";
+export interface SiblingDocument extends ValueDocument {
   readonly contentType: string;
   /** `actor:n` */
   readonly dot: string;
@@ -84,11 +81,6 @@ export function contextText(context: Uint8Array): string | undefined {
   return context.length === 0 ? undefined : textOf(context);
 }
 
-/** The same memory as a Buffer, without a copy. */
-export function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}
-
 /** Whether an `Accept` header contains the envelope's type. */
 export function wantsEnvelope(accept: string | undefined): boolean {
   // A fast check first: most requests have no such header, or `*/*`.
@@ -97,13 +89,6 @@ export function wantsEnvelope(accept: string | undefined): boolean {
     const [type, ...parameters] = range.split(";").map((part) => part.trim().toLowerCase());
     return type === ENVELOPE_TYPE && !parameters.some((parameter) => /^q=0(\.0*)?$/.test(parameter));
   });
-}
-
-/** Bytes as JSON can have them. */
-export function valueDocument(value: Uint8Array): Pick<SiblingDocument, "value" | "encoding"> {
-  const bytes = asBuffer(value);
-  const encoding = isUtf8(bytes) ? "utf8" : "base64";
-  return { value: bytes.toString(encoding), encoding };
 }
 
 export function siblingDocument({

@@ -1,7 +1,8 @@
 /** Requests that take several steps on keys: reads their JSON body, lets the work run, and answers with its result or its problem. */
 import { ok } from "@kvorum/core";
 import type { z } from "zod";
-import { NodeFailure, NodeKeys } from "../../../inbox/node-keys.js";
+import { NodeKeys } from "../../../inbox/node-keys.js";
+import { NodeFailure } from "../../../node-failure.js";
 import { UnknownVersion } from "../../../inbox/overwritten.js";
 import { Unmerged } from "../../../inbox/resolve.js";
 import { ChangedSince, UnknownResolution } from "../../../inbox/undo.js";

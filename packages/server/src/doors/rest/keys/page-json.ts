@@ -12,7 +12,8 @@ import {
   type Sibling,
 } from "@kvorum/core";
 import { entityTag } from "./conditions.js";
-import { contextText, siblingsOf, valueDocument } from "./envelope.js";
+import { contextText, siblingsOf } from "./envelope.js";
+import { valueDocument } from "../../../value-document.js";
 
 /** Only `entries` name their keys. */
 export function pageJson(primitives: Primitives, name: "items" | "entries", { items, cursor }: ItemPage): string {

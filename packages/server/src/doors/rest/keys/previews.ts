@@ -10,7 +10,8 @@ import {
   type Sibling,
 } from "@kvorum/core";
 import { eachOf } from "../../../inbox/at-once.js";
-import { NodeFailure, type NodeKeys } from "../../../inbox/node-keys.js";
+import { type NodeKeys } from "../../../inbox/node-keys.js";
+import { NodeFailure } from "../../../node-failure.js";
 import type { Preview } from "../console/overview-schemas.js";
 
 /** A key that can't be read says so itself, and the others are shown. */

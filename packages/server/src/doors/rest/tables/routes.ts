@@ -6,7 +6,7 @@ import { ok, type Outcome } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/errors.js";
 import { readBody } from "../../../http/body.js";
 import { eachOf } from "../../../inbox/at-once.js";
-import { NodeFailure } from "../../../inbox/node-keys.js";
+import { NodeFailure } from "../../../node-failure.js";
 import type { Exchange, TableItems } from "../exchange.js";
 import { readDocument } from "../json-body.js";
 import { ProblemError, type ProblemName } from "../problem.js";

@@ -5,7 +5,7 @@ import type { z } from "zod";
 import { readBody } from "../../../http/body.js";
 import { entityTag, versionIn } from "../keys/conditions.js";
 import { ownKey } from "../credentials.js";
-import { valueDocument } from "../keys/envelope.js";
+import { valueDocument } from "../../../value-document.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument } from "../json-body.js";
 import { operationsIn, refuseHeadersOfOneKey, valueIn } from "../keys/operation-body.js";
