@@ -18,13 +18,14 @@ import { etcd } from "../systems/peers.js";
 import { filledOnce } from "../systems/system.js";
 import { contend, hotWays } from "./hot-key.js";
 
-const USAGE = `usage: npm run bench -- consistent [--rounds 7] [--seconds 1] [--hot-seconds 10] [--records 20000] [--value-size 1024] [--check]
+const USAGE = `usage: npm run bench -- consistent [--rounds 7] [--seconds 1] [--warmup 6] [--hot-seconds 10] [--records 20000] [--value-size 1024] [--check]
 etcd runs if it is on the PATH (Debian: etcd-server). With --check, a missed goal gives exit code 1.`;
 const WAIT_MAX_MS = 2_000;
 
 const flags = flagsOf();
 const rounds = whole("--rounds", flags.rounds);
 const roundMs = 1_000 * positive("--seconds", flags.seconds);
+const warmupMs = 1_000 * positive("--warmup", flags.warmup);
 const hotMs = 1_000 * positive("--hot-seconds", flags["hot-seconds"]);
 const options = {
   records: whole("--records", flags.records),
@@ -49,7 +50,7 @@ const contenders = [consistent, available, lww, ...(peer ? [peer] : [])];
 
 const lines = [];
 for (const op of ["update", "read"] as const) {
-  for (const contender of contenders) await run(contender, op, 3 * roundMs);
+  for (const contender of contenders) await run(contender, op, warmupMs);
   for (let round = 0; round < rounds; round++) {
     for (const each of round % 2 === 0 ? contenders : contenders.toReversed())
       each.done[op].push(await run(each, op, roundMs));
@@ -119,6 +120,7 @@ function flagsOf() {
   const numbers = {
     rounds: text("7"),
     seconds: text("1"),
+    warmup: text("6"),
     "hot-seconds": text("10"),
     records: text("20000"),
     "value-size": text("1024"),

@@ -18,10 +18,18 @@ import type { Goal } from "../summary.js";
 
 const text = (otherwise: string) => ({ type: "string", default: otherwise }) as const;
 const { values: flags } = parseArgs({
-  options: { rounds: text("7"), seconds: text("1"), "value-size": text("1024"), check: { type: "boolean" } },
+  options: {
+    rounds: text("7"),
+    seconds: text("1"),
+    warmup: text("15"),
+    "value-size": text("1024"),
+    check: { type: "boolean" },
+  },
 });
 const rounds = whole("--rounds", flags.rounds);
 const roundMs = 1_000 * positive("--seconds", flags.seconds);
+/** Three processes on few cores take this long to compile the path of a request. */
+const warmupMs = 1_000 * positive("--warmup", flags.warmup);
 const note = { S: "x".repeat(whole("--value-size", flags["value-size"])) };
 
 const ITEMS = 10_000;
@@ -145,7 +153,7 @@ for (const system of [kvorum, dynalite]) await system.fill();
 const lines = [];
 const goals: Goal[] = [];
 for (const call of Object.keys(calls) as Call[]) {
-  for (const system of [kvorum, dynalite]) await system.run(call, 4 * roundMs);
+  for (const system of [kvorum, dynalite]) await system.run(call, warmupMs);
   const pairs = [];
   for (let round = 0; round < rounds; round++) {
     const own = await kvorum.run(call, roundMs);
