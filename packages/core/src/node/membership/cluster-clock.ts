@@ -30,6 +30,10 @@ export interface ClockDoubt {
   readonly isAlone: boolean;
 }
 
+export function isWide({ earliestMs, latestMs }: ClockDoubt): boolean {
+  return latestMs - earliestMs > limits.clockSkewMaxMs;
+}
+
 /** Clocks are stored as offsets: the wall-clock time minus this machine's monotonic time. */
 export class ClusterClock implements Clock {
   readonly #readings = new Map<number, Reading>();
@@ -120,6 +124,18 @@ export class ClusterClock implements Clock {
     const times = [wallMsOf(this.machine), ...others];
     const doubt = { earliestMs: Math.min(...times), latestMs: Math.max(...times), isAlone: others.length === 0 };
     return doubt.isAlone || doubt.latestMs - doubt.earliestMs > limits.clocksApartMs ? doubt : undefined;
+  }
+
+  /**
+   * The members with the earliest and the latest clock, while these are so far apart that requests are refused. A clock
+   * is known only from its own member, so the node must ask them to learn soon that one was set right.
+   */
+  get disputed(): readonly number[] {
+    const { doubt } = this;
+    if (doubt === undefined || !isWide(doubt)) return [];
+    const offsetOf = (instance: number): number => (this.#readings.get(instance) as Reading).offsetMs;
+    const heard = this.#others.filter((instance) => this.#readings.has(instance));
+    return heard.sort((a, b) => offsetOf(a) - offsetOf(b)).filter((_, at) => at === 0 || at === heard.length - 1);
   }
 
   /** False after the start, until the cluster's time was found from other members or the wait for them has ended. */

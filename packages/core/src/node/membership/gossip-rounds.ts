@@ -30,6 +30,7 @@ export interface RoundsOptions {
   readonly facts: FactStore;
   readonly intervalMs: number;
   readonly peers: () => { readonly live: Address[]; readonly down: Address[]; readonly seeds: Address[] };
+  readonly addressOf: (instance: number) => Address | undefined;
   /** Called at the start of each round. `lateMs`: by how much the round was delayed. */
   readonly onRound: (lateMs: number) => void;
 }
@@ -108,12 +109,13 @@ export class GossipRounds {
   }
 
   #round(): void {
-    const { clock, facts, rng, intervalMs, peers, onRound } = this.#options;
+    const { clock, facts, rng, intervalMs, peers, addressOf, onRound } = this.#options;
     const now = clock.monotonicMs();
     onRound(this.#lastMs === undefined ? 0 : now - this.#lastMs - intervalMs);
     this.#lastMs = now;
     facts.gossip.beat();
-    this.#open(choosePeers(rng, peers()));
+    const disputed = clock.disputed.flatMap((instance) => addressOf(instance) ?? []);
+    this.#open([...new Set([...choosePeers(rng, peers()), ...disputed])]);
     this.#cancel = clock.after(intervalMs, () => this.#round());
   }
 

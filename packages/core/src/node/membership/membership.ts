@@ -100,6 +100,7 @@ export class Membership {
       facts: store,
       intervalMs: settings.gossipIntervalMs,
       peers: () => this.#peers(),
+      addressOf: (instance) => this.memberTable.addressOfInstance(instance)?.address,
       onRound: (lateMs) => this.#atRound(lateMs),
     });
     this.#contact = new Contact({ calls, clock, log, saidToBeAt: (address) => this.#saidToBeAt(address) });

@@ -1,10 +1,9 @@
 /** Refuses the requests whose result would depend on a clock that may be wrong (I81; decision 29). */
 import { clockErrorText, durationText } from "../../base/duration-text.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
-import { limits } from "../../base/limits.js";
 import { expiryAt } from "../../base/ttl.js";
 import { live, type KeyState } from "../../versions/key-state.js";
-import type { ClockDoubt } from "../membership/cluster-clock.js";
+import { isWide, type ClockDoubt } from "../membership/cluster-clock.js";
 
 const GUIDE = "which needs no restart (docs/guide/clocks.md)";
 
@@ -41,10 +40,6 @@ export function agreedExpiry(
 export function timedReadRefusal(doubt: ClockDoubt, state: KeyState): Outcome<never> | undefined {
   const isUnclear = isWide(doubt) && live(state, doubt.earliestMs).length !== live(state, doubt.latestMs).length;
   return isUnclear ? disagreement(doubt, "this key has expired by one member's clock only") : undefined;
-}
-
-function isWide({ earliestMs, latestMs }: ClockDoubt): boolean {
-  return latestMs - earliestMs > limits.clockSkewMaxMs;
 }
 
 function disagreement({ earliestMs, latestMs }: ClockDoubt, what: string): Outcome<never> {
