@@ -17,6 +17,7 @@ export class Ends {
   clockErrorMsMax = 0;
   #isSet = false;
   #changedMs = -Infinity;
+  #wrong = 0;
   #doubtfulFromMs = Infinity;
 
   constructor(
@@ -61,6 +62,9 @@ export class Ends {
     this.clockErrorMsMax = Math.max(this.clockErrorMsMax, ...errorsMs);
     const { world } = this;
     const wrong = world.standing.filter((name) => this.#isWrong(name)).length;
+    // Also the removal of a member with a wrong clock takes time to become known.
+    if (wrong < this.#wrong) this.#changedMs = world.nowMs;
+    this.#wrong = wrong;
     if (wrong === 0 || this.#doubtfulFromMs < Infinity) return;
     this.#isSet = true;
     // Members with wrong clocks that run alone have nothing to compare with, and may serve requests for one reply.
