@@ -49,7 +49,7 @@ export class SharedReads {
   /** The keys that are being read or wait for their turn. */
   readonly #wishes = new Map<string, Wish[]>();
   readonly #queue = new Map<string, Feed>();
-  /** The keys whose last reads have all missed their quorum, with the times of the first and the last of those. */
+  /** The keys whose last reads have all failed, with the times of the first and the last of those. */
   readonly #failing = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
   #running = 0;
   #isStarting = false;
@@ -72,7 +72,7 @@ export class SharedReads {
     this.#startReads();
   }
 
-  /** Whether the key's owners are up, and yet it has long been impossible to read: its records may be damaged. */
+  /** Whether the key's owners are up, and yet it has long been impossible to read: its records may be damaged, or its expiry in doubt. */
   isUnreadable(name: string): boolean {
     const failing = this.#failing.get(name);
     return failing !== undefined && failing.lastMs - failing.firstMs >= UNREADABLE_AFTER_MS;
@@ -111,7 +111,7 @@ export class SharedReads {
     reader.read(heard.notice.id, named, (outcome) => {
       this.#running--;
       if (outcome.ok) this.#failing.delete(name);
-      else if (outcome.failure.code === "quorum-not-met") this.#noteFailure(name);
+      else if (outcome.failure.code !== "overloaded") this.#noteFailure(name);
       const read = outcome.ok ? ok(this.#keep(heard, outcome.value, beganAt)) : outcome;
       const ended: Wish[] = [];
       const open: Wish[] = [];
