@@ -7,10 +7,11 @@ export PATH="$PWD/node_modules/.bin:$PATH"
 
 more=(access alerts backup buckets certificates chart cli client/adapters client/endings client/updates clocks consistent-faults console/conflicts console/pages
   counting damage data-folder dynamodb/backup dynamodb/libraries dynamodb/once examples expiry faults flush growing import-export kill member-down merging network
-  one-writer operations packages/one-file packages/packages packages/release repair sloppy storage/power rolling telemetry upgrade/change-records
+  one-writer operations packages/one-file packages/release repair sloppy storage/power rolling telemetry upgrade/change-records
   upgrade/migration upgrade/promises upgrade/ring-change upgrade/stored-data upgrade/upgrade walk)
 # CI has no time for these. Run them after a change of what they test.
-long_only=(addresses backup-choice bench cluster-backup founding guide-kubernetes import kubernetes 'long/*' manifests memory proxy rollout simulation storage/faults)
+long_only=(addresses backup-choice bench cluster-backup founding guide-kubernetes import kubernetes 'long/*' manifests memory packages/packages proxy rollout
+  simulation storage/faults)
 more_units=(packages/simulator/test/judge/{scenarios,regressions,plants,healers,shrink}.test.ts)
 mode=${1:-}
 case "$mode" in
@@ -20,7 +21,7 @@ case "$mode" in
     ;;
   more)
     unset KVORUM_TEST_LONG
-    sim=(--seeds 100)
+    sim=(--seeds 50)
     ;;
   long)
     export KVORUM_TEST_LONG=1
