@@ -14,7 +14,7 @@ export class ConnectionError extends CliError {
     this.isUnconnected = neverConnected.has(this.code);
   }
 
-  /** The system's code, such as `ECONNRESET`; empty if there is none. */
+  /** The system's code, such as `ECONNRESET`; empty for an error without one. */
   readonly code: string;
 
   /** There was no connection at all, so another node can be asked the same. */
