@@ -18,7 +18,7 @@ import { UNAUTHORIZED, type Certified } from "../../wire/handshake.js";
 import type { Hello } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { FactStore } from "../membership/fact-store.js";
-import { accessPrefix, FACT_VERSION, requiredKey, tokenPrefix } from "../membership/facts.js";
+import { accessPrefix, FACT_VERSION, requiredKey, tokenPrefix, YES } from "../membership/facts.js";
 import { MemberProofs } from "./member-proofs.js";
 
 export interface AccessOptions {
@@ -35,7 +35,6 @@ export interface AccessOptions {
 
 type NewToken = Parameters<TokenAdmin["addToken"]>[0];
 
-const REQUIRED = Uint8Array.of(FACT_VERSION, 1);
 /** Records of tokens stay for ever. The rest of a member's room for facts is kept for revocations and other changes. */
 const FULLNESS_MAX = 0.5;
 const NO_HASH = new Uint8Array(TOKEN_HASH_BYTES);
@@ -81,7 +80,7 @@ export class Access implements AccessControl, TokenAdmin {
     const { facts } = this.#options;
     this.#isRequired = true;
     if (facts.entries(requiredKey).length > 0) return done(true);
-    facts.publish(requiredKey, REQUIRED, (error) => done(error === undefined));
+    facts.publish(requiredKey, YES, (error) => done(error === undefined));
   }
 
   // ── Clients ──
@@ -244,7 +243,7 @@ export class Access implements AccessControl, TokenAdmin {
     const { facts, primitives } = this.#options;
     if (value !== undefined) this.#learn(key, value);
     const record = this.#records.get(key.slice(tokenPrefix.length));
-    const known = key === requiredKey ? REQUIRED : record && encodeToken(primitives, record);
+    const known = key === requiredKey ? YES : record && encodeToken(primitives, record);
     if (known === undefined || facts.entries(key).some((entry) => equalBytes(entry.value, known))) return;
     facts.publish(key, known, () => {});
   }

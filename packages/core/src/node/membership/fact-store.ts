@@ -13,7 +13,7 @@ import type { Ack, GossipMessage, OriginSnapshot } from "../../gossip/messages.j
 import type { Change } from "../../gossip/origin.js";
 import { GossipState, START_KEY, type PublishedEntry, type Received } from "../../gossip/state.js";
 import type { MetaWrite, Storage, StorageError } from "../../ports/storage.js";
-import { addressKey, adminKey, FACT_VERSION, factPrefix, factProblem } from "./facts.js";
+import { addressKey, adminKey, factPrefix, factProblem, YES } from "./facts.js";
 import type { StartProof } from "./start-proof.js";
 
 const ownPrefix = "own/";
@@ -63,7 +63,7 @@ export class FactStore {
   /** Reads all facts from disk and continues to gossip from there. */
   static load(options: FactStoreOptions, done: (store: FactStore) => void): void {
     const { primitives, storage, instance, boot, rng } = options;
-    const republish = new Map([[START_KEY, options.proof.entry(boot)]]).set(adminKey, Uint8Array.of(FACT_VERSION, 1));
+    const republish = new Map([[START_KEY, options.proof.entry(boot)]]).set(adminKey, YES);
     const skipped: string[] = [];
     const snapshots: OriginSnapshot[] = [];
     const ownDamaged: string[] = [];

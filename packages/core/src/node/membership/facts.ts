@@ -33,6 +33,8 @@ export const bucketPrefix = "fact/bucket/";
 export const slotPrefix = "fact/buckets/";
 /** The member's release knows these, tells when facts are on its disk (decision 61), and reads states of format 3. */
 export const adminKey = "fact/admin";
+/** The member has founded the cluster, or has seen that all members publish {@link adminKey}. */
+export const upgradedKey = "fact/upgraded";
 export const addressKey = "fact/address";
 /** The member's release answers challenges in greetings (decision 50). */
 export const proofKey = "fact/proof";
@@ -55,6 +57,8 @@ export const versionKey = "state/version";
 const statePrefix = "state/";
 
 export const FACT_VERSION = 1;
+/** The value of a fact whose key says all. */
+export const YES = /* @__PURE__ */ Uint8Array.of(FACT_VERSION, 1);
 /** For stored facts and this node's own: later than each time at which one can have been accepted. */
 const ANY_TIME_MS = 2 * limits.wallMsMax;
 const TOO_LATE = "a stamp that no clock gives";

@@ -122,7 +122,7 @@ export class Membership {
     // new one.
     store.say(facts.addressKey, this.#ownAddressFact());
     if (environment.access.memberKey !== undefined && store.gossip.get(identity.instance, facts.proofKey) === undefined)
-      store.publish(facts.proofKey, Uint8Array.of(facts.FACT_VERSION, 1), () => {});
+      store.publish(facts.proofKey, facts.YES, () => {});
     const { isExposed, version } = addresses;
     if (version !== undefined) store.say(facts.versionKey, facts.encodeVersion(environment.primitives, version));
     if (isExposed !== undefined) store.say(facts.exposedKey, Uint8Array.of(facts.FACT_VERSION, isExposed ? 1 : 0));

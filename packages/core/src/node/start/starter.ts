@@ -35,7 +35,7 @@ import { loadHints } from "../handoff/load-hints.js";
 import { AssignmentTable } from "../membership/assignment-table.js";
 import { wallMsOf } from "../membership/cluster-clock.js";
 import { decodeSnapshots, FactStore } from "../membership/fact-store.js";
-import { encodeMemberFact, factProblem, memberPrefix } from "../membership/facts.js";
+import { encodeMemberFact, factProblem, memberPrefix, upgradedKey, YES } from "../membership/facts.js";
 import { StartProof } from "../membership/start-proof.js";
 import { Node } from "../node.js";
 import { Checkpoints } from "../rebalancing/checkpoints.js";
@@ -232,7 +232,7 @@ export class Starter implements NetworkHandler {
     const [key, value] = [memberPrefix + membershipEventId(event), encodeMemberFact(primitives, event)];
     const problem = factProblem(primitives, key, value);
     if (problem !== undefined) return this.#options.onFatal("config", problem);
-    const fact = FactStore.ownMeta(primitives, key, value);
+    const facts = [FactStore.ownMeta(primitives, key, value), FactStore.ownMeta(primitives, upgradedKey, YES)];
     const all = new Set(Array.from({ length: partitions }, (_, partition) => partition));
     const assignment: Assignment = { epoch: 1, from: [], to: [name], phase: 3 };
     const owners = AssignmentTable.firstMeta(
@@ -242,7 +242,7 @@ export class Starter implements NetworkHandler {
     const whole = encodeSynced(primitives, all, partitions);
     const joined = { name: joiningMetaName, value: undefined };
     this.#options.log("info", "founding a cluster", { partitions, replicas: identity.replicas });
-    const first = [encodeIdentity(primitives, identity), joined, fact, whole, ...owners];
+    const first = [encodeIdentity(primitives, identity), joined, ...facts, whole, ...owners];
     this.#enter(identity, first, this.#credentials.draw(entropy));
   }
 
