@@ -1,6 +1,5 @@
 /** Members repair their damaged records from the other owners by themselves. This waits until they have. */
-import { decodeRecord } from "@kvorum/core";
-import type { History } from "../history.js";
+import { decodeRecord, isRegister } from "@kvorum/core";
 import type { Lens } from "../lens.js";
 import type { World } from "../world/world.js";
 import type { HealStage } from "./drive.js";
@@ -20,27 +19,30 @@ function look(stage: HealStage, untilMs: number, done: () => void): void {
   world.after(LOOK_MS, () => look(stage, untilMs, done));
 }
 
+interface Seen {
+  readonly world: World;
+  readonly lens: Lens;
+}
+
 /** How many damaged records a member is still repairing, without those that have no other owner. */
-export function recordsToMend(
-  { world, lens, history }: { readonly world: World; readonly lens: Lens; readonly history: History },
-  name: string,
-): number {
-  const healing = world.node(name)?.healing ?? 0;
+export function recordsToMend(seen: Seen, name: string): number {
+  const healing = seen.world.node(name)?.healing ?? 0;
   if (healing === 0) return 0;
-  const keys = [...history.keys.values()].flatMap(([first]) => first ?? []);
-  const beyondHelp = keys.filter(({ bucket, key }) => {
-    const isMine = lens.owners(bucket, key).includes(name);
-    return isMine && isHurt(lens, name, bucket, key) && lens.hasOneOwner(bucket, key);
-  });
-  return healing - beyondHelp.length - lostRegisters({ world, lens }, name);
+  const beyondHelp = ownedAlone(seen, name, () => true).filter((record) => record?.incomplete !== false);
+  return Math.max(0, healing - beyondHelp.length);
 }
 
 /** How many damaged registers a member has that have no other owner. */
-export function lostRegisters({ world, lens }: { readonly world: World; readonly lens: Lens }, name: string): number {
-  const alone = world.registers(name).filter(({ key }) => lens.ownersOf(key.partition).join() === name);
-  return alone.filter(({ key, bytes }) => decodeRecord(world.primitives, key.hash, bytes) === undefined).length;
+export function lostRegisters(seen: Seen, name: string): number {
+  return ownedAlone(seen, name, isRegister).filter((record) => record === undefined).length;
 }
 
-function isHurt(lens: Lens, name: string, bucket: string, key: string): boolean {
-  return lens.isUnreadable(name, bucket, key) || lens.stored(name, bucket, key)?.incomplete === true;
+/** The matching records that only this member owns; undefined for each that cannot be read. */
+function ownedAlone(
+  { world, lens }: Seen,
+  name: string,
+  matches: (id: Uint8Array) => boolean,
+): ReturnType<typeof decodeRecord>[] {
+  const alone = world.records(name, matches).filter(({ key }) => lens.ownersOf(key.partition).join() === name);
+  return alone.map(({ key, bytes }) => decodeRecord(world.primitives, key.hash, bytes));
 }
