@@ -9,26 +9,24 @@ const INVALID = 255;
 const SEXTETS = new Uint8Array(128).fill(INVALID);
 for (let i = 0; i < ALPHABET.length; i++) SEXTETS[ALPHABET.charCodeAt(i)] = i;
 
+/** A function takes only so many arguments. */
+const CODES_MAX = 4_096;
+
+/** Collects the letters first: a text that grows letter by letter is a tree of objects, which the garbage collector must copy. */
 export function encodeBase64url(bytes: Uint8Array): string {
   let text = "";
-  const inTriples = bytes.length - (bytes.length % 3);
-  for (let i = 0; i < inTriples; i += 3) {
-    const bits = ((bytes[i] as number) << 16) | ((bytes[i + 1] as number) << 8) | (bytes[i + 2] as number);
-    text += letter(bits >> 18) + letter(bits >> 12) + letter(bits >> 6) + letter(bits);
+  let codes: number[] = [];
+  let bits = 0;
+  let held = 0;
+  for (let i = 0; i < bytes.length; i++) {
+    bits = ((bits << 8) | (bytes[i] as number)) & 0xfff;
+    for (held += 8; held >= 6; held -= 6) codes.push(ALPHABET.charCodeAt((bits >> (held - 6)) & 63));
+    if (codes.length < CODES_MAX) continue;
+    text += String.fromCharCode(...codes);
+    codes = [];
   }
-  const rest = bytes.length - inTriples;
-  if (rest === 1) {
-    const bits = (bytes[inTriples] as number) << 4;
-    text += letter(bits >> 6) + letter(bits);
-  } else if (rest === 2) {
-    const bits = ((bytes[inTriples] as number) << 10) | ((bytes[inTriples + 1] as number) << 2);
-    text += letter(bits >> 12) + letter(bits >> 6) + letter(bits);
-  }
-  return text;
-}
-
-function letter(bits: number): string {
-  return ALPHABET[bits & 63] as string;
+  if (held > 0) codes.push(ALPHABET.charCodeAt((bits << (6 - held)) & 63));
+  return text + String.fromCharCode(...codes);
 }
 
 /**

@@ -3,7 +3,7 @@
  * so that any node can continue from it: one member's numbers mean nothing to another.
  */
 import { decodeBase64url, encodeBase64url } from "../../base/base64url.js";
-import { compareBytes, MalformedError, Reader, Writer } from "../../base/bytes.js";
+import { MalformedError, Reader, startsWith, Writer } from "../../base/bytes.js";
 import { readList, writeList } from "../../wire/codec-parts.js";
 import type { WatchScope } from "../../wire/watch-messages.js";
 import type { Environment } from "../environment.js";
@@ -30,9 +30,11 @@ const SEAL_BYTES = 8;
 
 export class PositionTexts {
   readonly #writer: Writer;
+  readonly #hashed: Writer;
 
   constructor(readonly environment: Pick<Environment, "primitives" | "identity">) {
     this.#writer = new Writer(environment.primitives.text);
+    this.#hashed = new Writer(environment.primitives.text);
   }
 
   format(scope: WatchScope, { watcher, cursors, broken, awaited }: Position): string {
@@ -40,17 +42,15 @@ export class PositionTexts {
     writer.reset();
     writer.u8(FORMAT);
     writer.u32(watcher);
-    writeList(writer, [...cursors], ([instance, { boot, number }]) => {
+    writer.uvarint(cursors.size);
+    for (const [instance, { boot, number }] of cursors) {
       writer.u48(instance);
       writer.uvarint(boot);
       writer.uvarint(number);
-    });
+    }
     for (const members of [broken, awaited]) writeList(writer, [...members], (instance) => writer.u48(instance));
-    const body = writer.view().slice();
-    const bytes = new Uint8Array(body.length + SEAL_BYTES);
-    bytes.set(body);
-    bytes.set(this.#seal(scope, body), body.length);
-    return encodeBase64url(bytes);
+    writer.part(this.#hash(scope, writer.view()), 0, SEAL_BYTES);
+    return encodeBase64url(writer.view());
   }
 
   /** `foreign`: a position, but in another cluster or for other keys. Undefined: no position at all. */
@@ -68,21 +68,22 @@ export class PositionTexts {
       };
       const seal = reader.raw(SEAL_BYTES);
       reader.finish();
-      return compareBytes(seal, this.#seal(scope, bytes.subarray(0, -SEAL_BYTES))) === 0 ? position : "foreign";
+      return startsWith(this.#hash(scope, bytes.subarray(0, -SEAL_BYTES)), seal) ? position : "foreign";
     } catch (error) {
       if (error instanceof MalformedError) return undefined;
       throw error;
     }
   }
 
-  #seal({ bucket, key, prefix }: WatchScope, body: Uint8Array): Uint8Array {
+  /** The seal is its start. */
+  #hash({ bucket, key, prefix }: WatchScope, body: Uint8Array): Uint8Array {
     const { primitives, identity } = this.environment;
-    const writer = this.#writer;
+    const writer = this.#hashed;
     writer.reset();
     writer.string("watch");
     writer.u64(identity.clusterId);
     for (const text of [bucket, key, prefix]) writer.string(text);
     writer.raw(body);
-    return primitives.keyedHash(identity.secret, writer.view()).subarray(0, SEAL_BYTES);
+    return primitives.keyedHash(identity.secret, writer.view());
   }
 }

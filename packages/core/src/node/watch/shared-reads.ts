@@ -15,8 +15,10 @@ import type { KeyRead, KeyReader } from "./key-reader.js";
 import type { Heard, Moments } from "./mirror.js";
 
 export interface SharedRead extends Omit<KeyRead, "got"> {
-  /** The same object as in the key's last read, if it shows the same. So a watcher can tell what it has had. */
+  /** The same object as in the key's last read, if it shows the same. */
   readonly change: KeyChange | undefined;
+  /** The watchers that have had this change, by the moments at which they came to this node. */
+  readonly sentTo: Set<number>;
   /** The moment at which the read began. */
   readonly beganAt: number;
   readonly endedAtMs: number;
@@ -134,9 +136,10 @@ export class SharedReads {
   }
 
   #keep({ name, names: { key, sort } }: Heard, { got, ...rest }: KeyRead, beganAt: number): SharedRead {
-    const last = this.#kept.get(name)?.change;
-    const change = got && (last !== undefined && isSame(last.got, got) ? last : { key, sort, got });
-    const read = { ...rest, change, beganAt, endedAtMs: this.options.environment.clock.monotonicMs() };
+    const last = this.#kept.get(name);
+    const isRepeat = got !== undefined && last?.change !== undefined && isSame(last.change.got, got);
+    const { change, sentTo } = isRepeat ? last : { change: got && { key, sort, got }, sentTo: new Set<number>() };
+    const read = { ...rest, change, sentTo, beganAt, endedAtMs: this.options.environment.clock.monotonicMs() };
     this.#forget(name);
     this.#kept.set(name, read);
     this.#keptBytes += bytesOf(read);

@@ -34,7 +34,6 @@ export class Watcher {
   readonly #since: number;
   /** The moment at which a cursor last broke, or later. */
   #brokenAt: number;
-  readonly #sent = new WeakSet<KeyChange>();
 
   constructor(
     readonly options: WatcherOptions,
@@ -146,10 +145,10 @@ export class Watcher {
   }
 
   /** Adds the read to the page, unless the watcher has had it. */
-  #take({ change, awaited }: SharedRead, changes: KeyChange[]): boolean {
+  #take({ change, sentTo, awaited }: SharedRead, changes: KeyChange[]): boolean {
     for (const instance of awaited ?? []) this.position.awaited.add(instance);
-    if (change === undefined || this.#sent.has(change)) return false;
-    this.#sent.add(change);
+    if (change === undefined || sentTo.has(this.#since)) return false;
+    sentTo.add(this.#since);
     changes.push(change);
     return true;
   }

@@ -49,6 +49,8 @@ function watch(exchange: Exchange, target: Target): void {
     },
     (page) => {
       const stream = new WatchStream(exchange, scope, () => refusal() === undefined);
+      // Events mark their own ends, so both sides are spared the chunks around them.
+      exchange.response.removeHeader("Transfer-Encoding");
       exchange.stream(EVENT_HEADERS, stream, () => {});
       stream.begin(cursor, page);
     },

@@ -46,7 +46,10 @@ export class WatchStream extends Readable {
   }
 
   override _read(): void {
-    if (!this.#isBusy) this.#ask();
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    // All watchers get their events before any of them asks for more.
+    setImmediate(() => this.#ask());
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
@@ -58,7 +61,6 @@ export class WatchStream extends Readable {
   #ask(): void {
     const { door, connection } = this.exchange;
     if (this.#isOver) return;
-    this.#isBusy = true;
     const query = { ...this.scope, cursor: this.#cursor, waitMs: door.limits.watchWaitMs };
     door.node.watches.watch(query, (outcome) => this.#take(outcome), connection.hangup);
   }
