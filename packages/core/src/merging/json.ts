@@ -88,6 +88,7 @@ export function canonicalJson(value: Json): string {
 
 /** As `JSON.stringify`, with the byte order mark, the indentation and the line ends of the text `like`. */
 export function printJson(value: Json, like = ""): string {
+  if (typeof value !== "object" && like === "") return JSON.stringify(value);
   const [, lineEnd = "", indent = ""] = /^\s*[{[](\r?\n)([ \t]+)/.exec(like) ?? [];
   const colon = indent === "" ? ":" : ": ";
   const print = (part: Json, margin: string): string => {

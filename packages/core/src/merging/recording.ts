@@ -3,7 +3,7 @@ import { equalBytes } from "../base/bytes.js";
 import { addDecimals } from "./decimal.js";
 import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } from "./json.js";
 import { mergeForWrite } from "./merge.js";
-import { checksumOf, withReceipts } from "./record/codec.js";
+import { checksumOf, receiptsIn, withReceipts } from "./record/codec.js";
 import { narrowed } from "./narrowing.js";
 import { amountIn, Cursor, isCountable } from "./record/cursor.js";
 import { fitted, recordBytesMax } from "./record/fitting.js";
@@ -40,14 +40,15 @@ export function recordChanges(
   if (root === undefined) return undefined;
   if (changes === "paths") forgetValues(root);
   const newest = versions.reduce((stamp, version) => Math.max(stamp, version.stamp), 0);
-  thinReceipts(root, options.isSettled);
+  const hasReceipts = options.receipt !== undefined || versions.some((each) => receiptsIn(each.changes).length > 0);
+  if (hasReceipts) thinReceipts(root, options.isSettled);
   const record = fitted(root, {
     read: unionOf(versions.map(({ dot }) => [dot])),
     newest,
     valueBytes: written.value.length,
     text,
   });
-  return record && withReceipts(root, record);
+  return record !== undefined && hasReceipts ? withReceipts(root, record) : record;
 }
 
 function changedRecord(
@@ -58,11 +59,12 @@ function changedRecord(
 ): ChangeNode | undefined {
   const { text, changes = "digests" } = options;
   const only = versions.length === 1 ? versions[0] : undefined;
-  if (only?.contentType === written.contentType && equalBytes(only.value, written.value)) return recordOf(only, text);
   const few =
     only?.contentType === "application/json" && written.contentType === only.contentType
       ? narrowed(only.value, written.value, RulesAt.root(rules), text)
       : undefined;
+  if (few === undefined && only?.contentType === written.contentType && equalBytes(only.value, written.value))
+    return recordOf(only, text);
   const next = few === undefined ? contentOf(written, text) : ({ kind: "json", value: few[1] } as const);
   if (next.kind === "bytes") return undefined;
   const trail = Trail.root(RulesAt.root(rules), options);

@@ -5,7 +5,7 @@ import { compareActors, type Actor, type Dot } from "../../versions/actor.js";
 import { decimalIn, type Decimal } from "../decimal.js";
 import type { Shape } from "../shapes.js";
 import type { MergeVersion } from "../types.js";
-import { NO_MARKS, OWN, OWN_PAST, OWN_STAMP, coversAll, sameMarks, type Marks } from "./marks.js";
+import { NO_MARKS, OWN, OWN_PAST, OWN_STAMP, sameMarks, type Marks } from "./marks.js";
 import {
   ABSENT,
   NO_EARLIER,
@@ -52,20 +52,25 @@ export function checksumOf(bytes: Uint8Array, end: number, seed: number): number
 const writers = /* @__PURE__ */ new WeakMap<TextCodec, Writer>();
 const copies = /* @__PURE__ */ new CopyPool();
 
-/**
- * `newest`: the largest stamp of the versions that were read. `valueBytes`: the length of the value that is written. `sizes` receives
- * two numbers for each node, parents first: the bytes that it takes without its children, and how many of them are earlier values.
- */
+/** What the encoder has seen on its way, which spares others a walk through the record. */
+export interface Measures {
+  /** Two numbers for each node, parents first: the bytes that it takes without its children, and how many of them are earlier values. */
+  readonly sizes: number[];
+  /** The length of the longest list of marks. */
+  marksMax: number;
+}
+
+/** `newest`: the largest stamp of the versions that were read. `valueBytes`: the length of the value that is written. */
 export function encodeRecord(
   root: ChangeNode,
   { newest, valueBytes, text }: { readonly newest: number; readonly valueBytes: number; readonly text: TextCodec },
-  sizes: number[] = [],
+  measures: Measures = { sizes: [], marksMax: 0 },
 ): Uint8Array {
   const writer = writers.get(text) ?? new Writer(text);
   writer.reset();
   writer.u8(FORMAT);
   writer.uvarint(newest);
-  new Encoder(writer, newest, sizes).node(root, writer.length);
+  new Encoder(writer, newest, measures).node(root, writer.length);
   writer.u32(checksumOf(writer.view(), writer.length, valueBytes));
   // Allocating a buffer costs as much as writing a small record, so a small one is used again.
   if (writer.capacity <= 4096) writers.set(text, writer);
@@ -102,7 +107,7 @@ class Encoder {
   constructor(
     private readonly writer: Writer,
     private readonly newest: number,
-    private readonly sizes: number[],
+    private readonly measures: Measures,
   ) {}
 
   node(node: ChangeNode, start: number): void {
@@ -125,7 +130,7 @@ class Encoder {
       writer.string(shape);
       writer.uvarint(children.size);
     }
-    this.sizes.push(writer.length - start, earlier);
+    this.measures.sizes.push(writer.length - start, earlier);
     if (hasChildren) children.forEach(this.#child);
   }
 
@@ -143,6 +148,7 @@ class Encoder {
   #marks(marks: Marks): void {
     if (marks === OWN || marks === OWN_PAST) return this.writer.uvarint(marks === OWN ? 0 : 1);
     this.writer.uvarint(marks.length + PLACEHOLDERS);
+    this.measures.marksMax = Math.max(this.measures.marksMax, marks.length);
     for (const dot of marks) this.#dot(dot);
   }
 
@@ -244,6 +250,9 @@ export function decodeRecord(version: MergeVersion, text: TextCodec): ChangeNode
 
 class Decoder {
   readonly #actors: Actor[] = [];
+  /** For each actor, its last event in the version's clock. */
+  readonly #seen: number[] = [];
+  #isCovered = true;
   readonly #instances: number[] = [];
   readonly #own: Marks;
   readonly #newest: number;
@@ -296,9 +305,10 @@ class Decoder {
     const count = this.reader.uvarint() - PLACEHOLDERS;
     if (count < 0) return count === -PLACEHOLDERS ? this.#own : (this.#past ??= this.#ownPast());
     if (count === 0) return NO_MARKS;
+    this.#isCovered = true;
     const marks = [this.#dot(undefined)];
     while (marks.length < count) marks.push(this.#dot(marks.at(-1)));
-    if (coversAll(this.version.clock, marks)) return marks;
+    if (this.#isCovered) return marks;
     // The clock was shortened, so no later clock would cover these marks. The version's own dot is an upper bound.
     this.#forgotten++;
     return this.#own;
@@ -322,7 +332,9 @@ class Decoder {
     }
     const actor = this.#actors[known - 1];
     check(actor !== undefined && (previous === undefined || compareActors(previous.actor, actor) < 0));
-    return { actor, n: reader.uvarint() };
+    const n = reader.uvarint();
+    this.#isCovered &&= n <= (this.#seen[known - 1] ??= this.version.clock.get(actor));
+    return { actor, n };
   }
 
   #stamp(): number {

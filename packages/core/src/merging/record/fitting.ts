@@ -27,9 +27,7 @@ export function recordBytesMax(valueBytes: number): number {
 export function fitted(root: ChangeNode, fitting: Fitting): Uint8Array | undefined {
   const limit = recordBytesMax(fitting.valueBytes);
   for (;;) {
-    const sizes: number[] = [];
-    shortenMarks(root, fitting.read);
-    const bytes = encodeRecord(root, fitting, sizes);
+    const { bytes, sizes } = encoded(root, fitting);
     if (bytes.length <= limit) return bytes;
     const places = placesIn(root, sizes);
     const counted = places.reduce((sum, { isCounted, size }) => sum + (isCounted ? size.all - size.earlier : 0), 0);
@@ -37,6 +35,14 @@ export function fitted(root: ChangeNode, fitting: Fitting): Uint8Array | undefin
     if (over <= 0) return bytes;
     if (!cut(places, over + limit * (1 - CUT_TO), limit, counted > limits.changesCountedBytesMax)) return undefined;
   }
+}
+
+function encoded(root: ChangeNode, fitting: Fitting, isShortened = false): { bytes: Uint8Array; sizes: number[] } {
+  const measures = { sizes: [], marksMax: 0 };
+  const bytes = encodeRecord(root, fitting, measures);
+  if (isShortened || measures.marksMax <= MARKS_MAX) return { bytes, sizes: measures.sizes };
+  shortenMarks(root, fitting.read);
+  return encoded(root, fitting, true);
 }
 
 function shortenMarks(node: ChangeNode, read: Marks): void {
