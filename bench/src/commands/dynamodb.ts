@@ -3,7 +3,6 @@
  * The two take turns in short rounds, and each share compares rounds that ran next to each other.
  */
 import { randomUUID } from "node:crypto";
-import { Agent, request } from "node:http";
 import { createRequire } from "node:module";
 import { parseArgs } from "node:util";
 import { positive, whole } from "../arguments.js";
@@ -15,6 +14,7 @@ import { median } from "../median.js";
 import { goalText, machine, markdown } from "../output.js";
 import { freePorts } from "../ports.js";
 import type { Goal } from "../summary.js";
+import { BareClient } from "../systems/bare-client.js";
 
 const text = (otherwise: string) => ({ type: "string", default: otherwise }) as const;
 const { values: flags } = parseArgs({
@@ -36,7 +36,8 @@ const ITEMS = 10_000;
 const PAGE = 100;
 const TableName = "orders";
 /** Both systems want a signature to be there, and neither checks it. */
-const SIGNED = {
+const HEADERS = {
+  "content-type": "application/x-amz-json-1.0",
   authorization:
     "AWS4-HMAC-SHA256 Credential=bench/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0",
   "x-amz-date": "20260101T000000Z",
@@ -76,39 +77,27 @@ interface Round {
 }
 
 class System {
-  // The agent closes idle connections before the server does, so that no round begins on one that is being closed.
-  readonly #agent = new Agent({ keepAlive: true, timeout: 2_000 });
+  readonly #clients: readonly BareClient[];
   #turn = 0;
 
   constructor(
-    private readonly ports: readonly number[],
+    ports: readonly number[],
     private readonly pids: readonly number[],
-  ) {}
+  ) {
+    this.#clients = ports.map((port) => new BareClient(port, HEADERS));
+  }
 
   /** With the headers by which an SDK names a request and its attempt. */
-  send(operation: string, members: object): Promise<Buffer> {
-    const body = JSON.stringify({ TableName, ...members });
+  async send(operation: string, members: object): Promise<Buffer> {
     const headers = {
-      ...SIGNED,
-      "content-type": "application/x-amz-json-1.0",
-      "content-length": Buffer.byteLength(body),
       "x-amz-target": `DynamoDB_20120810.${operation}`,
       "amz-sdk-invocation-id": randomUUID(),
       "amz-sdk-request": "attempt=1; max=3",
     };
-    const port = this.ports[this.#turn++ % this.ports.length];
-    return new Promise((resolve, reject) => {
-      const asked = request({ agent: this.#agent, method: "POST", host: "127.0.0.1", port, headers }, (response) => {
-        const parts: Buffer[] = [];
-        response.on("data", (part: Buffer) => void parts.push(part));
-        response.on("end", () => {
-          const answer = Buffer.concat(parts);
-          if (response.statusCode === 200) resolve(answer);
-          else reject(new Error(`${operation} answered ${response.statusCode}: ${answer.toString()}`));
-        });
-      });
-      asked.on("error", reject).end(body);
-    });
+    const client = this.#clients[this.#turn++ % this.#clients.length] as BareClient;
+    const { status, body } = await client.post(headers, JSON.stringify({ TableName, ...members }));
+    if (status !== 200) throw new Error(`${operation} answered ${status}: ${body.toString()}`);
+    return body;
   }
 
   async fill(): Promise<void> {
