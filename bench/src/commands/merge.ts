@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- merge [--rounds N] [--before CHECKOUT]`: what merging costs. First the time of one merge of two large values. Then the processor time
- * of updates and puts in a cluster of three and its client together, beside a bucket without change records, or beside another built checkout.
+ * `npm run bench -- merge [--clusters N] [--rounds N] [--before CHECKOUT]`: what merging costs. First the time of one merge of two large values. Then the
+ * processor time of updates and puts in a cluster of three and its client together, beside a bucket without change records, or beside another built checkout.
  */
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
@@ -16,10 +16,18 @@ import { median } from "../median.js";
 import { markdown } from "../output.js";
 
 const { values: flags } = parseArgs({
-  options: { rounds: { type: "string", default: "7" }, before: { type: "string" } },
+  options: {
+    clusters: { type: "string", default: "3" },
+    rounds: { type: "string", default: "7" },
+    before: { type: "string" },
+  },
 });
 const rounds = whole("--rounds", flags.rounds);
-const CALLS = 5_000;
+/** Two clusters of the same program can differ by a tenth for as long as they run, so several are measured. */
+const clusters = whole("--clusters", flags.clusters);
+const CALLS = 2_000;
+/** Four processes on few cores take this long to compile a call's path, and the records to become full. */
+const WARM_UP_ROUNDS = 12;
 const KEYS = 1_000;
 
 const times = <T>(length: number, make: (n: number) => T): T[] => Array.from({ length }, (_, n) => make(n));
@@ -94,7 +102,7 @@ async function contender(client: typeof today, cluster: Cluster, name: string, c
     const { user, system } = process.cpuUsage(own);
     return ((cpuMicros(cluster.pids) ?? Number.NaN) - servers + user + system) / CALLS;
   };
-  return { names: Object.keys(calls) as (keyof typeof calls)[], micros };
+  return { names: Object.keys(calls) as (keyof typeof calls)[], micros, kv, cluster };
 }
 
 async function earlier(checkout: string): ReturnType<typeof contender> {
@@ -107,26 +115,36 @@ async function earlier(checkout: string): ReturnType<typeof contender> {
   );
 }
 
-const cluster = await Cluster.start(3);
-const recording = await contender(today, cluster, "recording", {});
-const base = await (flags.before === undefined
-  ? contender(today, cluster, "plain", { changes: "off" })
-  : earlier(flags.before));
-const rows = [];
-for (const call of recording.names) {
-  const costs = [];
-  // In turns, so that both meet the same machine. The first rounds warm up.
-  for (let round = -3; round < rounds; round++) {
-    const cost = { base: await base.micros(call), now: await recording.micros(call) };
-    if (round >= 0) costs.push(cost);
+/** By call: the medians of each cluster. */
+const results = new Map<string, { base: number; now: number; more: number }[]>();
+for (let turn = 0; turn < clusters; turn++) {
+  const cluster = await Cluster.start(3);
+  const recording = await contender(today, cluster, "recording", {});
+  const base = await (flags.before === undefined
+    ? contender(today, cluster, "plain", { changes: "off" })
+    : earlier(flags.before));
+  for (const call of recording.names) {
+    const costs = [];
+    // In turns, so that both meet the same machine.
+    for (let round = -WARM_UP_ROUNDS; round < rounds; round++) {
+      const cost = { base: await base.micros(call), now: await recording.micros(call) };
+      if (round >= 0) costs.push(cost);
+    }
+    const result = {
+      base: median(costs.map((cost) => cost.base)),
+      now: median(costs.map((cost) => cost.now)),
+      more: 100 * median(costs.map((cost) => cost.now / cost.base - 1)),
+    };
+    results.set(call, [...(results.get(call) ?? []), result]);
   }
-  rows.push({
-    call,
-    [`µs ${flags.before === undefined ? "without records" : "before"}`]: median(costs.map((cost) => cost.base)).toFixed(
-      0,
-    ),
-    µs: median(costs.map(({ now }) => now)).toFixed(0),
-    more: `${(100 * median(costs.map((cost) => cost.now / cost.base - 1))).toFixed(0)} %`,
-  });
+  for (const { kv } of [base, recording]) await kv.close();
+  for (const each of new Set([base.cluster, cluster])) await each.stop();
 }
+const rows = [...results].map(([call, all]) => ({
+  call,
+  [`µs ${flags.before === undefined ? "without records" : "before"}`]: median(all.map(({ base }) => base)).toFixed(0),
+  µs: median(all.map(({ now }) => now)).toFixed(0),
+  "more, %": median(all.map(({ more }) => more)).toFixed(0),
+  "in each cluster": all.map(({ more }) => more.toFixed(0)).join(", "),
+}));
 console.log(markdown(rows));
