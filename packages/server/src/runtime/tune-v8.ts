@@ -3,8 +3,8 @@ import { setFlagsFromString } from "node:v8";
 
 /** V8 reads each of these when it needs it, so they may be changed after its start. */
 const FLAGS = [
-  // The path of a request is compiled again whenever a new kind of request comes. With V8's default of 920, that takes seconds of processor time.
-  "--max-inlined-bytecode-size-cumulative=250",
+  // The path of a request is many small functions. V8 inlines those up to this size without counting them against its budget.
+  "--max-inlined-bytecode-size-small=90",
   // The heap is small and most memory is in buffers, which would start a full collection after every few megabytes.
   "--heap-growing-percent=200",
   // Few young objects survive. Waiting for other threads on a busy machine takes longer than copying them.

@@ -10,29 +10,30 @@ const START_AFTER_COMMITS = 32;
 /** Larger groups are not copied to the thread: writing them takes much longer than a second job. */
 export const COMMIT_BYTES_MAX = 1024 * 1024;
 
-/** The numbers that describe a commit, by their place in the shared memory. */
-const field = { descriptor: 0, position: 1, length: 2 } as const;
+/** The numbers that describe a commit, by their place in the shared memory and among the arguments of `commit`. */
+const field = { descriptor: 0, position: 1, length: 2, checksLink: 3 } as const;
 
 /** The thread's first message. Each further one is `null` after a commit, or its {@link CommitFailure}. */
 const READY = "ready";
 
-/** `code`: the error of the append, such as `ENOSPC`. It is missing if the flush has failed, the folder has moved or the thread has ended. */
+/** `code`: the error of the append, such as `ENOSPC`. It is missing if the flush has failed, the file was deleted, the folder has moved or the thread has ended. */
 export interface CommitFailure {
   readonly code?: string | undefined;
 }
 
 /** This is text and not a module, because a node may be bundled into one file. */
 const PROGRAM = `
-  const { fdatasyncSync, statSync, writeSync } = require("node:fs");
+  const { fdatasyncSync, fstatSync, statSync, writeSync } = require("node:fs");
   const { parentPort, workerData: { begun, fields, bytes, folder } } = require("node:worker_threads");
 
-  function commit(descriptor, position, length) {
+  function commit(descriptor, position, length, checksLink) {
     try {
       for (let at = 0; at < length; ) at += writeSync(descriptor, bytes, at, length - at, position + at);
     } catch ({ code }) {
       return { code };
     }
     try {
+      if (checksLink && fstatSync(descriptor).nlink === 0) return {};
       fdatasyncSync(descriptor);
     } catch {
       return {};
@@ -52,7 +53,7 @@ const PROGRAM = `
   parentPort.postMessage("${READY}");
   for (let ended = 0; ; ended = (ended + 1) | 0) {
     while (Atomics.load(begun, 0) === ended) Atomics.wait(begun, 0, ended);
-    parentPort.postMessage(commit(fields[${field.descriptor}], fields[${field.position}], fields[${field.length}]));
+    parentPort.postMessage(commit(...fields));
   }
 `;
 
@@ -75,13 +76,14 @@ export class CommitThread {
 
   /**
    * Writes `bytes` at `position` and flushes the file. Returns false, and does nothing, if the thread is busy or does not run, or if there are too
-   * many bytes. The file must stay open until `done`.
+   * many bytes. The file must stay open until `done`. With `checksLink`, the commit fails if the file was deleted.
    */
   tryCommit(
     descriptor: number,
     position: number,
     bytes: Uint8Array,
     done: (failure: CommitFailure | null) => void,
+    checksLink = false,
   ): boolean {
     const shared = this.#shared;
     if (shared === undefined && ++this.#refused === START_AFTER_COMMITS) this.#start();
@@ -91,6 +93,7 @@ export class CommitThread {
     shared.fields[field.descriptor] = descriptor;
     shared.fields[field.position] = position;
     shared.fields[field.length] = bytes.length;
+    shared.fields[field.checksLink] = Number(checksLink);
     // The thread keeps the process alive only while it works, as a job of the thread pool does.
     this.#worker?.ref();
     Atomics.add(shared.begun, 0, 1);

@@ -166,9 +166,10 @@ class NodeFile implements DiskFile {
       if (!failure) this.length += bytes.length;
       done(errorOf(failure));
     };
-    // The thread does not check whether the file was deleted.
-    const isTaken = !this.#isCheckDue() && this.thread.tryCommit(this.descriptor, this.length, bytes, committed);
-    if (!isTaken) appendThenFlush(this, bytes, done);
+    const isCheckDue = this.#isCheckDue();
+    if (!this.thread.tryCommit(this.descriptor, this.length, bytes, committed, isCheckDue))
+      return appendThenFlush(this, bytes, done);
+    if (isCheckDue) this.#checkedAtMs = performance.now();
   }
 
   #isCheckDue(): boolean {

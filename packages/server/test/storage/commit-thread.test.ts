@@ -50,6 +50,12 @@ it("takes one commit at a time, and none that is too large", async () => {
   expect(readFileSync(join(folder, "f")).equals(largest)).toBe(true);
 });
 
+it("fails a commit to a deleted file if it is asked to check", async () => {
+  rmSync(join(folder, "f"));
+  const ended = new Promise((resolve) => thread.tryCommit(descriptor, 0, Buffer.from("x"), resolve, true));
+  expect(await ended).toEqual({});
+});
+
 it.runIf(process.platform === "linux")(
   "tells a failed append from a failed flush, and goes on after both",
   async () => {
