@@ -128,7 +128,7 @@ export function sortStartOf(id: Uint8Array): number {
 }
 
 /** For short names, this loop is faster than `indexOf`. Returns the id's length if it has no slash. */
-function slashOf(id: Uint8Array): number {
+export function slashOf(id: Uint8Array): number {
   let at = 0;
   while (at < id.length && id[at] !== SLASH) at++;
   return at;

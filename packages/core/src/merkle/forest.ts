@@ -68,11 +68,13 @@ export class Forest {
 
   /**
    * Updates the trees for a write, in the same step as the store's batch. {@link NO_DIGEST}: the key has no state that
-   * counts, before or after.
+   * counts, before or after. Returns the partition's tree, if it has one.
    */
-  changed(partition: number, hash: bigint, before: bigint, after: bigint): void {
-    this.#trees.get(partition)?.changed(hash, before, after);
-    this.#builds.get(partition)?.changed(hash, before, after);
+  changed(partition: number, hash: bigint, before: bigint, after: bigint): HashTree | undefined {
+    const tree = this.#trees.get(partition);
+    tree?.changed(hash, before, after);
+    if (this.#builds.size > 0) this.#builds.get(partition)?.changed(hash, before, after);
+    return tree;
   }
 
   /**

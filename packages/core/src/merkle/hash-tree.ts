@@ -19,6 +19,7 @@ const CROWDED_KEYS = 2 * LEAF_KEYS_MAX;
 const FULL_LEAF_KEYS = 8 * LEAF_KEYS_MAX;
 /** Words of a leaf: the two lanes of its sum, and the number of its keys. */
 const WORDS = 3;
+const NO_SHARE = new Sum();
 
 export class HashTree {
   readonly #leaves: Uint32Array;
@@ -109,8 +110,10 @@ export class HashTree {
   /** Replaces the digest of a key; {@link NO_DIGEST} where it has no state that counts. */
   changed(hash: bigint, before: bigint, after: bigint): void {
     if (before === after) return;
-    if (before !== NO_DIGEST) this.#add(hash, before, -1);
-    if (after !== NO_DIGEST) this.#add(hash, after, 1);
+    const old = before === NO_DIGEST ? NO_SHARE : shareOf(hash, before);
+    const now = after === NO_DIGEST ? NO_SHARE : shareOf(hash, after);
+    const gained = Number(now !== NO_SHARE) - Number(old !== NO_SHARE);
+    this.#add(high32(hash), (now.high - old.high) | 0, (now.low - old.low) | 0, gained, this.#full);
   }
 
   /** Adds the sum over the partition's keys with this prefix, which must not be below the leaves. */
@@ -129,26 +132,22 @@ export class HashTree {
     return this.level !== other.level || this.#leaves.every((lane, i) => lane === other.#leaves[i]);
   }
 
-  #add(hash: bigint, digest: bigint, sign: 1 | -1): void {
-    const share = shareOf(hash, digest);
-    this.#addShare(high32(hash), Math.imul(sign, share.high), Math.imul(sign, share.low), sign, this.#full);
-  }
-
-  #addShare(hashHigh: number, high: number, low: number, sign: 1 | -1, full: Prefix[]): void {
+  /** `gained`: 1 for a new key, -1 for one that is gone, and else 0. */
+  #add(hashHigh: number, high: number, low: number, gained: number, full: Prefix[]): void {
     const path = this.level === 0 ? 0 : hashHigh >>> (32 - this.level * BITS_PER_LEVEL);
     const leaf = path & ((1 << this.#leafBits) - 1);
     const at = WORDS * leaf;
-    const keys = (this.#leaves[at + 2] as number) + sign;
+    const keys = (this.#leaves[at + 2] as number) + gained;
     this.#leaves[at] = (this.#leaves[at] as number) + high;
     this.#leaves[at + 1] = (this.#leaves[at + 1] as number) + low;
     this.#leaves[at + 2] = keys;
     this.#root.addLanes(high, low);
-    this.#keys += sign;
+    this.#keys += gained;
     const subtree = this.#subtrees.size > 0 ? this.#subtrees.get(leaf) : undefined;
     if (subtree !== undefined) {
-      this.#keysBelow += sign;
-      subtree.#addShare(hashHigh, high, low, sign, full);
-    } else if (sign === 1 && keys === FULL_LEAF_KEYS + 1 && this.level < LEVEL_MAX) {
+      this.#keysBelow += gained;
+      subtree.#add(hashHigh, high, low, gained, full);
+    } else if (gained === 1 && keys === FULL_LEAF_KEYS + 1 && this.level < LEVEL_MAX) {
       full.push({ level: this.level, path });
     }
   }

@@ -4,11 +4,11 @@
  *
  * A key adds a mix of its hash and its state's digest. Without the mixing, the digests of two keys might cancel out,
  * because they come from one hash function with two seeds. The nodes add rather than XOR, because a key that is counted
- * twice by mistake would vanish from an XOR. A sum has two lanes of 32 bits, because JavaScript allocates memory for
+ * twice by mistake would vanish from an XOR. A sum has two signed lanes of 32 bits, because JavaScript allocates memory for
  * larger integers.
  */
 
-import { high32, low32 } from "../base/bytes.js";
+import { high32, joined, low32 } from "../base/bytes.js";
 
 /** The digest of a key that counts as absent: it has no state, or its tombstone is being reaped. */
 export const NO_DIGEST = 0n;
@@ -24,12 +24,12 @@ export class Sum {
   }
 
   addLanes(high: number, low: number): void {
-    this.high = (this.high + high) >>> 0;
-    this.low = (this.low + low) >>> 0;
+    this.high = (this.high + high) | 0;
+    this.low = (this.low + low) | 0;
   }
 
   get value(): bigint {
-    return (BigInt(this.high) << 32n) | BigInt(this.low);
+    return joined(this.high, this.low);
   }
 }
 
@@ -42,7 +42,7 @@ function absorb(seed: number, hash: bigint, digest: bigint): number {
   let lane = avalanche((seed ^ high32(hash)) + seed);
   lane = avalanche((lane ^ low32(hash)) + seed);
   lane = avalanche((lane ^ high32(digest)) + seed);
-  return avalanche((lane ^ low32(digest)) + seed) >>> 0;
+  return avalanche((lane ^ low32(digest)) + seed);
 }
 
 /** The finaliser of MurmurHash3: each input bit changes about half of the output bits. */

@@ -39,14 +39,21 @@ const NO_SET: WriteSet = { needed: 1, members: [] };
 export class PutAccumulator {
   readonly #asked: Asked[] = [];
   #sets: readonly WriteSet[];
+  /** How many owners have confirmed, as long as they are one set and nothing else has happened. That is the usual case. */
+  #confirmed: number | undefined;
 
   constructor(sets: readonly WriteSet[]) {
     this.#sets = checked(sets);
+    this.#confirmed = sets.length === 1 ? 0 : undefined;
   }
 
   /** Takes a member's reply. Ignores repeated replies, and replies of members that were not asked. */
   reply(from: string, reply: PutReply): PutProgress {
-    if (this.ownerOf(from) !== undefined) this.#note(from).reply ??= reply;
+    const asked = this.ownerOf(from) === undefined ? undefined : this.#note(from);
+    if (asked !== undefined && asked.reply === undefined) {
+      asked.reply = reply;
+      this.#confirmed = this.#confirmed !== undefined && reply === "durable" ? this.#confirmed + 1 : undefined;
+    }
     return this.progress;
   }
 
@@ -60,6 +67,7 @@ export class PutAccumulator {
     const asked = this.#note(fallback);
     asked.reply = undefined;
     asked.standsFor = owner;
+    this.#confirmed = undefined;
   }
 
   /** Marks a member as silent or presumably down, so that a fallback is asked instead. If it answers later, it still counts. */
@@ -87,6 +95,7 @@ export class PutAccumulator {
   /** The partition's owners changed during the request. Replies received so far remain valid. */
   ownersChanged(sets: readonly WriteSet[]): void {
     this.#sets = checked(sets);
+    this.#confirmed = undefined;
     for (const asked of this.#asked) if (this.#isOwner(asked.member)) asked.standsFor = undefined;
   }
 
@@ -96,7 +105,8 @@ export class PutAccumulator {
     for (const set of this.#sets) {
       const durable = this.#storedIn(set);
       if (durable >= set.needed) continue;
-      if (durable + this.#outstandingIn(set) < set.needed) return "impossible";
+      const possible = this.#confirmed === undefined ? durable + this.#outstandingIn(set) : set.members.length;
+      if (possible < set.needed) return "impossible";
       progress = "waiting";
     }
     return progress;
@@ -121,7 +131,7 @@ export class PutAccumulator {
 
   /** How many of the {@link received} count only through a fallback. */
   get fallbacks(): number {
-    return this.#fallbacksIn(this.#slowest);
+    return this.#confirmed === undefined ? this.#fallbacksIn(this.#slowest) : 0;
   }
 
   /** Whether the owner, or a fallback that will hand it over, has the state on disk. */
@@ -130,6 +140,11 @@ export class PutAccumulator {
       if (reply === "durable" && (member === owner || standsFor === owner)) return true;
     }
     return false;
+  }
+
+  /** Whether every owner has confirmed the state itself. It may also be so if this is false. */
+  get isComplete(): boolean {
+    return this.#confirmed !== undefined && this.#confirmed === this.#slowest.members.length;
   }
 
   /** Members that have the state on disk: owners and fallbacks. */
@@ -190,6 +205,7 @@ export class PutAccumulator {
    * the fallback deletes its copy as soon as the owner has the state, possibly before the client is answered.
    */
   #storedIn(set: WriteSet): number {
+    if (this.#confirmed !== undefined) return this.#confirmed;
     let count = 0;
     for (const owner of set.members) if (this.isStoredFor(owner)) count++;
     return count;

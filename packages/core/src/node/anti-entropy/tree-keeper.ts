@@ -77,10 +77,10 @@ export class TreeKeeper implements TreesToKeep {
 
   changed(partition: number, hash: bigint, before: bigint, after: bigint): void {
     const { forest } = this.#options;
-    forest.changed(partition, hash, before, after);
+    const tree = forest.changed(partition, hash, before, after);
     // The partition has so many keys now that a deeper tree would be better.
-    if (forest.isCrowded(partition) && !forest.isBuilding(partition)) this.check(partition);
-    else if (forest.hasFullLeaves(partition)) this.#deepen(partition);
+    if (tree?.isCrowded === true && !forest.isBuilding(partition)) this.check(partition);
+    else if (tree?.hasFullLeaves === true) this.#deepen(partition);
   }
 
   /** An exchange needs the tree of an owned partition: starts to build it, if this has not begun. */

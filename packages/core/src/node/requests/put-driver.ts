@@ -433,7 +433,7 @@ export class PutDriver<T> implements StoreListener {
     this.#isFinished = true;
     this.node.epochs.leave(this.#epochInFlight);
     const { request } = this.order;
-    if (this.#own === "durable") {
+    if (this.#own === "durable" && !this.#accumulator.isComplete) {
       const missed = this.#owners.filter(
         (owner) => owner !== this.node.self && !this.#owed.includes(owner) && !this.#accumulator.isStoredFor(owner),
       );

@@ -4,7 +4,7 @@
  * that no request asks for. What fails ends the connection: a correct member never sends it.
  */
 import { isUtf8, Reader } from "../../base/bytes.js";
-import { hashOfId, isItem, keyStartOf, partitionOf, SLASH, sortStartOf } from "../../base/key-id.js";
+import { hashOfId, isItem, keyStartOf, partitionOf, SLASH, slashOf, sortStartOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem, memberProblem } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -22,7 +22,7 @@ export interface MessageCheckOptions {
 
 /** What is wrong with a key's id (`bucket/key` in UTF-8), or undefined. Called for each request between replicas. */
 export function idProblem(primitives: Primitives, id: Uint8Array): string | undefined {
-  const slash = id.indexOf(SLASH);
+  const slash = slashOf(id);
   const keyStart = keyStartOf(id, slash);
   const sortStart = sortStartOf(id);
   const keyEnd = sortStart === 0 ? id.length : sortStart - 1;
