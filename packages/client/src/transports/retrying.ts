@@ -120,10 +120,15 @@ export class RetryingTransport extends TransportAround {
     // if set.
     if (options.idempotencyKey !== undefined || options.operationId !== undefined)
       return this.#run("write", options, run);
-    return this.#run("write", { ...options, operationId: this.#nextId(), attempt: 1 }, run);
+    return this.#runWith("write", { ...options, operationId: this.#nextId(), attempt: 1 }, run);
   }
 
   #run<T, O extends Asked>(wait: Wait, options: O, run: Attempt<T, O>): Promise<T> {
+    return this.#runWith(wait, { ...options }, run);
+  }
+
+  /** `options` is a copy, which gets the time of the first attempt. V8 is slow to copy objects of many shapes at one place. */
+  #runWith<T, O extends Asked>(wait: Wait, options: O, run: Attempt<T, O>): Promise<T> {
     const timeoutMs = options.timeoutMs === undefined ? this.timeoutMs : checkTimeout(options.timeoutMs);
     const call = { wait, timeoutMs, endMs: performance.now() + timeoutMs };
     if (this.#window.tryEnter()) return this.#runNow(options, call, run, timeoutMs);
@@ -132,8 +137,8 @@ export class RetryingTransport extends TransportAround {
   }
 
   #runNow<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, leftMs: number): Promise<T> {
-    const first = run({ ...options, timeoutMs: firstAttemptMs(options, Math.max(LEFT_MIN_MS, leftMs)) });
-    return first.then(
+    (options as { timeoutMs?: number }).timeoutMs = firstAttemptMs(options, Math.max(LEFT_MIN_MS, leftMs));
+    return run(options).then(
       (value) => {
         this.#window.leave();
         return value;

@@ -92,10 +92,10 @@ export class RecordWriter {
   ): void {
     const { primitives, trees, states, stats, overwritten } = this.#options;
     const digest = digestOf(primitives, key.hash, body);
-    const summary = states.summary(body);
+    const summary = states.outlineOfOne(body);
     // The record is only valid until the store is used.
     const bodyBefore = before === "absent" ? undefined : bodyIn(before);
-    const summaryBefore = bodyBefore && states.outline(bodyBefore);
+    const summaryBefore = bodyBefore && states.outlineOfOne(bodyBefore);
     if (bodyBefore !== undefined) this.#recent.replaced(key.hash, bodyBefore, body);
     this.#tellFollowers(key, bodyBefore, body);
     const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);

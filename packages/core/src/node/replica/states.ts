@@ -177,6 +177,12 @@ export class States {
     return { valued: values, expiries, mayConflict, versions: NO_VERSIONS };
   }
 
+  /** As {@link outline}, for a state that is known to have one version. */
+  outlineOfOne(body: Uint8Array): StateSummary {
+    const isLasting = body[1] === 1 && (body[0] === stateLayout.FORMAT.STAYING || body[2] === 0);
+    return isLasting ? ONE_VALUE : this.outline(body);
+  }
+
   /** `decoded`: the state, if the caller has it. Most keys have one version, and need none. */
   summary(body: Uint8Array, decoded?: KeyState): StateSummary {
     const outline = this.outline(body);

@@ -413,11 +413,11 @@ export class PutDriver<T> implements StoreListener {
    * them, and with limited memory.
    */
   #waitForTheRest(): void {
-    const { clock, deadlines, hints, settings } = this.node;
+    const { deadlines, hints, settings } = this.node;
     const isOver = !this.#started || !settings.hints || (this.#calls.length === 0 && this.#own !== undefined);
     this.#leaveWait = isOver ? undefined : hints.waits.enter(0);
     if (this.#leaveWait === undefined) return this.#expire();
-    this.#deadline = deadlines.at(clock.monotonicMs() + limits.hintWaitMs, () => this.#expire());
+    this.#deadline = deadlines.at(this.order.request.answeredAtMs + limits.hintWaitMs, () => this.#expire());
   }
 
   /**
