@@ -270,7 +270,7 @@ export class Reader {
     const size = this.uvarint();
     const at = this.#advance(size);
     const text = this.text.decode(this.bytes, at, at + size);
-    if (text.includes(REPLACEMENT) && !isTextOf(this.text, text, this.bytes.subarray(at, at + size)))
+    if (hasReplacement(text) && !isTextOf(this.text, text, this.bytes.subarray(at, at + size)))
       throw new MalformedError("text that is not UTF-8");
     return text;
   }
@@ -285,6 +285,13 @@ export class Reader {
 export function isUtf8(text: TextCodec, bytes: Uint8Array): boolean {
   const decoded = text.decode(bytes, 0, bytes.length);
   return !decoded.includes(REPLACEMENT) || isTextOf(text, decoded, bytes);
+}
+
+/** For names and other short texts, the loop is faster than calling `includes`. */
+function hasReplacement(text: string): boolean {
+  if (text.length > 24) return text.includes(REPLACEMENT);
+  for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) === 0xfffd) return true;
+  return false;
 }
 
 function isTextOf(codec: TextCodec, text: string, bytes: Uint8Array): boolean {

@@ -14,6 +14,9 @@ export type ParsedJson = { readonly ok: true; readonly value: Json } | { readonl
 /** Finds every number that `String(Number(text))` would change, and a few others. */
 const ODD_NUMBER = /(?:^|[:,[\s])(?:-0(?!\.)|-?\d(?:[\d.]{15}|[\d.]*[eE]|\d*\.(?:0{6}|\d*0(?!\d))))/;
 
+/** A short name or identity. Putting it in quotes is faster than calling `JSON.stringify`. */
+const NO_ESCAPES = /^[\w .:@/-]{0,64}$/;
+
 /** Refuses what is not JSON, and what is nested too deeply. */
 export function parseJson(text: string): ParsedJson {
   const json = text.startsWith("\ufeff") ? text.slice(1) : text;
@@ -78,7 +81,7 @@ export function sameJson(a: Json | undefined, b: Json | undefined): boolean {
 
 /** JSON text that is equal exactly for values that are {@link sameJson}. */
 export function canonicalJson(value: Json): string {
-  if (typeof value === "string") return JSON.stringify(value);
+  if (typeof value === "string") return NO_ESCAPES.test(value) ? `"${value}"` : JSON.stringify(value);
   if (isJsonNumber(value)) return canonicalNumber(value);
   if (isJsonList(value)) return `[${value.map(canonicalJson).join(",")}]`;
   if (!isJsonObject(value)) return JSON.stringify(value);

@@ -36,6 +36,8 @@ class Scan {
   #shift = 0;
   /** Where the two next differ, with that shift. */
   #sameEnd = 0;
+  /** Where the last part began that was passed inside a member or an element. */
+  #innerPart = 0;
   /** The lists of which only some elements were taken. */
   readonly #thinned: Json[] = [];
   readonly #oldWords: DataView;
@@ -55,30 +57,34 @@ class Scan {
     return this.#sameEnd === this.old.length && this.#sameEnd + this.#shift === this.next.length;
   }
 
-  /** Moves past the object or the list that begins here in both, or past the last difference. Returns the parts that differ. */
-  parts(depth: number): Pair | undefined {
+  /**
+   * Moves past the object or the list that begins here in both, or past the last difference. Returns the parts that
+   * differ. The parts before `equalUpTo` are known to be equal.
+   */
+  parts(depth: number, equalUpTo = 0): Pair | undefined {
     const { old } = this;
-    const isList = old[this.#at++] === OPEN_LIST;
-    const olds: [string, Json][] = [];
-    const nexts: [string, Json][] = [];
+    const isList = old[this.#at] === OPEN_LIST;
+    this.#at = Math.max(this.#at + 1, equalUpTo);
+    const olds = (isList ? [] : {}) as Record<string, Json>;
+    const nexts = (isList ? [] : {}) as Record<string, Json>;
+    let count = 0;
     for (let isLast = false; !isLast && !this.isRestSame; isLast = old[this.#at++] !== COMMA) {
       const start = this.#at;
-      this.#at = endOfPart(old, start, this.#sameEnd);
+      this.#innerPart = 0;
+      this.#at = this.#endOfPart(old, start, this.#sameEnd);
       if (this.#at < this.#sameEnd) continue;
-      this.#at = isList ? start : endOfPart(old, start, this.#sameEnd, COLON) + 1;
+      this.#at = isList ? start : this.#endOfPart(old, start, this.#sameEnd, COLON) + 1;
       if (this.#at > this.#sameEnd) return undefined;
-      const name = isList ? "" : this.#parsed(old, start, this.#at - 1);
+      const name = isList ? count++ : this.#parsed(old, start, this.#at - 1);
       const pair = this.#differing(isList ? DEPTH_MAX : depth);
-      if (typeof name !== "string" || pair === undefined) return undefined;
-      this.#at = endOfPart(old, this.#at, this.isRestSame ? this.#at : this.#sameEnd);
+      const isName = isList || (typeof name === "string" && name !== "__proto__");
+      if (!isName || pair === undefined) return undefined;
+      this.#at = this.#endOfPart(old, this.#at, this.isRestSame ? this.#at : this.#sameEnd);
       if (this.#at >= this.#sameEnd && !this.isRestSame) return undefined;
-      olds.push([name, pair[0]]);
-      nexts.push([name, pair[1]]);
+      [olds[name as string], nexts[name as string]] = pair;
     }
-    if (!isList) return [Object.fromEntries(olds), Object.fromEntries(nexts)];
-    const elements = olds.map(([, element]) => element);
-    this.#thinned.push(elements);
-    return [elements, nexts.map(([, element]) => element)];
+    if (isList) this.#thinned.push(olds);
+    return [olds, nexts];
   }
 
   /** Moves past the values that begin here. */
@@ -89,10 +95,10 @@ class Scan {
     const first = old[from];
     const hasParts = first === OPEN_OBJECT || (first === OPEN_LIST && firstAfterSpace(old, from + 1) === OPEN_OBJECT);
     if (depth < DEPTH_MAX && hasParts && from < this.#sameEnd) {
-      const pair = this.parts(depth + 1);
+      const pair = this.parts(depth + 1, this.#innerPart);
       if (pair !== undefined) return pair;
     }
-    const [end, nextEnd] = [endOfPart(old, from, old.length), endOfPart(next, from + shift, next.length)];
+    const [end, nextEnd] = [this.#endOfPart(old, from, old.length), this.#endOfPart(next, from + shift, next.length)];
     const [was, is] = [this.#parsed(old, from, end), this.#parsed(next, from + shift, nextEnd)];
     this.#goOnAt(end, nextEnd - end);
     return was === undefined || is === undefined ? undefined : [was, is];
@@ -111,6 +117,20 @@ class Scan {
     if (apart === undefined || !isKeyed(apart.shape)) return false;
     const [before, after] = (apart.parts as Parts[]).map((parts) => [...parts.keys()]) as [string[], string[]];
     return before.every((key, at) => key === after[at]);
+  }
+
+  /** The place of the comma or the bracket that ends the member or the element, or of `stop`. `length` if none comes before that. */
+  #endOfPart(bytes: Uint8Array, start: number, length: number, stop = COMMA): number {
+    let depth = 0;
+    for (let at = start; at < length; at++) {
+      const byte = bytes[at];
+      if (byte === QUOTE) {
+        for (at++; at < length && bytes[at] !== QUOTE; at++) if (bytes[at] === BACKSLASH) at++;
+      } else if (byte === OPEN_OBJECT || byte === OPEN_LIST) depth++;
+      else if (byte === CLOSE_OBJECT || byte === CLOSE_LIST ? depth-- === 0 : byte === stop && depth === 0) return at;
+      else if (byte === COMMA && depth === 1) this.#innerPart = at + 1;
+    }
+    return length;
   }
 
   #goOnAt(from: number, shift: number): void {
@@ -146,19 +166,6 @@ function plainIn(bytes: Uint8Array, from: number, end: number, text: TextCodec):
   }
   if (isText) return text.decode(bytes, from + 1, end - 1);
   return end - from === 1 || (end > from && end - from <= 15 && bytes[from] !== ZERO) ? number : undefined;
-}
-
-/** The place of the comma or the bracket that ends the member or the element, or of `stop`. `length` if none comes before that. */
-function endOfPart(bytes: Uint8Array, start: number, length: number, stop = COMMA): number {
-  let depth = 0;
-  for (let at = start; at < length; at++) {
-    const byte = bytes[at];
-    if (byte === QUOTE) {
-      for (at++; at < length && bytes[at] !== QUOTE; at++) if (bytes[at] === BACKSLASH) at++;
-    } else if (byte === OPEN_OBJECT || byte === OPEN_LIST) depth++;
-    else if (byte === CLOSE_OBJECT || byte === CLOSE_LIST ? depth-- === 0 : byte === stop && depth === 0) return at;
-  }
-  return length;
 }
 
 function isSpace(byte: number | undefined): boolean {

@@ -19,6 +19,10 @@ const ORDINARY_NAME = /^[A-Za-z_$@-]{0,24}\d{0,3}$/;
 const ORDINARY_WORDS = /^[A-Za-z\u00c0-\u024f ]{0,16}$/;
 const ORDINARY_NUMBER = /^-?(?:\d\.?){1,9}$/;
 
+/** The same names and identities come in write after write, and a digest costs more than the rest of their entry. */
+const RECENT = { countMax: 4_096, charsMax: 64 };
+let recent = { by: undefined as unknown, tokens: /* @__PURE__ */ new Map<string, string>() };
+
 export class Trail {
   #token: string | undefined;
 
@@ -61,7 +65,7 @@ export class Trail {
         ? ORDINARY_NAME.test(step)
         : !SECRET_NAME.test(step.by ?? "") && isOrdinaryValue(step.id);
     if (isOrdinary && !parent.#isSecret) return (this.#token = key);
-    return (this.#token = `#${encodeBase64url(digestOf(key, "", this.hashing))}`);
+    return (this.#token = hiddenToken(key, this.hashing));
   }
 
   /** Whether a record may keep this earlier value readable by default. Of a whole value, not even the name is known here. */
@@ -78,6 +82,14 @@ export class Trail {
     if (this.parent === undefined) return false;
     return (typeof this.step === "string" && SECRET_NAME.test(this.step)) || this.parent.#isSecret;
   }
+}
+
+function hiddenToken(key: string, hashing: Hashing): string {
+  if (recent.by !== hashing.keyedHash || recent.tokens.size === RECENT.countMax)
+    recent = { by: hashing.keyedHash, tokens: new Map() };
+  const token = recent.tokens.get(key) ?? `#${encodeBase64url(digestOf(key, "", hashing))}`;
+  if (key.length <= RECENT.charsMax) recent.tokens.set(key, token);
+  return token;
 }
 
 /** The name that a member's token stands for; undefined if it is a digest. */
