@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- merge [--clusters N] [--rounds N] [--before CHECKOUT]`: what merging costs. First the time of one merge of two large values. Then the
- * processor time of updates and puts in a cluster of three and its client together, beside a bucket without change records, or beside another built checkout.
+ * `npm run bench -- merge [--clusters N] [--rounds N] [--before CHECKOUT]`: what merging costs. First the processor time of updates and puts in a cluster
+ * of three and its client together, beside a bucket without change records, or beside another built checkout. Then the time of one merge of two large values.
  */
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
@@ -31,40 +31,6 @@ const WARM_UP_ROUNDS = 12;
 const KEYS = 1_000;
 
 const times = <T>(length: number, make: (n: number) => T): T[] => Array.from({ length }, (_, n) => make(n));
-
-/** Each side changes ten places of its own. `changed` is 1 at those, and 0 elsewhere. */
-const large: Record<string, (changed: (n: number) => number) => unknown> = {
-  "an object with 38,000 fields": (changed) =>
-    Object.fromEntries(times(38_000, (n) => [`field ${n}`, `value ${changed(n)} a`])),
-  "a list of 22,000 lines": (changed) => ({
-    lines: times(22_000, (n) => ({ sku: `article ${n}`, qty: changed(n), cents: 995 })),
-  }),
-  "a text of 20,000 lines": (changed) =>
-    times(20_000, (n) => `${n}: the quick brown fox jumps over ${changed(n)} lazy dogs\n`).join(""),
-};
-
-await using fake = await openFake({ timeout: 60_000 });
-const merges = [];
-for (const [name, make] of Object.entries(large)) {
-  const [ancestor, ...sides] = [-1, 100, 200].map((side) => make((n) => Number(n < 10_000 && n % 1_000 === side)));
-  const codec = (typeof ancestor === "string" ? today.text() : today.json()) as today.Codec<unknown>;
-  const bucket = fake.bucket("large", { codec, resolve: today.resolvers.threeWay() });
-  await fake.injectConflict(bucket, name, sides, { ancestor });
-  const ms = [];
-  for (let round = 0; round < rounds; round++) {
-    const startedMs = performance.now();
-    await bucket.get(name);
-    ms.push(performance.now() - startedMs);
-  }
-  const { length } = await codec.encode(ancestor);
-  merges.push({
-    "two siblings of": name,
-    MB: (length / 1e6).toFixed(2),
-    "first get, ms": Number(ms[0]).toFixed(0),
-    "median, ms": median(ms).toFixed(0),
-  });
-}
-console.log(markdown(merges));
 
 /** 1 KiB as JSON. */
 const order = {
@@ -148,3 +114,38 @@ const rows = [...results].map(([call, all]) => ({
   "in each cluster": all.map(({ more }) => more.toFixed(0)).join(", "),
 }));
 console.log(markdown(rows));
+
+/** Each side changes ten places of its own. `changed` is 1 at those, and 0 elsewhere. */
+const large: Record<string, (changed: (n: number) => number) => unknown> = {
+  "an object with 38,000 fields": (changed) =>
+    Object.fromEntries(times(38_000, (n) => [`field ${n}`, `value ${changed(n)} a`])),
+  "a list of 22,000 lines": (changed) => ({
+    lines: times(22_000, (n) => ({ sku: `article ${n}`, qty: changed(n), cents: 995 })),
+  }),
+  "a text of 20,000 lines": (changed) =>
+    times(20_000, (n) => `${n}: the quick brown fox jumps over ${changed(n)} lazy dogs\n`).join(""),
+};
+
+// This comes last: the fake runs a node in this process, which would slow today's client down, and not the earlier one.
+await using fake = await openFake({ timeout: 60_000 });
+const merges = [];
+for (const [name, make] of Object.entries(large)) {
+  const [ancestor, ...sides] = [-1, 100, 200].map((side) => make((n) => Number(n < 10_000 && n % 1_000 === side)));
+  const codec = (typeof ancestor === "string" ? today.text() : today.json()) as today.Codec<unknown>;
+  const bucket = fake.bucket("large", { codec, resolve: today.resolvers.threeWay() });
+  await fake.injectConflict(bucket, name, sides, { ancestor });
+  const ms = [];
+  for (let round = 0; round < rounds; round++) {
+    const startedMs = performance.now();
+    await bucket.get(name);
+    ms.push(performance.now() - startedMs);
+  }
+  const { length } = await codec.encode(ancestor);
+  merges.push({
+    "two siblings of": name,
+    MB: (length / 1e6).toFixed(2),
+    "first get, ms": Number(ms[0]).toFixed(0),
+    "median, ms": median(ms).toFixed(0),
+  });
+}
+console.log(markdown(merges));
