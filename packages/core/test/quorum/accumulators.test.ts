@@ -270,6 +270,8 @@ describe("a sloppy PUT (Dynamo §4.6)", () => {
           expect.objectContaining({ received: accumulator.received, fallbacks: accumulator.fallbacks }),
         );
         if (isDone) expect(accumulator.fallbacks).toBe(Math.max(...tallies.map(({ fallbacks }) => fallbacks)));
+        // Then the coordinator keeps no hint.
+        if (accumulator.isComplete) expect(owners.filter((owner) => received.get(owner) !== "durable")).toEqual([]);
         for (const owner of owners) {
           const membersOf = [...countsFor].filter(([, kept]) => kept === owner).map(([name]) => name);
           expect(accumulator.isStoredFor(owner)).toBe(membersOf.some((name) => received.get(name) === "durable"));
