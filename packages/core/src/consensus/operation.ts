@@ -45,7 +45,7 @@ export interface RegisterFunction<Argument> {
   /** Members know the function by this name, so its meaning and its bytes never change. */
   readonly name: string;
   /** It also runs while it is in doubt whether the value has expired. */
-  readonly ignoresValue?: boolean;
+  readonly runsInDoubt?: boolean;
   /** A value that has expired is deleted before. */
   apply(content: Content, argument: Argument, occasion: Occasion): Step;
   /** The one version that the operation can replace, if there is such. It settles retries whose receipt may be gone. */

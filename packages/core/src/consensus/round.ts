@@ -126,7 +126,7 @@ export class Round {
       return again.kind === "refused" && again.failure.code === repeated.failure.code ? again : repeated;
     }
     if (name !== undefined && !this.#mayRun(attempt)) return UNSETTLED;
-    if (hasExpired(this.#content, latestMs) && operation.function.ignoresValue !== true) return TIME_IN_DOUBT;
+    if (hasExpired(this.#content, latestMs) && operation.function.runsInDoubt !== true) return TIME_IN_DOUBT;
     const step = operation.function.apply(this.#content, operation.argument, occasion);
     if (step.kind === "done" && step.next !== undefined) {
       if (!this.#hasRoomFor(step.next)) return { kind: "refused", failure: OUTBOX_FULL };

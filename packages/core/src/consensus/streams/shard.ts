@@ -92,7 +92,7 @@ export const RENEW_ANCHOR: RegisterFunction<number> = {
 /** Removes what is published from a register's outbox. */
 export const EMPTY_OUTBOX: RegisterFunction<Published> = {
   name: "stream-published",
-  ignoresValue: true,
+  runsInDoubt: true,
   apply: (_, published) => ({ kind: "done", published }),
   write(writer, { shard, upTo }) {
     writer.string(shard);

@@ -1,9 +1,12 @@
 /**
  * The steps in the life of a transaction's record. Each runs in the record's queue, so it is a compare-and-set, and
  * each is harmless to repeat at any later time. One that changes nothing shows the record instead.
+ *
+ * A record expires only to free its room. So while its expiry is in doubt, it counts as kept.
  */
 import { equalBytes } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
+import { READ } from "../functions.js";
 import type { Occasion, RegisterFunction, Step } from "../operation.js";
 import { readAttempt, writeAttempt, type Attempt } from "./intent.js";
 import { ABORTED, encodeRecord, isOfAttempt, readDecision, readProposal, recordIn, UNDECIDED } from "./record.js";
@@ -13,9 +16,18 @@ const SHOWN: Step = { kind: "shown" };
 /** A record has this in the place of an intent until it is finished. So it does not expire, and the search for intents finds it. */
 const UNFINISHED = Uint8Array.of(0);
 
+/** A plain read refuses a value whose expiry is in doubt. */
+export const SHOW: RegisterFunction<undefined> = {
+  ...READ,
+  name: "transaction-show",
+  runsInDoubt: true,
+  apply: () => SHOWN,
+};
+
 /** Begins an attempt, unless one is pending or has given an answer. The result is the new record. */
 export const BEGIN: RegisterFunction<Proposal> = {
   name: "transaction-begin",
+  runsInDoubt: true,
   apply(content, proposal, occasion) {
     const earlier = recordIn(occasion.primitives.text, content);
     if (earlier !== undefined && (earlier.state !== "aborted" || earlier.request !== proposal.request)) return SHOWN;
@@ -32,6 +44,7 @@ export const BEGIN: RegisterFunction<Proposal> = {
 /** The commit point: only the first decision on an attempt counts (I370). */
 export const DECIDE: RegisterFunction<{ readonly attempt: Attempt; readonly decision: Decision }> = {
   name: "transaction-decide",
+  runsInDoubt: true,
   apply(content, { attempt, decision }, occasion) {
     const record = recordIn(occasion.primitives.text, content);
     if (!isOfAttempt(record, attempt)) return SHOWN;
@@ -48,6 +61,7 @@ export const DECIDE: RegisterFunction<{ readonly attempt: Attempt; readonly deci
 /** Notes that all intents of a decided attempt are resolved. Then the record only serves retries, until it expires. */
 export const FINISH: RegisterFunction<Attempt> = {
   name: "transaction-finish",
+  runsInDoubt: true,
   apply(content, attempt, occasion) {
     const record = recordIn(occasion.primitives.text, content);
     if (!isOfAttempt(record, attempt) || record.state === "pending" || record.keys.length === 0)
@@ -61,6 +75,7 @@ export const FINISH: RegisterFunction<Attempt> = {
 /** Takes back the refusal that has this answer, so that the transaction may begin again. A refused attempt has changed nothing. */
 export const REOPEN: RegisterFunction<Uint8Array> = {
   name: "transaction-reopen",
+  runsInDoubt: true,
   apply(content, answer, occasion) {
     const record = recordIn(occasion.primitives.text, content);
     const isMeant = record?.state === "refused" && equalBytes(record.answer, answer);

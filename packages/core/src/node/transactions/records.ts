@@ -7,7 +7,7 @@ import type { Primitives } from "../../base/primitives.js";
 import type { Answer } from "../../consensus/operation.js";
 import { TRANSACTION_NAME_BYTES, type Attempt, type Verdict } from "../../consensus/transactions/intent.js";
 import { RESOLVE } from "../../consensus/transactions/key-functions.js";
-import { BEGIN, DECIDE, FINISH, REOPEN } from "../../consensus/transactions/record-functions.js";
+import { BEGIN, DECIDE, FINISH, REOPEN, SHOW } from "../../consensus/transactions/record-functions.js";
 import { ABORTED, decodeRecord, isOfAttempt, recordIn } from "../../consensus/transactions/record.js";
 import type { Decision, Proposal, TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Clock } from "../../ports/clock.js";
@@ -30,6 +30,7 @@ export class Records {
     readonly primitives: Primitives,
     readonly clock: Clock,
   ) {
+    registers.define(SHOW);
     registers.define(BEGIN);
     registers.define(DECIDE);
     registers.define(FINISH);
@@ -44,9 +45,15 @@ export class Records {
   }
 
   read(name: Uint8Array, deadlineAtMs: number, done: Reply<TransactionRecord | undefined>): void {
-    this.registers.read(this.#idOf(name), deadlineAtMs, (read) =>
-      done(read.ok ? ok(recordIn(this.primitives.text, read.value.content)) : read),
-    );
+    const id = this.#idOf(name);
+    this.registers.read(id, deadlineAtMs, (read) => {
+      if (read.ok) return done(ok(recordIn(this.primitives.text, read.value.content)));
+      if (read.failure.code !== "clock-skew") return done(read);
+      this.registers.run(id, { function: SHOW, argument: undefined }, deadlineAtMs, (outcome) => {
+        const shown = this.#stepped(outcome, (result) => decodeRecord(this.primitives.text, result));
+        done(shown.ok ? ok(shown.value.record) : shown);
+      });
+    });
   }
 
   begin(name: Uint8Array, proposal: Proposal, deadlineAtMs: number, done: Reply<Stepped>): void {
