@@ -175,6 +175,12 @@ module.exports = {
       to: { path: "^packages/server/src/(storage|transport|data-folder|migration|runtime|cli)" },
     },
     {
+      name: "observability-knows-no-door",
+      severity: "error",
+      from: { path: "^packages/server/src/observability/" },
+      to: { path: "^packages/server/src/(doors|http)/" },
+    },
+    {
       name: "http-knows-no-door",
       comment: "the doors over HTTP share it, and pass in their routes and their format of errors",
       severity: "error",

@@ -1,6 +1,7 @@
 /** What a node remembers of its clients' requests: the hot keys, with limited memory, and samples of the last hour. */
 import { expect, test } from "vitest";
 import { Rng } from "@kvorum/core";
+import { isServerProblem } from "../../src/doors/rest/problem.js";
 import { HotKeys } from "../../src/observability/traffic/hot-keys.js";
 import { percentileMs, SAMPLE_MS, SAMPLES_MAX, TrafficSamples } from "../../src/observability/traffic/samples.js";
 import { SlowRequests } from "../../src/observability/traffic/slow-requests.js";
@@ -60,7 +61,7 @@ test("a key that is no longer requested is forgotten after two turns", () => {
 test("the samples contain the rates and latencies of one hour, and not more", () => {
   const clock = new ManualClock();
   const metrics = metricsOf();
-  const samples = new TrafficSamples(metrics, clock);
+  const samples = new TrafficSamples(metrics, clock, isServerProblem);
   for (let i = 0; i < 150; i++) metrics.observe("get", i < 3 ? "quorum-not-met" : "ok", i < 140 ? 0.002 : 0.04);
   metrics.observe("put", "overloaded", 0.0001);
   metrics.observeSiblings(1);
@@ -88,7 +89,7 @@ test("the samples contain the rates and latencies of one hour, and not more", ()
 
 test("a machine that was suspended has a gap in its samples, and the later ones have the right time", () => {
   const clock = new ManualClock();
-  const samples = new TrafficSamples(metricsOf(), clock);
+  const samples = new TrafficSamples(metricsOf(), clock, isServerProblem);
   clock.advance(samples.dueInMs);
   samples.take();
   clock.advance(10 * SAMPLE_MS);

@@ -19,12 +19,13 @@ import { historyRoutes } from "./keys/history-routes.js";
 import { kvRoutes } from "./keys/routes.js";
 import { listRoutes } from "./keys/list-routes.js";
 import { liveDocuments } from "./console/live-documents.js";
+import type { Usage } from "../../observability/metrics/usage.js";
 import type { SlowRequests } from "../../observability/traffic/slow-requests.js";
 import { Traffic } from "../../observability/traffic/traffic.js";
 import { refuseMangledKey } from "./mangled-paths.js";
 import { nodeRoutes } from "./node/routes.js";
-import { USAGE_TOPIC, type Usage } from "./console/overview-schemas.js";
-import { problemAnswer, ProblemError } from "./problem.js";
+import { USAGE_TOPIC } from "./console/overview-schemas.js";
+import { isServerProblem, problemAnswer, ProblemError } from "./problem.js";
 import { Router, type Route } from "./routes.js";
 import { parseTarget, type Target } from "./target.js";
 import { tableRoutes } from "./tables/routes.js";
@@ -81,7 +82,7 @@ export function createRestDoor(http: HttpContext, options: RestDoorOptions): Res
   const { clock, metrics, limits, log } = http;
   const { node, primitives, snapshots, access = openAccess } = options;
   const events = new Events(liveDocuments({ node, primitives, clock, log }), clock, limits.httpEventStreamsMax);
-  const traffic = new Traffic(metrics, options.slowRequests, clock);
+  const traffic = new Traffic(metrics, options.slowRequests, clock, isServerProblem);
   node.doorReports.source = (topic) => {
     const { certificate, usage } = options;
     if (topic === CERTIFICATE_TOPIC) return certificate && JSON.stringify(certificate());

@@ -63,6 +63,10 @@ export const problemKinds: Readonly<Record<ProblemName, ProblemKind>> = {
   "request-timeout": { status: 408, title: "The request did not arrive in time" },
 };
 
+export function isServerProblem(name: string): boolean {
+  return Object.hasOwn(problemKinds, name) && problemKinds[name as ProblemName].status >= 500;
+}
+
 /** An error for the client: a {@link Failure} of the node, or one of the problems that occur only over HTTP. */
 export interface Problem extends Omit<Failure, "code"> {
   readonly code: ProblemName;

@@ -1,10 +1,18 @@
 /** Measures what the node takes of its machine. A report takes the last figures, so that it never waits for a disk. */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { Usage } from "../../doors/rest/console/overview-schemas.js";
 import { diskSpace } from "./disk-metrics.js";
 
 const LOOK_MS = 5_000;
+
+/** What could not be measured is null. */
+export interface Usage {
+  readonly upMs: number;
+  readonly storedBytes: number | null;
+  readonly disk: { readonly size: number; readonly free: number } | null;
+  /** In the last seconds; 1 is one whole core. */
+  readonly processor: number | null;
+}
 
 /** `storedBytes`: the size of the store, if its engine knows it. Otherwise the files of the folder are measured. */
 export function watchUsage(

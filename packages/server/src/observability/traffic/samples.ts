@@ -4,12 +4,14 @@
  */
 import type { Clock } from "@kvorum/core";
 import type { NodeMetrics, Operation } from "../metrics/node-metrics.js";
-import { problemKinds } from "../../doors/rest/problem.js";
 
 export const SAMPLE_MS = 15_000;
 export const SAMPLES_MAX = 240;
 /** After less time than this, a rate would be too inaccurate. */
 const PART_MS = 1_000;
+
+/** Whether the cluster caused a result, and not the request. */
+export type IsFault = (result: string) => boolean;
 
 /** Counts since the node's start. */
 interface Totals {
@@ -62,9 +64,10 @@ export class TrafficSamples {
   constructor(
     readonly metrics: NodeMetrics,
     readonly clock: Clock,
+    readonly isFault: IsFault,
   ) {
     this.#next = slotAt(clock.wallMs());
-    this.#before = totalsOf(metrics);
+    this.#before = totalsOf(metrics, isFault);
     this.#beforeAtMs = clock.monotonicMs();
   }
 
@@ -80,7 +83,7 @@ export class TrafficSamples {
     for (let missed = Math.min(SAMPLES_MAX, slot - this.#next); missed > 0; missed--) this.#add(BLANK);
     this.#add(this.#current());
     this.#next = Math.max(this.#next, slot + 1);
-    this.#before = totalsOf(this.metrics);
+    this.#before = totalsOf(this.metrics, this.isFault);
     this.#beforeAtMs = this.clock.monotonicMs();
   }
 
@@ -99,7 +102,7 @@ export class TrafficSamples {
   }
 
   #current(): Sample {
-    const now = totalsOf(this.metrics);
+    const now = totalsOf(this.metrics, this.isFault);
     const before = this.#before;
     const seconds = Math.max(0.001, (this.clock.monotonicMs() - this.#beforeAtMs) / 1_000);
     const rate = (of: "reads" | "writes" | "failed" | "refused" | "conflicts"): number =>
@@ -124,7 +127,7 @@ function rounded(value: number | null): number | null {
   return value === null ? null : Number(value.toPrecision(3));
 }
 
-function totalsOf({ answers, seconds, siblings }: NodeMetrics): Totals {
+function totalsOf({ answers, seconds, siblings }: NodeMetrics, isFault: IsFault): Totals {
   const count = (operations: readonly Operation[], isCounted: (result: string) => boolean): number => {
     let sum = 0;
     for (const operation of operations)
@@ -136,21 +139,13 @@ function totalsOf({ answers, seconds, siblings }: NodeMetrics): Totals {
   return {
     reads: count(reads, () => true),
     writes: count(writes, () => true),
-    failed: count(all, isFailure),
+    failed: count(all, (result) => isFault(result) && result !== "overloaded"),
     refused: count(all, (result) => result === "overloaded"),
     // The first bucket has the reads that found one value.
     conflicts: found.reduce((sum, times, at) => (at === 0 ? sum : sum + times), 0),
     readTimes: added(reads.map((operation) => seconds.countsOf(operation))),
     writeTimes: added(writes.map((operation) => seconds.countsOf(operation))),
   };
-}
-
-/**
- * Whether the cluster caused the failure, not the request. Requests refused because of overload are counted separately.
- */
-function isFailure(result: string): boolean {
-  const kind = problemKinds[result as keyof typeof problemKinds] as { readonly status: number } | undefined;
-  return kind !== undefined && kind.status >= 500 && result !== "overloaded";
 }
 
 function added(lists: readonly Float64Array[]): Float64Array {

@@ -2,7 +2,7 @@
 import { nodeText } from "@kvorum/client/internal";
 import { namesOf, type Clock } from "@kvorum/core";
 import type { NodeMetrics } from "../metrics/node-metrics.js";
-import { TrafficSamples } from "./samples.js";
+import { TrafficSamples, type IsFault } from "./samples.js";
 import type { SlowRequests } from "./slow-requests.js";
 
 /** The topics on which members ask each other for reports. */
@@ -21,8 +21,9 @@ export class Traffic {
     readonly metrics: NodeMetrics,
     readonly slow: SlowRequests | undefined,
     readonly clock: Clock,
+    isFault: IsFault,
   ) {
-    this.#samples = new TrafficSamples(metrics, clock);
+    this.#samples = new TrafficSamples(metrics, clock, isFault);
   }
 
   start(): void {

@@ -1,6 +1,7 @@
 /** The JSON documents that give an overview of members and of keys, as schemas.ts has the others. */
 import { contentKinds, limits } from "@kvorum/core";
 import { z } from "zod";
+import type { Usage } from "../../../observability/metrics/usage.js";
 import { count, timestamp } from "../openapi/schema-parts.js";
 
 const usage = z.object({
@@ -11,8 +12,7 @@ const usage = z.object({
     .nullable()
     .meta({ description: "Bytes of the file system of its data folder" }),
   processor: z.number().nonnegative().nullable().meta({ description: "In the last seconds; 1 is one whole core" }),
-});
-export type Usage = z.infer<typeof usage>;
+}) satisfies z.ZodType<Usage>;
 
 export const USAGE_TOPIC = "usage";
 /** What each member reports on that topic. */
