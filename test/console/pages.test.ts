@@ -69,7 +69,12 @@ const scenes: readonly Scene[] = [
   { name: "data-ordered", at: "/data/orders", shows: "2026-03-02#1042", isExtra: true },
   { name: "data-items", at: "/data/orders/mara", shows: "2 versions", isExtra: true },
   { name: "data-item", at: "/data/orders/mara?sort=2026-03-02%231042", shows: "all hold the same", isExtra: true },
-  { name: "conflict-item", at: "/conflicts/orders/mara?sort=2026-11-30%232210", shows: "1 question", isExtra: true },
+  {
+    name: "conflict-item",
+    at: "/conflicts/orders/mara?sort=2026-11-30%232210",
+    shows: "question for you",
+    isExtra: true,
+  },
   { name: "data-table", at: "/data", shows: "Music", first: openTable, isExtra: true },
   { name: "traffic", at: "/traffic", shows: "prices/2026-winter" },
   {
