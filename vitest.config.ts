@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import { count } from "./packages/core/test/counts.js";
@@ -8,7 +9,26 @@ const source = (path: string): string => fileURLToPath(new URL(path, import.meta
 /** Ends a test that hangs. With the full counts of `npm run test:long`, a single test computes for many minutes. */
 const timeoutMs = count(5, 60) * 60_000;
 
-/** Unit tests run on the sources; tests from outside run on what `npm run build` made, as a user gets it. */
+/** For tests that compute and do not wait: one process for each core, which loads the code once and not for each file. */
+const computing = {
+  testTimeout: timeoutMs,
+  isolate: false,
+  maxWorkers: "100%",
+  // As for `npm run sim`. No core is left for V8's background work.
+  execArgv: [
+    "--always-sparkplug",
+    "--max-inlined-bytecode-size-cumulative=300",
+    "--single-threaded-gc",
+    "--max-semi-space-size=32",
+  ],
+};
+
+/** Node.js loads what was built. Vitest would rewrite it, and then each call to another module goes through a getter. */
+const built = { server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } } };
+
+const simulations = "packages/simulator/test/judge/{scenarios,regressions,plants,healers,shrink}.test.ts";
+
+/** Unit tests run on the sources. Long simulations and tests from outside run on what `npm run build` made. */
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
@@ -35,10 +55,8 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["packages/*/test/**/*.test.ts"],
-          testTimeout: timeoutMs,
-          // They compute and do not wait: one process for each core, which loads the sources once and not for each file.
-          isolate: false,
-          maxWorkers: "100%",
+          exclude: [simulations],
+          ...computing,
         },
       },
       {
@@ -46,23 +64,33 @@ export default defineConfig({
           name: "general-path",
           include: ["packages/core/test/node/{requests,handoff,tombstones}/*.test.ts"],
           env: { KVORUM_TEST_GENERAL_PATH: "1" },
-          testTimeout: timeoutMs,
-          isolate: false,
-          maxWorkers: "100%",
+          ...computing,
           sequence: { groupOrder: 1 },
         },
+      },
+      {
+        plugins: [
+          {
+            name: "built-for-sources",
+            enforce: "pre",
+            resolveId: (id, importer = "") =>
+              /^\.\..*\/src\//.test(id) ? join(importer, "..", id.replace("/src/", "/dist/")) : undefined,
+          },
+        ],
+        test: { name: "simulations", include: [simulations], ...computing, ...built, sequence: { groupOrder: 2 } },
       },
       {
         test: {
           name: "outside",
           include: ["test/**/*.test.ts"],
+          ...built,
           // Waits have shorter deadlines of their own, which name what did not happen.
           testTimeout: timeoutMs,
           hookTimeout: timeoutMs,
           // Each file has nodes, ports and folders of its own, and waits half of its time: three at once keep two cores busy.
           maxWorkers: 3,
           // After the units, when both are asked for: those have another number of workers.
-          sequence: { groupOrder: 2 },
+          sequence: { groupOrder: 3 },
         },
       },
     ],

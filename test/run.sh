@@ -12,7 +12,6 @@ more=(access alerts backup buckets certificates chart cli client/adapters client
 # CI has no time for these. Run them after a change of what they test.
 long_only=(addresses backup-choice bench cluster-backup founding guide-kubernetes import kubernetes 'long/*' manifests memory packages/packages proxy rollout
   simulation storage/faults)
-more_units=(packages/simulator/test/judge/{scenarios,regressions,plants,healers,shrink}.test.ts)
 mode=${1:-}
 case "$mode" in
   short)
@@ -97,7 +96,7 @@ programs_are_there() {
 step build npm run --silent build
 if [[ $mode == more ]]; then
   begun=$SECONDS
-  beside scenarios vitest run --project unit "${more_units[@]}"
+  beside scenarios vitest run --project simulations
   beside sim npm run --silent sim -- "${sim[@]}"
   all_ended "$begun"
   programs_are_there
@@ -110,9 +109,8 @@ else
   beside structure node test/structure.mjs
   beside format oxfmt --check .
   all_ended "$begun"
-  without=()
-  [[ $mode == long ]] || without=("${more_units[@]/#/--exclude=}")
-  step unit vitest run --project unit --project general-path "${without[@]}"
+  step unit vitest run --project unit --project general-path
+  [[ $mode == short ]] || step scenarios vitest run --project simulations
   step sim npm run --silent sim -- "${sim[@]}"
   programs_are_there
   without=()

@@ -18,6 +18,7 @@ import {
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { cleanEnvironment } from "./program.js";
 
 const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", import.meta.url));
 /** Go compiles its libraries at the first use. */
@@ -53,7 +54,7 @@ export async function follow(page: string, address: (port: string) => string): P
   writeFileSync(file("script"), scriptOf(blocks, file("output"), file("failed"), address));
   const output = openSync(file("output"), "a");
   const env = {
-    ...process.env,
+    ...cleanEnvironment(),
     PATH: `${file("bin")}${delimiter}${process.env["PATH"]}`,
     KVORUM_URL: `http://${address("7400")}`,
     KVORUM_GOSSIP_INTERVAL: "200ms",

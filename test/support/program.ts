@@ -32,9 +32,14 @@ export function spawnKvorum(args: readonly string[], options: ProgramOptions = {
   return child;
 }
 
-/** This process's environment without the variables that would configure Kvorum. */
-function cleanEnvironment(): Record<string, string> {
-  const kept = Object.entries(process.env).filter(([name]) => !name.startsWith("KVORUM_") && name !== "FORCE_COLOR");
+/**
+ * This process's environment without the variables that would configure Kvorum. A machine's extra certificates are of
+ * no use on loopback, and reading them takes a third of a short command's time.
+ */
+export function cleanEnvironment(): Record<string, string> {
+  const kept = Object.entries(process.env).filter(
+    ([name]) => !/^(KVORUM_|FORCE_COLOR$|NODE_EXTRA_CA_CERTS$)/.test(name),
+  );
   return Object.fromEntries(kept) as Record<string, string>;
 }
 
