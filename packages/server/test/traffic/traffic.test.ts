@@ -64,6 +64,7 @@ test("the samples contain the rates and latencies of one hour, and not more", ()
   const samples = new TrafficSamples(metrics, clock, isServerProblem);
   for (let i = 0; i < 150; i++) metrics.observe("get", i < 3 ? "quorum-not-met" : "ok", i < 140 ? 0.002 : 0.04);
   metrics.observe("put", "overloaded", 0.0001);
+  metrics.observe("put", "bad-context", 0.0001);
   metrics.observeSiblings(1);
   metrics.observeSiblings(3);
   const seconds = samples.dueInMs / 1_000;
