@@ -69,31 +69,29 @@ export class Lens {
     });
   }
 
+  /** The versions of a key that are on the disks of these members now. */
+  versionsOn(members: readonly string[], { bucket, key }: Pick<Operation, "bucket" | "key">): Returned[] {
+    return members.flatMap((member) => {
+      const record = this.stored(member, bucket, key);
+      return record === undefined ? [] : this.versions(nameOf({ bucket, key }), this.state(record.body));
+    });
+  }
+
   /** Finds the acknowledged version with this stamp on the owners' disks. If it was already replaced, only its stamp is known. */
   versionStamped(operation: Operation, stamp: number): Version | undefined {
-    const { bucket, key } = operation;
-    const name = nameOf(operation);
-    for (const owner of this.owners(bucket, key)) {
-      const record = this.stored(owner, bucket, key);
-      const versions = record === undefined ? [] : this.versions(name, this.state(record.body));
-      // Two members may have given two writes the same stamp.
-      const own = versions.find((each) => {
-        return each.stamp === stamp && (each.deleted ? operation.kind === "delete" : each.tag === operation.tag);
-      });
-      if (own !== undefined) return { dot: own.dot, stamp };
-    }
+    // Two members may have given two writes the same stamp.
+    const own = this.versionsOn(this.owners(operation.bucket, operation.key), operation).find((each) => {
+      return each.stamp === stamp && (each.deleted ? operation.kind === "delete" : each.tag === operation.tag);
+    });
+    if (own !== undefined) return { dot: own.dot, stamp };
     return operation.lww ? { dot: "", stamp } : undefined;
   }
 
   /** Finds the version of a put on the owners' disks. Undefined if it was already replaced. */
-  versionTagged({ bucket, key, tag }: Operation): Version | undefined {
-    for (const owner of this.owners(bucket, key)) {
-      const record = this.stored(owner, bucket, key);
-      const versions = record === undefined ? [] : this.versions(`${bucket}/${key}`, this.state(record.body));
-      const own = versions.find((each) => each.tag === tag);
-      if (own !== undefined) return { dot: own.dot, stamp: own.stamp };
-    }
-    return undefined;
+  versionTagged(operation: Operation): Version | undefined {
+    const owners = this.owners(operation.bucket, operation.key);
+    const own = this.versionsOn(owners, operation).find(({ tag }) => tag === operation.tag);
+    return own && { dot: own.dot, stamp: own.stamp };
   }
 
   /** The owners of the key, as seen by all running nodes: during a ring change, both the old and the new ones. */

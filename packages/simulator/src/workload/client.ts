@@ -88,14 +88,16 @@ export class Client {
   #write(step: Step, done: StepDone): void {
     const heard = this.#heardFor(step);
     const operation = this.#open(step, heard, step.quorum);
+    const { lens, world } = this.all;
+    const earlier = operation.isBlindDelete ? lens.versionsOn(world.names, step) : [];
     const request = new Request(this.all, operation, step, this.#commandOf(step, heard, operation));
     request.send((reply) => {
       if (reply?.kind !== "put-done") return done(operation);
-      this.#made(operation, heard, reply);
+      this.#made(operation, heard, reply, earlier);
       const told = { context: reply.context, sawTags: [operation.tag, ...heard.sawTags] };
       this.#heard.set(nameOf(step), told);
       if (step.context === "own") this.#own.set(nameOf(step), { ...told, tags: this.#ownTags(step) });
-      const vector = this.all.lens.context(step.bucket, step.key, reply.context)?.vector;
+      const vector = lens.context(step.bucket, step.key, reply.context)?.vector;
       if (vector !== undefined) this.#session?.learn(nameOf(step), { vector, byFallbacks: reply.fallbacks > 0 });
       // A delete that found nothing left no tombstone by which a retry could be recognised. So a repeated one would be
       // a new delete.
@@ -169,8 +171,11 @@ export class Client {
     return operation;
   }
 
-  /** Which version the write is: the one event that the answer's context has more than the request's. */
-  #made(operation: Operation, heard: Heard, reply: PutDone): void {
+  /**
+   * Which version the write is: the one event that the answer's context has more than the request's. `earlier`: the
+   * versions that were stored before a blind delete began.
+   */
+  #made(operation: Operation, heard: Heard, reply: PutDone, earlier: readonly Version[]): void {
     const { lens, record } = this.all;
     const { bucket, key } = operation;
     const asked = lens.context(bucket, key, heard.context);
@@ -182,9 +187,12 @@ export class Client {
     const version: Version | undefined = isPlain
       ? { dot: formatDot(dot), stamp: answered.stamp }
       : lens.versionStamped(operation, answered.stamp);
-    // A blind delete that finds nothing is answered with what it found: the tombstone of another delete.
-    const isFound = operation.isBlindDelete && record.makerOf(nameOf(operation), version?.dot ?? "") !== undefined;
-    if (version !== undefined && !isFound) record.made(operation, version);
+    if (version === undefined) return;
+    // A blind delete that finds nothing is answered with what it found: the tombstone of another delete. That has no
+    // maker in the history if its client never got the answer.
+    const isFound =
+      record.makerOf(nameOf(operation), version.dot) !== undefined || earlier.some((each) => each.dot === version.dot);
+    if (!operation.isBlindDelete || !isFound) record.made(operation, version);
   }
 }
 
