@@ -158,7 +158,7 @@ export class RecordRepair {
     let merged: Parsed | undefined;
     for (const reply of replies.values()) {
       const state = reply.kind === "fetched" && reply.body !== undefined ? states.receive(reply.body) : undefined;
-      if (state !== undefined) merged = merged === undefined ? state : states.join(merged, state, modeOf(key.id));
+      if (state !== undefined) merged = merged === undefined ? state : states.join(key, merged, state, modeOf(key.id));
     }
     return merged;
   }

@@ -17,7 +17,7 @@ import {
   type LocalRecord,
 } from "../../replication/record.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
-import { OperationMemory } from "../../versions/operation-memory.js";
+import type { OperationMemory } from "../../versions/operation-memory.js";
 import { encodePast } from "../../versions/past-operation.js";
 import { operationsGone } from "../../versions/retries.js";
 import { lifetimeAfterMerge } from "../../versions/write.js";
@@ -64,12 +64,13 @@ export class Replica {
   /** Without the methods that may only be called in a key's turn. */
   readonly writer: Omit<RecordWriter, "keep" | "remove">;
   /** What this replica remembers of writes whose versions were replaced. */
-  readonly operations = new OperationMemory();
+  readonly operations: OperationMemory;
   readonly recent = new RecentStates();
   damagedRecords = 0;
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
+    this.operations = options.states.operations;
     this.#writer = new RecordWriter(options, this.recent, this.#damaged);
     this.writer = this.#writer;
     this.#fast = new FastMerge(options.actors, this.operations, options.injectedBugs);
@@ -229,7 +230,7 @@ export class Replica {
     if (record === undefined || (complete && injectedBugs.has("repair-copies")))
       return { body: arrived.body, state: arrived.state, incomplete, lifetime: undefined, reaped: false };
     const mine = states.parse(record.body);
-    const merged = states.join(mine, arrived, modeOf(key.id), ({ id }) => this.operations.find(key.hash, id));
+    const merged = states.join(key, mine, arrived, modeOf(key.id));
     const gone = operationsGone(mine.state, merged.state).concat(operationsGone(arrived.state, merged.state));
     if (gone.length > 0) this.operations.remember(key.hash, encodePast(gone));
     const lifetime = this.lifetimeAfter(record.lifetime, mine.state, merged.state);

@@ -30,8 +30,7 @@ import {
   type KeyState,
 } from "../../versions/key-state.js";
 import { merge, normalize } from "../../versions/merge.js";
-import type { Operation } from "../../versions/operation.js";
-import type { PastOperation } from "../../versions/past-operation.js";
+import { OperationMemory } from "../../versions/operation-memory.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import { reapableFromMs } from "../../versions/reapable.js";
 import { operationsGone } from "../../versions/retries.js";
@@ -72,6 +71,8 @@ export class States {
   readonly #plain = new PlainState();
   readonly #copies = new CopyPool();
   readonly #sealed = new SealedContexts();
+  /** The replica fills this. Every join consults it, so that a read shows no duplicate that a repair would remove. */
+  readonly operations = new OperationMemory();
   /** Merges that found two different values with the same dot (I5): a sign of damage, or of an encoder with a bug. */
   divergent = 0;
   readonly #writer: Writer;
@@ -116,19 +117,15 @@ export class States {
     }
   }
 
-  /**
-   * The join of two states: `a` itself when `b` adds nothing to it, and `b` when `a` adds nothing. `past`: see {@link
-   * normalize}.
-   */
-  join(a: Parsed, b: Parsed, mode: ConflictMode, past?: (operation: Operation) => readonly PastOperation[]): Parsed {
+  /** The join of two states of a key: `a` itself when `b` adds nothing to it, and `b` when `a` adds nothing. */
+  join(key: KeyId, a: Parsed, b: Parsed, mode: ConflictMode): Parsed {
     if (isRegisterBody(a.body) && isRegisterBody(b.body)) return laterOf(a.body, b.body) === a.body ? a : b;
     const merged = merge(a.state, b.state, mode);
     // A retried write may have two dots, one in each state. If the other state has replaced one of them, this merge is
     // the first to see both, and the last:
     // replicas with equal states do not merge again.
     const gone = operationsGone(a.state, merged).concat(operationsGone(b.state, merged));
-    const known = gone.length === 0 ? past : (operation: Operation) => gone.concat(past?.(operation) ?? []);
-    const state = normalize(merged, mode, known);
+    const state = normalize(merged, mode, ({ id }) => gone.concat(this.operations.find(key.hash, id)));
     const { vector } = state;
     assert(vector.dominates(a.state.vector) && vector.dominates(b.state.vector), "a merge forgets no version");
     if (state === a.state) return a;
@@ -142,7 +139,7 @@ export class States {
   }
 
   joinCopies(key: KeyId, a: Copy, b: Copy, mode: ConflictMode): Copy {
-    const { body } = this.join(this.parse(a.body), this.parse(b.body), mode);
+    const { body } = this.join(key, this.parse(a.body), this.parse(b.body), mode);
     if (body === a.body) return a;
     return body === b.body ? b : this.copyOf(key, body);
   }

@@ -61,7 +61,8 @@ export class PatchRound {
   ) {
     const { buckets, primitives, replica, states } = node;
     const joined =
-      found && (settled?.states ?? []).reduce((all, each) => states.join(all, each, buckets.modeOf(key.id)), found);
+      found &&
+      (settled?.states ?? []).reduce((all, each) => states.join(key, all, each, buckets.modeOf(key.id)), found);
     const own = recordOf(held);
     const known = joined ?? (own && states.parse(own.body));
     this.#change = known && writes.join(key, known, held);

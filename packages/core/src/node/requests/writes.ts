@@ -209,7 +209,7 @@ export class Writes {
     const { actors, replica, states } = this.node;
     const record = recordOf(held);
     const mine = record && states.parse(record.body);
-    const merged = mine === undefined ? earlier : states.join(mine, earlier, this.node.buckets.modeOf(key.id));
+    const merged = mine === undefined ? earlier : states.join(key, mine, earlier, this.node.buckets.modeOf(key.id));
     const lifetime = mine && replica.lifetimeAfter(actors.inForce(record?.lifetime), mine.state, merged.state);
     return { body: merged.body, incomplete: held.kind === "unknown" && held.damaged, lifetime };
   }

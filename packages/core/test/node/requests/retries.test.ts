@@ -77,3 +77,18 @@ it.each([
   write(cluster, here, "first", "first", 2);
   expect(cluster.values(here, KEY)).toEqual([`later ${here}`]);
 });
+
+it("an owner that remembers a replaced write does not show its other attempt, even before a repair", () => {
+  const cluster = TestCluster.of(3, 1, { hints: false, antiEntropy: false, readRepair: false });
+  cluster.timeline.run(limits.operationMemoryFreshMs);
+  for (const name of ["n1", "n2"]) cluster.cut("n3", name);
+  const operation = cluster.node("n3").operationOf("first", cluster.putCommand(KEY, "first"), 1);
+  expect(cluster.put("n3", KEY, "first", { operation }).ok).toBe(false);
+  let context = write(cluster, "n1", "first", "first", 2);
+  for (const value of ["second", "third"]) context = write(cluster, "n1", value, value, 1, context);
+  for (const name of ["n1", "n2"]) cluster.heal("n3", name);
+  cluster.settle();
+
+  expect(cluster.values("n3", KEY, { local: true })).toEqual(["first"]);
+  for (const name of ["n1", "n2"]) expect(cluster.values(name, KEY, { r: "all" })).toEqual(["third"]);
+});
