@@ -74,13 +74,12 @@ async function startKubernetes(context: TestContext): Promise<Kubectl> {
 it("Kubernetes accepts each step of the guide, and tells a member the zone of its machine", async (context) => {
   const kubectl = await startKubernetes(context);
   const { http } = cluster().node(0);
-  vi.stubEnv("KVORUM_TOKEN", http.token);
   const page = (await readFile(join(root, "docs/guide/kubernetes.md"), "utf8"))
     .replaceAll(" deploy/helm ", ` ${join(root, "deploy/helm")} `)
     .replaceAll("kubectl exec kvorum-0 -- kvorum ", "kvorum ")
     .replace(" --cascade=orphan", "")
     .replaceAll(/^kubectl (?:rollout|wait) .*$/gm, "");
-  const { failed, output } = await follow(page, () => `${http.host}:${http.port}`);
+  const { failed, output } = await follow(page, () => `${http.host}:${http.port}`, http.token);
   expect(failed, output).toEqual([]);
 
   // What the controller of StatefulSets and the scheduler would do.

@@ -37,8 +37,8 @@ export interface Told {
   readonly announced: readonly string[];
 }
 
-/** `address` gives the address that stands for one of port 74xx in the page. */
-export async function follow(page: string, address: (port: string) => string): Promise<Told> {
+/** `address` gives the address that stands for one of port 74xx in the page. `token`: the reader's, if the cluster asks for one. */
+export async function follow(page: string, address: (port: string) => string, token?: string): Promise<Told> {
   const blocks = blocksOf(page);
   const run = blocks.map(({ code }) => code).join("");
   const folder = mkdtempSync(join(tmpdir(), "kvorum-guide-"));
@@ -57,6 +57,7 @@ export async function follow(page: string, address: (port: string) => string): P
     ...cleanEnvironment(),
     PATH: `${file("bin")}${delimiter}${process.env["PATH"]}`,
     KVORUM_URL: `http://${address("7400")}`,
+    KVORUM_TOKEN: token,
     KVORUM_GOSSIP_INTERVAL: "200ms",
     // For nodes whose command names no address.
     KVORUM_HTTP: address("7400"),
