@@ -2,12 +2,11 @@
  * Starts a node from its data folder. A folder that was used before goes on where it stopped; an empty one founds a cluster or, with seeds,
  * joins one. The node's identity is on disk before it talks to any other node.
  */
-import { assert } from "../../base/assert.js";
 import { MalformedError } from "../../base/bytes.js";
 import { stampAt } from "../../base/hlc.js";
 import { Faults } from "../../ports/faults.js";
 import type { Address, Link, NetworkHandler } from "../../ports/network.js";
-import type { Batch, MetaWrite, StorageError } from "../../ports/storage.js";
+import type { MetaWrite, StorageError } from "../../ports/storage.js";
 import { decodeAssignments } from "../../ring/assignment-codec.js";
 import type { Assignment } from "../../ring/assignment.js";
 import { membershipEventId, type MembershipEvent } from "../../ring/membership-log.js";
@@ -29,39 +28,17 @@ import {
   type Identity,
 } from "../api/identity.js";
 import { NO_INJECTED_BUGS } from "../api/injected-bugs.js";
-import { startsToReport } from "../boot/boot.js";
-import type { NodeOptions } from "../compose/parts.js";
-import { loadHints } from "../handoff/load-hints.js";
 import { AssignmentTable } from "../membership/assignment-table.js";
 import { wallMsOf } from "../membership/cluster-clock.js";
 import { decodeSnapshots, FactStore } from "../membership/fact-store.js";
 import { encodeMemberFact, factProblem, memberPrefix, upgradedKey, YES } from "../membership/facts.js";
-import { StartProof } from "../membership/start-proof.js";
 import { Node } from "../node.js";
-import { Checkpoints } from "../rebalancing/checkpoints.js";
-import { decodeSynced, encodeSynced, syncedMetaName } from "../rebalancing/synced-partitions.js";
-import {
-  bootMetaName,
-  decodeBoot,
-  encodeBoot,
-  FOLDER_KEY_BYTES,
-  nextBoot,
-  type BootRecord,
-} from "../replica/actors.js";
-import { Promises } from "../consensus/promises.js";
-import { BucketTags } from "../replica/bucket-tags.js";
+import { encodeSynced } from "../rebalancing/synced-partitions.js";
 import { WatchedStorage } from "../replica/watched-storage.js";
-import { reportUnusable } from "./fact-report.js";
+import { FolderBoot, type Known } from "./folder-boot.js";
 import { Joining, welcomeProblem } from "./joining.js";
-import { loadNotes } from "../tombstones/note-blocks.js";
 import { OwnCredentials } from "./own-credentials.js";
 import type { StartOptions } from "./start-options.js";
-
-/** Everything that was read from the data folder. */
-type Known = Pick<
-  NodeOptions,
-  "boot" | "start" | "facts" | "synced" | "tags" | "promises" | "hints" | "notes" | "assignments" | "checkpoints"
->;
 
 const SECRET_BYTES = 32;
 
@@ -313,96 +290,15 @@ export class Starter implements NetworkHandler {
     });
   }
 
-  /**
-   * Increases the number of starts on disk, in one batch with the first records of a new folder. Then reads the folder
-   * and creates the node.
-   *
-   * The number is flushed twice before any other member hears of this start. If the last flush before a crash is
-   * damaged, it looks like an incomplete write and is removed. With a single copy, the next start would have the same
-   * number as this one, and the others would take the folder for a copy.
-   */
   #boot(identity: Identity, news: readonly MetaWrite[]): void {
-    const { storage, primitives } = this.#options;
-    storage.getMeta(bootMetaName, (outcome) => {
-      const last = decodeBoot(primitives, outcome);
-      if (last === "damaged") return this.#unusable("how often it was started", "its boot record");
-      const start = Math.floor(this.#options.rng.fork("start").float() * 2 ** 48);
-      const key = last?.key ?? this.#options.entropy(FOLDER_KEY_BYTES);
-      const boot = nextBoot(last && { ...last, clean: last.clean && !this.#hasLosses }, start, key);
-      const counted = encodeBoot(primitives, boot);
-      const meta = [counted, ...news];
-      const write = (batch: Batch, then: () => void): void =>
-        storage.apply(batch, (error) => (error === undefined ? then() : this.#diskFailed(error)));
-      const keep = (batch: Batch): void =>
-        write(batch, () => write({ meta: [counted] }, () => this.#load(identity, boot, start)));
-      if (this.#hasLosses) this.#removeSynced(identity, (more) => keep({ meta: [...meta, ...more], heard: true }));
-      else keep({ meta });
-    });
-  }
-
-  /**
-   * Forgets which partitions are complete, and the progress of all transfers, because data that was received from
-   * others may be lost too.
-   */
-  #removeSynced({ partitions }: Identity, done: (meta: readonly MetaWrite[]) => void): void {
-    const { primitives, storage } = this.#options;
-    const nothing = encodeSynced(primitives, new Set(), partitions);
-    Checkpoints.removals(storage, (removals) => done([nothing, ...removals]));
-  }
-
-  #load(identity: Identity, boot: BootRecord, start: number): void {
-    const { storage, primitives, rng, log, clock, faults } = this.#options;
-    const { instance } = identity;
-    const { key } = boot;
-    assert(key !== undefined, "each start has the folder's key");
-    const proof = new StartProof({ primitives, key, process: this.#process, starts: startsToReport(boot, start) });
-    const wallMs = (): number => wallMsOf(clock);
-    FactStore.load({ primitives, storage, rng, instance, boot: boot.boot, proof, wallMs }, (facts) => {
-      if (facts.ownDamaged.length > 0) {
-        return this.#unusable("what this member has told the cluster", facts.ownDamaged.join(", "));
-      }
-      reportUnusable(facts, faults, log);
-      storage.getMeta(syncedMetaName, (outcome) => {
-        const synced = decodeSynced(primitives, outcome);
-        BucketTags.load(primitives, storage, (tags) => {
-          loadHints({ primitives, storage }, (hints, damaged) => {
-            if (damaged > 0) log("error", "damaged hints; rebuilt from their records", { count: damaged });
-            this.#loadAssignments(identity, (assignments, checkpoints) =>
-              Promises.load(primitives, storage, (promises) =>
-                this.#loadNotes(boot, (notes) =>
-                  this.#begin(identity, {
-                    boot,
-                    start,
-                    facts,
-                    synced,
-                    tags,
-                    promises,
-                    hints,
-                    notes,
-                    assignments,
-                    checkpoints,
-                  }),
-                ),
-              ),
-            );
-          });
-        });
-      });
-    });
-  }
-
-  /** If records were lost, later notes may be among them. */
-  #loadNotes({ boot }: BootRecord, done: (notes: Known["notes"]) => void): void {
-    if (this.#hasLosses) done(new Map());
-    else loadNotes(this.#options.primitives, this.#options.storage, boot, done);
-  }
-
-  #loadAssignments(identity: Identity, done: (assignments: AssignmentTable, checkpoints: Checkpoints) => void): void {
-    const { storage, primitives, log } = this.#options;
-    AssignmentTable.load({ primitives, storage, partitions: identity.partitions }, (assignments, damaged) => {
-      if (damaged > 0) log("error", "damaged assignments; the other members send them again", { count: damaged });
-      Checkpoints.load(primitives, storage, (checkpoints) => done(assignments, checkpoints));
-    });
+    new FolderBoot({
+      ...this.#options,
+      identity,
+      process: this.#process,
+      hasLosses: this.#hasLosses,
+      onUnusable: (untold, damaged) => this.#unusable(untold, damaged),
+      onDiskFailed: (error) => this.#diskFailed(error),
+    }).run(news, (known) => this.#begin(identity, known));
   }
 
   #begin(identity: Identity, known: Known): void {
