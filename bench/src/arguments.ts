@@ -1,6 +1,6 @@
 /** The arguments of `npm run bench` and of its subcommands. Invalid ones end the process with code 2 and one line. */
 import { parseArgs } from "node:util";
-import { workloadNames } from "../../packages/server/dist/bench/workloads.js";
+import { workloadNames } from "../../packages/server/dist/cli/bench/workloads.js";
 import { rowNames, rows, type RowName } from "./rows.js";
 
 export const subcommands =

@@ -1,7 +1,7 @@
 /** Puts load on servers, and measures what it costs. */
 import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
-import { runLoad, type LoadOptions, type LoadResult } from "../../packages/server/dist/bench/load.js";
+import { runLoad, type LoadOptions, type LoadResult } from "../../packages/server/dist/cli/bench/load.js";
 import { cpuMicros } from "./cpu-time.js";
 import { median } from "./median.js";
 

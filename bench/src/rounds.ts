@@ -2,7 +2,7 @@
  * Runs every point on each system in turn, for several rounds. The systems alternate because other load on the machine varies: then it affects all of
  * them alike, and the median removes the worst of it.
  */
-import { ValueSource, Workload, type WorkloadName } from "../../packages/server/dist/bench/workloads.js";
+import { ValueSource, Workload, type WorkloadName } from "../../packages/server/dist/cli/bench/workloads.js";
 import type { BenchArguments } from "./arguments.js";
 import { measureLoad, type Measured } from "./measure.js";
 import { rows, stages, type RowName } from "./rows.js";

@@ -1,5 +1,5 @@
 /** The rows of the matrix: the kinds of requests that `npm run bench` measures. */
-import type { WorkloadName } from "../../packages/server/dist/bench/workloads.js";
+import type { WorkloadName } from "../../packages/server/dist/cli/bench/workloads.js";
 
 /**
  * The states of Kvorum's cluster that rows need, in the order in which they run. So the keys in the nodes' caches are those of the row, a second

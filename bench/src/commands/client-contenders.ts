@@ -6,7 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { connect, json, resolvers } from "@kvorum/client";
 import { RawClient } from "@kvorum/client/internal";
 import type { GetCommand, PutCommand } from "@kvorum/core";
-import { BENCH_BUCKET } from "../../../packages/server/dist/bench/cluster-setup.js";
+import { BENCH_BUCKET } from "../../../packages/server/dist/cli/bench/cluster-setup.js";
 import { bucketKey } from "./client-report.js";
 import { FrameClient } from "./frame-client.js";
 

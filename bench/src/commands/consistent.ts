@@ -3,10 +3,10 @@
  * short rounds, and each share compares rounds that ran next to each other. Then 64 writers change one key.
  */
 import { parseArgs } from "node:util";
-import { clientTarget } from "../../../packages/server/dist/bench/client-target.js";
-import { BENCH_BUCKET } from "../../../packages/server/dist/bench/cluster-setup.js";
-import type { Target } from "../../../packages/server/dist/bench/load.js";
-import { recordKey, ValueSource } from "../../../packages/server/dist/bench/workloads.js";
+import { clientTarget } from "../../../packages/server/dist/cli/bench/client-target.js";
+import { BENCH_BUCKET } from "../../../packages/server/dist/cli/bench/cluster-setup.js";
+import type { Target } from "../../../packages/server/dist/cli/bench/load.js";
+import { recordKey, ValueSource } from "../../../packages/server/dist/cli/bench/workloads.js";
 import { positive, refuse, whole } from "../arguments.js";
 import { Cluster } from "../cluster.js";
 import { failuresOf, IN_FLIGHT, measureLoad, shareOf, slowest, type Measured } from "../measure.js";

@@ -4,7 +4,7 @@
  */
 import { parseArgs } from "node:util";
 import { bytes } from "@kvorum/client";
-import { ValueSource } from "../../../packages/server/dist/bench/workloads.js";
+import { ValueSource } from "../../../packages/server/dist/cli/bench/workloads.js";
 import { positive, refuse, whole } from "../arguments.js";
 import { Cluster } from "../cluster.js";
 import { failuresOf, IN_FLIGHT, measureLoad, repeat, shareOf, slowest, timed, type Measured } from "../measure.js";

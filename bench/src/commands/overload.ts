@@ -3,8 +3,8 @@
  * read and write the same keys of a default bucket, half and half, with values of 1 KiB.
  */
 import { bytes } from "@kvorum/client";
-import { runLoad } from "../../../packages/server/dist/bench/load.js";
-import { ValueSource, Workload } from "../../../packages/server/dist/bench/workloads.js";
+import { runLoad } from "../../../packages/server/dist/cli/bench/load.js";
+import { ValueSource, Workload } from "../../../packages/server/dist/cli/bench/workloads.js";
 import { positive, whole } from "../arguments.js";
 import { Cluster, type ClusterDocument } from "../cluster.js";
 import { failuresOf, slowest } from "../measure.js";

@@ -7,7 +7,7 @@ import type { Profiler } from "node:inspector";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type * as Client from "@kvorum/client";
-import { BENCH_BUCKET } from "../../../packages/server/dist/bench/cluster-setup.js";
+import { BENCH_BUCKET } from "../../../packages/server/dist/cli/bench/cluster-setup.js";
 import { Cluster, until } from "../cluster.js";
 import { cpuMicros } from "../cpu-time.js";
 import { repeat } from "../measure.js";

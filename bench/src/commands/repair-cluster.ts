@@ -1,6 +1,6 @@
 /** Three real nodes on which only anti-entropy repairs, and only on request, so that its cost can be measured. */
 import type { RepairView } from "@kvorum/core";
-import { BENCH_BUCKET } from "../../../packages/server/dist/bench/cluster-setup.js";
+import { BENCH_BUCKET } from "../../../packages/server/dist/cli/bench/cluster-setup.js";
 import { Cluster, until } from "../cluster.js";
 
 export function startRepairCluster(): Promise<Cluster> {

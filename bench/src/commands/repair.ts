@@ -6,11 +6,11 @@
 import { rm, writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
 import type { Kvorum } from "@kvorum/client";
-import { clientTarget } from "../../../packages/server/dist/bench/client-target.js";
-import { BENCH_BUCKET } from "../../../packages/server/dist/bench/cluster-setup.js";
-import { loadRecords } from "../../../packages/server/dist/bench/load-records.js";
-import { runLoad, type LoadResult } from "../../../packages/server/dist/bench/load.js";
-import { recordKey, ValueSource, Workload } from "../../../packages/server/dist/bench/workloads.js";
+import { clientTarget } from "../../../packages/server/dist/cli/bench/client-target.js";
+import { BENCH_BUCKET } from "../../../packages/server/dist/cli/bench/cluster-setup.js";
+import { loadRecords } from "../../../packages/server/dist/cli/bench/load-records.js";
+import { runLoad, type LoadResult } from "../../../packages/server/dist/cli/bench/load.js";
+import { recordKey, ValueSource, Workload } from "../../../packages/server/dist/cli/bench/workloads.js";
 import { until, type Cluster, type ClusterDocument } from "../cluster.js";
 import { failuresOf, IN_FLIGHT, slowest } from "../measure.js";
 import { areReplicasEqual, held, repair, startRepairCluster } from "./repair-cluster.js";

@@ -2,10 +2,10 @@
  * `npm run bench -- secure [WORKLOAD [SECONDS [ROUNDS]]]`: what tokens and TLS cost. Two clusters of three, one with both and one without, get the same
  * load in many short rounds. The speed of a virtual machine changes from second to second, so each round is compared with the one beside it.
  */
-import { clientTarget } from "../../../packages/server/dist/bench/client-target.js";
-import { BENCH_BUCKET } from "../../../packages/server/dist/bench/cluster-setup.js";
-import { loadRecords } from "../../../packages/server/dist/bench/load-records.js";
-import { ValueSource, Workload, workloadNames } from "../../../packages/server/dist/bench/workloads.js";
+import { clientTarget } from "../../../packages/server/dist/cli/bench/client-target.js";
+import { BENCH_BUCKET } from "../../../packages/server/dist/cli/bench/cluster-setup.js";
+import { loadRecords } from "../../../packages/server/dist/cli/bench/load-records.js";
+import { ValueSource, Workload, workloadNames } from "../../../packages/server/dist/cli/bench/workloads.js";
 import { oneOf, positive, whole } from "../arguments.js";
 import { Cluster } from "../cluster.js";
 import { IN_FLIGHT, measureLoad, type Measured } from "../measure.js";

@@ -4,7 +4,7 @@
  */
 import { Agent, request, type IncomingHttpHeaders } from "node:http";
 import { KvorumError } from "@kvorum/client";
-import type { Target } from "../../../packages/server/dist/bench/load.js";
+import type { Target } from "../../../packages/server/dist/cli/bench/load.js";
 
 interface Answer {
   readonly status: number;

@@ -1,9 +1,9 @@
 /** Kvorum as users start it, in two ways on the same processes: through its client and over HTTP. */
 import { bytes } from "@kvorum/client";
-import { clientTarget } from "../../../packages/server/dist/bench/client-target.js";
-import { BENCH_BUCKET } from "../../../packages/server/dist/bench/cluster-setup.js";
-import type { Target } from "../../../packages/server/dist/bench/load.js";
-import { recordKey, ValueSource } from "../../../packages/server/dist/bench/workloads.js";
+import { clientTarget } from "../../../packages/server/dist/cli/bench/client-target.js";
+import { BENCH_BUCKET } from "../../../packages/server/dist/cli/bench/cluster-setup.js";
+import type { Target } from "../../../packages/server/dist/cli/bench/load.js";
+import { recordKey, ValueSource } from "../../../packages/server/dist/cli/bench/workloads.js";
 import { Cluster, until } from "../cluster.js";
 import { repeat } from "../measure.js";
 import { isLastWriteWins, rows, type RowName } from "../rows.js";

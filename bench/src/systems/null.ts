@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { KvorumError } from "@kvorum/client";
-import type { Target } from "../../../packages/server/dist/bench/load.js";
+import type { Target } from "../../../packages/server/dist/cli/bench/load.js";
 import { Child, scratchFolder } from "../child.js";
 import { NullClient } from "../null/client.js";
 import { freePorts } from "../ports.js";

@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { delimiter, join } from "node:path";
 import { existsSync } from "node:fs";
 import { KvorumError } from "@kvorum/client";
-import type { Target } from "../../../packages/server/dist/bench/load.js";
+import type { Target } from "../../../packages/server/dist/cli/bench/load.js";
 import { Child, scratchFolder } from "../child.js";
 import { freePorts } from "../ports.js";
 import { rows } from "../rows.js";

@@ -1,7 +1,7 @@
 /** A system under load: a cluster on this machine, and how to access it. */
-import { loadRecords } from "../../../packages/server/dist/bench/load-records.js";
-import type { Target } from "../../../packages/server/dist/bench/load.js";
-import { ValueSource } from "../../../packages/server/dist/bench/workloads.js";
+import { loadRecords } from "../../../packages/server/dist/cli/bench/load-records.js";
+import type { Target } from "../../../packages/server/dist/cli/bench/load.js";
+import { ValueSource } from "../../../packages/server/dist/cli/bench/workloads.js";
 import type { OwnSystem } from "../arguments.js";
 import type { Child } from "../child.js";
 import { IN_FLIGHT, timed } from "../measure.js";

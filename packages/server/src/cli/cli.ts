@@ -3,7 +3,7 @@ import type { TlsOptions } from "@kvorum/client";
 import type { Log } from "@kvorum/core";
 import { limits, parseDuration, writerProblem } from "@kvorum/core/checks";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import type { BenchOptions, BenchOutput } from "../bench/run-bench.js";
+import type { BenchOptions, BenchOutput } from "./bench/run-bench.js";
 import { formatAddress, isWildcard, parseAddress } from "../config/address.js";
 import { formatDuration } from "../config/duration.js";
 import type { NodeConfig } from "../config/node-config.js";

@@ -26,7 +26,7 @@ const services: Services = {
   runBench: async (options, output) => {
     // The client would warn of updates that overwrite what was read. This workload does so on purpose.
     process.removeAllListeners("warning");
-    return (await import("../bench/run-bench.js")).runBench(options, output);
+    return (await import("./bench/run-bench.js")).runBench(options, output);
   },
 };
 

@@ -1,7 +1,7 @@
-/** `bench`: the options of the load generator. The generator itself is in src/bench. */
+/** `bench`: the options of the load generator. The generator itself is in cli/bench. */
 import { InvalidArgumentError, Option, type Command } from "commander";
-import type { BenchOptions } from "../../bench/run-bench.js";
-import type { WorkloadName } from "../../bench/workloads.js";
+import type { BenchOptions } from "../bench/run-bench.js";
+import type { WorkloadName } from "../bench/workloads.js";
 import { parseDuration } from "@kvorum/core/checks";
 import { parseSize } from "../../config/size.js";
 import { addClientCommand, urlOf, wholeNumber, type Cli, type ClientOptions } from "../cli.js";

@@ -2,9 +2,9 @@
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { discover, prepareBucket, SetupError } from "../../src/bench/cluster-setup.js";
-import { reportText, type BenchReport } from "../../src/bench/report.js";
-import { runBench, type BenchOptions } from "../../src/bench/run-bench.js";
+import { discover, prepareBucket, SetupError } from "../../../src/cli/bench/cluster-setup.js";
+import { reportText, type BenchReport } from "../../../src/cli/bench/report.js";
+import { runBench, type BenchOptions } from "../../../src/cli/bench/run-bench.js";
 
 interface Request {
   readonly method: string;

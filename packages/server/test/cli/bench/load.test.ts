@@ -4,10 +4,10 @@
  */
 import { describe, expect, test } from "vitest";
 import { OverloadedError, ValidationError } from "@kvorum/client/internal";
-import { Latencies } from "../../src/bench/latency.js";
-import { loadRecords } from "../../src/bench/load-records.js";
-import { runLoad, type LoadOptions, type Target } from "../../src/bench/load.js";
-import { recordKey, ValueSource, Workload, type WorkloadName } from "../../src/bench/workloads.js";
+import { Latencies } from "../../../src/cli/bench/latency.js";
+import { loadRecords } from "../../../src/cli/bench/load-records.js";
+import { runLoad, type LoadOptions, type Target } from "../../../src/cli/bench/load.js";
+import { recordKey, ValueSource, Workload, type WorkloadName } from "../../../src/cli/bench/workloads.js";
 
 /** Counts the operations, answers them in a later turn of the event loop, and fails on request. */
 class CountingTarget implements Target {

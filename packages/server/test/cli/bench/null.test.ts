@@ -4,10 +4,10 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { afterAll, expect, test } from "vitest";
-import { NullClient } from "../../../../bench/src/null/client.js";
-import { NullNode } from "../../../../bench/src/null/node.js";
-import { MemoryStore } from "../../../../bench/src/null/store.js";
-import { freePorts } from "../../../../bench/src/ports.js";
+import { NullClient } from "../../../../../bench/src/null/client.js";
+import { NullNode } from "../../../../../bench/src/null/node.js";
+import { MemoryStore } from "../../../../../bench/src/null/store.js";
+import { freePorts } from "../../../../../bench/src/ports.js";
 
 /** Writes are stored only when the test says so. */
 class HeldStore extends MemoryStore {

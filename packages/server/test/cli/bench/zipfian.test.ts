@@ -1,8 +1,8 @@
 /** The distribution of the keys: Zipfian with theta 0.99 over ten billion ranks, scattered, as in YCSB. */
 import { describe, expect, test } from "vitest";
 import { Rng } from "@kvorum/core";
-import { ScrambledZipfian, zipfianRank } from "../../src/bench/zipfian.js";
-import { count } from "../../../core/test/counts.js";
+import { ScrambledZipfian, zipfianRank } from "../../../src/cli/bench/zipfian.js";
+import { count } from "../../../../core/test/counts.js";
 
 const DRAWS = count(200_000, 5_000_000);
 const ZETA = 26.46902820178302;
