@@ -125,6 +125,13 @@ module.exports = {
       to: { path: "^packages/", pathNot: "^packages/($1|core)/src" },
     },
     {
+      name: "client-loads-no-node",
+      comment: "so that a program starts quickly; only the fake for users' tests runs a node",
+      severity: "error",
+      from: { path: "^packages/client/src/(?!testing)" },
+      to: { path: "^packages/core/src/index\\.ts$" },
+    },
+    {
       name: "simulator-imports-only-core-and-store",
       severity: "error",
       from: { path: "^packages/simulator/src" },
@@ -203,7 +210,7 @@ module.exports = {
     {
       name: "one-entry-for-each-package",
       comment:
-        "what a package does not export is its own; the client has a second entry for our own packages and a third for users' tests, the core a small one for the command line",
+        "what a package does not export is its own; the client has a second entry for our own packages and a third for users' tests, the core small ones for the client and the command line",
       severity: "error",
       from: { path: "^(bench|packages/[^/]+)/" },
       to: {
@@ -211,7 +218,7 @@ module.exports = {
         pathNot: [
           "^packages/[^/]+/src/index\\.ts$",
           "^packages/(client|server)/src/(internal|testing|tls|keyv|unstorage|express-session)\\.ts$",
-          "^packages/core/src/checks\\.ts$",
+          "^packages/core/src/(checks|client)\\.ts$",
           "^$1/",
         ],
       },

@@ -36,6 +36,7 @@ export default defineConfig({
       {
         resolve: {
           alias: {
+            "@kvorum/core/client": source("packages/core/src/client.ts"),
             "@kvorum/core/checks": source("packages/core/src/checks.ts"),
             "@kvorum/core": source("packages/core/src/index.ts"),
             // The longer names first: a name also matches what begins with it.

@@ -2,7 +2,7 @@
  * One call of a client. It asks one member after another until one answers, the deadline passes, or a repetition might apply a write
  * twice.
  */
-import { FOREIGN_CLUSTER, isWrite, refusalTexts, UNAUTHORIZED, type Failure, type Message } from "@kvorum/core";
+import { FOREIGN_CLUSTER, isWrite, refusalTexts, UNAUTHORIZED, type Failure, type Message } from "@kvorum/core/client";
 import { laterFeatureOf } from "./earlier-release.js";
 import {
   ClosedError,

@@ -10,7 +10,7 @@ import {
   type Clock,
   type Message,
   type Primitives,
-} from "@kvorum/core";
+} from "@kvorum/core/client";
 import { Call, type Asked, type Dispatcher, type Question, type Settle } from "./call.js";
 import { ClosedError, ValidationError } from "./errors.js";
 import { abortable, startHedged } from "./settle.js";

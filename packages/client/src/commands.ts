@@ -1,7 +1,14 @@
 /** Turns calls into commands, and answers into results. The same for a member over TCP and a node in this process. */
-import { expiresProblem, operationTag, operationTagOf, sharedLimits, ttlProblem, utf8Length } from "@kvorum/core";
-import { bucketProblem, keyNamesProblem } from "@kvorum/core";
-import type { Got, KeyKind, OperationTag, Primitives, PutCommand, PutDone } from "@kvorum/core";
+import {
+  expiresProblem,
+  operationTag,
+  operationTagOf,
+  sharedLimits,
+  ttlProblem,
+  utf8Length,
+} from "@kvorum/core/client";
+import { bucketProblem, keyNamesProblem } from "@kvorum/core/client";
+import type { Got, KeyKind, OperationTag, Primitives, PutCommand, PutDone } from "@kvorum/core/client";
 import { ValidationError } from "./errors.js";
 import { itemKeyOf, type ItemKey, type Key } from "./key.js";
 import { nodeText } from "./primitives.js";

@@ -1,5 +1,5 @@
 /** The requests that a member of release 0.1 cannot read. It would close the connection, and with it end the client's other calls. */
-import { isItem, isRegister, type Message } from "@kvorum/core";
+import { isItem, isRegister, type Message } from "@kvorum/core/client";
 
 const features: Partial<Record<Message["kind"], string>> = {
   "client-delete-bucket": "deleting a bucket",

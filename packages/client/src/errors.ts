@@ -2,7 +2,7 @@
  * The errors with which calls reject. Each has a class and a stable code; errors of writes also tell whether the write may have had an
  * effect.
  */
-import type { Effect, Failure, FailureCode, Trace } from "@kvorum/core";
+import type { Effect, Failure, FailureCode, Trace } from "@kvorum/core/client";
 import type { Sibling } from "./sibling.js";
 
 /**

@@ -2,7 +2,7 @@
  * Recognises the members and clients of the first release (commit b8fd16d), which cannot work with any later one. They have the same version
  * and protocol number as the second release. Only their greeting tells them apart: it ends after the instance.
  */
-import { FRAME_HEADER_BYTES, FRAME_MAGIC, PROTOCOL_VERSION, RELEASE } from "@kvorum/core";
+import { FRAME_HEADER_BYTES, FRAME_MAGIC, PROTOCOL_VERSION, RELEASE } from "@kvorum/core/client";
 import { dial } from "./tls/dial.js";
 
 export const FIRST_RELEASE = "kvorum 0.1.0 of commit b8fd16d (protocol 1)";

@@ -18,8 +18,8 @@ import {
   type PipeHandler,
   type SendResult,
   type Writer,
-} from "@kvorum/core";
-export type { SendResult } from "@kvorum/core";
+} from "@kvorum/core/client";
+export type { SendResult } from "@kvorum/core/client";
 import { ProgressWatch, type ProgressLimits } from "./progress-watch.js";
 import type { SendTurn } from "./send-turn.js";
 import { SLAB_BYTES_FULL, type SlabPool } from "./slab-pool.js";

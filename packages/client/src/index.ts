@@ -73,4 +73,4 @@ export type {
   Trace,
   TracedCall,
   TracedHint,
-} from "@kvorum/core";
+} from "@kvorum/core/client";

@@ -1,5 +1,5 @@
 /** What a call is about: a key, or in an ordered bucket one item of a key. */
-import { shownNames, sortProblem } from "@kvorum/core";
+import { shownNames, sortProblem } from "@kvorum/core/client";
 import { ValidationError } from "./errors.js";
 
 /** An item of an ordered bucket. Without a sort key it is the same as the key alone, which there means the empty sort key. */

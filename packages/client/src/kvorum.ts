@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** The client of a cluster. Connect once and share it in the whole program. */
-import type { BucketChange, BucketConfig } from "@kvorum/core";
+import type { BucketChange, BucketConfig } from "@kvorum/core/client";
 import { Bucket } from "./buckets/bucket.js";
 import { at } from "./buckets/error-at.js";
 import type { Resolved, Siblings } from "./buckets/found.js";

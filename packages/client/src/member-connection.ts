@@ -11,7 +11,7 @@ import {
   type Frame,
   type Hello,
   type Message,
-} from "@kvorum/core";
+} from "@kvorum/core/client";
 import { parseAddress } from "./address.js";
 import { dial } from "./tls/dial.js";
 import { FrameConnection, type FrameConnectionOptions, type SendResult } from "./frame-connection.js";

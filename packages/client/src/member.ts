@@ -2,7 +2,7 @@
  * One member as a client sees it. The client connects before it needs the connection, and sends requests only to members that have
  * greeted, unless none has. So no request is delayed by an address that does not answer.
  */
-import type { Address, Message } from "@kvorum/core";
+import type { Address, Message } from "@kvorum/core/client";
 import type { SendResult } from "./frame-connection.js";
 import { MemberConnection, type ClientPeer, type Waiter } from "./member-connection.js";
 

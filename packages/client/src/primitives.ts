@@ -1,7 +1,7 @@
 /** The synchronous functions that the core needs, on Node.js: XXH64 in WebAssembly, a keyed SHA-256, UTF-8. */
 import * as crypto from "node:crypto";
 import xxhash from "xxhash-wasm";
-import type { Primitives, TextCodec } from "@kvorum/core";
+import type { Primitives, TextCodec } from "@kvorum/core/client";
 
 /** Up to this length, a JavaScript loop over ASCII is faster than calling Node's native decoder (measured). */
 const SHORT_TEXT = 24;

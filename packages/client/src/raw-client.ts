@@ -22,7 +22,7 @@ import {
   type Operation,
   type Transacted,
   type WatchQuery,
-} from "@kvorum/core";
+} from "@kvorum/core/client";
 import { parseAddress } from "./address.js";
 import { GatheredPuts } from "./bulk/gathered-puts.js";
 import {

@@ -17,7 +17,7 @@ import {
   type Sibling as StoredSibling,
   type TextCodec,
   type Trace,
-} from "@kvorum/core";
+} from "@kvorum/core/client";
 import { copyOf } from "./codecs/utf8.js";
 import { contextText } from "./context-text.js";
 import type { Sibling } from "./sibling.js";

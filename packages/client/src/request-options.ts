@@ -2,7 +2,7 @@
  * The options of a request in bytes: those of a bucket's calls, but with milliseconds in their names and contexts as bytes. Only types,
  * in a separate file, so that a program that imports them compiles without Node's types.
  */
-import type { GetCommand, Trace } from "@kvorum/core";
+import type { GetCommand, Trace } from "@kvorum/core/client";
 import type * as buckets from "./buckets/options.js";
 import type { QuorumReport } from "./read-result.js";
 

@@ -1,5 +1,5 @@
 /** A client's copy of the ring: the addresses of each partition's owners, so that requests go directly to a replica (Dynamo §6.4). */
-import { MalformedError, type Address, type RingTable } from "@kvorum/core";
+import { MalformedError, type Address, type RingTable } from "@kvorum/core/client";
 import { isAddress } from "./address.js";
 
 /** One version of the ring. Immutable: a newer ring is a new `RingCache`. */

@@ -2,7 +2,7 @@
  * Chooses the member for a request: an owner of the partition if one can be reached, otherwise any member (Dynamo §6.4, client-driven
  * coordination).
  */
-import type { Address } from "@kvorum/core";
+import type { Address } from "@kvorum/core/client";
 import { Member } from "./member.js";
 import type { ClientPeer } from "./member-connection.js";
 import type { RingCache } from "./ring-cache.js";

@@ -1,5 +1,5 @@
 /** A version of a key, as programs see it. */
-import type { Sibling as StoredSibling } from "@kvorum/core";
+import type { Sibling as StoredSibling } from "@kvorum/core/client";
 
 /** One version of a key. `T` is the type of the decoded value; here it is bytes. */
 export interface Sibling<T> {

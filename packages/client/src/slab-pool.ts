@@ -2,7 +2,7 @@
  * A pool of buffers (slabs) into which frames are encoded. A connection has one only while it sends, so idle connections use no memory
  * for this.
  */
-import { Writer, type TextCodec } from "@kvorum/core";
+import { Writer, type TextCodec } from "@kvorum/core/client";
 
 /** A slab with this many bytes goes to the socket, and the next one is started. */
 export const SLAB_BYTES_FULL = 128 * 1024;

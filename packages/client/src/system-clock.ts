@@ -1,7 +1,7 @@
 /** Implements the core's clock with Node's clocks and timers. */
 // The global `performance` is a getter, which costs as much as reading the time.
 import { performance } from "node:perf_hooks";
-import type { Clock } from "@kvorum/core";
+import type { Clock } from "@kvorum/core/client";
 
 /**
  * Its timers do not keep the process alive. Work that must finish keeps a socket or file open.

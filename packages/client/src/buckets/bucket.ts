@@ -1,5 +1,5 @@
 /** A typed bucket: its codec converts values to bytes, and its resolver merges conflicting versions in the client (Dynamo §4.4). */
-import { sharedLimits } from "@kvorum/core";
+import { sharedLimits } from "@kvorum/core/client";
 import { contextText } from "../context-text.js";
 import { nameOf, shownKey, type Key } from "../key.js";
 import type { PutGroup } from "../request-options.js";

@@ -2,7 +2,7 @@
  * The results of reads. The type tells the program whether it must handle conflicts: one value, or a list of siblings without a `value`
  * field.
  */
-import type { Trace } from "@kvorum/core";
+import type { Trace } from "@kvorum/core/client";
 import { contextText } from "../context-text.js";
 import { KvorumError } from "../errors.js";
 import { shownKey } from "../key.js";

@@ -1,5 +1,5 @@
 /** Lists, page by page. The next page is requested when the program has consumed the last one, so memory holds one page. */
-import { sharedLimits } from "@kvorum/core";
+import { sharedLimits } from "@kvorum/core/client";
 import type { CallOptions as RawCallOptions } from "../request-options.js";
 import type { PageQuery, Transport } from "../transports/transport.js";
 import { at } from "./error-at.js";

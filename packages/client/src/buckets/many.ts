@@ -1,5 +1,5 @@
 /** Calls for many keys. Each key has a result of its own, and one that fails does not reject the whole call. */
-import { sharedLimits } from "@kvorum/core";
+import { sharedLimits } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
 import { itemKeyOf, nameOf, type ItemKey, type Key } from "../key.js";
 import type { Written } from "./found.js";

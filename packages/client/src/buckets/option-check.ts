@@ -3,7 +3,14 @@
  * without this check `w: 0` would be a write that no replica has to store, and a value that the protocol cannot encode would break a
  * connection that other calls share.
  */
-import { expiresProblem, sharedLimits, quorumArgProblem, tokenIdOf, ttlProblem, writerProblem } from "@kvorum/core";
+import {
+  expiresProblem,
+  sharedLimits,
+  quorumArgProblem,
+  tokenIdOf,
+  ttlProblem,
+  writerProblem,
+} from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
 
 type Check = (value: unknown, name: string) => string | undefined;

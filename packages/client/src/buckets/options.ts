@@ -1,5 +1,5 @@
 /** The options of a bucket's calls, and their defaults for a bucket or a whole client. */
-import type { QuorumArg, Trace } from "@kvorum/core";
+import type { QuorumArg, Trace } from "@kvorum/core/client";
 import type { Codec } from "../codecs/codec.js";
 import type { AnyResolver, Resolver } from "../resolvers/resolver.js";
 

@@ -1,5 +1,5 @@
 /** Sends a patch to an owner of the key, which reads, merges, applies and writes it as it does for `PATCH`. */
-import { MERGE_PATCH_TYPE, patchTypeFor } from "@kvorum/core";
+import { MERGE_PATCH_TYPE, patchTypeFor } from "@kvorum/core/client";
 import type { Codec } from "../codecs/codec.js";
 import { JSON_TYPE, jsonCodec } from "../codecs/json-codec.js";
 import { strictText } from "../codecs/utf8.js";

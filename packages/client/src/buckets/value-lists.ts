@@ -1,5 +1,5 @@
 /** The lists that have values: the entries of a bucket, and a range of a key's items. They are the same for both kinds of bucket. */
-import { boundsProblem } from "@kvorum/core";
+import { boundsProblem } from "@kvorum/core/client";
 import { KvorumError, ValidationError } from "../errors.js";
 import { itemKeyOf, shownKey, type ItemKey } from "../key.js";
 import type { ReadResult } from "../read-result.js";

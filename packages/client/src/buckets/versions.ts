@@ -1,5 +1,5 @@
 /** The steps of which a bucket's calls consist: versions become a value through codec and resolver, and a value becomes a version. */
-import { isJsonOrText, touchOf, valueStamp } from "@kvorum/core";
+import { isJsonOrText, touchOf, valueStamp } from "@kvorum/core/client";
 import { lastExpiry } from "@kvorum/core/checks";
 import type { Codec } from "../codecs/codec.js";
 import { itemKeyOf, type Key } from "../key.js";

@@ -1,5 +1,5 @@
 /** The changes of a bucket as an async iterable. It asks for the next page when the program has consumed the last, so memory holds one page. */
-import { sharedLimits, sortProblem, keyProblem } from "@kvorum/core";
+import { sharedLimits, sortProblem, keyProblem } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
 import { itemKeyOf, shownKey, type ItemKey } from "../key.js";
 import { untilAnswered } from "../passing.js";

@@ -1,5 +1,5 @@
 /** Sends many values in one message. `putMany` and `kvorum import` both do that (decision 36). */
-import type { ClientPuts, ClientPutsSaid, Message } from "@kvorum/core";
+import type { ClientPuts, ClientPutsSaid, Message } from "@kvorum/core/client";
 import type { ClientSession } from "../client-session.js";
 import type { CallOptions } from "../request-options.js";
 

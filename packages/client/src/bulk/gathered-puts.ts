@@ -2,7 +2,7 @@
  * Gathers the puts that one `putMany` begins in the same turn of the event loop into one message for each member. This is the
  * last step before the connection, so each value still has its own operation id, retries, trace and result (SPEC, I141).
  */
-import type { Address, KeyId, PutEntry, PutReceipt } from "@kvorum/core";
+import type { Address, KeyId, PutEntry, PutReceipt } from "@kvorum/core/client";
 import type { ClientSession } from "../client-session.js";
 import { KvorumError, TimeoutError, UnreachableError } from "../errors.js";
 import type { PutGroup, PutOptions, WriteResult } from "../request-options.js";

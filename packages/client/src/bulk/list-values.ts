@@ -1,5 +1,5 @@
 /** Lists keys with their values, as `kvorum export` does. Separate from RawClient, so that other programs need not load it. */
-import { decodeState, MalformedError, Reader, valued, type Message } from "@kvorum/core";
+import { decodeState, MalformedError, Reader, valued, type Message } from "@kvorum/core/client";
 import { nodeText } from "../primitives.js";
 import { checked, type RawClient } from "../raw-client.js";
 import { RawSibling } from "../read-result.js";

@@ -2,7 +2,7 @@
  * For `kvorum import`: writes many small values in few messages, which costs both sides a fraction of single puts (decision 36). What a member can't write in this way, and what a
  * lost message may have written, is sent again in a put of its own with the same operation id. So each value is written exactly once.
  */
-import type { Address, ClientPutsSaid, KeyId, PutEntry, PutResult } from "@kvorum/core";
+import type { Address, ClientPutsSaid, KeyId, PutEntry, PutResult } from "@kvorum/core/client";
 import { OverloadedError } from "../errors.js";
 import { nameOf, type Key } from "../key.js";
 import type { RawClient } from "../raw-client.js";

@@ -1,5 +1,5 @@
 /** The options and results of a consistent bucket's calls. They have no quorums and no contexts: a majority decides, and a key has one version. */
-import type { Trace } from "@kvorum/core";
+import type { Trace } from "@kvorum/core/client";
 import type { Outcome } from "../buckets/many.js";
 import type {
   BucketDefaults,

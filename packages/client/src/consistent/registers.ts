@@ -1,5 +1,5 @@
 /** The steps of which a consistent bucket's calls consist: requests for its registers, and values through its codec. */
-import { sharedLimits, type Trace } from "@kvorum/core";
+import { sharedLimits, type Trace } from "@kvorum/core/client";
 import { readingOf, writingOf } from "../buckets/asked.js";
 import { at } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";

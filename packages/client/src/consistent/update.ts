@@ -1,5 +1,5 @@
 /** One call of `update` in a consistent bucket: its change, how far it has come, and its result. */
-import type { Trace } from "@kvorum/core";
+import type { Trace } from "@kvorum/core/client";
 import { tell } from "../buckets/found.js";
 import { contentTypeOf } from "../buckets/kept.js";
 import { isThenable } from "../buckets/values.js";

@@ -1,6 +1,6 @@
 /** Takes a lock by creating its key, and waits while another holder has it. */
 import { randomUUID } from "node:crypto";
-import { sharedLimits } from "@kvorum/core";
+import { sharedLimits } from "@kvorum/core/client";
 import { TimeoutError, ValidationError } from "../errors.js";
 import { pause } from "../waits/aborts.js";
 import type { LockKeys } from "./lock-keys.js";

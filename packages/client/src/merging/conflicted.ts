@@ -2,7 +2,13 @@
  * A read that found several versions. Resolvers get only decoded siblings, and the merge needs their bytes and records. It finds them here, also
  * if a program's own resolver passes some of its siblings on to one of ours.
  */
-import { mergeVersions, printJson, type MergeRules, type Sibling as StoredSibling, type OpenPath } from "@kvorum/core";
+import {
+  mergeVersions,
+  printJson,
+  type MergeRules,
+  type Sibling as StoredSibling,
+  type OpenPath,
+} from "@kvorum/core/client";
 import type { Codec } from "../codecs/codec.js";
 import { utf8 } from "../codecs/utf8.js";
 import type { KeyTrouble, Unmerged } from "../errors.js";

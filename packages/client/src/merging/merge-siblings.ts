@@ -10,7 +10,7 @@ import {
   type MergeOptions,
   type MergeRules,
   type OpenPath,
-} from "@kvorum/core";
+} from "@kvorum/core/client";
 import { ConflictError, reasonOf, type KeyTrouble, type Unmerged, type UnmergedPath } from "../errors.js";
 import type { Sibling } from "../sibling.js";
 import { Conflicted, MERGING } from "./conflicted.js";

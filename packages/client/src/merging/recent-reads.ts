@@ -2,7 +2,7 @@
  * What this process has read last, by context. A write with such a context can say what it changed, however many other writes have replaced those
  * versions in the cluster since.
  */
-import { recordChanges, sharedLimits, type MergeRules, type MergeVersion } from "@kvorum/core";
+import { recordChanges, sharedLimits, type MergeRules, type MergeVersion } from "@kvorum/core/client";
 import type { ReadResult } from "../read-result.js";
 import { Recent } from "../transports/recent.js";
 import { MERGING } from "./conflicted.js";

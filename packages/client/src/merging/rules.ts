@@ -1,5 +1,5 @@
 /** The rules of a bucket, together with those that a program gave to its resolver. Merges and writes must use the same ones. */
-import type { MergeRules } from "@kvorum/core";
+import type { MergeRules } from "@kvorum/core/client";
 
 export const NO_RULES: MergeRules = {};
 

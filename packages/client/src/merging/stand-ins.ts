@@ -10,7 +10,7 @@ import {
   VersionVector,
   type Json,
   type MergeVersion,
-} from "@kvorum/core";
+} from "@kvorum/core/client";
 import { utf8 } from "../codecs/utf8.js";
 import { canonical, checkDepth } from "../resolvers/canonical.js";
 import type { Sibling } from "../sibling.js";

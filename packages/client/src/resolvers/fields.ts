@@ -1,5 +1,5 @@
 /** Merges JSON objects as `threeWay` does, but answers what that leaves open: by a function for the field, or with the newest value. */
-import { isJsonObject, type Held, type Merge, type OpenPath } from "@kvorum/core";
+import { isJsonObject, type Held, type Merge, type OpenPath } from "@kvorum/core/client";
 import { warnOfUnknown } from "../buckets/known-options.js";
 import { mergeSiblings } from "../merging/merge-siblings.js";
 import type { Sibling } from "../sibling.js";

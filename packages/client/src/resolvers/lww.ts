@@ -1,7 +1,7 @@
 /**
  * The resolver that keeps the newest value, and the warning to a program that uses it where the cluster keeps siblings.
  */
-import { compareAge, type Sibling as StoredSibling } from "@kvorum/core";
+import { compareAge, type Sibling as StoredSibling } from "@kvorum/core/client";
 import { Conflicted } from "../merging/conflicted.js";
 import type { Transport } from "../transports/transport.js";
 import { warn } from "../warnings.js";

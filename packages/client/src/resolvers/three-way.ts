@@ -1,5 +1,5 @@
 /** Merges like git: what one side changed stays, and only a path that several changed in different ways is a conflict. */
-import { mergeRulesProblem, type MergeRules, type OpenPath } from "@kvorum/core";
+import { mergeRulesProblem, type MergeRules, type OpenPath } from "@kvorum/core/client";
 import { warnOfUnknown } from "../buckets/known-options.js";
 import { ConflictError, ValidationError } from "../errors.js";
 import { listed } from "../merging/conflicted.js";

@@ -5,7 +5,7 @@
  */
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import type { Certified } from "@kvorum/core";
+import type { Certified } from "@kvorum/core/client";
 
 const URI = /^URI:kvorum:(member|client):([A-Za-z0-9._-]{1,64})$/;
 

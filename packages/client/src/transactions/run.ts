@@ -2,8 +2,8 @@
  * One run of a transaction's function. It notes the version of each key that it reads, and keeps the writes for the commit. Each request for
  * further keys also checks those that were read before, so the function never sees values of different moments (SPEC, I379).
  */
-import { keyNamesProblem, sharedLimits, ttlProblem, valueBytesOf } from "@kvorum/core";
-import type { Operation, OperationResult, Transacted } from "@kvorum/core";
+import { keyNamesProblem, sharedLimits, ttlProblem, valueBytesOf } from "@kvorum/core/client";
+import type { Operation, OperationResult, Transacted } from "@kvorum/core/client";
 import { taken } from "../buckets/known-options.js";
 import type { ConsistentCollection } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";

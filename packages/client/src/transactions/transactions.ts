@@ -1,6 +1,6 @@
 /** Runs a transaction's function and commits its writes, again and again until no other client has come between (decision 70). */
 import { randomUUID } from "node:crypto";
-import { isWrite, sharedLimits, type Operation, type Transacted } from "@kvorum/core";
+import { isWrite, sharedLimits, type Operation, type Transacted } from "@kvorum/core/client";
 import { contentionPauseMs } from "./contention.js";
 import type { ConsistentKinds } from "../consistent/kinds.js";
 import { TimeoutError, ValidationError } from "../errors.js";

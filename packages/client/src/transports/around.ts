@@ -7,7 +7,7 @@ import type {
   Operation,
   Transacted,
   WatchQuery,
-} from "@kvorum/core";
+} from "@kvorum/core/client";
 import type { Key } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type {

@@ -1,5 +1,5 @@
 /** A node's answer to a watcher, in the form in which transports pass it on. */
-import type { ClientWatched, TextCodec } from "@kvorum/core";
+import type { ClientWatched, TextCodec } from "@kvorum/core/client";
 import { ReadResult } from "../read-result.js";
 import type { ChangePage } from "./transport.js";
 

@@ -16,7 +16,7 @@ import {
   type ClientWatched,
   type WatchQuery,
   Hangup,
-} from "@kvorum/core";
+} from "@kvorum/core/client";
 import { checkTimeout } from "../client-session.js";
 import {
   checkedKey,

@@ -2,7 +2,7 @@
  * Remembers the contexts of this client's own writes, so that a put without a context replaces them, and nothing that
  * others wrote (SPEC, I110). So a program that writes a key repeatedly leaves one version. Registers need none of this.
  */
-import { sharedLimits } from "@kvorum/core";
+import { sharedLimits } from "@kvorum/core/client";
 import { nameOf, shownKey, type Key } from "../key.js";
 import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";

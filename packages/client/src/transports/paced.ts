@@ -2,7 +2,7 @@
  * The transport of one batch. Each call waits until the values of those before it have left enough room in memory. Its timeout begins
  * only when it is sent, so calls at the end of a long batch do not time out while they wait.
  */
-import { sharedLimits } from "@kvorum/core";
+import { sharedLimits } from "@kvorum/core/client";
 import type { Key } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type { GetOptions, PutGroup, PutOptions, WriteResult } from "../request-options.js";

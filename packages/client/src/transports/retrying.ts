@@ -2,8 +2,14 @@
  * The retry policy, around any transport. It repeats requests that failed with a temporary error, with a growing pause, until the call's
  * deadline. Every write has an idempotency key, so a retry never writes twice (SPEC, I72).
  */
-import { sharedLimits, type BucketChange, type BucketConfig, type ConflictPage, type KeyPage } from "@kvorum/core";
-import { isWrite, type Operation, type Transacted } from "@kvorum/core";
+import {
+  sharedLimits,
+  type BucketChange,
+  type BucketConfig,
+  type ConflictPage,
+  type KeyPage,
+} from "@kvorum/core/client";
+import { isWrite, type Operation, type Transacted } from "@kvorum/core/client";
 import { checkTimeout } from "../client-session.js";
 import { KvorumError, OverloadedError, TimeoutError, type Wait } from "../errors.js";
 import type { Key } from "../key.js";

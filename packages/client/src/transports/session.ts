@@ -3,7 +3,7 @@
  * (Terry et al. 1994). Core's {@link SessionMemory}, which the simulator uses too, remembers and compares; this file
  * waits and retries within the call's timeout.
  */
-import { sharedLimits, peekContext, SessionMemory, type Knowledge } from "@kvorum/core";
+import { sharedLimits, peekContext, SessionMemory, type Knowledge } from "@kvorum/core/client";
 import { KvorumError } from "../errors.js";
 import { nameOf, shownKey, type Key } from "../key.js";
 import { nodeText } from "../primitives.js";

@@ -3,7 +3,7 @@
  * (docs/guide/observability.md).
  */
 import { tracingChannel } from "node:diagnostics_channel";
-import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core";
+import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core/client";
 import { itemKeyOf, type Key } from "../key.js";
 import type {
   CallOptions,

@@ -11,7 +11,7 @@ import type {
   Transacted,
   ClientWatched,
   WatchQuery,
-} from "@kvorum/core";
+} from "@kvorum/core/client";
 import type { RangeOptions } from "../buckets/options.js";
 import type { ItemKey, Key } from "../key.js";
 import type {

@@ -1,0 +1,58 @@
+/**
+ * What the typed client needs: names, versions, merging and the protocol. An entry of its own, because a program that
+ * only talks to a cluster must not load a whole node for them.
+ */
+export * from "./access/rights.js";
+export * from "./access/token.js";
+export * from "./base/bytes.js";
+export * from "./base/failure.js";
+export * from "./base/hlc.js";
+export * from "./base/key-id.js";
+export * from "./base/limits.js";
+export * from "./base/names.js";
+export * from "./base/pending-requests.js";
+export type * from "./base/primitives.js";
+export * from "./base/quorum-arg.js";
+export * from "./base/trace.js";
+export * from "./base/transaction.js";
+export * from "./base/ttl.js";
+export * from "./merging/json.js";
+export { mergeVersions } from "./merging/merge.js";
+export * from "./merging/patch.js";
+export * from "./merging/recording.js";
+export { RulesAt, changesSettings, mergeRuleNames, mergeRulesProblem } from "./merging/rules.js";
+export type { ChangesSetting, MergeRule, MergeRules } from "./merging/rules.js";
+export * from "./merging/settings.js";
+export type * from "./merging/types.js";
+export * from "./node/api/api.js";
+export { bucketChangeProblem } from "./node/api/bucket-change.js";
+export { clusterIdText } from "./node/api/identity.js";
+export type * from "./node/api/ranges.js";
+export type { WatchQuery } from "./node/api/watch.js";
+export type * from "./ports/clock.js";
+export * from "./ports/hangup.js";
+export type * from "./ports/network.js";
+export * from "./ports/senders.js";
+export * from "./ports/session.js";
+export { formatActor, formatDot, parseDot, type Dot } from "./versions/actor.js";
+export { CURRENT_CONTEXT, peekContext } from "./versions/context-token.js";
+export { EMPTY_STATE, live, versionsOf, valued, type KeyState } from "./versions/key-state.js";
+export { isJsonOrText } from "./versions/reading/conflict.js";
+export { SessionMemory, type Knowledge, type ReadVerdict } from "./versions/reading/session-memory.js";
+export { compareAge, valueStamp } from "./versions/sibling.js";
+export type { Origin, Sibling } from "./versions/sibling.js";
+export { decodeState, peekLive } from "./versions/state-codec.js";
+export { touchOf } from "./versions/touch.js";
+export { clockJson, VersionVector } from "./versions/version-vector.js";
+export type * from "./wire/client-messages.js";
+export * from "./wire/frame.js";
+export * from "./wire/handshake.js";
+export type * from "./wire/messages.js";
+export * from "./wire/operation-tag.js";
+export {
+  rightsToWatch,
+  type ClientWatch,
+  type ClientWatched,
+  type KeyChange,
+  type WatchScope,
+} from "./wire/watch-messages.js";
