@@ -77,7 +77,7 @@ export function useBrowser(): void {
 }
 
 async function accessibilityMistakes(page: Page): Promise<string[]> {
-  const { violations } = await page.evaluate<AxeResults>(`${AXE}; axe.run()`);
+  const { violations } = await page.evaluate<AxeResults>(`${AXE}; axe.run({ resultTypes: ["violations"] })`);
   return violations.flatMap(({ id, help, nodes }) =>
     nodes.map(({ html, failureSummary }) => `${id}: ${help}\n${html}\n${failureSummary ?? ""}`),
   );

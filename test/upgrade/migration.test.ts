@@ -1,14 +1,28 @@
 /** The migration of a folder of format 2 loses nothing when it is killed or has no space, and continues (I211, I212). */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it } from "vitest";
+import { build } from "esbuild";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { kvorum, spawnKvorum } from "../support/program.js";
 import { migrate } from "./migrate.mjs";
 import { expectContent, nodeOn, siblingsAt, unpack, type Content } from "./stored.js";
 
-const program = join(import.meta.dirname, "migrate.mjs");
+/** The program is started for each flush. As one file it starts in a fraction of the time that its modules need. */
+const bundled = mkdtempSync(join(import.meta.dirname, "../../node_modules/.kvorum-migrate-"));
+const program = join(bundled, "migrate.mjs");
+beforeAll(async () => {
+  await build({
+    entryPoints: [join(import.meta.dirname, "migrate.mjs")],
+    outfile: program,
+    bundle: true,
+    format: "esm",
+    platform: "node",
+    external: ["lmdb"],
+  });
+});
+afterAll(() => rmSync(bundled, { recursive: true, force: true }));
 
 function oldFolder(engine: string): { readonly data: string; readonly content: Content } {
   const { root, singles } = unpack("b8fd16d");
