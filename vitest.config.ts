@@ -9,9 +9,13 @@ const source = (path: string): string => fileURLToPath(new URL(path, import.meta
 /** Ends a test that hangs. With the full counts of `npm run test:long`, a single test computes for many minutes. */
 const timeoutMs = count(5, 60) * 60_000;
 
+/** Node.js loads what was built. Vitest would rewrite it, and then each call to another module goes through a getter. */
+const built = { server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } } };
+
 /** For tests that compute and do not wait: one process for each core, which loads the code once and not for each file. */
 const computing = {
   testTimeout: timeoutMs,
+  ...built,
   isolate: false,
   maxWorkers: "100%",
   // As for `npm run sim`. No core is left for V8's background work.
@@ -23,36 +27,54 @@ const computing = {
   ],
 };
 
-/** Node.js loads what was built. Vitest would rewrite it, and then each call to another module goes through a getter. */
-const built = { server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } } };
+const sources = {
+  resolve: {
+    alias: {
+      "@kvorum/core/client": source("packages/core/src/client.ts"),
+      "@kvorum/core/checks": source("packages/core/src/checks.ts"),
+      "@kvorum/core": source("packages/core/src/index.ts"),
+      // The longer names first: a name also matches what begins with it.
+      "@kvorum/client/internal": source("packages/client/src/internal.ts"),
+      "@kvorum/client/keyv": source("packages/client/src/keyv.ts"),
+      "@kvorum/client/unstorage": source("packages/client/src/unstorage.ts"),
+      "@kvorum/client/express-session": source("packages/client/src/express-session.ts"),
+      "@kvorum/client/tls": source("packages/client/src/tls.ts"),
+      "@kvorum/client/testing": source("packages/client/src/testing.ts"),
+      "@kvorum/client": source("packages/client/src/index.ts"),
+      "kvorum/testing": source("packages/server/src/testing.ts"),
+      kvorum: source("packages/server/src/index.ts"),
+      "@kvorum/store": source("packages/store/src/index.ts"),
+      "@kvorum/simulator": source("packages/simulator/src/index.ts"),
+    },
+  },
+};
+
+/** Resolves a test's imports of sources to what was built of them. */
+const builtForSources = {
+  plugins: [
+    {
+      name: "built-for-sources",
+      enforce: "pre" as const,
+      resolveId: (id: string, importer = "") =>
+        /^\.\..*\/src\//.test(id) && !importer.includes("/packages/console/")
+          ? join(importer, "..", id.replace("/src/", "/dist/"))
+          : undefined,
+    },
+  ],
+};
+
+/** test/run.sh has just built everything. Otherwise tests run on the sources, so that they need no build. */
+const code = process.env["KVORUM_TEST_BUILT"] === undefined ? sources : builtForSources;
 
 const simulations = "packages/simulator/test/judge/{scenarios,regressions,plants,healers,shrink}.test.ts";
 
-/** Unit tests run on the sources. Long simulations and tests from outside run on what `npm run build` made. */
+/** Tests from outside always run on what `npm run build` made. */
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     projects: [
       {
-        resolve: {
-          alias: {
-            "@kvorum/core/client": source("packages/core/src/client.ts"),
-            "@kvorum/core/checks": source("packages/core/src/checks.ts"),
-            "@kvorum/core": source("packages/core/src/index.ts"),
-            // The longer names first: a name also matches what begins with it.
-            "@kvorum/client/internal": source("packages/client/src/internal.ts"),
-            "@kvorum/client/keyv": source("packages/client/src/keyv.ts"),
-            "@kvorum/client/unstorage": source("packages/client/src/unstorage.ts"),
-            "@kvorum/client/express-session": source("packages/client/src/express-session.ts"),
-            "@kvorum/client/tls": source("packages/client/src/tls.ts"),
-            "@kvorum/client/testing": source("packages/client/src/testing.ts"),
-            "@kvorum/client": source("packages/client/src/index.ts"),
-            "kvorum/testing": source("packages/server/src/testing.ts"),
-            kvorum: source("packages/server/src/index.ts"),
-            "@kvorum/store": source("packages/store/src/index.ts"),
-            "@kvorum/simulator": source("packages/simulator/src/index.ts"),
-          },
-        },
+        ...code,
         test: {
           name: "unit",
           include: ["packages/*/test/**/*.test.ts"],
@@ -61,6 +83,7 @@ export default defineConfig({
         },
       },
       {
+        ...code,
         test: {
           name: "general-path",
           include: ["packages/core/test/node/{requests,handoff,tombstones}/*.test.ts"],
@@ -70,15 +93,8 @@ export default defineConfig({
         },
       },
       {
-        plugins: [
-          {
-            name: "built-for-sources",
-            enforce: "pre",
-            resolveId: (id, importer = "") =>
-              /^\.\..*\/src\//.test(id) ? join(importer, "..", id.replace("/src/", "/dist/")) : undefined,
-          },
-        ],
-        test: { name: "simulations", include: [simulations], ...computing, ...built, sequence: { groupOrder: 2 } },
+        ...code,
+        test: { name: "simulations", include: [simulations], ...computing, sequence: { groupOrder: 2 } },
       },
       {
         test: {

@@ -92,8 +92,9 @@ programs_are_there() {
   wait "$installing" || { cat "$scratch/programs"; false; }
   ended programs "$?" "$((SECONDS - begun))" test/programs.sh
 }
-# What is tested from outside, and what tests of one package see of another, is what was built.
+# All tests run on what was built, which takes a third less time than the sources (vitest.config.ts).
 step build npm run --silent build
+export KVORUM_TEST_BUILT=1
 if [[ $mode == more ]]; then
   begun=$SECONDS
   beside scenarios vitest run --project simulations
