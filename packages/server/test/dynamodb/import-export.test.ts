@@ -2,9 +2,11 @@
 import { mkdtemp, readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { afterAll, expect, it } from "vitest";
 import type { KvorumApi } from "../../src/cli/api.js";
+import { dataFilesIn, writeExport } from "../../src/cli/bulk/tables/export-folder.js";
 import { TableStore } from "../../src/cli/bulk/tables/table-store.js";
 import { runCli } from "../cli/run-cli.js";
 import { useDoors } from "./door.js";
@@ -50,6 +52,22 @@ it("brings every item from one table to another, through a folder with manifests
   expect([exit, err]).toEqual([1, expect.stringMatching(/damaged or cut off.*Nothing was stored/)]);
 });
 
+it("finds the files of an export that Windows or macOS has saved, and notices a manifest that is cut off", async () => {
+  const saved = join(folder, "copied");
+  await writeExport(saved, Readable.from([linesOf([itemOf("a")])]), () => 1);
+  const data = await dataFilesIn(saved);
+  const [listing, summary] = [join(saved, "manifest-files.json"), join(saved, "manifest-summary.json")];
+  const text = await readFile(listing, "utf8");
+  for (const encoding of ["utf8", "utf16le"] as const) {
+    await writeFile(listing, `\ufeff${text.replace("\n", "\r\n")}`, encoding);
+    expect(await dataFilesIn(saved)).toEqual(data);
+  }
+  await truncate(listing);
+  await expect(dataFilesIn(saved)).rejects.toThrow("cut off: it lists 0 of the 1 items");
+  await Promise.all([rm(listing), rm(summary), writeFile(join(saved, "data", "._a.json.gz"), "\0\u0005")]);
+  expect(await dataFilesIn(saved)).toEqual(data);
+});
+
 it("refuses the items that PutItem refuses, by their lines, and stores the others as it does", async () => {
   const TableName = await doors.table();
   const items = [itemOf("a", { n: { N: "01.50" } }), { pk: { S: "b" } }, itemOf("c", { set: { SS: [] } })];
@@ -66,11 +84,17 @@ it("refuses the items that PutItem refuses, by their lines, and stores the other
   );
 });
 
+function answering(...statuses: number[]): KvorumApi {
+  const body = Buffer.from('{"items":[],"refused":[],"buckets":[]}');
+  return { http: { send: async () => ({ status: statuses.shift(), headers: {}, body }) } } as unknown as KvorumApi;
+}
+
 it("does not take a table that is busy for a bucket, whose export would be empty", async () => {
-  const statuses = [503, 200];
-  const send = async () => ({ status: statuses.shift(), headers: {}, body: Buffer.from('{"items":[]}') });
-  const api = { http: { send }, json: async () => ({ buckets: [] }) } as unknown as KvorumApi;
-  expect(await new TableStore(api, "busy").isMeant("export")).toBe(true);
+  expect(await new TableStore(answering(503, 200, 200), "busy").isMeant("export")).toBe(true);
+});
+
+it("imports into a table with a token that may not list the buckets", async () => {
+  expect(await new TableStore(answering(200, 403), "orders").isMeant("import")).toBe(true);
 });
 
 it("takes a name for a bucket's if there is such a bucket, or an option of buckets", async () => {

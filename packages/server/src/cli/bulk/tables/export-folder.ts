@@ -5,15 +5,18 @@ import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
+import { savedText } from "../../../config/typed-text.js";
 import { InputError } from "../input/input-error.js";
 
 const SUMMARY = "manifest-summary.json";
 const FILES = "manifest-files.json";
-const DATA_FILE = /\.json(\.gz)?$/;
+/** Not a hidden one: macOS puts `._NAME` beside each file in archives and on foreign disks. */
+const DATA_FILE = /^[^.].*\.json(\.gz)?$/;
 
 interface Listed {
   readonly dataFileS3Key?: unknown;
   readonly md5Checksum?: unknown;
+  readonly itemCount?: unknown;
 }
 
 /**
@@ -27,22 +30,22 @@ export async function dataFilesIn(folder: string): Promise<string[]> {
   if (other !== undefined) throw new InputError(`has several exports: name one, such as ${dirname(other)}`);
   if (manifest !== undefined) return listedFiles(dirname(manifest), new Set(paths));
   if (paths.some((path) => basename(path) === SUMMARY)) throw new InputError(`lacks ${FILES}: copy the whole export`);
-  const files = paths.filter((path) => DATA_FILE.test(path));
+  const files = paths.filter((path) => DATA_FILE.test(basename(path)));
   if (files.length === 0) throw new InputError(`has neither ${FILES} nor files that end in .json or .json.gz`);
   return files;
 }
 
 async function listedFiles(folder: string, present: ReadonlySet<string>): Promise<string[]> {
-  if (present.has(join(folder, SUMMARY))) {
-    const summary = await readFile(join(folder, SUMMARY), "utf8");
-    if (/"exportType"\s*:\s*"INCREMENTAL/.test(summary))
-      throw new InputError("is an incremental export: take a full one");
-    if (/"outputFormat"\s*:\s*"ION"/.test(summary))
-      throw new InputError("is in Amazon Ion: export the table as DynamoDB JSON");
-  }
+  const textOf = async (name: string): Promise<string> => savedText(await readFile(join(folder, name)));
+  const summary = present.has(join(folder, SUMMARY)) ? await textOf(SUMMARY) : "";
+  if (/"exportType"\s*:\s*"INCREMENTAL/.test(summary))
+    throw new InputError("is an incremental export: take a full one");
+  if (/"outputFormat"\s*:\s*"ION"/.test(summary))
+    throw new InputError("is in Amazon Ion: export the table as DynamoDB JSON");
   const files: string[] = [];
-  for (const line of (await readFile(join(folder, FILES), "utf8")).split("\n").filter((each) => each.trim() !== "")) {
-    const { dataFileS3Key: key, md5Checksum } = listedIn(line);
+  let items = 0;
+  for (const line of (await textOf(FILES)).split("\n").filter((each) => each.trim() !== "")) {
+    const { dataFileS3Key: key, md5Checksum, itemCount } = listedIn(line);
     if (typeof key !== "string") throw new InputError(`has a line in ${FILES} that names no file`);
     const name = join("data", basename(key));
     const file = join(folder, name);
@@ -50,7 +53,13 @@ async function listedFiles(folder: string, present: ReadonlySet<string>): Promis
     if (typeof md5Checksum === "string" && md5Checksum !== (await md5Of(file)).toString("base64"))
       throw new InputError(`has a ${name} that is damaged or cut off: its checksum is not that of the manifest`);
     files.push(file);
+    items += Number(itemCount);
   }
+  const total = Number(listedIn(summary).itemCount);
+  if (items < total)
+    throw new InputError(
+      `has a ${FILES} that is cut off: it lists ${items} of the ${total} items that ${SUMMARY} counts`,
+    );
   return files;
 }
 

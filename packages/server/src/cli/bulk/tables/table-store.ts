@@ -21,7 +21,7 @@ export class TableStore {
     this.#path = `/v1/tables/${segment(name)}/items`;
   }
 
-  /** Whether the name means a table: there is one that the token may use in this way, and no bucket of that name. */
+  /** Whether the name means a table: there is one that the token may use in this way, and it sees no bucket of that name. */
   async isMeant(use: "import" | "export"): Promise<boolean> {
     const isThere = async (): Promise<boolean> => {
       try {
@@ -37,7 +37,10 @@ export class TableStore {
       if (!(error instanceof CliError)) throw error;
     };
     if (!(await persisting(isThere, unlessUnreachable))) return false;
-    const { buckets } = await this.api.json<{ buckets: readonly { name: string }[] }>("/v1/buckets");
+    const reply = await this.api.http.send({ method: "GET", path: "/v1/buckets" });
+    // An import needs no right to list.
+    if (reply.status === 403) return true;
+    const { buckets } = jsonOf(expect(reply, 200)) as { buckets: { name: string }[] };
     return buckets.every(({ name }) => name !== this.name);
   }
 
