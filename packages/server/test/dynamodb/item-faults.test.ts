@@ -155,6 +155,20 @@ describe("an available table", () => {
     expect([conflicts(), await itemOf("n")]).toMatchObject([{ value: { conflicts: [] } }, { n: N(15) }]);
   });
 
+  it("I416: has an item in an index under its merged key, which none of its versions has", async () => {
+    const key = { hash: [{ name: "n", type: "N" }], range: [] } as const;
+    const index = { name: "byN", id: "byN", key, projection: { type: "ALL", attributes: [] }, capacity: {} } as const;
+    tables.define("scores", { isAvailable: true, globalIndexes: [{ ...index, status: "ACTIVE" }] });
+    await tables.wait(Promise.all(all.map((node) => tables.begin("UpdateItem", adding("scores", "a"), { at: node }))));
+    await tables.pass(100);
+    const [ofIndex, Items] = [{ TableName: "scores", IndexName: "byN" }, [{ pk: S("a"), n: N(5) }]];
+    const KeyConditions = { n: { ComparisonOperator: "EQ", AttributeValueList: [N(5)] } };
+    expect(await call("Query", { ...ofIndex, KeyConditions })).toMatchObject({ Items });
+    expect(await call("Scan", ofIndex)).toMatchObject({ Items });
+    await call("DeleteItem", at("scores", "a"));
+    expect(await call("Scan", ofIndex)).toMatchObject({ Items: [] });
+  });
+
   it("lets the writes of an item take turns at a node, so that they make no siblings", async () => {
     const appending = (n: number): Promise<unknown> =>
       tables.begin("UpdateItem", {

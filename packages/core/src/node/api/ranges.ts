@@ -1,6 +1,8 @@
 /** Reading many items at once: a range of one key's items, a scan of a bucket, and a query of an index. */
 import type { Outcome } from "../../base/failure.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
+import type { Hashing } from "../../merging/types.js";
+import type { Sibling } from "../../versions/sibling.js";
 import type { Got } from "../../wire/messages.js";
 import type { RequestOptions } from "./request.js";
 
@@ -74,7 +76,7 @@ export interface PageItem extends ItemNames {
   readonly value: Uint8Array | undefined;
   /** What a read of this item would answer. */
   readonly got: Got;
-  /** In the answer to an {@link IndexQuery}. An item with siblings appears under the index key of each. */
+  /** In the answer to an {@link IndexQuery}. An item with siblings appears under the index key of each, and of their merge. */
   readonly indexKey?: readonly string[] | undefined;
 }
 
@@ -110,6 +112,11 @@ export interface IndexDefinition {
    * All indexes of a bucket get the same array in a row, so that one can parse it for the others.
    */
   keyOf(value: Uint8Array): readonly string[] | undefined;
+  /**
+   * The value that readers make of several versions, if they merge them. Its index key may be that of none of them, as
+   * with a sum. It is the same function for all indexes of a bucket, is pure, and must not throw.
+   */
+  mergedOf?(hashing: Hashing, versions: readonly Sibling[]): Uint8Array | undefined;
 }
 
 /** Derives a bucket's indexes from its settings, which are gossiped facts. Each member asks it again and again. */

@@ -23,6 +23,7 @@ import { boundsOf, takePage, type PageIntakeParts } from "../ranges/page-intake.
 import type { PageRead, Source } from "../ranges/page-read.js";
 import { isUnder } from "../ranges/slow-scan.js";
 import { Cover, NOT_BUILT, type CoverParts } from "./cover.js";
+import { indexedValues } from "./indexed-values.js";
 
 export interface IndexesParts extends CoverParts, Omit<PageIntakeParts, "membership"> {
   readonly indexesOf: IndexesOf | undefined;
@@ -132,7 +133,8 @@ export class Indexes implements IndexReads {
           indexKey !== undefined &&
           (equalBytes(indexPosition(primitives.text, indexKey, nameAt(position)), position) ||
             injectedBugs.has("candidate-not-checked"));
-        item.indexKey = item.values.map((value) => definition.keyOf(value)).find(isHere);
+        const values = indexedValues(primitives, item.state, definition);
+        item.indexKey = values.map((value) => definition.keyOf(value)).find(isHere);
         return item.indexKey !== undefined;
       },
     };

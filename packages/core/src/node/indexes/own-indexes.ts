@@ -9,7 +9,6 @@ import { decodeIntent } from "../../consensus/transactions/intent.js";
 import { indexPosition } from "../../ordering/index-positions.js";
 import { SortedSet } from "../../ordering/sorted-set.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
-import { valued } from "../../versions/key-state.js";
 import type { AskCandidates, CandidatesSaid } from "../../wire/messages.js";
 import type { IndexDefinition, IndexesOf } from "../api/ranges.js";
 import type { Environment } from "../environment.js";
@@ -23,6 +22,7 @@ import type { Follower } from "../replica/record-writer.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { Deadlines } from "../rpc/deadlines.js";
+import { indexedValues } from "./indexed-values.js";
 
 export interface OwnIndexesOptions {
   readonly environment: Environment;
@@ -175,7 +175,7 @@ export class OwnIndexes implements Follower {
     const { text } = this.#options.environment.primitives;
     const counted = this.#names.countedAs(id);
     const name = id.subarray(id.indexOf(SLASH) + 1);
-    for (const value of this.#valuesIn(body)) {
+    for (const value of this.#valuesIn(body, indexes[0]?.definition)) {
       for (const index of indexes) {
         const indexKey = index.counted === counted ? index.definition.keyOf(value) : undefined;
         if (indexKey !== undefined) index.positions[change](indexPosition(text, indexKey, name));
@@ -184,9 +184,9 @@ export class OwnIndexes implements Follower {
   }
 
   /** A transaction is acknowledged before its intents are applied, so their values are candidates too. */
-  #valuesIn(body: Uint8Array): Uint8Array[] {
+  #valuesIn(body: Uint8Array, definition: IndexDefinition | undefined): Uint8Array[] {
     const { states, environment } = this.#options;
-    if (!isRegisterBody(body)) return valued(states.decode(body)).map(({ value }) => value);
+    if (!isRegisterBody(body)) return indexedValues(environment.primitives, states.decode(body), definition);
     const { text } = environment.primitives;
     const { value, intent } = decodeRegister(text, body).content;
     const change = intent && decodeIntent(text, intent).change;

@@ -1,7 +1,7 @@
 /** An item of a page. Most callers use only some of its fields, so each is computed at its first use. */
 import { namesOf, sortStartOf } from "../../base/key-id.js";
 import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
-import { valued } from "../../versions/key-state.js";
+import type { KeyState } from "../../versions/key-state.js";
 import type { Got } from "../../wire/messages.js";
 import type { PageItem } from "../api/ranges.js";
 import type { States } from "../replica/states.js";
@@ -49,9 +49,8 @@ export class Item implements PageItem {
     return other === undefined && first?.deleted === false ? first.value : undefined;
   }
 
-  /** Those of all siblings. */
-  get values(): Uint8Array[] {
-    return valued(this.#states.decode(this.#body)).map(({ value }) => value);
+  get state(): KeyState {
+    return this.#states.decode(this.#body);
   }
 
   get got(): Got {

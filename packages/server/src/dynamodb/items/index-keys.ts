@@ -1,11 +1,12 @@
 /** A table's indexes as the node needs them: for each, the function from a stored item to its place in the index. */
-import type { IndexDefinition } from "@kvorum/core";
+import type { Hashing, IndexDefinition, Sibling } from "@kvorum/core";
 import { isGlobal, type Index, type Table } from "../table.js";
 import { keyText, type KeySchema } from "../values/keys.js";
 import type { Item, KeyValue } from "../values/value.js";
 import { isIndexed } from "./entries.js";
 import { expiryIndexId, expiryKeyOf } from "./expiry.js";
 import { attributesOf } from "./keys.js";
+import { merged } from "./merging.js";
 import { decodeItem } from "./stored.js";
 
 /** A local index is made with its table and ends with it, so its name is enough. */
@@ -27,12 +28,15 @@ export function indexDefinitionsOf(table: Table | undefined): readonly IndexDefi
   return definitions.get(table) ?? [];
 }
 
+const mergedOf = (hashing: Hashing, versions: readonly Sibling[]): Uint8Array | undefined =>
+  merged(hashing, versions).bytes;
+
 function definitionOf(index: Index): IndexDefinition {
-  return { id: indexIdOf(index), keyOf: (stored) => indexKeyOf(index.key, parsedOnce(stored)) };
+  return { id: indexIdOf(index), keyOf: (stored) => indexKeyOf(index.key, parsedOnce(stored)), mergedOf };
 }
 
 function expiryDefinitionOf(attribute: string): IndexDefinition {
-  return { id: expiryIndexId(attribute), keyOf: (stored) => expiryKeyOf(attribute, parsedOnce(stored)) };
+  return { id: expiryIndexId(attribute), keyOf: (stored) => expiryKeyOf(attribute, parsedOnce(stored)), mergedOf };
 }
 
 let last: { readonly stored: Uint8Array; readonly item: Item } | undefined;

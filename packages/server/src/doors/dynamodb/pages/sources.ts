@@ -72,7 +72,7 @@ function indexed(context: Context, selection: Selection, index: Index, room: Roo
         context.options("read"),
         reply,
       ),
-    // Each sibling has an entry, but the item is only where its merged value belongs.
+    // Each sibling has an entry too, but the item is only where its merged value belongs.
     (merged, { indexKey }) => JSON.stringify(indexKeyOf(index.key, decodeItem(merged))) === JSON.stringify(indexKey),
   );
 }
