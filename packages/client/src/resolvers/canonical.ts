@@ -2,7 +2,7 @@
  * A text that is equal for equal values, even if their fields have another order. Resolvers use it to compare and sort
  * values.
  */
-import { limits } from "@kvorum/core/checks";
+import { sharedLimits } from "@kvorum/core/checks";
 
 /**
  * JSON with sorted fields. Values that JSON cannot represent (dates, bytes, bigints, maps, sets) have a form of their
@@ -31,9 +31,9 @@ export function canonical(value: unknown, depth = 0): string {
 }
 
 export function checkDepth(value: unknown, depth: number): void {
-  if (depth < limits.jsonDepthMax || typeof value !== "object" || value === null) return;
+  if (depth < sharedLimits.jsonDepthMax || typeof value !== "object" || value === null) return;
   throw new RangeError(
-    `a value is nested more than ${limits.jsonDepthMax} levels deep, which is the limit for a merge`,
+    `a value is nested more than ${sharedLimits.jsonDepthMax} levels deep, which is the limit for a merge`,
   );
 }
 

@@ -1,5 +1,5 @@
 /** Looks at JSON as text, for what `JSON.parse` does not tell: the digits of its numbers, and how deeply it is nested. */
-import { limits } from "./limits.js";
+import { sharedLimits } from "./limits.js";
 
 /** Finds the strings and numbers of well-formed JSON. */
 export const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
@@ -32,14 +32,14 @@ export function significantDigits(number: string): string {
  * value's name. The text need not be well-formed.
  */
 export function nestingProblem(json: string): string | undefined {
-  if (json.length <= limits.jsonDepthMax) return undefined;
+  if (json.length <= sharedLimits.jsonDepthMax) return undefined;
   let depth = 0;
   for (let at = 0; at < json.length; at++) {
     const character = json[at];
     if (character === '"') at = stringEnd(json, at) - 1;
     else if (character === "]" || character === "}") depth--;
-    else if ((character === "[" || character === "{") && ++depth > limits.jsonDepthMax) {
-      return `is nested more than ${limits.jsonDepthMax} levels deep, which is the limit for JSON`;
+    else if ((character === "[" || character === "{") && ++depth > sharedLimits.jsonDepthMax) {
+      return `is nested more than ${sharedLimits.jsonDepthMax} levels deep, which is the limit for JSON`;
     }
   }
   return undefined;

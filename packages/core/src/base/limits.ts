@@ -106,6 +106,21 @@ export const sharedLimits = {
   previewBytesMax: 240,
   /** How long a watcher's request waits for a change, before it is answered with an empty page. */
   watchWaitMs: 5_000,
+  /** How deeply JSON may be nested where Kvorum looks into it: to import, compare or merge it. A put stores any bytes. */
+  jsonDepthMax: 256,
+  /** The merge rules of a bucket, as JSON. */
+  mergeRulesBytesMax: 3072,
+  /** A change record takes this, or a quarter of its value. Counters and the elements of sets have the second beside it. */
+  changesBytes: 512,
+  changesCountedBytesMax: 128 * 1024,
+  /** The encoded size of a version vector above which a coordinator removes actors that write no more. */
+  vectorBytesMax: 5_000,
+  /**
+   * The receipts of increments in one version (decision 64), about 13 bytes each. Above the first size, a patch drops
+   * those that all owners have. While an owner is away they grow up to the second.
+   */
+  receiptsBytesUsual: 8 * 1024,
+  receiptsBytesMax: 144 * 1024,
 } as const;
 
 /** All limits. They are the result of a marked call so that bundlers leave them out where they are not used. */
@@ -119,10 +134,6 @@ export const limits = /* @__PURE__ */ (() =>
     /** After this time, a write that a transaction blocks aborts it. Each further attempt of the transaction gets as much more, up to the second. */
     transactionPatienceMs: 1_000,
     transactionPatienceMaxMs: 5_000,
-    /** How deeply JSON may be nested where Kvorum looks into it: to import, compare or merge it. A put stores any bytes. */
-    jsonDepthMax: 256,
-    /** The merge rules of a bucket, as JSON. */
-    mergeRulesBytesMax: 3072,
     /**
      * A coordinator makes the change record of a write that brings none, if the new value and the values that its writer
      * had read are at most so large.
@@ -131,9 +142,6 @@ export const limits = /* @__PURE__ */ (() =>
     recordedReadBytesMax: 256 * 1024,
     /** By how much a write's change record may be larger than its value. Only counters come near it, with their totals and receipts. */
     changesBytesBeyondValue: 288 * 1024,
-    /** A change record takes this, or a quarter of its value. Counters and the elements of sets have the second beside it. */
-    changesBytes: 512,
-    changesCountedBytesMax: 128 * 1024,
     /** The memory in which a node keeps replaced versions for that purpose. */
     recentStatesBytesMax: 8 * 1024 * 1024,
     /**
@@ -159,8 +167,6 @@ export const limits = /* @__PURE__ */ (() =>
     siblingsBytesMax: 8 * 1024 * 1024,
     /** The size of a key's encoded state above which a client's write is refused. */
     stateBytesMax: 40 * 1024 * 1024,
-    /** The encoded size of a version vector above which a coordinator removes actors that write no more. */
-    vectorBytesMax: 5_000,
     /**
      * How long a client may retry a write, and how many replaced writes a replica remembers in memory to recognise such
      * retries (a power of two).
@@ -201,12 +207,6 @@ export const limits = /* @__PURE__ */ (() =>
     /** How many patches of one key share a read and a write, and after how many bytes of values no further one joins them. */
     patchesSharedMax: 128,
     patchRoundBytesMax: 1024 * 1024,
-    /**
-     * The receipts of increments in one version (decision 64), about 13 bytes each. Above the first size, a patch drops
-     * those that all owners have. While an owner is away they grow up to the second.
-     */
-    receiptsBytesUsual: 8 * 1024,
-    receiptsBytesMax: 144 * 1024,
     /** After an owner has failed to show its state, patches do not ask all owners for this long. */
     receiptsPauseMs: 2_000,
     /** For how long after its start a node makes up for the operations that it has forgotten (operation-memory.ts). */

@@ -1,5 +1,5 @@
 /** A bucket's settings for merging: the rules by path, and what its versions keep of earlier values. */
-import { limits } from "../base/limits.js";
+import { sharedLimits } from "../base/limits.js";
 import { namesOfPointer, type Step } from "./paths.js";
 
 export const mergeRuleNames = ["ask", "newest", "max", "min", "union", "set", "sum", "text", "attributes"] as const;
@@ -39,8 +39,8 @@ export function mergeRulesProblem(rules: unknown): string | undefined {
     }
   }
   const size = encodeURIComponent(JSON.stringify(rules)).replace(/%../g, "x").length;
-  if (size <= limits.mergeRulesBytesMax) return undefined;
-  return `the merge rules take ${size} bytes as JSON, and the limit is ${limits.mergeRulesBytesMax}`;
+  if (size <= sharedLimits.mergeRulesBytesMax) return undefined;
+  return `the merge rules take ${size} bytes as JSON, and the limit is ${sharedLimits.mergeRulesBytesMax}`;
 }
 
 function isRule(rule: unknown): boolean {

@@ -1,6 +1,6 @@
 /** Reads the bytes of versions as JSON or as text, with their records. */
 import { isUtf8, type TextCodec } from "../base/bytes.js";
-import { limits } from "../base/limits.js";
+import { sharedLimits } from "../base/limits.js";
 import { kindOfValue } from "../versions/reading/conflict.js";
 import { vectorBytes } from "../versions/vector-codec.js";
 import type { VersionVector } from "../versions/version-vector.js";
@@ -42,7 +42,7 @@ export function isFirst({ dot, clock, origin }: MergeVersion): boolean {
 
 /** Whether the clock may have lost events, because it had grown too large. */
 export function mayBeShortened(clock: VersionVector): boolean {
-  return vectorBytes(clock) > limits.vectorBytesMax / 2;
+  return vectorBytes(clock) > sharedLimits.vectorBytesMax / 2;
 }
 
 /** Each with its line end. */

@@ -1,6 +1,6 @@
 /** The bytes of a change record (docs/formats/changes.md). */
 import { CopyPool, MalformedError, Reader, Writer, u32At, type TextCodec } from "../../base/bytes.js";
-import { limits } from "../../base/limits.js";
+import { sharedLimits } from "../../base/limits.js";
 import { compareActors, type Actor, type Dot } from "../../versions/actor.js";
 import { decimalIn, type Decimal } from "../decimal.js";
 import type { Shape } from "../shapes.js";
@@ -272,7 +272,7 @@ class Decoder {
 
   node(depth: number): ChangeNode {
     const { reader } = this;
-    check(depth <= limits.jsonDepthMax + 1);
+    check(depth <= sharedLimits.jsonDepthMax + 1);
     const flags = reader.u8();
     const entry = flags & ENTRY ? this.#entry(flags) : undefined;
     if (!(flags & CHILDREN)) return { entry, shape: undefined, children: undefined };

@@ -1,6 +1,6 @@
 /** Keeps a record within its limit. What is dropped joins the entry above it, so a record says less, and nothing false. */
 import type { TextCodec } from "../../base/bytes.js";
-import { limits } from "../../base/limits.js";
+import { sharedLimits } from "../../base/limits.js";
 import { encodeRecord } from "./codec.js";
 import { NO_MARKS, OWN, OWN_STAMP, unionOf, type Marks } from "./marks.js";
 import { NO_EARLIER, boundOf, type ChangeNode, type Earlier, type Entry, type KeptValue } from "./record.js";
@@ -20,7 +20,7 @@ export interface Fitting {
 }
 
 export function recordBytesMax(valueBytes: number): number {
-  return Math.max(limits.changesBytes, valueBytes >>> 2);
+  return Math.max(sharedLimits.changesBytes, valueBytes >>> 2);
 }
 
 /** Encodes the record, which it changes. Undefined if not even its root fits. */
@@ -31,9 +31,10 @@ export function fitted(root: ChangeNode, fitting: Fitting): Uint8Array | undefin
     if (bytes.length <= limit) return bytes;
     const places = placesIn(root, sizes);
     const counted = places.reduce((sum, { isCounted, size }) => sum + (isCounted ? size.all - size.earlier : 0), 0);
-    const over = bytes.length - Math.min(counted, limits.changesCountedBytesMax) - limit;
+    const over = bytes.length - Math.min(counted, sharedLimits.changesCountedBytesMax) - limit;
     if (over <= 0) return bytes;
-    if (!cut(places, over + limit * (1 - CUT_TO), limit, counted > limits.changesCountedBytesMax)) return undefined;
+    if (!cut(places, over + limit * (1 - CUT_TO), limit, counted > sharedLimits.changesCountedBytesMax))
+      return undefined;
   }
 }
 

@@ -4,7 +4,7 @@
  * dot, and its amount as text.
  */
 import { Writer } from "../../base/bytes.js";
-import { limits } from "../../base/limits.js";
+import { sharedLimits } from "../../base/limits.js";
 import { noText } from "../../base/no-text.js";
 import type { Dot } from "../../versions/actor.js";
 import { addDecimals, decimalIn, type Decimal } from "../decimal.js";
@@ -75,10 +75,10 @@ export function thinReceipts(root: ChangeNode, isSettled: ((dot: Dot) => boolean
       total.receipts = receipts.subarray(startsIn(receipts).find(stays) ?? receipts.length);
     }
   }
-  let over = totals.reduce((bytes, { receipts }) => bytes + receipts.length, 0) - limits.receiptsBytesMax;
+  let over = totals.reduce((bytes, { receipts }) => bytes + receipts.length, 0) - sharedLimits.receiptsBytesMax;
   if (over <= 0) return;
   // Some more, so that the next writes need not cut again.
-  over += limits.receiptsBytesUsual;
+  over += sharedLimits.receiptsBytesUsual;
   for (const total of totals.sort((a, b) => b.receipts.length - a.receipts.length)) {
     if (over <= 0) return;
     const { receipts } = total;
