@@ -4,7 +4,7 @@
  * the member that answers the reads keeps the order (core's update-turns.ts).
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { ConditionFailedError } from "../errors.js";
+import { ConditionFailedError, ValidationError } from "../errors.js";
 import { nameOf, type Key } from "../key.js";
 import type { Versioned } from "./options.js";
 import { heldIn } from "./registers.js";
@@ -29,13 +29,20 @@ export class UpdateLines {
 
   /** Never rejects. */
   async #run(name: string, key: Key, line: Line): Promise<void> {
+    /** How many of the next rounds have one update each. */
+    let alone = 0;
     for (let first = line[0]; first !== undefined; first = line[0]) {
       this.#lines.set(name, line);
+      // Updates that come during the round must see what was written before their call, so they wait for the next read.
+      const updates = alone-- > 0 ? [first] : [...line];
       try {
-        // Updates that come during the round must see what was written before their call, so they wait for the next read.
-        await round(key, first, [...line]);
+        await round(key, first, updates);
       } catch (error) {
-        recover(line, error);
+        // A refusal, such as that of a value which is too large, may be the fault of one of them.
+        if (error instanceof ValidationError && error.effect === "none" && updates.length > 1) {
+          alone = updates.length;
+          for (const update of updates) update.waitsFor = "turn";
+        } else recover(line, error);
       }
       line = line.filter(({ isOver }) => !isOver);
     }
@@ -61,7 +68,7 @@ async function round(key: Key, { registers, losses, begunMs }: Update<unknown>, 
   await batch.write();
 }
 
-/** Only a failed condition proves that a write took no effect. After any other error, the updates that waited for the request end with it. */
+/** After a failed condition the updates run again. After any other error, the updates that waited for the request end with it. */
 function recover(line: Line, error: unknown): void {
   for (const update of line) {
     if (update.isOver) continue;

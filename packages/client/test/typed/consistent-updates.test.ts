@@ -111,3 +111,15 @@ test("a transaction that has waited long pauses less than a young one", () => {
   expect(longest(5, 100)).toBeGreaterThan(50);
   expect(longest(50, 2_500)).toBeLessThan(10);
 });
+
+test("an update whose value is too large fails alone, and those that wait with it are written", async () => {
+  const notes = (await fake()).consistentBucket("notes", { codec: json<string>() });
+  const parts = ["a", "b", "x".repeat(2 ** 20), "c"];
+  const calls = parts.map((part) => notes.update("k", (text = "") => text + part, PATIENT));
+  expect(await Promise.allSettled(calls)).toMatchObject([
+    { value: { value: "a" } },
+    { value: { value: "ab" } },
+    { reason: { code: "too-large", effect: "none" } },
+    { value: { value: "abc" } },
+  ]);
+});
