@@ -3,7 +3,7 @@ import { boundsProblem } from "@kvorum/core/client";
 import { KvorumError, ValidationError } from "../errors.js";
 import { itemKeyOf, shownKey, type ItemKey } from "../key.js";
 import type { ReadResult } from "../read-result.js";
-import type { Transport } from "../transports/transport.js";
+import type { RangePage, Transport } from "../transports/transport.js";
 import { errorAt } from "./error-at.js";
 import { paged, pagesOf } from "./lists.js";
 import type { KeysOptions, RangeOptions } from "./options.js";
@@ -19,6 +19,8 @@ export interface ValueSource<Found extends object> {
   readonly transport: Transport;
   /** The owners of a key depend on its kind. */
   readonly consistent: boolean;
+  /** Sends the request for a page of a range, and creates the bucket again if it was deleted. */
+  using?<T>(send: () => Promise<T>): Promise<T>;
   /** Applies codec and resolver, as `get` does. */
   foundOf(key: ItemKey, read: ReadResult): Found | undefined | Promise<Found | undefined>;
 }
@@ -53,7 +55,8 @@ export async function* rangeOf<Found extends object>(
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
   const pages = pagesOf(shownKey(bucket, key), options, async (page, each) => {
     const query = { prefix, start, end, reverse, r, ...page };
-    const { items, cursor } = await transport.range(bucket, key, query, { ...each, consistent });
+    const send = (): Promise<RangePage> => transport.range(bucket, key, query, { ...each, consistent });
+    const { items, cursor } = await (source.using?.(send) ?? send());
     return [items, cursor];
   });
   // Each promise costs a tenth of what an item does, so there is only that of the `yield`.

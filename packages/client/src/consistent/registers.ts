@@ -68,7 +68,13 @@ export class Registers<T> {
 
   sourceFor(options: CallOptions): ValueSource<Versioned<T>> {
     const { name: bucket, transport } = this;
-    return { bucket, transport, consistent: true, foundOf: (_, read) => this.foundOf(read, this.deadline(options)) };
+    return {
+      bucket,
+      transport,
+      consistent: true,
+      using: (send) => this.kinds.using(bucket, true, this.deadline(options), send),
+      foundOf: (_, read) => this.foundOf(read, this.deadline(options)),
+    };
   }
 
   /** What `get` gives for a read. */

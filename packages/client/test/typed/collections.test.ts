@@ -145,3 +145,11 @@ test.each(["available", "consistent"] as const)("%s: a batch has a result for ea
   expect(results.map(({ ok }) => ok)).toEqual([true, false, true, false, false, true, true]);
   expect([results[2], results[6]]).toMatchObject([{ ...item, found: { value: 1 } }, { found: undefined }]);
 });
+
+test("a range creates a consistent bucket again that was deleted, as get does", async () => {
+  const { kv, consistent } = await both();
+  const items = consistent.collection("k");
+  await items.put("s", 1);
+  await kv.deleteBucket("consistent");
+  expect(await sortsOf(items.range())).toEqual([]);
+});
