@@ -40,7 +40,9 @@ const names = {
   "consistent range": `${LIST} start end reverse`,
   "consistent batch": CALL,
   transaction: CALL,
+  "tx.get": "",
   "tx.put": "ttl expireIn",
+  "tx.delete": "",
   lock: `${CALL} ttl bucket`,
   tryLock: "signal ttl bucket",
   configuration: CALL,
@@ -86,6 +88,7 @@ export function warnOfUnknown(call: string, options: object, list: readonly stri
   for (const name in options) {
     if (list.includes(name) || (options as Record<string, unknown>)[name] === undefined) continue;
     warnOnce(`${call} ignores ${name}`, () => {
+      if (list[0] === "") return "";
       const meant =
         synonyms.find(([other, ours]) => other.test(name) && list.includes(ours))?.[1] ?? closest(name, list);
       const unit = meant === "ttl" ? ", in seconds" : "";
@@ -120,7 +123,7 @@ function refuseConditions(call: string, options: object, list: readonly string[]
 
 /** @throws ValidationError, because the call would read or replace another item (SPEC, I436). */
 function refuseSort(call: string, { sort }: { readonly sort?: unknown }, list: readonly string[]): void {
-  const isOfKey = list.includes("explain") || call === "tx.put";
+  const isOfKey = list.includes("explain") || call.startsWith("tx.");
   if (!isOfKey || typeof sort !== "string") return;
   const advice = "use collection(key), or pass { key, sort } as the key";
   throw new ValidationError("bad-parameter", `${call}() has no option sort: ${advice}`);

@@ -22,7 +22,8 @@ export class ConsistentKinds {
     if (!this.#known.has(bucket)) return this.ensure(bucket, isOrdered, deadline).then(work);
     return work().catch(async (error: unknown) => {
       if (!isOtherKind(error)) throw error;
-      this.#known.delete(bucket);
+      // All of them: a transaction nests one call for each of its buckets, and each that is known would double its requests.
+      this.#known.clear();
       await this.ensure(bucket, isOrdered, deadline);
       return work();
     });

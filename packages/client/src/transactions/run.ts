@@ -47,6 +47,8 @@ export class Run implements Transaction {
   readonly #writes = new Map<string, Promise<Operation>>();
   /** Read at the same moment as `#reads`, but not asked for yet. */
   readonly #spare = new Map<string, Found>();
+  /** Each key that the function has tried to read. */
+  readonly #asked = new Map<string, Names>();
   /** The keys for the next request. */
   readonly #wanted = new Map<string, Names>();
   /** Requests are sent one after the other, because each checks what the earlier ones have found. */
@@ -59,13 +61,14 @@ export class Run implements Transaction {
 
   /** Reads at one moment what an outdated run has asked for. So a function that reads key after key is not outdated at the same place again. */
   async preload(earlier: Run, send: Send): Promise<void> {
-    const keys = [...earlier.#reads.values(), ...earlier.#wanted.values()];
+    const keys = [...earlier.#asked.values()];
     if (keys.length === 0 || valueBytesOf([...earlier.#reads.values()]) > sharedLimits.transactionBytesMax / 2) return;
     const { results } = await send(keys.map((each) => ({ op: "get", ...namesIn(each) })));
     for (const [at, each] of keys.entries()) this.#spare.set(nameOf(each), { ...namesIn(each), ...results[at] });
   }
 
-  async get<T>(place: Place<T>, key: Key): Promise<T | undefined> {
+  async get<T>(place: Place<T>, key: Key, options: object = {}): Promise<T | undefined> {
+    taken("tx.get", options);
     const { registers, names } = this.#name(place, key);
     const found: OperationResult = await (this.#writes.get(nameOf(names)) ?? this.#read(names));
     const { value: bytes, contentType = "", version = "" } = found;
@@ -90,7 +93,8 @@ export class Run implements Transaction {
     this.#writes.set(nameOf(names), write);
   }
 
-  delete<T>(place: Place<T>, key: Key): void {
+  delete<T>(place: Place<T>, key: Key, options: object = {}): void {
+    taken("tx.delete", options);
     const { names } = this.#name(place, key);
     this.#writes.set(nameOf(names), Promise.resolve({ op: "delete", ...names }));
   }
@@ -136,23 +140,23 @@ export class Run implements Transaction {
 
   async #read(names: Names): Promise<Found> {
     const name = nameOf(names);
+    this.#asked.set(name, names);
     const known = this.#reads.get(name) ?? this.#spare.get(name);
     if (known !== undefined) {
       this.#reads.set(name, known);
       return known;
     }
-    this.#wanted.set(name, names);
     const fetch = (): Promise<void> => this.#fetch();
     // A failed request fails the reads that wait for it, but not those that the function begins later.
-    const reading = (this.#reading = this.#reading.then(fetch));
-    await reading.finally(() => {
-      if (this.#reading === reading) this.#reading = Promise.resolve();
-    });
+    if (this.#wanted.size === 0) this.#reading = this.#reading.then(fetch, fetch);
+    this.#wanted.set(name, names);
+    await this.#reading;
     return this.#reads.get(name) as Found;
   }
 
   async #fetch(): Promise<void> {
-    const wanted = [...this.#wanted.values()];
+    const wanted = [...this.#wanted.values()].filter((names) => !this.#reads.has(nameOf(names)));
+    this.#wanted.clear();
     if (wanted.length === 0) return;
     // The answer shows a later moment, at which these may have changed.
     this.#spare.clear();
@@ -161,10 +165,7 @@ export class Run implements Transaction {
     this.isOutdated ||= failed.length > 0;
     if (this.isOutdated)
       throw new KvorumError("transaction-conflict", "a key has changed since it was read, so the function runs again");
-    for (const [at, names] of wanted.entries()) {
-      this.#reads.set(nameOf(names), { ...names, ...results[at] });
-      this.#wanted.delete(nameOf(names));
-    }
+    for (const [at, names] of wanted.entries()) this.#reads.set(nameOf(names), { ...names, ...results[at] });
   }
 }
 

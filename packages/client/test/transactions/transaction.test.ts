@@ -1,5 +1,5 @@
 /** `kv.transaction` on the fake, which is a real node (I379). */
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { json, text, type Transaction } from "../../src/index.js";
 import { openFake } from "../../src/testing.js";
 
@@ -124,4 +124,38 @@ test("a function that hangs ends with the timeout or the signal", async () => {
   const never = (): Promise<void> => new Promise(() => {});
   await expect(kv.transaction(never, { timeout: 5 })).rejects.toMatchObject({ code: "timeout", effect: "none" });
   await expect(kv.transaction(never, { signal: AbortSignal.abort("stop") })).rejects.toBe("stop");
+});
+
+test.each(["get", "delete"] as const)(
+  "tx.%s refuses a condition or a sort key as an option (I382, I436)",
+  async (call) => {
+    const { kv, accounts, amounts } = await bank();
+    const run = (options: object): Promise<unknown> =>
+      kv.transaction((tx) => Reflect.apply(tx[call], tx, [accounts, "a", options]));
+    await expect(run({ ifVersion: "1" })).rejects.toThrow(/cannot honour ifVersion: it takes no condition/);
+    await expect(run({ sort: "s" })).rejects.toThrow(/has no option sort/);
+    expect(await amounts()).toEqual([100, 100]);
+  },
+);
+
+test("a read that has failed does not fail the later ones", async () => {
+  const { kv, accounts } = await bank();
+  const found = await kv.transaction(async (tx) => {
+    const refused = Promise.all(["1", "2", "3", "4", "5", "6"].map((sort) => tx.get(accounts, { key: "a", sort })));
+    const error: unknown = await refused.catch((reason: unknown) => reason);
+    return [String(error), await tx.get(accounts, "a")];
+  });
+  expect(found).toEqual([expect.stringContaining("is not ordered"), 100]);
+});
+
+test("a refusal costs at most one more request for each bucket", async () => {
+  const { kv } = await bank();
+  const buckets = Array.from({ length: 8 }, (_, at) => kv.consistentBucket(`b${at}`, { codec: text() }));
+  await Promise.all(buckets.map((bucket) => bucket.get("k")));
+  const transact = vi.spyOn(buckets[0]!.registers.transport, "transact");
+  const refused = kv.transaction((tx) => {
+    for (const bucket of buckets) tx.put(bucket, { key: "k", sort: "s" }, "v");
+  });
+  await expect(refused).rejects.toThrow(/is not ordered/);
+  expect(transact.mock.calls.length).toBeLessThanOrEqual(buckets.length + 1);
 });
