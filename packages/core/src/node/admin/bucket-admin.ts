@@ -101,10 +101,17 @@ export class BucketAdmin {
       const problem = consistentProblem({ ...config, ...Object.fromEntries(named) });
       if (problem !== undefined) return fail("bad-parameter", problem);
     }
-    const behind = membership.memberTable.members().filter(({ instance }) => !facts.isCurrent(instance));
-    if (gained === "" || behind.length === 0) return undefined;
-    const names = behind.map(({ name }) => name).join(", ");
-    return fail("bad-parameter", `${gained} buckets need release 0.2 or later on every member: upgrade ${names}`);
+    const doubtful = membership.memberTable.members().filter(({ instance }) => !facts.isCurrent(instance));
+    if (gained === "" || doubtful.length === 0) return undefined;
+    const earlier = doubtful.filter(({ instance }) => facts.isEarlier(instance));
+    const names = (earlier.length > 0 ? earlier : doubtful).map(({ name }) => name).join(", ");
+    const need = `${gained} buckets need release 0.2 or later on every member`;
+    if (earlier.length > 0) return fail("bad-parameter", `${need}: upgrade ${names}`);
+    // A member that joins is in the table before its gossip arrives. Clients repeat a request after this code.
+    return fail(
+      "overloaded",
+      `${need}, and that of ${names} is not known yet; try again when it has joined, or remove it`,
+    );
   }
 
   /** When this answers, members that are up show nothing of the bucket. They remove its records in the background. */

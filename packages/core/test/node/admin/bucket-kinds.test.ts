@@ -59,6 +59,22 @@ test("many members may be asked for the kind at once, also while one is down", (
   expect(new Set(codes)).toEqual(new Set(["ok"]));
 });
 
+test("while a member joins, a request for the kind may have to be repeated, but is not refused for good", () => {
+  const { cluster } = clusterOf(3);
+  const codes = new Set<string>();
+  let [asked, answered] = [0, 0];
+  cluster.start("n4");
+  for (; asked < 30; asked++) {
+    cluster.node(`n${1 + (asked % 3)}`).setBucketConfig(`b${asked}`, { consistency: "consistent" }, (outcome) => {
+      codes.add(codeOf(outcome));
+      answered++;
+    });
+    cluster.timeline.run(1);
+  }
+  cluster.timeline.until(() => answered === asked, 20_000, "all answers");
+  expect(codes).toEqual(new Set(["ok", "overloaded"]));
+});
+
 test.each<BucketChange>([{ r: 1 }, { w: "all" }, { conflicts: "lww" }, { merge: { "/n": "sum" } }, { changes: "off" }])(
   "%j does not go with it: before, in the same change, or later",
   (change) => {
