@@ -42,8 +42,15 @@ export function enter(
     if (!exchange.admitsPage(entry.path, CORS)) return;
     authorize(exchange, entry);
     refuseChangedPath(request);
+    if (!isGrouped && operation !== "transaction" && operation !== "batch") refuseConditions(request);
     step(exchange);
   });
+}
+
+/** Only keys have versions. Ignoring a condition would carry out a request that its client did not mean (I382). */
+function refuseConditions({ method, headers }: IncomingMessage): void {
+  if (method === "GET" || method === "HEAD" || (headers["if-match"] ?? headers["if-none-match"]) === undefined) return;
+  throw new ProblemError("bad-parameter", "If-Match and If-None-Match are for keys; this request cannot honour them");
 }
 
 /** A client without a valid token learns nothing: all paths, buckets and keys have the same answer. */
