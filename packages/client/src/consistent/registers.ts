@@ -1,5 +1,5 @@
 /** The steps of which a consistent bucket's calls consist: requests for its registers, and values through its codec. */
-import { sharedLimits, type Trace } from "@kvorum/core/client";
+import { sharedLimits, type Operation, type OperationResult, type Trace } from "@kvorum/core/client";
 import { readingOf, writingOf } from "../buckets/asked.js";
 import { at } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
@@ -10,7 +10,7 @@ import type { ValueSource } from "../buckets/value-lists.js";
 import { decoded, encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import { ConditionFailedError, KvorumError, ValidationError } from "../errors.js";
-import { itemKeyOf, type Key } from "../key.js";
+import { itemKeyOf, type ItemKey, type Key } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type { PutOptions as RawPutOptions, WriteResult } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
@@ -32,6 +32,9 @@ export interface Held {
   readonly version: string;
   readonly expires?: number | undefined;
 }
+
+/** The options that give a write its expiry. With none, it gets the bucket's. */
+export type Expiry = Pick<ConsistentPutOptions, "ttl" | "expires">;
 
 export class Registers<T> {
   readonly codec: Codec<T>;
@@ -121,6 +124,12 @@ export class Registers<T> {
     });
   }
 
+  /** A put as a step of a transaction. */
+  putOperation(item: ItemKey, value: Uint8Array, contentType: string, { ttl, expires }: Expiry): Operation {
+    const ttlSeconds = expires === undefined ? (ttl ?? this.options.ttl) : undefined;
+    return { op: "put", bucket: this.name, ...item, value, contentType, ttlSeconds, expiresAtMs: expires };
+  }
+
   /** `version`: that of the value which this one was made from. */
   encoded(value: T, version: string | undefined, deadline: Deadline): Uint8Array | Promise<Uint8Array> {
     const given = encoded(this.codec, value, version);
@@ -144,6 +153,13 @@ function refuseCondition(error: unknown): never {
 /** Undefined if the key has no value. */
 export function heldIn({ siblings: [only], version = "" }: ReadResult): Held | undefined {
   return only && { bytes: only.received, contentType: only.contentType, version, expires: only.expires };
+}
+
+/** The same for a step of a transaction. */
+export function heldFrom({ value, contentType = "", version = "", expiresAtMs }: OperationResult = {}):
+  | Held
+  | undefined {
+  return value && { bytes: value, contentType, version, expires: expiresAtMs };
 }
 
 /** Fields that are not set are left out. */

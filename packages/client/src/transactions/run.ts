@@ -4,10 +4,11 @@
  */
 import { keyNamesProblem, sharedLimits, ttlProblem, valueBytesOf } from "@kvorum/core/client";
 import type { Operation, OperationResult, Transacted } from "@kvorum/core/client";
+import { contentTypeOf, keeping } from "../buckets/kept.js";
 import { taken } from "../buckets/known-options.js";
 import type { ConsistentCollection } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
-import type { Registers } from "../consistent/registers.js";
+import { heldFrom, type Registers } from "../consistent/registers.js";
 import { KvorumError, ValidationError } from "../errors.js";
 import { itemKeyOf, itemOf, nameOf as nameOfKey, shownKey, type Key } from "../key.js";
 import type { Deadline } from "../waits/deadline.js";
@@ -70,24 +71,20 @@ export class Run implements Transaction {
   async get<T>(place: Place<T>, key: Key, options: object = {}): Promise<T | undefined> {
     taken("tx.get", options);
     const { registers, names } = this.#name(place, key);
-    const found: OperationResult = await (this.#writes.get(nameOf(names)) ?? this.#read(names));
-    const { value: bytes, contentType = "", version = "" } = found;
-    return bytes && registers.decoded({ bytes, contentType, version }, this.#options.deadline);
+    const held = heldFrom(await (this.#writes.get(nameOf(names)) ?? this.#read(names)));
+    return held && registers.decoded(held, this.#options.deadline);
   }
 
   put<T>(place: Place<T>, key: Key, value: T, options: TransactionPutOptions = {}): void {
     const { registers, names } = this.#name(place, key);
-    const { ttl: ttlSeconds = registers.options.ttl } = taken("tx.put", options);
-    refuse(ttlSeconds === undefined ? undefined : ttlProblem(ttlSeconds));
-    const { contentType } = registers.codec;
-    const bytes = registers.encoded(value, this.#reads.get(nameOf(names))?.version, this.#options.deadline);
-    const write = Promise.resolve(bytes).then((each): Operation => ({
-      op: "put",
-      ...names,
-      value: each,
-      contentType,
-      ttlSeconds,
-    }));
+    const { ttl } = taken("tx.put", options);
+    refuse(ttl === undefined ? undefined : ttlProblem(ttl));
+    // As in `update`, a value that was read keeps its content type and its expiry.
+    const held = heldFrom(this.#reads.get(nameOf(names)));
+    const contentType = contentTypeOf(registers.codec, held === undefined ? [] : [held]);
+    const expiry = ttl === undefined && held !== undefined ? keeping(held.expires) : { ttl };
+    const bytes = registers.encoded(value, held?.version, this.#options.deadline);
+    const write = Promise.resolve(bytes).then((each) => registers.putOperation(names, each, contentType, expiry));
     // An error of the codec is thrown by `operations`.
     write.catch(() => {});
     this.#writes.set(nameOf(names), write);

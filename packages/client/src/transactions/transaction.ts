@@ -12,7 +12,10 @@ export interface Transaction {
    */
   get<T>(bucket: ConsistentBucket<T>, key: Key): Promise<T | undefined>;
   get<T>(collection: ConsistentCollection<T>, sort: string): Promise<T | undefined>;
-  /** Writes the value when the function has ended. `ttl`: seconds until it expires, as in a bucket's `put`. */
+  /**
+   * Writes the value when the function has ended. `ttl`: seconds until it expires. Without it, a value that the function has read keeps its
+   * expiry, as in `update`, and any other gets the bucket's.
+   */
   put<T>(bucket: ConsistentBucket<T>, key: Key, value: NoInfer<T>, options?: TransactionPutOptions): void;
   put<T>(collection: ConsistentCollection<T>, sort: string, value: NoInfer<T>, options?: TransactionPutOptions): void;
   /** Deletes the key when the function has ended. */

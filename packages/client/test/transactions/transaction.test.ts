@@ -159,3 +159,20 @@ test("a refusal costs at most one more request for each bucket", async () => {
   await expect(refused).rejects.toThrow(/is not ordered/);
   expect(transact.mock.calls.length).toBeLessThanOrEqual(buckets.length + 1);
 });
+
+test("a value that was read keeps its expiry or its lack of one, and any other gets the bucket's", async () => {
+  const { kv } = await bank();
+  const holds = kv.consistentBucket("holds", { codec: text(), ttl: 60 });
+  const keys = ["kept", "forever", "renewed", "blind", "new"];
+  for (const key of ["kept", "renewed", "blind"]) await holds.put(key, "1", { ttl: 6000 });
+  await holds.put("forever", "1", { ttl: 0 });
+  const before = (await holds.get("kept"))?.expires;
+  await kv.transaction(async (tx) => {
+    for (const key of keys) if (key !== "blind") await tx.get(holds, key);
+    for (const key of keys) tx.put(holds, key, "2", key === "renewed" ? { ttl: 60 } : {});
+  });
+  const [kept, forever, ...others] = await Promise.all(keys.map((key) => holds.get(key)));
+  expect(kept).toMatchObject({ value: "2", expires: before });
+  expect(forever).toEqual({ value: "2", version: expect.any(String) });
+  for (const other of others) expect(other?.expires).toBeLessThanOrEqual(Date.now() + 60_000);
+});

@@ -2,7 +2,7 @@
 import { fail, type FailureCode, type Outcome } from "./failure.js";
 import { sharedLimits } from "./limits.js";
 import { bucketProblem, keyNamesProblem, utf8Length } from "./names.js";
-import { ttlProblem } from "./ttl.js";
+import { expiresProblem, ttlProblem } from "./ttl.js";
 
 /** Append only: the wire encodes them by position. */
 export const operationKinds = ["get", "check", "put", "delete"] as const;
@@ -18,15 +18,19 @@ export interface Operation {
   readonly ifVersion?: string | undefined;
   /** The key must have no value. */
   readonly ifAbsent?: boolean | undefined;
-  /** These three belong to a `put`. Without a TTL, that of the bucket applies. */
+  /** The rest belongs to a `put`. With neither a TTL nor an expiry, the bucket's TTL applies. */
   readonly value?: Uint8Array | undefined;
   readonly contentType?: string | undefined;
   readonly ttlSeconds?: number | undefined;
+  /** In place of a TTL: milliseconds since the epoch. */
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** A `put` gives its new version, a `get` the value that it has found, and a `check` the version. Empty where a key has no value. */
 export interface OperationResult {
   readonly version?: string | undefined;
+  /** When that version expires, in milliseconds since the epoch. */
+  readonly expiresAtMs?: number | undefined;
   readonly value?: Uint8Array | undefined;
   readonly contentType?: string | undefined;
 }
@@ -87,13 +91,16 @@ function conditionProblem({ op, ifVersion, ifAbsent = false }: Unnamed): string 
   return undefined;
 }
 
-function valueProblem({ op, value, contentType, ttlSeconds }: Unnamed): string | undefined {
+function valueProblem({ op, value, contentType, ttlSeconds, expiresAtMs }: Unnamed): string | undefined {
   if (op !== "put") {
-    const hasMore = value !== undefined || contentType !== undefined || ttlSeconds !== undefined;
-    return hasMore ? `a ${op} takes no value, content type or TTL` : undefined;
+    const hasMore = (value ?? contentType ?? ttlSeconds ?? expiresAtMs) !== undefined;
+    return hasMore ? `a ${op} takes no value, content type, TTL or expiry` : undefined;
   }
   if (value === undefined) return "a put needs a value";
   if (utf8Length(contentType ?? "") > sharedLimits.contentTypeBytesMax)
     return `the content type is longer than ${sharedLimits.contentTypeBytesMax} bytes`;
-  return ttlSeconds === undefined ? undefined : ttlProblem(ttlSeconds);
+  if (expiresAtMs === undefined) return ttlSeconds === undefined ? undefined : ttlProblem(ttlSeconds);
+  return ttlSeconds === undefined
+    ? expiresProblem(expiresAtMs)
+    : "ttl and expires both say when the value ends: give one";
 }

@@ -30,22 +30,23 @@ export interface Transacted {
 }
 
 function writeOperation(writer: Writer, operation: Operation): void {
-  const { op, bucket, key, sort, ifVersion, ifAbsent, value, contentType, ttlSeconds } = operation;
+  const { op, bucket, key, sort, ifVersion, ifAbsent, value, contentType, ttlSeconds, expiresAtMs } = operation;
   writeOneOf(writer, operationKinds, op);
   writer.string(bucket);
   writer.string(key);
   const has = [ifVersion, value, contentType, ttlSeconds].map((field) => field !== undefined);
-  writeFlags(writer, ...has, ifAbsent === true, sort !== undefined);
+  writeFlags(writer, ...has, ifAbsent === true, sort !== undefined, expiresAtMs !== undefined);
   if (ifVersion !== undefined) writer.string(ifVersion);
   if (value !== undefined) writer.blob(value);
   if (contentType !== undefined) writer.string(contentType);
   if (ttlSeconds !== undefined) writer.uvarint(ttlSeconds);
   if (sort !== undefined) writer.string(sort);
+  if (expiresAtMs !== undefined) writer.uvarint(expiresAtMs);
 }
 
 function readOperation(reader: Reader): Operation {
   const names = { op: readOneOf(reader, operationKinds), bucket: reader.string(), key: reader.string() };
-  const has = readFlags(reader, 6);
+  const has = readFlags(reader, 7);
   return {
     ...names,
     ...(has(0) && { ifVersion: reader.string() }),
@@ -54,22 +55,25 @@ function readOperation(reader: Reader): Operation {
     ...(has(3) && { ttlSeconds: reader.uvarint() }),
     ...(has(4) && { ifAbsent: true }),
     ...(has(5) && { sort: reader.string() }),
+    ...(has(6) && { expiresAtMs: reader.uvarint() }),
   };
 }
 
-function writeResult(writer: Writer, { version, value, contentType }: OperationResult): void {
-  writeFlags(writer, version !== undefined, value !== undefined, contentType !== undefined);
+function writeResult(writer: Writer, { version, value, contentType, expiresAtMs }: OperationResult): void {
+  writeFlags(writer, ...[version, value, contentType, expiresAtMs].map((field) => field !== undefined));
   if (version !== undefined) writer.string(version);
   if (value !== undefined) writer.blob(value);
   if (contentType !== undefined) writer.string(contentType);
+  if (expiresAtMs !== undefined) writer.uvarint(expiresAtMs);
 }
 
 function readResult(reader: Reader): OperationResult {
-  const has = readFlags(reader, 3);
+  const has = readFlags(reader, 4);
   return {
     ...(has(0) && { version: reader.string() }),
     ...(has(1) && { value: reader.blob() }),
     ...(has(2) && { contentType: reader.string() }),
+    ...(has(3) && { expiresAtMs: reader.uvarint() }),
   };
 }
 

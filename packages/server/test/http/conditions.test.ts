@@ -75,6 +75,30 @@ test("an available bucket refuses what it cannot honour, and changes nothing (I3
   expect((await ask("GET", "carts/k")).headers).not.toHaveProperty("kvorum-context");
 });
 
+test.each(["if-match", "if-none-match"])(
+  "a bucket is neither changed nor deleted on the condition %s (I382)",
+  async (name) => {
+    await ask("PUT", "guarded/k");
+    const headers = { [name]: "*" };
+    expect((await door.ask("PUT", "/v1/buckets/guarded", { headers, body: '{"ttl":5}' })).status).toBe(400);
+    expect((await door.ask("DELETE", "/v1/buckets/guarded", { headers })).json()["detail"]).toContain("are for keys");
+    expect((await ask("GET", "guarded/k")).status).not.toBe(404);
+  },
+);
+
+test("a transaction tells a value's expiry, and can write it back", async () => {
+  const transact = (operation: object): Promise<Answer> => {
+    const body = JSON.stringify({ operations: [{ bucket: "seats", key: "held", ...operation }] });
+    return door.ask("POST", "/v1/transactions", { body });
+  };
+  const expires = Number((await ask("PUT", "seats/held", { "kvorum-ttl": "600" })).headers["kvorum-expires"]);
+  expect((await transact({ op: "get" })).json()).toMatchObject({ results: [{ expires }] });
+  expect((await transact({ op: "put", value: "2", expires })).json()).toMatchObject({ results: [{ expires }] });
+  for (const wrong of [{ op: "delete" }, { op: "put", value: "3", ttl: 5 }, { op: "put", value: "3", expires: 600 }])
+    expect((await transact({ expires, ...wrong })).status).toBe(400);
+  expect((await ask("GET", "seats/held")).headers["kvorum-expires"]).toBe(String(expires));
+});
+
 test("a consistent bucket refuses contexts, decisions, and quorums of its own", async () => {
   const context = String((await ask("PUT", "carts/other")).headers["kvorum-context"]);
   const asked = [

@@ -13,12 +13,14 @@ export interface KeyOperation extends Write {
   readonly op: Operation["op"];
 }
 
-/** The version of the value that was found or written, and for a `get` the value. Undefined without a value. */
-export type Found = { readonly version: Ballot; readonly value: Value | undefined } | undefined;
+/** Version and expiry of the value that was found or written, and for a `get` the value. Undefined without a value. */
+export type Found =
+  | { readonly version: Ballot; readonly expiresAtMs: number | undefined; readonly value: Value | undefined }
+  | undefined;
 
 /** What an operation tells of the content that it leaves. */
 export function foundIn({ version, value }: Content, op: Operation["op"]): Found {
-  return value && { version, value: op === "get" ? value : undefined };
+  return value && { version, expiresAtMs: value.expiresAtMs, value: op === "get" ? value : undefined };
 }
 
 export const KEY_OPERATION: RegisterFunction<KeyOperation> = {
@@ -46,13 +48,17 @@ export const CLAIM_OPERATION = /* @__PURE__ */ claiming(KEY_OPERATION);
 
 function encodeFound(text: TextCodec, found: Found): Uint8Array {
   const writer = new Writer(text);
-  if (found !== undefined) writeBallot(writer, found.version);
-  if (found?.value !== undefined) writeValue(writer, found.value);
+  if (found === undefined) return writer.view();
+  writeBallot(writer, found.version);
+  writer.uvarint(found.expiresAtMs ?? 0);
+  if (found.value !== undefined) writeValue(writer, found.value);
   return writer.view();
 }
 
 export function decodeFound(text: TextCodec, result: Uint8Array): Found {
   if (result.length === 0) return undefined;
   const reader = new Reader(text, result);
-  return { version: readBallot(reader), value: reader.remaining === 0 ? undefined : readValue(reader, undefined) };
+  const version = readBallot(reader);
+  const expiresAtMs = reader.uvarint() || undefined;
+  return { version, expiresAtMs, value: reader.remaining === 0 ? undefined : readValue(reader, expiresAtMs) };
 }

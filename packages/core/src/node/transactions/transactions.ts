@@ -38,7 +38,7 @@ export interface TransactionsOptions {
 }
 
 const NO_BYTES = new Uint8Array();
-/** Beside its value, the result of a step has a version, a content type and a writer. */
+/** Beside its value, the result of a step has a version, an expiry, a content type and a writer. */
 const RESULT_BYTES_BESIDE_VALUE = 1024;
 const TOO_MUCH_READ = fail(
   "too-large",
@@ -134,7 +134,10 @@ export class Transactions {
     for (const operation of operations) {
       const { op, bucket, key, sort, ifVersion, value: bytes, contentType = "application/octet-stream" } = operation;
       const ttlSeconds = bytes && (operation.ttlSeconds ?? buckets.config(bucket).ttl);
-      const expiry = agreedExpiry(environment.clock.wallMs(), membership.clockDoubt, ttlSeconds, majority(copies));
+      const expiry =
+        operation.expiresAtMs === undefined
+          ? agreedExpiry(environment.clock.wallMs(), membership.clockDoubt, ttlSeconds, majority(copies))
+          : ok(operation.expiresAtMs);
       if (!expiry.ok) return expiry;
       const value = bytes && { bytes, contentType, expiresAtMs: expiry.value, writer };
       // A text that is no version of this cluster matches nothing.
@@ -194,10 +197,12 @@ export class Transactions {
 
   #resultOf(found: Found): OperationResult {
     if (found === undefined) return {};
-    const version = this.#options.registers.versions.format(found.version);
-    return found.value === undefined
-      ? { version }
-      : { version, value: found.value.bytes, contentType: found.value.contentType };
+    const { expiresAtMs, value } = found;
+    return {
+      version: this.#options.registers.versions.format(found.version),
+      ...(expiresAtMs !== undefined && { expiresAtMs }),
+      ...(value !== undefined && { value: value.bytes, contentType: value.contentType }),
+    };
   }
 
   #encode(message: Transact | Transacted): Uint8Array {

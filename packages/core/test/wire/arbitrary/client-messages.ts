@@ -195,6 +195,7 @@ export const clientMessages = {
           {
             ...{ op: fc.constantFrom(...operationKinds), bucket: text, key: text, sort: text },
             ...{ ifVersion: text, ifAbsent: fc.constant(true), value: bytes(), contentType: text, ttlSeconds: natural },
+            expiresAtMs: natural,
           },
           { requiredKeys: ["op", "bucket", "key"] },
         ),
@@ -208,7 +209,9 @@ export const clientMessages = {
   transacted: fc.record({
     kind: kind("transacted"),
     failed: list(byte),
-    results: list(fc.record({ version: text, value: bytes(), contentType: text }, { requiredKeys: [] })),
+    results: list(
+      fc.record({ version: text, value: bytes(), contentType: text, expiresAtMs: natural }, { requiredKeys: [] }),
+    ),
   }),
   "client-puts-said": fc.record({
     kind: kind("client-puts-said"),

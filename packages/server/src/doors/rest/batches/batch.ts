@@ -1,5 +1,5 @@
 /** Carries out the operations of one batch. A problem of an operation is its result, and concerns no other. */
-import { expiresProblem, operationProblem, refusalOf, refusalTexts } from "@kvorum/core";
+import { operationProblem, refusalOf, refusalTexts } from "@kvorum/core";
 import type { Got, Outcome, PutDone } from "@kvorum/core";
 import type { z } from "zod";
 import type { Exchange } from "../exchange.js";
@@ -92,8 +92,8 @@ export class Batch {
     const { limits } = this.exchange.door;
     const { op, ifMatch, ifAbsent = false, ttl: ttlSeconds, expires: expiresAtMs } = fields;
     const { value, contentType } = valueIn(fields);
-    const problem = operationProblem({ op, ifVersion: ifMatch, ifAbsent, value, contentType, ttlSeconds });
-    refuse(problem ?? expiryProblem(fields));
+    const problem = operationProblem({ op, ifVersion: ifMatch, ifAbsent, value, contentType, ttlSeconds, expiresAtMs });
+    refuse(problem);
     if (value !== undefined && value.length > limits.valueBytesMax)
       throw new ProblemError(
         "too-large",
@@ -119,12 +119,6 @@ export class Batch {
 
 function written({ context, version, siblings }: PutDone): object {
   return { status: 204, context: contextText(context), etag: version && entityTag(version), siblingCount: siblings };
-}
-
-function expiryProblem({ op, ttl, expires }: Fields): string | undefined {
-  if (expires === undefined) return undefined;
-  if (op === "delete") return "a delete takes no expires";
-  return ttl === undefined ? expiresProblem(expires) : "ttl and expires both say when the value ends: give one";
 }
 
 function refuse(problem: string | undefined): void {

@@ -11,7 +11,6 @@ export const batchOperation = transactionOperation.extend({
   bucket: z.string(),
   key: z.string().meta({ description: "Operations on one key run in their order" }),
   context: z.string().nullable().optional().meta({ description: "As the header Kvorum-Context; also `current`" }),
-  expires: z.number().optional().meta({ description: "Instead of ttl: milliseconds since the epoch" }),
 });
 
 const result = z.object({

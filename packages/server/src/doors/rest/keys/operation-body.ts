@@ -12,7 +12,7 @@ const HEADERS_OF_ONE_KEY = [
   ["if-match", "ifMatch"],
   ["if-none-match", "ifAbsent"],
   ["kvorum-ttl", "ttl"],
-  ["kvorum-expires", "expiry"],
+  ["kvorum-expires", "expires"],
   ["kvorum-context", "context"],
 ] as const;
 

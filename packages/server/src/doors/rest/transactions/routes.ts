@@ -57,10 +57,10 @@ function transactionIn(body: Uint8Array, most: number): Operation[] {
 }
 
 function operationOf(document: z.infer<typeof transactionOperation>): Operation {
-  const { op, bucket, key, sort, ifMatch, ifAbsent, ttl: ttlSeconds } = document;
+  const { op, bucket, key, sort, ifMatch, ifAbsent, ttl: ttlSeconds, expires: expiresAtMs } = document;
   const { value, contentType } = valueIn(document);
   const ifVersion = ifMatch === undefined ? undefined : versionIn(ifMatch);
-  return { op, bucket, key, sort, ifVersion, ifAbsent, value, contentType, ttlSeconds };
+  return { op, bucket, key, sort, ifVersion, ifAbsent, value, contentType, ttlSeconds, expiresAtMs };
 }
 
 function authorize({ caller, door, request }: Exchange, operations: readonly Operation[]): void {
@@ -83,6 +83,6 @@ function answer(exchange: Exchange, { failed, results }: Transacted): void {
   exchange.fail({ code: "condition-failed", detail, effect: "none", failed });
 }
 
-function resultDocument({ version, value }: OperationResult): object {
-  return { ...(version !== undefined && { etag: entityTag(version) }), ...(value && valueDocument(value)) };
+function resultDocument({ version, expiresAtMs: expires, value }: OperationResult): object {
+  return { etag: version && entityTag(version), expires, ...(value && valueDocument(value)) };
 }

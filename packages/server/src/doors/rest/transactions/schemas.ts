@@ -18,10 +18,12 @@ export const transactionOperation = z.strictObject({
     .number()
     .optional()
     .meta({ description: "Seconds until the value expires, 0 for never; left out: the bucket's" }),
+  expires: z.number().optional().meta({ description: "Instead of ttl: milliseconds since the epoch" }),
 });
 
 const result = z.object({
   etag: z.string().optional().meta({ description: "Of the value that was written, read or checked" }),
+  expires: z.number().optional().meta({ description: "When that value expires, in milliseconds since the epoch" }),
   value: z.string().optional().meta({ description: "For a `get` of a key that has one" }),
   encoding: encoding.optional(),
 });
