@@ -1,12 +1,11 @@
 /** Updates of one key whose changes are made from each other, so that one conditional write serves them all (SPEC, I384). */
 import { keeping } from "../buckets/kept.js";
 import type { Key } from "../key.js";
-import type { ConsistentPutOptions } from "./options.js";
-import type { Held } from "./registers.js";
+import type { Expiry, Held } from "./registers.js";
+import type { Reservation } from "./reservation.js";
 import { sharedBy, type Tried, type Update } from "./update.js";
 
-/** A value, with the options that give a write its expiry. With none, it gets the bucket's. */
-type Expiring = Held & { readonly expiry: Pick<ConsistentPutOptions, "ttl" | "expires"> };
+type Expiring = Held & { readonly expiry: Expiry };
 
 interface Step {
   readonly update: Update<unknown>;
@@ -24,6 +23,8 @@ export class UpdateBatch {
   constructor(
     readonly key: Key,
     readonly base: Held | undefined,
+    /** Set if it has read `base`. */
+    readonly reservation?: Reservation,
   ) {
     this.held = base && { ...base, expiry: keeping(base.expires) };
   }
@@ -55,7 +56,8 @@ export class UpdateBatch {
     if (first === undefined || held === undefined) return this;
     const condition = base === undefined ? { ifAbsent: true } : { ifVersion: base.version };
     const writing = { ...held.expiry, ...condition, explain: updates.some(({ options }) => options.explain) };
-    const done = await first.registers.write(key, held.bytes, held.contentType, writing, sharedBy(updates));
+    const writer = this.reservation ?? first.registers;
+    const done = await writer.write(key, held.bytes, held.contentType, writing, sharedBy(updates));
     const written = { ...held, version: done.version ?? "", expires: done.expires };
     for (const { update, tried, held: own } of this.#steps) {
       if ("error" in tried) update.fail(tried.error);

@@ -8,11 +8,15 @@ import { ConditionFailedError, ValidationError } from "../errors.js";
 import { nameOf, type Key } from "../key.js";
 import type { Versioned } from "./options.js";
 import { heldIn } from "./registers.js";
+import { Reservation } from "./reservation.js";
 import { UpdateBatch } from "./update-batch.js";
 import { sharedBy, type Update } from "./update.js";
 
 /** Updates through different bucket objects may have different types. They hand each other bytes. */
 type Line = Update<unknown>[];
+
+/** Other updates can win before an update has its turn, and again when turns are shared. Later losses are to other writes. */
+const LOSSES_TO_RESERVE = 4;
 
 /** The lines of one client. */
 export class UpdateLines {
@@ -53,7 +57,10 @@ export class UpdateLines {
 async function round(key: Key, { registers, losses, begunMs }: Update<unknown>, updates: Line): Promise<void> {
   for (const update of updates) update.waitsFor = "read";
   const lostForMs = losses === 0 ? 0 : Math.ceil(performance.now() - begunMs);
-  let batch = new UpdateBatch(key, heldIn(await registers.read(key, {}, sharedBy(updates), lostForMs)));
+  const reservation = losses < LOSSES_TO_RESERVE ? undefined : new Reservation(registers);
+  const deadline = sharedBy(updates);
+  const base = await (reservation?.read(key, deadline) ?? registers.read(key, {}, deadline, lostForMs).then(heldIn));
+  let batch = new UpdateBatch(key, base, reservation);
   for (const update of updates) update.waitsFor = "turn";
   for (const update of updates) {
     if (update.isOver) continue;

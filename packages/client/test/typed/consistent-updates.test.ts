@@ -1,4 +1,5 @@
 /** Updates of one register: those of a client share their rounds, and those of several clients all get through (I384, I385). */
+import { setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import {
   ConditionFailedError,
@@ -122,4 +123,25 @@ test("an update whose value is too large fails alone, and those that wait with i
     { reason: { code: "too-large", effect: "none" } },
     { value: { value: "abc" } },
   ]);
+});
+
+test("an update gets through although a patch follows each of its reads, and keeps the expiry", async () => {
+  const node = await startMemoryNode();
+  onTestFinished(() => node.close());
+  const [mine, other] = [1, 2].map(() =>
+    Kvorum.over(node, PATIENT).consistentBucket("pages", { codec: json<{ views: number; title?: string }>() }),
+  );
+  await mine!.put("home", { views: 0 }, { ttl: 600 });
+  const { expires } = (await mine!.get("home"))!;
+  const patches: Promise<unknown>[] = [];
+  const updated = await mine!.update("home", async (page) => {
+    if (patches.length === 20) throw new Error("the update starves");
+    const patch = other!.patch("home", { increment: { "/views": 1 } });
+    // From the fifth run on, the patch waits for this update.
+    await (patches.push(patch) < 5 ? patch : Promise.race([patch, setTimeout(20)]));
+    return { ...page!, title: "Home" };
+  });
+  await Promise.all(patches);
+  expect(updated).toMatchObject({ value: { title: "Home" }, expires });
+  expect(await mine!.get("home")).toMatchObject({ value: { views: patches.length, title: "Home" }, expires });
 });

@@ -1,0 +1,49 @@
+/**
+ * The read and the write of an update that has lost again and again. Updates take turns, but puts and patches do not, and could come between
+ * for ever. So this one runs as a transaction that reserves its key, and other writers wait for up to a second (SPEC, I385).
+ */
+import { randomUUID } from "node:crypto";
+import type { Operation, OperationResult } from "@kvorum/core/client";
+import { ConditionFailedError } from "../errors.js";
+import { itemKeyOf, type Key } from "../key.js";
+import type { WriteResult } from "../request-options.js";
+import type { Deadline } from "../waits/deadline.js";
+import type { ConsistentPutOptions } from "./options.js";
+import { heldFrom, type Held, type Registers } from "./registers.js";
+
+export class Reservation {
+  readonly #idempotencyKey = randomUUID();
+
+  constructor(readonly registers: Registers<unknown>) {}
+
+  async read(key: Key, deadline: Deadline): Promise<Held | undefined> {
+    return heldFrom(await this.#send({ op: "get", bucket: this.registers.name, ...itemKeyOf(key) }, deadline));
+  }
+
+  /** Like {@link Registers.write}. */
+  async write(
+    key: Key,
+    bytes: Uint8Array,
+    contentType: string,
+    options: ConsistentPutOptions,
+    deadline: Deadline,
+  ): Promise<Pick<WriteResult, "version" | "expires" | "trace">> {
+    const { ifVersion, ifAbsent } = options;
+    const put = this.registers.putOperation(itemKeyOf(key), bytes, contentType, options);
+    const result = await this.#send({ ...put, ifVersion, ifAbsent }, deadline);
+    if (result === undefined) throw new ConditionFailedError("the key has changed since it was read");
+    return { version: result.version, expires: result.expiresAtMs };
+  }
+
+  /** Undefined if the operation's condition has failed. */
+  async #send(operation: Operation, deadline: Deadline): Promise<OperationResult | undefined> {
+    const isRead = operation.op === "get";
+    const { results } = await this.registers.transport.transact([operation], {
+      timeoutMs: deadline.left(isRead ? "read" : "write"),
+      signal: deadline.ends.signal,
+      idempotencyKey: this.#idempotencyKey,
+      reservation: isRead ? "make" : "use",
+    });
+    return results[0];
+  }
+}
