@@ -2,19 +2,19 @@
  * The read and the write of an update that has lost again and again. Updates take turns, but puts and patches do not, and could come between
  * for ever. So this one runs as a transaction that reserves its key, and other writers wait for up to a second (SPEC, I385).
  */
-import { randomUUID } from "node:crypto";
 import type { Operation, OperationResult } from "@kvorum/core/client";
 import { ConditionFailedError } from "../errors.js";
 import { itemKeyOf, type Key } from "../key.js";
 import type { WriteResult } from "../request-options.js";
+import { Reservation } from "../transactions/reservation.js";
 import type { Deadline } from "../waits/deadline.js";
 import type { ConsistentPutOptions } from "./options.js";
 import { heldFrom, type Held, type Registers } from "./registers.js";
 
-export class Reservation {
-  readonly #idempotencyKey = randomUUID();
-
-  constructor(readonly registers: Registers<unknown>) {}
+export class UpdateReservation extends Reservation {
+  constructor(readonly registers: Registers<unknown>) {
+    super(registers.transport);
+  }
 
   async read(key: Key, deadline: Deadline): Promise<Held | undefined> {
     return heldFrom(await this.#send({ op: "get", bucket: this.registers.name, ...itemKeyOf(key) }, deadline));
@@ -38,11 +38,10 @@ export class Reservation {
   /** Undefined if the operation's condition has failed. */
   async #send(operation: Operation, deadline: Deadline): Promise<OperationResult | undefined> {
     const isRead = operation.op === "get";
-    const { results } = await this.registers.transport.transact([operation], {
+    const { results } = await this.transport.transact([operation], {
       timeoutMs: deadline.left(isRead ? "read" : "write"),
       signal: deadline.ends.signal,
-      idempotencyKey: this.#idempotencyKey,
-      reservation: isRead ? "make" : "use",
+      ...this.naming([operation]),
     });
     return results[0];
   }

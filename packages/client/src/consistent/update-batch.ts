@@ -2,7 +2,7 @@
 import { keeping } from "../buckets/kept.js";
 import type { Key } from "../key.js";
 import type { Expiry, Held } from "./registers.js";
-import type { Reservation } from "./reservation.js";
+import type { UpdateReservation } from "./reservation.js";
 import { sharedBy, type Tried, type Update } from "./update.js";
 
 type Expiring = Held & { readonly expiry: Expiry };
@@ -24,7 +24,7 @@ export class UpdateBatch {
     readonly key: Key,
     readonly base: Held | undefined,
     /** Set if it has read `base`. */
-    readonly reservation?: Reservation,
+    readonly reservation?: UpdateReservation,
   ) {
     this.held = base && { ...base, expiry: keeping(base.expires) };
   }

@@ -8,7 +8,7 @@ import { ConditionFailedError, ValidationError } from "../errors.js";
 import { nameOf, type Key } from "../key.js";
 import type { Versioned } from "./options.js";
 import { heldIn } from "./registers.js";
-import { Reservation } from "./reservation.js";
+import { UpdateReservation } from "./reservation.js";
 import { UpdateBatch } from "./update-batch.js";
 import { sharedBy, type Update } from "./update.js";
 
@@ -39,8 +39,9 @@ export class UpdateLines {
       this.#lines.set(name, line);
       // Updates that come during the round must see what was written before their call, so they wait for the next read.
       const updates = alone-- > 0 ? [first] : [...line];
+      const reservation = first.losses < LOSSES_TO_RESERVE ? undefined : new UpdateReservation(first.registers);
       try {
-        await round(key, first, updates);
+        await round(key, first, updates, reservation);
       } catch (error) {
         // A refusal, such as that of a value which is too large, may be the fault of one of them.
         if (error instanceof ValidationError && error.effect === "none" && updates.length > 1) {
@@ -48,16 +49,21 @@ export class UpdateLines {
           for (const update of updates) update.waitsFor = "turn";
         } else recover(line, error);
       }
+      reservation?.release();
       line = line.filter(({ isOver }) => !isOver);
     }
     this.#lines.delete(name);
   }
 }
 
-async function round(key: Key, { registers, losses, begunMs }: Update<unknown>, updates: Line): Promise<void> {
+async function round(
+  key: Key,
+  { registers, losses, begunMs }: Update<unknown>,
+  updates: Line,
+  reservation: UpdateReservation | undefined,
+): Promise<void> {
   for (const update of updates) update.waitsFor = "read";
   const lostForMs = losses === 0 ? 0 : Math.ceil(performance.now() - begunMs);
-  const reservation = losses < LOSSES_TO_RESERVE ? undefined : new Reservation(registers);
   const deadline = sharedBy(updates);
   const base = await (reservation?.read(key, deadline) ?? registers.read(key, {}, deadline, lostForMs).then(heldIn));
   let batch = new UpdateBatch(key, base, reservation);

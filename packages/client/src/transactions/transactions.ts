@@ -4,16 +4,15 @@ import { isWrite, sharedLimits, type Operation, type Transacted } from "@kvorum/
 import { contentionPauseMs } from "./contention.js";
 import type { ConsistentKinds } from "../consistent/kinds.js";
 import { TimeoutError, ValidationError } from "../errors.js";
-import type { TransactOptions } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
 import { pause } from "../waits/aborts.js";
 import { Deadline } from "../waits/deadline.js";
 import { KeyTurns, type KeyTurn } from "./key-turns.js";
+import { Reservation, type Naming } from "./reservation.js";
 import { Run, type Send } from "./run.js";
 import type { Transaction, TransactionOptions } from "./transaction.js";
 
 type Work<R> = (tx: Transaction) => R | Promise<R>;
-type Naming = Pick<TransactOptions, "idempotencyKey" | "reservation">;
 
 const LOSSES_TO_RESERVE = 2;
 
@@ -39,21 +38,23 @@ export class Transactions {
     let isWriter = false;
     const ordered = new Set<string>();
     const sender =
-      (naming: Naming): Send =>
+      (naming: Naming, reservation?: Reservation): Send =>
       (operations) =>
-        this.#send(operations, deadline, naming, ordered);
+        this.#send(operations, deadline, reservation?.naming(operations) ?? naming, ordered);
     try {
       for (let losses = 0; ; losses++) {
         const runBegunMs = performance.now();
         const run = new Run({ deadline, closed, ordered, send: sender({}) });
         // Quicker writers could come between its reads and its commit for ever. A reservation makes them wait.
-        const reserves = isWriter && losses >= LOSSES_TO_RESERVE;
-        const idempotencyKey = randomUUID();
-        const reading = reserves ? ({ idempotencyKey, reservation: "make" } as const) : {};
-        if (earlier !== undefined) await run.preload(earlier, sender(reading));
-        const committing = { idempotencyKey, reservation: reserves ? "use" : undefined } as const;
-        const ended = await this.#attempt(run, work, deadline, earlier === undefined, sender(committing));
-        if (ended !== undefined) return ended.result;
+        const reservation = isWriter && losses >= LOSSES_TO_RESERVE ? new Reservation(this.transport) : undefined;
+        try {
+          if (earlier !== undefined) await run.preload(earlier, sender({}, reservation));
+          const commit = sender({ idempotencyKey: randomUUID() }, reservation);
+          const ended = await this.#attempt(run, work, deadline, earlier === undefined, commit);
+          if (ended !== undefined) return ended.result;
+        } finally {
+          reservation?.release();
+        }
         earlier = run;
         isWriter ||= run.hasWrites;
         turn ??= this.#turns.take([...run.named.keys()]);

@@ -1,0 +1,36 @@
+/** Keeps other writers from the keys of a read until the write that follows it, for up to a second (decision 70). */
+import { randomUUID } from "node:crypto";
+import { isWrite, type Operation } from "@kvorum/core/client";
+import type { TransactOptions } from "../request-options.js";
+import type { Transport } from "../transports/transport.js";
+
+export type Naming = Pick<TransactOptions, "idempotencyKey" | "reservation">;
+
+/** By then the reservation has lapsed. */
+const RELEASE_TIMEOUT_MS = 1_000;
+
+export class Reservation {
+  readonly #idempotencyKey = randomUUID();
+  /** One of the reads, until a write takes their keys over. */
+  #unused: Operation | undefined;
+
+  constructor(readonly transport: Transport) {}
+
+  /** The options of a request that is about to be sent: reads make the reservation, and writes use it. */
+  naming(operations: readonly Operation[]): Naming {
+    const writes = operations.some(isWrite);
+    this.#unused = writes ? undefined : operations[0];
+    return { idempotencyKey: this.#idempotencyKey, reservation: writes ? "use" : "make" };
+  }
+
+  /** Frees the keys if no write has followed. Any request that uses a reservation ends it, whether or not its condition holds. Nobody waits for this one. */
+  release(): void {
+    if (this.#unused === undefined) return;
+    const options = {
+      idempotencyKey: this.#idempotencyKey,
+      reservation: "use",
+      timeoutMs: RELEASE_TIMEOUT_MS,
+    } as const;
+    this.transport.transact([{ ...this.#unused, op: "check", ifAbsent: true }], options).catch(() => {});
+  }
+}

@@ -1,0 +1,32 @@
+/** A reservation that no write follows is given back (I385). */
+import { expect, onTestFinished, test, vi } from "vitest";
+import { json, Kvorum } from "../../src/index.js";
+import { startMemoryNode } from "../../src/testing/memory-node.js";
+
+test.each([
+  ["update", 4],
+  ["transaction", 2],
+] as const)("%s frees its reserved key when its function throws", async (call, losses) => {
+  const node = await startMemoryNode();
+  onTestFinished(() => node.close());
+  const kv = Kvorum.over(node, { timeout: 60_000 });
+  const seats = kv.consistentBucket("seats", { codec: json<number>() });
+  await seats.put("free", losses);
+  const transact = vi.spyOn(node, "transact");
+  const book = async (free = 0): Promise<number> => {
+    if (free === 0) throw new Error("sold out");
+    await seats.put("free", free - 1);
+    return free - 1;
+  };
+  const booking =
+    call === "update"
+      ? seats.update("free", book)
+      : kv.transaction(async (tx) => tx.put(seats, "free", await book(await tx.get(seats, "free"))));
+  await expect(booking).rejects.toThrow("sold out");
+  const [made, used] = transact.mock.calls.slice(-2).map(([, options]) => options);
+  expect([made, used]).toMatchObject([
+    { reservation: "make" },
+    { reservation: "use", idempotencyKey: made?.idempotencyKey },
+  ]);
+  await seats.put("free", 9, { ifVersion: (await seats.get("free"))?.version });
+});
