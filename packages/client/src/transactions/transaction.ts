@@ -27,5 +27,5 @@ export interface TransactionPutOptions {
   readonly ttl?: number | undefined;
 }
 
-/** `timeout` covers all runs of the function, and is 30,000 ms by default. Each request in it has at most the client's timeout. */
+/** `timeout` covers all runs of the function, and is 30,000 ms by default. Each request in it has at most the client's timeout, but a commit with an unknown outcome is repeated. */
 export interface TransactionOptions extends CallOptions {}

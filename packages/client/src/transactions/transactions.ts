@@ -10,6 +10,7 @@ import { Deadline } from "../waits/deadline.js";
 import { KeyTurns, type KeyTurn } from "./key-turns.js";
 import { Reservation, type Naming } from "./reservation.js";
 import { Run, type Send } from "./run.js";
+import { settled } from "./settled.js";
 import type { Transaction, TransactionOptions } from "./transaction.js";
 
 type Work<R> = (tx: Transaction) => R | Promise<R>;
@@ -114,6 +115,6 @@ export class Transactions {
       const inner = send;
       send = () => this.kinds.using(name, ordered.has(name), deadline, inner);
     }
-    return send();
+    return writes ? settled(send, deadline) : send();
   }
 }

@@ -1,6 +1,6 @@
 /** `kv.transaction` on the fake, which is a real node (I379). */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { json, text, type Transaction } from "../../src/index.js";
+import { json, KvorumError, text, TimeoutError, UnreachableError, type Transaction } from "../../src/index.js";
 import { openFake } from "../../src/testing.js";
 
 async function bank() {
@@ -94,6 +94,30 @@ test("a commit whose answer is lost takes effect once", async () => {
   kv.injectFailure({ operation: "commit", key: "b", how: "lost-answer", times: 2 });
   await transfer("a", "b", 10);
   expect(await amounts()).toEqual([90, 110]);
+});
+
+test("a commit in doubt is repeated beyond the time of one request, and stays in doubt until it is answered", async () => {
+  const { kv, accounts, transfer, amounts } = await bank();
+  const { transport } = accounts.registers;
+  const send = transport.transact.bind(transport);
+  const lost = (): Error => new TimeoutError("write", 5_000, { effect: "unknown" });
+  const transact = vi
+    .spyOn(transport, "transact")
+    .mockImplementationOnce(send)
+    .mockImplementationOnce(send)
+    .mockImplementationOnce((...commit) => send(...commit).then(() => Promise.reject(lost())))
+    .mockRejectedValueOnce(new UnreachableError("no member took the request"));
+  await transfer("a", "b", 10);
+  expect(await amounts()).toEqual([90, 110]);
+
+  const clear = (): Promise<void> => kv.transaction((tx) => tx.delete(accounts, "a"));
+  transact.mockRejectedValueOnce(lost()).mockRejectedValueOnce(new KvorumError("unauthorized", "revoked"));
+  await expect(clear()).rejects.toMatchObject({ code: "unauthorized", effect: "unknown" });
+  transact.mockRejectedValueOnce(new UnreachableError("no member took the request"));
+  await expect(clear()).rejects.toMatchObject({ code: "unreachable", effect: "none" });
+  transact.mockImplementation(() => Promise.reject(lost()));
+  const hurried = kv.transaction((tx) => tx.delete(accounts, "a"), { timeout: 100 });
+  await expect(hurried).rejects.toMatchObject({ code: "timeout", timeoutMs: 100 });
 });
 
 test("many transfers between two accounts all get through", async () => {
