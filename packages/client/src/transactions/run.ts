@@ -8,7 +8,7 @@ import { contentTypeOf, keeping } from "../buckets/kept.js";
 import { taken } from "../buckets/known-options.js";
 import type { ConsistentCollection } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
-import { heldFrom, type Registers } from "../consistent/registers.js";
+import { heldFrom, type Expiry, type Registers } from "../consistent/registers.js";
 import { KvorumError, ValidationError } from "../errors.js";
 import { itemKeyOf, itemOf, nameOf as nameOfKey, shownKey, type Key } from "../key.js";
 import type { Deadline } from "../waits/deadline.js";
@@ -18,6 +18,12 @@ export type Names = Pick<Operation, "bucket" | "key" | "sort">;
 type Place<T> = ConsistentBucket<T> | ConsistentCollection<T>;
 /** A key, and what a read has found. */
 type Found = Names & OperationResult;
+
+/** What a value hands on to the one that replaces it. */
+interface Kept {
+  readonly contentType: string;
+  readonly expiry: Expiry;
+}
 
 export type Send = (operations: readonly Operation[]) => Promise<Transacted>;
 
@@ -46,6 +52,8 @@ export class Run implements Transaction {
   readonly named = new Map<string, Names>();
   readonly #reads = new Map<string, Found>();
   readonly #writes = new Map<string, Promise<Operation>>();
+  /** What the last write of each key has given it; undefined after a delete. */
+  readonly #given = new Map<string, Kept | undefined>();
   /** Read at the same moment as `#reads`, but not asked for yet. */
   readonly #spare = new Map<string, Found>();
   /** Each key that the function has tried to read. */
@@ -79,21 +87,25 @@ export class Run implements Transaction {
     const { registers, names } = this.#name(place, key);
     const { ttl } = taken("tx.put", options);
     refuse(ttl === undefined ? undefined : ttlProblem(ttl));
-    // As in `update`, a value that was read keeps its content type and its expiry.
-    const held = heldFrom(this.#reads.get(nameOf(names)));
-    const contentType = contentTypeOf(registers.codec, held === undefined ? [] : [held]);
-    const expiry = ttl === undefined && held !== undefined ? keeping(held.expires) : { ttl };
+    const name = nameOf(names);
+    // As in `update`, a value that the run has read or written keeps its content type and its expiry.
+    const held = heldFrom(this.#reads.get(name));
+    const kept = this.#given.has(name) ? this.#given.get(name) : held && { ...held, expiry: keeping(held.expires) };
+    const contentType = contentTypeOf(registers.codec, kept === undefined ? [] : [kept]);
+    const expiry = ttl === undefined && kept !== undefined ? kept.expiry : { ttl };
     const bytes = registers.encoded(value, held?.version, this.#options.deadline);
     const write = Promise.resolve(bytes).then((each) => registers.putOperation(names, each, contentType, expiry));
     // An error of the codec is thrown by `operations`.
     write.catch(() => {});
-    this.#writes.set(nameOf(names), write);
+    this.#writes.set(name, write);
+    this.#given.set(name, { contentType, expiry });
   }
 
   delete<T>(place: Place<T>, key: Key, options: object = {}): void {
     taken("tx.delete", options);
     const { names } = this.#name(place, key);
     this.#writes.set(nameOf(names), Promise.resolve({ op: "delete", ...names }));
+    this.#given.set(nameOf(names), undefined);
   }
 
   get hasWrites(): boolean {

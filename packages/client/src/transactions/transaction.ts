@@ -13,7 +13,7 @@ export interface Transaction {
   get<T>(bucket: ConsistentBucket<T>, key: Key): Promise<T | undefined>;
   get<T>(collection: ConsistentCollection<T>, sort: string): Promise<T | undefined>;
   /**
-   * Writes the value when the function has ended. `ttl`: seconds until it expires. Without it, a value that the function has read keeps its
+   * Writes the value when the function has ended. `ttl`: seconds until it expires. Without it, a value that the function has read or written keeps its
    * expiry, as in `update`, and any other gets the bucket's.
    */
   put<T>(bucket: ConsistentBucket<T>, key: Key, value: NoInfer<T>, options?: TransactionPutOptions): void;

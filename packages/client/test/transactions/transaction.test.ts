@@ -200,3 +200,17 @@ test("a value that was read keeps its expiry or its lack of one, and any other g
   expect(forever).toEqual({ value: "2", version: expect.any(String) });
   for (const other of others) expect(other?.expires).toBeLessThanOrEqual(Date.now() + 60_000);
 });
+
+test("a put keeps the expiry of the run's own put, and not that of a value which the run has deleted", async () => {
+  const { kv, accounts } = await bank();
+  await accounts.put("b", 1, { ttl: 600 });
+  await kv.transaction(async (tx) => {
+    tx.put(accounts, "new", 1, { ttl: 600 });
+    tx.put(accounts, "new", ((await tx.get(accounts, "new")) ?? 0) + 1);
+    await tx.get(accounts, "b");
+    tx.delete(accounts, "b");
+    tx.put(accounts, "b", 2);
+  });
+  expect(await accounts.get("new")).toMatchObject({ value: 2, expires: expect.any(Number) });
+  expect(await accounts.get("b")).toEqual({ value: 2, version: expect.any(String) });
+});
