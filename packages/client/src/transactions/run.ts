@@ -2,6 +2,7 @@
  * One run of a transaction's function. It notes the version of each key that it reads, and keeps the writes for the commit. Each request for
  * further keys also checks those that were read before, so the function never sees values of different moments (SPEC, I379).
  */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { keyNamesProblem, sharedLimits, ttlProblem, valueBytesOf } from "@kvorum/core/client";
 import type { Operation, OperationResult, Transacted } from "@kvorum/core/client";
 import { contentTypeOf, keeping } from "../buckets/kept.js";
@@ -36,6 +37,8 @@ export interface RunOptions {
   readonly ordered: Set<string>;
 }
 
+const ENDED = "the transaction has ended; await all that uses `tx` inside its function";
+
 function nameOf(names: Names): string {
   return nameOfKey(names.bucket, names);
 }
@@ -62,7 +65,10 @@ export class Run implements Transaction {
   readonly #wanted = new Map<string, Names>();
   /** Requests are sent one after the other, because each checks what the earlier ones have found. */
   #reading: Promise<void> = Promise.resolve();
+  /** The calls of `get` that have not settled. */
+  readonly #getting = new Set<Promise<unknown>>();
   #hasEnded = false;
+  #isUsedLate = false;
 
   constructor(options: RunOptions) {
     this.#options = options;
@@ -76,7 +82,16 @@ export class Run implements Transaction {
     for (const [at, each] of keys.entries()) this.#spare.set(nameOf(each), { ...namesIn(each), ...results[at] });
   }
 
-  async get<T>(place: Place<T>, key: Key, options: object = {}): Promise<T | undefined> {
+  get<T>(place: Place<T>, key: Key, options: object = {}): Promise<T | undefined> {
+    const getting = this.#get(place, key, options);
+    const forget = (): boolean => this.#getting.delete(getting);
+    // Reads fail together, and the function stops at the first that it awaits. The others must not end the process as unhandled rejections.
+    getting.then(forget, forget);
+    this.#getting.add(getting);
+    return getting;
+  }
+
+  async #get<T>(place: Place<T>, key: Key, options: object): Promise<T | undefined> {
     taken("tx.get", options);
     const { registers, names } = this.#name(place, key);
     const held = heldFrom(await (this.#writes.get(nameOf(names)) ?? this.#read(names)));
@@ -116,6 +131,15 @@ export class Run implements Transaction {
     this.#hasEnded = true;
   }
 
+  /** Ends a run whose function has returned. Writes that follow a read which it has not awaited would be missing from the commit, so they fail the run. */
+  async finish(): Promise<void> {
+    this.end();
+    if (this.#getting.size === 0) return;
+    await Promise.all(this.#getting);
+    await nextTurn();
+    if (this.#isUsedLate) refuse(ENDED);
+  }
+
   /** The commit: the writes, on the condition that all keys that were read are unchanged. Empty if there are no writes. */
   async operations(): Promise<Operation[]> {
     if (this.#writes.size === 0) return [];
@@ -135,7 +159,8 @@ export class Run implements Transaction {
         "bad-parameter",
         "a transaction takes buckets that its client's consistentBucket() gave",
       );
-    if (this.#hasEnded) refuse("the transaction has ended; await all that uses `tx` inside its function");
+    this.#isUsedLate = this.#hasEnded;
+    if (this.#isUsedLate) refuse(ENDED);
     const item = "key" in place ? itemOf(place.key, key as string) : itemKeyOf(key);
     const names = { bucket: registers.name, ...item };
     refuse(keyNamesProblem(names));
@@ -159,7 +184,11 @@ export class Run implements Transaction {
     // A failed request fails the reads that wait for it, but not those that the function begins later.
     if (this.#wanted.size === 0) this.#reading = this.#reading.then(fetch, fetch);
     this.#wanted.set(name, names);
-    await this.#reading;
+    await this.#reading.catch((error: unknown) => {
+      // The function may catch the error. The next run's preload could not.
+      if (!this.isOutdated) this.#asked.delete(name);
+      throw error;
+    });
     return this.#reads.get(name) as Found;
   }
 

@@ -85,6 +85,7 @@ export class Transactions {
     let result: R;
     try {
       result = await deadline.within("change", (async () => work(run))());
+      await run.finish();
     } catch (error) {
       if (run.isOutdated) return undefined;
       throw error;

@@ -214,3 +214,44 @@ test("a put keeps the expiry of the run's own put, and not that of a value which
   expect(await accounts.get("new")).toMatchObject({ value: 2, expires: expect.any(Number) });
   expect(await accounts.get("b")).toEqual({ value: 2, version: expect.any(String) });
 });
+
+test("reads that the function has begun but not yet awaited are no unhandled rejections when the run is outdated", async () => {
+  const { kv, accounts } = await bank();
+  let runs = 0;
+  const found = await kv.transaction(async (tx) => {
+    await tx.get(accounts, "a");
+    if (runs++ === 0) await accounts.put("a", 1);
+    const [b, c] = [tx.get(accounts, "b"), tx.get(accounts, "c")];
+    return [await b, await c];
+  });
+  expect([runs, found]).toEqual([2, [100, undefined]]);
+});
+
+test("a write after a read that was not awaited fails the whole transaction, and an unused read does not", async () => {
+  const { kv, accounts, amounts } = await bank();
+  const forgetful = kv.transaction((tx) => {
+    tx.put(accounts, "a", 90);
+    tx.get(accounts, "b")
+      .then((b = 0) => tx.put(accounts, "b", b + 10))
+      .catch(() => {});
+  });
+  await expect(forgetful).rejects.toThrow(/await all that uses `tx`/);
+  expect(await amounts()).toEqual([100, 100]);
+  await kv.transaction((tx) => {
+    void tx.get(accounts, "b");
+    tx.put(accounts, "a", 1);
+  });
+  expect(await amounts()).toEqual([1, 100]);
+});
+
+test("a refused read that the function catches does not fail its next run", async () => {
+  const { kv, accounts, amounts } = await bank();
+  let runs = 0;
+  await kv.transaction(async (tx) => {
+    await tx.get(accounts, { key: "a", sort: "s" }).catch(() => {});
+    const a = (await tx.get(accounts, "a")) ?? 0;
+    if (runs++ === 0) await accounts.put("a", 1);
+    tx.put(accounts, "a", a + 1);
+  });
+  expect(await amounts()).toEqual([2, 100]);
+});
