@@ -1,6 +1,7 @@
 /** The three requests of which locks consist. The client sends them to a consistent bucket, the command line over HTTP. */
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
-import { ConditionFailedError } from "../errors.js";
+import { ConditionFailedError, KvorumError } from "../errors.js";
+import { isPassing } from "../passing.js";
 
 /** The consistent bucket of locks that name none. */
 export const LOCKS_BUCKET = "_locks";
@@ -14,6 +15,8 @@ export interface LockKeys {
   put(name: string, holder: string, write: LockWrite): Promise<string | undefined>;
   /** False if the key has another version. */
   delete(name: string, ifVersion: string): Promise<boolean>;
+  /** Whether a request that has failed with this error may succeed later. */
+  isPassing(error: unknown): boolean;
 }
 
 export interface LockWrite {
@@ -38,6 +41,7 @@ export function lockKeysIn(bucket: ConsistentBucket<Uint8Array>): LockKeys {
     },
     delete: async (name, ifVersion) =>
       (await bucket.delete(name, { ifVersion }).then(() => true, unlessFailed)) ?? false,
+    isPassing: (error) => error instanceof KvorumError && isPassing(error),
   };
 }
 

@@ -25,11 +25,12 @@ const TTL_DEFAULT_SECONDS = 30;
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 250;
 
-/** Undefined if another holder has the lock. */
+/** Undefined if another holder has the lock. `unanswered`: the holders of earlier tries whose write has failed, and may still have taken the lock. */
 export async function tryLock(
   locks: LockKeys,
   name: string,
   { ttl = TTL_DEFAULT_SECONDS, signal }: LockOptions,
+  unanswered = new Set<string>(),
 ): Promise<Lock | undefined> {
   const most = sharedLimits.lockTtlSecondsMax;
   if (!Number.isInteger(ttl) || ttl < 1 || ttl > most)
@@ -37,18 +38,21 @@ export async function tryLock(
       "bad-parameter",
       `a lock's ttl is a whole number of seconds from 1 to ${most}, not ${ttl}`,
     );
-  // A read costs less than a write that fails.
-  while ((await locks.get(name, signal)) === undefined) {
+  for (;;) {
+    // A read costs less than a write that fails.
+    const found = await locks.get(name, signal);
+    if (found !== undefined && !unanswered.has(found.holder)) return undefined;
     const [holder, sinceMs] = [randomUUID(), performance.now()];
+    unanswered.add(holder);
     // Not aborted by `signal`: a write that was given up would hold the lock for its whole TTL.
-    const version = await locks.put(name, holder, { ifVersion: undefined, ttl });
-    if (version === undefined) break;
+    const version = await locks.put(name, holder, { ifVersion: found?.version, ttl });
+    unanswered.delete(holder);
+    if (version === undefined) return undefined;
     const lease = { locks, name, holder, ttl, version, sinceMs };
     if (leftOf(lease) > 0 && signal?.aborted !== true) return new Lock(lease);
     await locks.delete(name, version);
     signal?.throwIfAborted();
   }
-  return undefined;
 }
 
 export async function waitForLock(locks: LockKeys, name: string, options: LockWaitOptions): Promise<Lock> {
@@ -56,9 +60,16 @@ export async function waitForLock(locks: LockKeys, name: string, options: LockWa
   if (typeof timeout !== "number" || !(timeout >= 0))
     throw new ValidationError("bad-parameter", `a lock's timeout is a number of milliseconds, not ${timeout}`);
   const endMs = performance.now() + timeout;
+  const unanswered = new Set<string>();
+  let isWaiting = false;
+  // Only the first try fails at once. A program that waits for a holder must outlast the outages that the holder does.
+  const unlessPassing = (error: unknown): undefined => {
+    if (!isWaiting || !locks.isPassing(error) || performance.now() >= endMs) throw error;
+  };
   for (let pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
-    const lock = await tryLock(locks, name, options);
+    const lock = await tryLock(locks, name, options, unanswered).catch(unlessPassing);
     if (lock !== undefined) return lock;
+    isWaiting = true;
     const leftMs = endMs - performance.now();
     if (leftMs <= 0) throw new TimeoutError(`another holder still had the lock after ${timeout} ms`, timeout);
     await pause(Math.min(leftMs, Math.random() * pauseMs), { signal, closed: locks.closed });

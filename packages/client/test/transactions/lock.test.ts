@@ -1,7 +1,7 @@
 /** Locks (I380): on the fake, and their renewal in virtual time. */
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { LockKeys } from "../../src/locks/lock-keys.js";
-import { tryLock } from "../../src/locks/take-lock.js";
+import { tryLock, waitForLock } from "../../src/locks/take-lock.js";
 import type { Lock } from "../../src/index.js";
 import { openFake } from "../../src/testing.js";
 
@@ -37,8 +37,9 @@ describe("a lock with a TTL of ten seconds", () => {
     const locks: LockKeys = {
       closed: new AbortController().signal,
       get: async () => key.value,
+      isPassing: (error) => (error as Error).message !== "forbidden",
       async put(_, holder, { ifVersion }) {
-        if (key.trouble === "no majority") throw new Error(key.trouble);
+        if (key.trouble === "no majority" || key.trouble === "forbidden") throw new Error(key.trouble);
         if (key.value?.version !== ifVersion) return undefined;
         key.value = { holder, version: `v${++key.writes}` };
         if (key.trouble === "lost answer") throw new Error(key.trouble);
@@ -50,7 +51,7 @@ describe("a lock with a TTL of ten seconds", () => {
         return true;
       },
     };
-    return { key, lock: (await tryLock(locks, "job", { ttl: 10 })) as Lock };
+    return { key, locks, lock: (await tryLock(locks, "job", { ttl: 10 })) as Lock };
   }
 
   test("is renewed, also after a lost answer, keeps its token, and is not renewed after its release", async () => {
@@ -63,6 +64,32 @@ describe("a lock with a TTL of ten seconds", () => {
     await lock.release();
     expect([key.value, vi.getTimerCount()]).toEqual([undefined, 0]);
   });
+
+  test("goes to a waiter after an outage, also if the waiter's own unanswered write has taken it", async () => {
+    const { key, locks, lock } = await held();
+    const waiting = waitForLock(locks, "job", { ttl: 600, timeout: 10_000 });
+    await vi.advanceTimersByTimeAsync(100);
+    await lock.release();
+    for (const trouble of ["no majority", "lost answer", ""]) {
+      key.trouble = trouble;
+      await vi.advanceTimersByTimeAsync(1_000);
+    }
+    expect((await waiting).token).toBe(key.value?.version);
+  });
+
+  test.each(["no majority", "forbidden"])(
+    "is not waited for beyond the timeout, or by a newcomer: %s",
+    async (trouble) => {
+      const { key, locks, lock } = await held();
+      const waiting = waitForLock(locks, "job", trouble === "forbidden" ? {} : { timeout: 1_000 }).catch(String);
+      await vi.advanceTimersByTimeAsync(100);
+      key.trouble = trouble;
+      await lock.release();
+      await vi.advanceTimersByTimeAsync(1_500);
+      expect(await waiting).toContain(trouble);
+      await expect(waitForLock(locks, "job", {})).rejects.toThrow(trouble);
+    },
+  );
 
   test("signals its loss before the cluster can give it to another", async () => {
     const { key, lock } = await held();

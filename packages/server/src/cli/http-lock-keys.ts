@@ -1,6 +1,7 @@
 /** The requests of a lock, over HTTP. */
 import { randomUUID } from "node:crypto";
 import type { LockKeys } from "@kvorum/client/internal";
+import { ConnectionError } from "./http/connection-error.js";
 import { expect } from "./http/replies.js";
 import { keyPath } from "./http/paths.js";
 import type { KvorumApi } from "./api.js";
@@ -38,6 +39,8 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
       const reply = await http.send({ method: "DELETE", path: keyPath(bucket, name), headers: headersOf(ifVersion) });
       return expect(reply, 204, 412).status === 204;
     },
+    isPassing: (error) =>
+      error instanceof ConnectionError || (error instanceof CliError && [429, 503].includes(error.problem.status ?? 0)),
   };
 }
 
