@@ -55,7 +55,7 @@ export function putCommandOf(
 ): PutCommand {
   const { w, sloppy = true, ifAbsent = false, ifVersion, explain, own, changes, touch, patch, keepsValue } = options;
   const { value, contentType, ttlSeconds, expiresAtMs, context } = write;
-  const ifMatch = ifVersion === undefined ? undefined : [ifVersion];
+  const ifMatch: PutCommand["ifMatch"] = ifVersion === undefined ? undefined : ifVersion === "*" ? "any" : [ifVersion];
   const named = { id, value, contentType, ttlSeconds, expiresAtMs, context, ifMatch, keepsValue };
   return {
     kind: "put",

@@ -79,7 +79,7 @@ const waits: Readonly<Record<Wait, string>> = {
   read: "there was no answer to the read",
   write: "there was no answer to the write",
   turn: "an earlier update of this key by this process had not ended (one inside the other's `change` waits for itself)",
-  change: "the `change` function had not ended",
+  change: "the program's function had not ended",
   codec: "the codec had not ended",
 };
 

@@ -26,7 +26,9 @@ test("of many creators one wins, and a version holds for one write", async () =>
   expect(await collect(names.keys())).toEqual(["ada"]);
   await names.delete("ada", { ifVersion: version });
   expect(await rejection(names.delete("ada", { ifVersion: version }))).toMatchObject(refusal);
+  expect(await rejection(names.put("ada", "e", { ifVersion: "*" }))).toMatchObject(refusal);
   await names.put("ada", "f", { ifAbsent: true });
+  await names.put("ada", "g", { ifVersion: "*" });
 });
 
 test("a write whose answer was lost does not fail for itself, and a patch counts once", async () => {

@@ -139,7 +139,9 @@ describe("the command line", () => {
       expect([exit, json]).toMatchObject([1, { type: "urn:kvorum:condition-failed" }]);
     }
     expect((await kvorum(`delete names ada --if-version "${second}"`)).exit).toBe(0);
+    expect((await kvorum("put names ada 4 --if-version *")).exit).toBe(1);
     expect((await kvorum("put names ada 4 --json")).json).toMatchObject({ version: expect.any(String) });
+    expect((await kvorum("put names ada 5 --if-version *")).exit).toBe(0);
     expect((await kvorum("hot --limit 50")).out).toContain("names/ada");
   });
 

@@ -83,6 +83,7 @@ function headerSafe(context: string): string {
 }
 
 function entityTagOf(version: string): string {
+  if (version === "*") return version;
   const [, , bare] = /^("?)([\x21\x23-\x7e]+)\1$/.exec(version) ?? [];
   if (bare !== undefined) return `"${bare}"`;
   throw usageError(`--if-version is ${JSON.stringify(version)}: it takes a version as kvorum get and put print it`);
