@@ -55,6 +55,8 @@ export interface RiskFacts {
   readonly quorum: number;
   /** Whether other members stand in for owners that are down. */
   readonly hasFallbacks: boolean;
+  /** Whether a bucket or a table is consistent: no member stands in for the owners of its keys. */
+  readonly hasConsistent: boolean;
   readonly members: readonly { readonly name: string; readonly status: string; readonly clockAheadMs: number }[];
   /** By partition, its owners. */
   readonly owners: readonly (readonly string[])[];
@@ -136,10 +138,13 @@ export function assessRisk(facts: RiskFacts): RiskView {
   };
   const risks = linesOf(facts, view);
   const ok = risks.length === 0;
+  const full = view.faults.filter(({ kind, isLasting }) => kind === "disk-full" && isLasting).map(({ on }) => on);
+  const withRoom = new Map([...said].filter(([name]) => !full.includes(name)));
   const verdict = verdictOf({
     ...{ isAtRisk: !ok, replicas: facts.replicas, quorum: facts.quorum, hasFallbacks: facts.hasFallbacks },
     ...{ up: [...said.keys()], down: membersDown, fewest: underReplicated.fewest ?? facts.replicas },
-    full: view.faults.filter(({ kind, isLasting }) => kind === "disk-full" && isLasting).map(({ on }) => on),
+    ...{ full, hasConsistent: facts.hasConsistent },
+    fewestWithRoom: underReplicatedOf({ ...facts, said: withRoom }).fewest ?? facts.replicas,
   });
   return {
     ok,

@@ -1,6 +1,6 @@
 /**
  * The risk report in one sentence: whether reads and writes go on, and what to do (I301). It speaks of requests with
- * the default quorums, which fallbacks may serve (Dynamo §4.6).
+ * the default quorums, which fallbacks may serve (Dynamo §4.6), except in consistent buckets.
  */
 
 /** `degraded`: something is at risk, and requests go on. `failing`: some requests fail. */
@@ -26,6 +26,10 @@ export interface VerdictFacts {
   readonly full: readonly string[];
   /** The lowest number of live and synced replicas that a partition has. */
   readonly fewest: number;
+  /** The same, of those that have room on their disks. */
+  readonly fewestWithRoom: number;
+  /** Whether a bucket or a table is consistent. */
+  readonly hasConsistent: boolean;
 }
 
 export function verdictOf(facts: VerdictFacts): Verdict {
@@ -38,13 +42,21 @@ export function verdictOf(facts: VerdictFacts): Verdict {
   return { level: "degraded", summary: `Reads and writes go on${copies}`, advice };
 }
 
-function failureOf({ quorum, hasFallbacks, up, full, fewest }: VerdictFacts): string | undefined {
+function failureOf(facts: VerdictFacts): string | undefined {
+  const { quorum, hasFallbacks, hasConsistent, up, full, fewest, fewestWithRoom } = facts;
   if (up.length < quorum) return `Reads and writes fail: they need ${quorum} members, and reach only ${up.length}`;
   if (fewest < quorum && !hasFallbacks) return "Reads and writes of some keys fail: too few of their copies are live";
   const canWrite = up.length - full.length >= quorum;
+  if (hasConsistent && fewest < quorum) {
+    const available = `${fewest === 0 ? "some can't be read" : "reads go on"}, and writes ${canWrite ? "go on" : "fail"}`;
+    return `Reads and writes of some keys fail in consistent buckets and tables; in available ones ${available}`;
+  }
   if (fewest === 0)
     return `Writes ${canWrite ? "go on" : "fail"}, and some keys can't be read: no copy of them is live`;
-  return canWrite ? undefined : "Reads go on, and writes fail: too few members have room on their disks";
+  if (!canWrite) return "Reads go on, and writes fail: too few members have room on their disks";
+  if (hasConsistent && fewestWithRoom < quorum)
+    return "Writes of some keys fail in consistent buckets and tables: too few of their owners have room on their disks";
+  return undefined;
 }
 
 function adviceOf({ replicas, quorum, up, down, full, fewest }: VerdictFacts): string[] {

@@ -18,7 +18,7 @@ const all: Readonly<Record<string, MemberRisk>> = {
 
 function assess(said: Readonly<Record<string, MemberRisk>> = all, more: Partial<RiskFacts> = {}): RiskView {
   return assessRisk({
-    ...{ replicas: 3, quorum: 2, hasFallbacks: true },
+    ...{ replicas: 3, quorum: 2, hasFallbacks: true, hasConsistent: false },
     members: names.map((name) => ({ name, status: "up", clockAheadMs: 0 })),
     owners: [names, names],
     said: new Map(Object.entries(said)),
@@ -113,10 +113,24 @@ describe("the verdict (I301)", () => {
     [names, { owners: [four.slice(1)] }, "degraded", "Reads and writes go on, with only 2 of 3 copies of some keys"],
     [["n1", "n4"], {}, "degraded", "Reads and writes go on, with only 1 of 3 copies of some keys"],
     [["n1", "n4"], { hasFallbacks: false }, "failing", "Reads and writes of some keys fail"],
+    [names, { hasConsistent: true, owners: [four.slice(1)] }, "degraded", "Reads and writes go on"],
+    [
+      ["n1", "n4"],
+      { hasConsistent: true },
+      "failing",
+      "fail in consistent buckets and tables; in available ones reads go on",
+    ],
     [["n4", "n5"], {}, "failing", "Writes go on, and some keys can't be read"],
     [["n1"], {}, "failing", "Reads and writes fail: they need 2 members, and reach only 1"],
   ])("with %j up and %j is %s", (up, more, level, summary) => {
     expect(verdict(up, more)).toMatchObject({ level, summary: expect.stringContaining(summary) });
+  });
+
+  it("knows that no member stands in for the full owners of a consistent key", () => {
+    const full = { ...fresh, faults: [{ kind: "disk-full", count: 1, agoMs: 0, id: "f", isLasting: true }] } as const;
+    const said = { n1: full, n2: full, n3: fresh, n4: fresh };
+    const levels = [false, true].map((hasConsistent) => assess(said, { members, hasConsistent }).verdict?.level);
+    expect(levels).toEqual(["degraded", "failing"]);
   });
 
   it("says what to do", () => {

@@ -3,6 +3,7 @@
  * replication/risk.ts.
  */
 import { ok } from "../../base/failure.js";
+import { isConsistentKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { majority } from "../../quorum/needed.js";
 import { CERTIFICATE_TOPIC, certificatesOf, type MemberCertificate } from "../../replication/certificate-risk.js";
@@ -14,6 +15,7 @@ import type { RecordRepair } from "../anti-entropy/record-repair.js";
 import type { ConflictPage, Reply, Reports } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Handoff } from "../handoff/handoff.js";
+import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { Rebalancing } from "../rebalancing/rebalancing.js";
@@ -27,6 +29,7 @@ export interface RiskReportOptions {
   readonly peers: Peers;
   readonly membership: Membership;
   readonly placements: Placements;
+  readonly buckets: Pick<Buckets, "kinds">;
   readonly strays: Strays;
   readonly collections: Collections;
   readonly handoff: Handoff;
@@ -101,7 +104,7 @@ export class RiskReport {
   }
 
   #assess(replies: Gathered, conflicts: number | undefined, certificates: readonly MemberCertificate[]): RiskView {
-    const { environment, membership, placements, rebalancing } = this.#options;
+    const { environment, membership, placements, rebalancing, buckets } = this.#options;
     const { identity, settings, clock } = environment;
     const said = new Map<string, MemberRisk>();
     for (const [name, answer] of replies) if (answer.kind === "risk-said") said.set(name, answer);
@@ -112,6 +115,7 @@ export class RiskReport {
       replicas: identity.replicas,
       quorum: majority(Math.min(identity.replicas, members.length)),
       hasFallbacks: settings.hints,
+      hasConsistent: [...buckets.kinds.values()].some(isConsistentKind),
       members: members.map(({ name }) => ({
         name,
         status: membership.status(name),

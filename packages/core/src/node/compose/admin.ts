@@ -93,6 +93,7 @@ export function composeAdmin(
   const doorReports = new DoorReports({ environment, peers, membership });
   const valueHistory = new MembersHistory({ environment, peers, membership, placements, states, replicaService });
   const riskReport = new RiskReport({
+    buckets,
     doorReports,
     collections: new Collections({ environment, placements, stats, replica, states }),
     strays: new Strays({ environment, buckets, stats, replica, states }),

@@ -56,4 +56,14 @@ describe("the risk report", () => {
       ["failing", false],
     ]);
   });
+
+  it("says that requests fail once a consistent bucket lacks a majority of some owners (I301)", () => {
+    const cluster = TestCluster.of(4);
+    cluster.wait((done) => cluster.node("n1").setBucketConfig("b", { consistency: "consistent" }, done));
+    const levels = ["n4", "n3"].map((name) => {
+      cluster.kill(name);
+      return risk(cluster, "n1").verdict?.level;
+    });
+    expect(levels).toEqual(["degraded", "failing"]);
+  });
 });
