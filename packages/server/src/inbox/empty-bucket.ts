@@ -27,7 +27,7 @@ export async function emptyPage(
       await keys.write(name, { value: undefined, context: new Uint8Array(), writer: by });
       return true;
     } catch (error) {
-      if (error instanceof NodeFailure) return false;
+      if (error instanceof NodeFailure && error.problem.code !== "forbidden") return false;
       throw error;
     }
   });

@@ -219,8 +219,9 @@ describe("I449: the other doors", () => {
         doors.rest("POST", "/v1/transactions", { operations }),
         doors.rest("PUT", `/v1/buckets/${bucket}`, { ttl: 1 }),
         doors.rest("DELETE", `/v1/buckets/${bucket}`),
+        doors.rest("POST", `/v1/buckets/${bucket}/empty`, {}),
       ]);
-      expect(answers.map(({ status }) => status)).toEqual([403, 403, 403, 403, 403]);
+      expect(answers.map(({ status }) => status)).toEqual([403, 403, 403, 403, 403, 403]);
       expect(await (await doors.rest("POST", "/v1/batch", { operations })).json()).toMatchObject({
         results: [{ status: 403 }],
       });
