@@ -81,3 +81,16 @@ test("an import says that numbers are ordered as text", async () => {
   const { err } = await kvorum("import numbered - --key k --sort n", '{"k":"a","n":9}\n{"k":"a","n":10}\n');
   expect(err).toContain('has the sort keys "9" and "10", which are ordered as text');
 });
+
+test("resolve does not ask for a context in a consistent bucket, which has none", async () => {
+  await kvorum("bucket seats --consistent");
+  await kvorum("put seats k a");
+  expect(await kvorum("resolve seats k --value b")).toMatchObject({
+    exit: 2,
+    err: expect.stringContaining("is consistent"),
+  });
+  expect(await kvorum("resolve seats k --pick 1")).toMatchObject({
+    exit: 0,
+    err: expect.stringContaining("nothing to resolve"),
+  });
+});

@@ -87,7 +87,11 @@ function refuseUnseen(cli: Cli, { context, pick, value }: ResolveOptions): void 
 async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOptions): Promise<ExitCode> {
   const { envelope } = await api.envelope(name.bucket, name);
   if (envelope.siblings.length === 0) throw notFoundError(name);
-  refuseUnseen(cli, options);
+  if (envelope.version !== undefined && options.value !== undefined)
+    throw usageError(
+      `the bucket ${name.bucket} is consistent, so its keys have no conflicts to resolve: use kvorum put`,
+    );
+  if (envelope.version === undefined) refuseUnseen(cli, options);
   if (isDialog(cli, options)) {
     await (await import("../inbox/walk.js")).walkInbox(cli, api, name);
     return exitCodes.done;
