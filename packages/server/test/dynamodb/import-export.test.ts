@@ -107,3 +107,27 @@ it("takes a name for a bucket's if there is such a bucket, or an option of bucke
   const { exit, err } = await kvorum("import", "missing", input, "--table");
   expect([exit, err]).toEqual([3, expect.stringContaining("there is no table missing")]);
 });
+
+it("does not answer for a table as for an empty bucket of its name", async () => {
+  const name = await doors.table();
+  const lines = [
+    "export --prefix a",
+    "export --settings",
+    "bucket --delete",
+    "bucket --ttl 1h",
+    "keys",
+    "entries",
+    "conflicts",
+    "watch",
+    "range a",
+    "explain a",
+    "history a",
+    "ring a",
+  ];
+  for (const [command = "", ...more] of lines.map((line) => line.split(" "))) {
+    const err = expect.stringContaining(`${name} is a table`);
+    expect(await kvorum(command, name, ...more), command).toMatchObject({ exit: 2, out: "", err });
+  }
+  expect(await kvorum("bucket", name, "--ordered")).toMatchObject({ exit: 0 });
+  expect(await kvorum("bucket", name, "--delete")).toMatchObject({ exit: 0 });
+});

@@ -8,6 +8,7 @@ import type { KvorumApi } from "../api.js";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
 import { printable } from "../output.js";
 import { columns } from "../table.js";
+import { refuseTable } from "../table-names.js";
 
 interface BucketOptions extends ClientOptions {
   readonly consistent?: boolean;
@@ -80,7 +81,11 @@ export function addBucketCommands(program: Command, cli: Cli): void {
       ]),
     )
     .action((bucket: string, options: BucketOptions) =>
-      cli.client(options, (api) => (options.delete === true ? deleteBucket : showBucket)(cli, api, bucket, options)),
+      cli.client(options, async (api) => {
+        // These two create a bucket, which may have a table's name.
+        if ((options.consistent ?? options.ordered) !== true) await refuseTable(api, bucket);
+        await (options.delete === true ? deleteBucket : showBucket)(cli, api, bucket, options);
+      }),
     );
 }
 

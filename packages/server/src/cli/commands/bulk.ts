@@ -18,6 +18,7 @@ import { walk } from "../bulk/walk.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
 import { exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
 import { formatBytes, keyLine, plural, printable } from "../output.js";
+import { refuseTable } from "../table-names.js";
 
 interface BulkOptions extends ClientOptions {
   readonly concurrency?: number;
@@ -273,6 +274,7 @@ function tellEach(cli: Cli, what: string, rejected: readonly Rejected[]): void {
 }
 
 async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: ExportCommandOptions): Promise<ExitCode> {
+  await refuseTable(api, bucket);
   const { json = false, prefix, concurrency, siblings } = options;
   const entries: unknown[] = [];
   // No bar if the exported lines go to a terminal: they would overwrite each other.

@@ -7,6 +7,7 @@ import { usageError } from "../exit.js";
 import { rememberMembers } from "../known-members.js";
 import { plural, printable, type Colours, formatBytes, formatTime } from "../output.js";
 import { columns } from "../table.js";
+import { refuseTable } from "../table-names.js";
 
 const RANGES_SHOWN = 12;
 
@@ -73,6 +74,7 @@ function rangesOf(partitions: readonly number[]): string {
 
 async function showPlace(cli: Cli, bucket: string, key: string, options: KeyOptions): Promise<void> {
   await cli.client(options, async (api) => {
+    await refuseTable(api, bucket);
     const place = await api.place(bucket, { key, sort: options.sort });
     if (options.json === true) return await cli.printJson(place);
     const row = [

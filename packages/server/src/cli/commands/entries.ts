@@ -5,6 +5,7 @@ import type { Entry } from "../http/envelope.js";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, addTimeoutOption, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
 import { keyLine, plural, printable } from "../output.js";
+import { refuseTable } from "../table-names.js";
 
 interface ListOptions extends ClientOptions {
   readonly prefix?: string;
@@ -33,6 +34,7 @@ export function addEntryCommands(program: Command, cli: Cli): void {
     .option("--limit <count>", "at most so many", count)
     .action((bucket: string, options: ListOptions) =>
       cli.client(options, async (api) => {
+        await refuseTable(api, bucket);
         const ask = (await api.isOrdered(bucket)) ? itemPages : envelopePages;
         const { rows, cursor } = await list(cli, ask(api, bucket, options.prefix), options);
         if (options.json === true) await cli.printJson({ entries: rows });
@@ -52,6 +54,7 @@ export function addEntryCommands(program: Command, cli: Cli): void {
     .option("--r <replies>", "read from this many replicas: 1…n, one, quorum or all");
   addTimeoutOption(range).action((bucket: string, key: string, options: RangeOptions) =>
     cli.client(options, async (api) => {
+      await refuseTable(api, bucket);
       const { prefix, start, end, reverse, r, timeout } = options;
       const ask: AskPage = async (limit, cursor) => {
         const page = await api.range(bucket, key, { prefix, start, end, reverse, r, timeout, limit, cursor });

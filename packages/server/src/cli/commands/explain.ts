@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { addClientCommand, sortOption, type Cli, type KeyOptions } from "../cli.js";
 import { formatTime, plural, printable } from "../output.js";
 import { columns } from "../table.js";
+import { refuseTable } from "../table-names.js";
 
 /** Enough to see who differs; `--json` has all of them. */
 const DIGEST_LETTERS = 8;
@@ -15,6 +16,7 @@ export function addExplainCommand(program: Command, cli: Cli): void {
     .addOption(sortOption())
     .action((bucket: string, key: string, options: KeyOptions) =>
       cli.client(options, async (api) => {
+        await refuseTable(api, bucket);
         const explanation = await api.explain(bucket, { key, sort: options.sort });
         if (options.json === true) return await cli.printJson(explanation);
         const { partition, coordinator, preferenceList } = explanation;

@@ -10,6 +10,7 @@ import { formatBytes, formatTime, plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
 import { valueLine } from "../sibling-view.js";
 import { columns } from "../table.js";
+import { refuseTable } from "../table-names.js";
 
 interface HistoryOptions extends KeyOptions {
   readonly restore?: string;
@@ -39,6 +40,7 @@ async function history(cli: Cli, api: KvorumApi, name: Name, options: HistoryOpt
   const { json = false, restore, show } = options;
   if (restore !== undefined && show !== undefined) throw usageError("--show and --restore don't go together");
   refuseNumber(restore);
+  await refuseTable(api, name.bucket);
   const found = await api.json<HistoryDocument>(keyPath(name.bucket, name, "/history"));
   const named = restore ?? show;
   if (named === undefined) {
@@ -62,7 +64,9 @@ async function history(cli: Cli, api: KvorumApi, name: Name, options: HistoryOpt
 async function list(cli: Cli, { versions }: HistoryDocument, name: Name, options: ClientOptions): Promise<void> {
   const [newest] = versions;
   if (newest === undefined) {
-    return cli.say("no overwritten value is kept: buckets with --conflicts lww keep them for a while (--lww-history)");
+    return cli.say(
+      "no overwritten value is kept: available buckets with --conflicts lww keep them for a while (--lww-history)",
+    );
   }
   const rows = versions.map((version, at) => [
     at + 1,

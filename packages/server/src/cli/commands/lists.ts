@@ -12,6 +12,7 @@ import type { Name } from "../inbox/inbox-api.js";
 import { formatTime, keyLine, plural, printable } from "../output.js";
 import { columns } from "../table.js";
 import { resolveCommand } from "../resolve-command.js";
+import { refuseTable } from "../table-names.js";
 
 const CONTEXTS_AT_ONCE = 8;
 
@@ -43,6 +44,7 @@ export function addListCommands(program: Command, cli: Cli): void {
  * list or the problem.
  */
 async function listKeys(cli: Cli, api: KvorumApi, bucket: string, options: KeysOptions): Promise<void> {
+  await refuseTable(api, bucket);
   const { prefix, json = false } = options;
   const all: string[] = [];
   let left = options.limit ?? Number.POSITIVE_INFINITY;
@@ -65,6 +67,7 @@ async function listConflicts(
   bucket: string | undefined,
   options: ClientOptions,
 ): Promise<void> {
+  if (bucket !== undefined) await refuseTable(api, bucket);
   const { json } = options;
   const found: (ConflictPage["conflicts"][number] & Name)[] = [];
   let total: number;

@@ -13,6 +13,7 @@ import { query, segment } from "../http/paths.js";
 import { readAll } from "../io.js";
 import { StopRequest } from "../stop-request.js";
 import { lineOf } from "./entries.js";
+import { refuseTable } from "../table-names.js";
 
 interface WatchOptions extends ClientOptions {
   readonly key?: string;
@@ -40,6 +41,7 @@ export function addWatchCommand(program: Command, cli: Cli): void {
       if (key !== undefined && options.key !== undefined) throw usageError("name the key once");
       const pathAt = (cursor: string | undefined): string =>
         `/v1/watch/${segment(bucket)}${query({ key: key ?? options.key, prefix: options.prefix, cursor })}`;
+      await cli.client(options, (api) => refuseTable(api, bucket));
       const stop = new StopRequest(cli.io);
       const ended = new AbortController();
       await Promise.race([stop.requested, follow(cli, pathAt, options, ended.signal)]).finally(() => {
