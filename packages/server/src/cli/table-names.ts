@@ -1,13 +1,20 @@
 /** A bucket need not be created, so a command that takes a table's name for a bucket's would find nothing, and succeed. */
 import { bucketProblem } from "@kvorum/core/checks";
 import type { KvorumApi } from "./api.js";
-import { TableStore } from "./bulk/tables/table-store.js";
 import { usageError } from "./exit.js";
+import { segment } from "./http/paths.js";
+import { jsonOf } from "./http/replies.js";
 
-/** @throws CliError if a table that the token may read and list has the name, and no bucket */
-export async function refuseTable(api: KvorumApi, name: string): Promise<void> {
-  if (bucketProblem(name) !== undefined || !(await new TableStore(api, name).isMeant("export"))) return;
+/** @throws CliError if a table has the name, and the list of buckets shows that no bucket has it */
+export async function refuseTable({ http }: KvorumApi, name: string): Promise<void> {
+  if (bucketProblem(name) !== undefined) return;
+  const table = await http.send({ method: "GET", path: `/v1/tables/${segment(name)}` });
+  // Also a node of an earlier release says 404.
+  const bucket = table.status === 200 ? jsonOf(table)["bucket"] : undefined;
+  if (typeof bucket !== "string") return;
+  const list = await http.send({ method: "GET", path: "/v1/buckets" });
+  if (list.status !== 200 || (jsonOf(list)["buckets"] as { name: string }[]).some((each) => each.name === name)) return;
   throw usageError(
-    `${name} is a table, not a bucket: use DynamoDB's API, or kvorum export without options for buckets. kvorum buckets lists the bucket of its items, as _table.${name.slice(0, 32)}.…`,
+    `${name} is a table, not a bucket: use DynamoDB's API, or kvorum export without options for buckets. Its items can be read in the bucket ${bucket}`,
   );
 }

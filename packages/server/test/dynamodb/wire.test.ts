@@ -136,4 +136,19 @@ describe("with tokens", () => {
     ])
       await expect(denied()).rejects.toMatchObject(refusal("AccessDenied"));
   });
+
+  test("only a token with a right on a table learns that it exists", async () => {
+    const name = "hidden";
+    await doors.client(0, { credentials: await keyOf("maker", ALL) }).createTable(tableInput(name));
+    const statusFor = async (bucket: string) => {
+      const made = await doors.rest("POST", "/v1/tokens", {
+        name: `of-${bucket}`,
+        rights: ["list"],
+        buckets: [bucket],
+      });
+      const headers = { authorization: `Bearer ${((await made.json()) as { token: string }).token}` };
+      return (await fetch(`http://${doors.nodes[0]?.httpAddress}/v1/tables/${name}`, { headers })).status;
+    };
+    expect([await statusFor(name), await statusFor("other")]).toEqual([200, 404]);
+  });
 });

@@ -10,7 +10,7 @@ import { problemAnswer, ProblemError, type Problem } from "./problem.js";
 
 /** The tables of DynamoDB's API. All calls throw its errors. */
 export interface Tables {
-  readonly catalogue: Pick<Catalogue, "ofBucket">;
+  readonly catalogue: Pick<Catalogue, "ofBucket" | "find">;
   /** Checks that the table exists, and that the request's caller has the operation's rights on it. */
   open(exchange: Exchange, name: string, operation: "Scan" | "PutItem"): TableItems;
 }

@@ -14,6 +14,15 @@ const shared = { path: "/v1/tables/{name}/items", tags: ["buckets"] };
 export const tableOperations: readonly OperationDescription[] = [
   {
     ...shared,
+    path: "/v1/tables/{name}",
+    method: "get",
+    operationId: "findTable",
+    summary: "The bucket of a table; 404 also if the token has no right on the table",
+    parameters: [name],
+    responses: { "200": json("TableNames", "The table exists"), ...problems(...read, "not-found") },
+  },
+  {
+    ...shared,
     method: "get",
     operationId: "listTableItems",
     summary: "A page of a table's items, as Scan reads it",

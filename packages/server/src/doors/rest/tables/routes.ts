@@ -2,7 +2,7 @@
  * The items of a table, for `import` and `export`. They run DynamoDB's own Scan and PutItem, so the same rules hold. A
  * token is enough for them, and DynamoDB's door need not be open.
  */
-import { ok, type Outcome } from "@kvorum/core";
+import { bucketRights, ok, type Outcome } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/errors.js";
 import { readBody } from "../../../http/body.js";
 import { eachOf } from "../../../inbox/at-once.js";
@@ -18,9 +18,20 @@ const PATH = "/v1/tables/:name/items";
 
 // The rights are on the table's name, which may be longer than a bucket's.
 export const tableRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/tables/:name", needs: "credential", operation: undefined, handle: find },
   { method: "GET", path: PATH, needs: "credential", operation: "list", handle: listItems },
   { method: "POST", path: PATH, needs: "credential", operation: "batch", handle: putItems },
 ];
+
+/** Never refuses: commands ask before they use a name as a bucket's, and that must leave no refusal in the audit log. */
+function find(exchange: Exchange, target: Target): void {
+  parseQuery(target.query, []);
+  const name = nameOf(target);
+  const isVisible = bucketRights.some((right) => exchange.caller.may(right, name));
+  const table = isVisible ? exchange.door.tables?.catalogue.find(name) : undefined;
+  if (table === undefined) throw noTable(name);
+  exchange.json(200, { name, bucket: table.bucket });
+}
 
 function listItems(exchange: Exchange, target: Target): void {
   const cursor = parseQuery(target.query, ["cursor"]).get("cursor");
@@ -52,15 +63,23 @@ function putItems(exchange: Exchange, target: Target): void {
   });
 }
 
-function tableOf(exchange: Exchange, { path }: Target, operation: "Scan" | "PutItem"): TableItems {
-  const name = decodeSegment(path[PATH.split("/").indexOf(":name")] ?? "", "the table's name");
+function tableOf(exchange: Exchange, target: Target, operation: "Scan" | "PutItem"): TableItems {
+  const name = nameOf(target);
   try {
     const table = exchange.door.tables?.open(exchange, name, operation);
     if (table !== undefined) return table;
   } catch (error) {
     if (problemNameOf(error) !== "not-found") throw asProblem(error);
   }
-  throw new ProblemError("not-found", `there is no table ${name}; DynamoDB's CreateTable makes one`);
+  throw noTable(name);
+}
+
+function nameOf({ path }: Target): string {
+  return decodeSegment(path[PATH.split("/").indexOf(":name")] ?? "", "the table's name");
+}
+
+function noTable(name: string): ProblemError {
+  return new ProblemError("not-found", `there is no table ${name}; DynamoDB's CreateTable makes one`);
 }
 
 function keyIn(cursor: string): unknown {
