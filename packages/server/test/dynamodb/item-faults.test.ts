@@ -155,6 +155,17 @@ describe("an available table", () => {
     expect([conflicts(), await itemOf("n")]).toMatchObject([{ value: { conflicts: [] } }, { n: N(15) }]);
   });
 
+  it("I471: counts concurrent increments of a number that is in conflict", async () => {
+    const atAll = (request: (n: number) => object): Promise<unknown> =>
+      tables.wait(Promise.all(all.map((node, n) => tables.begin("UpdateItem", request(n), { at: node }))));
+    await atAll((n) => setting("carts", "reset", "n", N(100 * n)));
+    await tables.pass(100);
+    const { n } = (await itemOf("reset")) as { n: { N: string } };
+    await atAll(() => adding("carts", "reset"));
+    await tables.pass(100);
+    expect(await itemOf("reset")).toMatchObject({ n: N(Number(n.N) + all.length) });
+  });
+
   it("I416: has an item in an index under its merged key, which none of its versions has", async () => {
     const key = { hash: [{ name: "n", type: "N" }], range: [] } as const;
     const index = { name: "byN", id: "byN", key, projection: { type: "ALL", attributes: [] }, capacity: {} } as const;

@@ -19,6 +19,7 @@ const VALUES: Item = {
   ":1": { N: "1" },
   ":9": { N: "9" },
   ":half": { N: "0.5" },
+  ":huge": { N: "1e50" },
   ":x": { S: "x" },
   ":y": { S: "y" },
   ":as": { SS: ["a"] },
@@ -96,6 +97,14 @@ describe("I471: concurrent updates", () => {
     ["SET m = :map", "ADD m.n :1", "SET m.a = :x ADD m.n :1", { m: { M: { n: { N: "7" }, a: { S: "x" } } } }, []],
     ["SET k = :x", "ADD s :bs REMOVE k", "ADD s :as", { s: { SS: ["a", "b"] } }, []],
     ["ADD s :both", "DELETE s :as", "DELETE s :bs", {}, []],
+    ["ADD s :as", "ADD s :bs", "DELETE s :as", { s: { SS: ["b"] } }, ["s"]],
+    ["ADD s :as", "DELETE s :as", "ADD s :bs", { s: { SS: ["b"] } }, ["s"]],
+    ["SET n = :9", "SET n = :1 + n", "SET n = :1 + n", { n: { N: "11" } }, []],
+    ["SET n = :9, d = :1", "SET n = n - d", "SET n = n - d", { n: { N: "7" }, d: { N: "1" } }, []],
+    ["SET n = :1", "SET n = if_not_exists(n, :9) + :1", "SET n = if_not_exists(n, :9) + :1", { n: { N: "3" } }, []],
+    ["REMOVE n", "SET n = if_not_exists(n, :9) + :1", "SET n = if_not_exists(n, :9) - :1", { n: { N: "8" } }, ["n"]],
+    ["SET n = :9", "SET n = :1 - n", "SET n = n + n", { n: { N: "18" } }, ["n"]],
+    ["SET n = :0", "ADD n :huge SET a = :x", "ADD n :half", { n: { N: "0.5" }, a: { S: "x" } }, ["n"]],
   ])("after %s: %s and %s", (first, one, other, shown, open) => {
     const record = new Record().update(first).race(one, other);
     expect([record.shown, record.open]).toEqual([shown, open]);
@@ -114,6 +123,19 @@ describe("I471: concurrent updates", () => {
     const read = record.state.siblings;
     expect(record.update("SET a = :y", read, 1).store(undefined, read, 2).shown).toBeUndefined();
     expect(record.update("SET b = :y", read, 3).shown).toEqual({ a: { S: "y" }, b: { S: "y" } });
+  });
+
+  it("starts a number again behind a delete that is the newest version", () => {
+    const record = new Record().update("SET n = :9");
+    const read = record.state.siblings;
+    record.update("ADD n :1", read, 1).store(undefined, read, 2);
+    expect(record.race("ADD n :1", "ADD n :1").shown).toEqual({ n: { N: "2" } });
+  });
+
+  it("keeps a conflict when a number is incremented that each of its versions has incremented", () => {
+    const record = new Record().update("SET n = :0").race("SET c = :x ADD n :1", "SET c = :y ADD n :1");
+    record.update("ADD n :1").race("ADD n :1", "SET n = n - :half");
+    expect([record.shown, record.open]).toEqual([{ c: { S: "y" }, n: { N: "3.5" } }, ["c"]]);
   });
 
   it("counts an increment once that two nodes have applied", () => {

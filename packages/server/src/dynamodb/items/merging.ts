@@ -10,10 +10,12 @@ import {
   versionsOf,
 } from "@kvorum/core";
 import type { Got, Hashing, Json, KeyState, MergeRules, OpenPath, Sibling, Step } from "@kvorum/core";
-import type { Action, Path, Term, Update } from "../expressions/tree.js";
+import { type Action, type Path, type Term, type Update, valueAt } from "../expressions/tree.js";
+import { applyUpdate } from "../expressions/update.js";
 import { readItem } from "../values/read.js";
 import { equalValues } from "../values/compare.js";
-import { attributeOf, type AttributeValue, type Item, membersOf, setAttribute } from "../values/value.js";
+import { difference } from "../values/number.js";
+import { attributeOf, type AttributeValue, type Item, membersOf, setAttribute, type SetType } from "../values/value.js";
 import { decodeItem, encodeItem, ITEM_TYPE } from "./stored.js";
 import type { WriteRules } from "./write.js";
 
@@ -25,10 +27,13 @@ export interface Merged {
   readonly bytes: Uint8Array | undefined;
   /** The attributes in which versions conflict. */
   readonly open: readonly string[];
+  /** Where exactly, in the item's JSON. */
+  readonly places?: readonly (readonly Step[])[];
 }
 
 /** How many bytes of receipts a change record keeps: those of about the last 300 increments. */
 const RECEIPT_BYTES = 4096;
+const SET_TYPES = ["SS", "NS", "BS"] as const;
 const NONE: readonly never[] = [];
 
 export function stateIn({ text }: Hashing, { body }: Pick<Got, "body">): KeyState {
@@ -40,22 +45,47 @@ export function itemBytesIn(hashing: Hashing, got: Pick<Got, "body">): Uint8Arra
   return merged(hashing, versionsOf(stateIn(hashing, got))).bytes;
 }
 
+const newestOf = (siblings: readonly Sibling[]): Sibling | undefined =>
+  siblings.length > 1 ? siblings.toSorted(compareAge).at(-1) : siblings[0];
+
 export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[]): Merged {
-  const newest = siblings.length > 1 ? siblings.toSorted(compareAge).at(-1) : siblings[0];
+  const newest = newestOf(siblings);
   if (newest === undefined || newest.deleted) return { bytes: undefined, open: NONE };
   if (siblings.every((each) => each === newest || each.deleted)) return { bytes: newest.value, open: NONE };
-  const open: string[] = [];
-  const decide = ({ steps, candidates }: OpenPath): { readonly value: Json | undefined } | undefined => {
-    if (typeof steps[0] === "string") open.push(steps[0]);
-    return candidates.at(-1);
+  const places: (readonly Step[])[] = [];
+  const decide = (path: OpenPath): { readonly value: Json | undefined } | undefined => {
+    places.push(path.steps);
+    return emptiedSet(path) ?? path.candidates.at(-1);
   };
-  const { bytes } = mergeVersions(siblings, ITEM_RULES, { text, keyedHash, decide });
-  try {
-    return { bytes: canonicalItemBytes(bytes ?? newest.value), open };
-  } catch {
-    // A sum has left the range of numbers. No attribute has the empty name, so it stands for the whole item.
-    return { bytes: newest.value, open: [...open, ""] };
-  }
+  const { bytes = newest.value } = mergeVersions(siblings, ITEM_RULES, { text, keyedHash, decide });
+  const attributes = Object.entries(withoutEmptySets(decodeItem(bytes))).flatMap(([name, value]) => {
+    try {
+      return Object.entries(readItem({ [name]: value }));
+    } catch {
+      // A sum has left the range of numbers.
+      places.push([name]);
+      return Object.entries(decodeItem(newest.value)).filter(([other]) => other === name);
+    }
+  });
+  const open = places.map(([name]) => name).filter((name) => typeof name === "string");
+  return { bytes: encodeItem(Object.fromEntries(attributes)), open, places };
+}
+
+/**
+ * A set goes with its last member, which is in conflict with the members that others have added. These stay. The deleted
+ * ones stay too if the versions no longer tell which they were.
+ */
+function emptiedSet({ ancestor, candidates }: OpenPath): { readonly value: Json } | undefined {
+  const membersIn = (value: Json | undefined, type: SetType): readonly string[] | undefined => {
+    const members = (value as AttributeValue | undefined)?.[type];
+    return Array.isArray(members) ? members : undefined;
+  };
+  const sets = candidates.map(({ value }) => value).filter((value) => value !== undefined);
+  const type = SET_TYPES.find((each) => sets.every((set) => membersIn(set, each) !== undefined));
+  if (type === undefined || sets.length === candidates.length) return undefined;
+  const deleted = new Set(membersIn(ancestor?.value, type));
+  const members = new Set(sets.flatMap((set) => membersIn(set, type) ?? []));
+  return { value: { [type]: [...members].filter((member) => !deleted.has(member)) } };
 }
 
 /** A merged or decided item as it must be stored: a merged set may be unsorted, or empty. Throws if it is no item. */
@@ -81,23 +111,45 @@ export function besideConflicts(
 ): { readonly replaced: readonly Sibling[]; readonly value: Uint8Array } | undefined {
   const touched = update.map(({ path }) => path[0]);
   const waiting = open.filter((name) => !touched.includes(name));
-  if (bytes === undefined || waiting.length === 0 || waiting.includes("")) return undefined;
+  if (bytes === undefined || waiting.length === 0) return undefined;
   const [shown, next] = [decodeItem(bytes), decodeItem(after)];
   const agree = (a: Item, b: Item, names: readonly string[]): boolean =>
     names.every((name) => equalValues(attributeOf(a, name), attributeOf(b, name)));
-  const versions = siblings.filter(({ deleted }) => !deleted).map((each) => [each, decodeItem(each.value)] as const);
-  for (const [, one] of versions) {
+  const newestFirst = siblings.filter(({ deleted }) => !deleted).sort((a, b) => compareAge(b, a));
+  const versions = newestFirst.map((each) => [each, decodeItem(each.value)] as const);
+  const groups = versions.map(([, one]) => {
     const replaced = versions.filter(([, other]) => agree(one, other, waiting)).map(([each]) => each);
-    const item: Record<string, AttributeValue> = decodeItem(merged(hashing, replaced).bytes as Uint8Array);
-    if (!agree(item, shown, touched)) continue;
-    for (const name of touched) {
-      const value = attributeOf(next, name);
-      if (value === undefined) delete item[name];
-      else setAttribute(item, name, value);
-    }
-    return { replaced, value: encodeItem(item) };
+    return { replaced, item: decodeItem(merged(hashing, replaced).bytes as Uint8Array) };
+  });
+  // Increments add up, whichever versions they start from. All else must start from what is shown.
+  const counts = (item: Item, action: Action): boolean =>
+    isIncrement(action) &&
+    !open.includes(action.path[0]) &&
+    [item, shown].every((each) => valueAt(each, action.path)?.N !== undefined);
+  const differing = (item: Item): Update => update.filter(({ path }) => !agree(item, shown, [path[0]]));
+  const group =
+    groups.find(({ item }) => differing(item).length === 0) ??
+    groups.find(({ item }) => differing(item).every((action) => counts(item, action)));
+  if (group === undefined) return undefined;
+  const amounts = differing(group.item).map(({ path }): Action => {
+    const [to, from] = [next, shown].map((each) => valueAt(each, path)?.N) as [string, string];
+    return { op: "ADD", path, value: { N: difference(to, from) } };
+  });
+  const item: Record<string, AttributeValue> = { ...applyUpdate(amounts, group.item) };
+  for (const name of touched.filter((each) => agree(group.item, shown, [each]))) {
+    const value = attributeOf(next, name);
+    if (value === undefined) delete item[name];
+    else setAttribute(item, name, value);
   }
-  return undefined;
+  return { replaced: group.replaced, value: encodeItem(item) };
+}
+
+/** Whether the update adds to a number that is in conflict, or lies in a map that is. */
+export function incrementsConflict(update: Update, { places = NONE }: Merged): boolean {
+  return update.filter(isIncrement).some(({ path }) => {
+    const steps = stepsToNumber(path);
+    return places.some((place) => place.every((step, at) => step === steps[at]));
+  });
 }
 
 /** The change record of a write that replaces these versions. `receipt`: 8 bytes that all its attempts share. */
@@ -108,11 +160,20 @@ export function changesOf(
   update: Update,
   receipt: Uint8Array,
 ): Uint8Array | undefined {
-  const increments = new Set(update.filter(isIncrement).map(({ path }) => JSON.stringify(stepsToNumber(path))));
+  // Behind a delete, the writer has seen no item, whatever older versions have.
+  const seen = newestOf(replaced)?.deleted === true ? NONE : replaced;
+  // A number that starts elsewhere than at zero is set by its first write: a merge would count the start of each writer.
+  const isCounted = (action: Action): boolean => {
+    const start = startOf(action);
+    if (start === undefined || start === "zero") return start === "zero";
+    const { bytes } = merged({ text, keyedHash }, seen);
+    return bytes !== undefined && valueAt(decodeItem(bytes), action.path) !== undefined;
+  };
+  const increments = new Set(update.filter(isCounted).map(({ path }) => JSON.stringify(stepsToNumber(path))));
   const isIncremented = (steps: readonly Step[]): boolean => increments.has(JSON.stringify(steps));
   const isCrowded = replaced.some(({ changes }) => receiptsIn(changes).length > RECEIPT_BYTES);
   const counting = increments.size === 0 ? {} : { receipt, isIncremented, isSettled: () => isCrowded };
-  return recordChanges(replaced, { value, contentType: ITEM_TYPE }, ITEM_RULES, { text, keyedHash, ...counting });
+  return recordChanges(seen, { value, contentType: ITEM_TYPE }, ITEM_RULES, { text, keyedHash, ...counting });
 }
 
 /** Whether the write means the same if it takes the item for absent, and is merged with it later. */
@@ -124,15 +185,18 @@ export function needsNoItem({ condition, update = [] }: WriteRules): boolean {
 
 export const hasIncrement = (update: Update): boolean => update.some(isIncrement);
 
-/** `ADD n :x`, `SET n = n + :x`, and the same with a number that starts at zero. */
-function isIncrement(action: Action): boolean {
-  if (action.op !== "SET") return action.op === "ADD" && action.value.N !== undefined;
+const isIncrement = (action: Action): boolean => startOf(action) !== undefined;
+
+/** Undefined unless the action adds to its own number, as `ADD n :x` and `SET n = n + …` do. Else where a missing number starts. */
+function startOf(action: Action): "zero" | "other" | undefined {
+  if (action.op !== "SET") return action.op === "ADD" && action.value.N !== undefined ? "zero" : undefined;
   const { path, term } = action;
-  const isOwn = (part: Term): boolean => {
-    if ("path" in part) return JSON.stringify(part.path) === JSON.stringify(path);
-    return "op" in part && isOwn(part.left) && "value" in part.right && part.right.value.N === "0";
-  };
-  return "op" in term && (term.op === "+" || term.op === "-") && isOwn(term.left) && "value" in term.right;
+  if (!("op" in term) || (term.op !== "+" && term.op !== "-")) return undefined;
+  const isOwn = (part: Term): boolean =>
+    "op" in part ? isOwn(part.left) : "path" in part && JSON.stringify(part.path) === JSON.stringify(path);
+  const [own, amount] = term.op === "+" && isOwn(term.right) ? [term.right, term.left] : [term.left, term.right];
+  if (!isOwn(own) || isOwn(amount)) return undefined;
+  return !("op" in own) || ("value" in own.right && own.right.value.N === "0") ? "zero" : "other";
 }
 
 function stepsToNumber(path: Path): readonly (string | number)[] {

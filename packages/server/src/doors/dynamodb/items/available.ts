@@ -20,6 +20,7 @@ import {
   besideConflicts,
   changesOf,
   hasIncrement,
+  incrementsConflict,
   merged,
   needsNoItem,
   stateIn,
@@ -33,6 +34,8 @@ import { answerForgotten } from "./invocations.js";
 /** `from`: how many replicas have answered. */
 type Read = Pick<Got, "body" | "context"> & { readonly from: "quorum" | "one" | "none" };
 
+type Put = ReturnType<typeof putOf>;
+
 /** How long a quorum is waited for. Members that have just been cut off are not known to be down yet. */
 const QUORUM_WAIT_MS = 1_000;
 const NOTHING = new Uint8Array();
@@ -44,20 +47,20 @@ export async function readAvailable(context: Calling, id: Uint8Array): Promise<U
   const { bytes, open } = merged(context.primitives, versions);
   const isSettled = open.length === 0 && versions.every(({ deleted }) => !deleted);
   if (bytes !== undefined && versions.length > 1 && isSettled && found.from === "quorum")
-    writeBack(context, putOf(id, bytes, found.context), versions);
+    void writeBack(context, putOf(id, bytes, found.context), versions, "quorum");
   return bytes;
 }
 
 /**
- * Stores a merge that has left nothing open, so that the item leaves the inbox. As a touch it is no newer than its
- * versions, and readers that store the same merge make one write. If it fails, the next read tries again.
+ * Stores what is shown of these versions, so that it leaves the inbox. As a touch it is no newer than they are, and
+ * nodes that store the same merge make one write. If it fails, the next request tries again.
  */
-function writeBack(context: Calling, put: ReturnType<typeof putOf>, versions: readonly Sibling[]): void {
+function writeBack(context: Calling, put: Put, versions: readonly Sibling[], w: QuorumArg): Promise<unknown> {
   const { node, primitives } = context;
   const operation = node.operationOf(primitives.hash64(put.context).toString(16), put, 1);
   const changes = changesOf(primitives, versions, put.value ?? NOTHING, [], NOTHING) ?? NO_CHANGES;
-  const command = { kind: "put", ...put, operation, changes, touch: touchOf(versions) } as const;
-  node.put(node.request(put.id, context.options("write")), command, () => {});
+  const command = { kind: "put", ...put, w, operation, changes, touch: touchOf(versions) } as const;
+  return new Promise((done) => node.put(node.request(put.id, briefly(context.options("write"))), command, done));
 }
 
 function read({ node }: Calling, id: Uint8Array, options: RequestOptions, reply: Reply<Read>): void {
@@ -90,6 +93,7 @@ export async function writeAvailable(
   id: Uint8Array,
   write: PlannedWrite,
   name: OperationName,
+  mayDecide = true,
 ): Promise<Written> {
   const { node, primitives } = context;
   const { action, update = [] } = write.rules;
@@ -102,6 +106,12 @@ export async function writeAvailable(
   if (hasOperation(state, operationId)) return repeated(write, shown.bytes);
 
   const { stored, written } = applyWrite(write, shown.bytes);
+  let w: QuorumArg = found.from === "quorum" ? "quorum" : "one";
+  // A write that decides a conflict sets the number, and two that set it alike count as one. So increments follow the decision.
+  if (mayDecide && incrementsConflict(update, shown)) {
+    await writeBack(context, putOf(id, shown.bytes, found.context), versions, w);
+    return writeAvailable(context, id, write, name, false);
+  }
   // A delete leaves its tombstone unless a quorum knows no item: the other side of a split may have one.
   const isNeedless = action !== "delete" || found.from === "quorum";
   if (stored === undefined && isNeedless && versions.every(({ deleted }) => deleted)) return written;
@@ -115,7 +125,6 @@ export async function writeAvailable(
   // Attempts may differ in what they have read. Then the coordinator takes the second for another write, and refuses it.
   const tag = node.operationOf(key, put, 1);
   const operation = hasIncrement(update) ? asCounting(tag) : tag;
-  let w: QuorumArg = found.from === "quorum" ? "quorum" : "one";
   try {
     await held<PutDone>(context, (reply) => {
       const options = context.options("write");
