@@ -61,6 +61,16 @@ describe("I465: the attempts of one call", () => {
     expect(await call("GetItem", at("once", "c"))).toEqual({});
   });
 
+  it("include a call with the same token whose maps are in another order", async () => {
+    const send = (M: object): Promise<unknown> => {
+      const Put = { TableName: "once", Item: { pk: S("order"), ...M } };
+      const TransactItems = [{ Put }, { Update: setting("once", "other", "m", { M }) }];
+      return call("TransactWriteItems", { ClientRequestToken: "order", TransactItems });
+    };
+    expect([await send({ a: N(1), b: N(2) }), await send({ b: N(2), a: N(1) })]).toEqual([{}, {}]);
+    expect(await send({ a: N(2), b: N(1) })).toMatchObject({ error: "IdempotentParameterMismatchException" });
+  });
+
   it("get a large answer from any owner that remembers it, and never a made-up one", async () => {
     const [proposer, second, third] = ownersOf(tables, "once", "d") as [string, string, string];
     const Item = { pk: S("d"), large };
@@ -207,6 +217,14 @@ describe("an available table", () => {
     const showing = { ...put, ReturnValues: "ALL_OLD" };
     await call("PutItem", showing, { id: "old" });
     expect(await call("PutItem", showing, { id: "old", attempt: 2 })).toMatchObject({ error: "InternalServerError" });
+  });
+
+  it("I465: does not delete a later item by the late first attempt of a delete that found none", async () => {
+    const Item = { pk: S("late") };
+    await call("DeleteItem", at("carts", "late"), { id: "delete", attempt: 2 });
+    await call("PutItem", { TableName: "carts", Item });
+    await call("DeleteItem", at("carts", "late"), { id: "delete", attempt: 1, at: "n2" });
+    expect(await itemOf("late")).toEqual(Item);
   });
 
   it("takes an item whose JSON is larger than a bucket's values may be", async () => {

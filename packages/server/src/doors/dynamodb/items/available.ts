@@ -29,7 +29,7 @@ import { decodeItem, ITEM_TYPE } from "../../../dynamodb/items/stored.js";
 import { applyWrite, returned, type PlannedWrite, type Written } from "../../../dynamodb/items/write.js";
 import { NodeFailure } from "../../../node-failure.js";
 import { type Calling, held } from "./holding.js";
-import { answerForgotten } from "./invocations.js";
+import { answerForgotten, earlierAttemptsMs } from "./invocations.js";
 
 /** `from`: how many replicas have answered. */
 type Read = Pick<Got, "body" | "context"> & { readonly from: "quorum" | "one" | "none" };
@@ -112,8 +112,9 @@ export async function writeAvailable(
     await writeBack(context, putOf(id, shown.bytes, found.context), versions, w);
     return writeAvailable(context, id, write, name, false);
   }
-  // A delete leaves its tombstone unless a quorum knows no item: the other side of a split may have one.
-  const isNeedless = action !== "delete" || found.from === "quorum";
+  // A delete leaves its tombstone unless a quorum knows no item: the other side of a split may have one. A retry
+  // leaves it too, so that an earlier attempt that arrives late deletes no later item.
+  const isNeedless = action !== "delete" || (found.from === "quorum" && earlierAttemptsMs(context) === undefined);
   if (stored === undefined && isNeedless && versions.every(({ deleted }) => deleted)) return written;
   const part = stored && action === "update" ? besideConflicts(primitives, versions, shown, update, stored) : undefined;
   const value = part?.value ?? stored;

@@ -1,5 +1,5 @@
 /** Writes or reads several items as one transaction. */
-import type { Outcome } from "@kvorum/core";
+import { canonicalJson, type Json, type Outcome } from "@kvorum/core";
 import { DynamoError, invalid } from "../../../dynamodb/errors.js";
 import { broughtBytes } from "../../../dynamodb/expressions/update.js";
 import { readUnits, unitsOf, type Usage } from "../../../dynamodb/items/capacity.js";
@@ -88,7 +88,7 @@ export async function writeTogether(
   const invocation = invocationOf(context).toString(16);
   const transaction = {
     token: token === undefined ? invocation : `${accessKeyId} ${token}`,
-    request: primitives.hash64(Buffer.from(JSON.stringify(writes.map(meaningOf)))),
+    request: primitives.hash64(Buffer.from(canonicalJson(writes.map(meaningOf) as Json))),
     function: WRITE_ITEM,
     steps: writes.map((argument, at) => ({ id: ids[at] as Uint8Array, argument })),
     answerOf: (outcomes: Outcomes) => Buffer.from(JSON.stringify(keptOf(invocation, outcomes))),
@@ -125,9 +125,9 @@ function keptOf(invocation: string, outcomes: Outcomes): Kept {
 
 const keptIn = (answer: Uint8Array): Kept => JSON.parse(textOf(answer)) as Kept;
 
-/** What two requests with one token must share. A table's indexes may change between two attempts. */
+/** What two requests with one token must share. A table's indexes may change between two attempts, and so may the order of a map. */
 function meaningOf({ table, given, rules: { action, condition, update } }: PlannedWrite): unknown {
-  return [table.id, action, textOf(given), condition, update];
+  return [table.id, action, decodeItem(given), condition ?? null, update ?? null];
 }
 
 /** The items at one moment, as they are stored. The keys must have been checked. */
