@@ -165,15 +165,25 @@ describe("an available table", () => {
     expect([conflicts(), await itemOf("n")]).toMatchObject([{ value: { conflicts: [] } }, { n: N(15) }]);
   });
 
-  it("I471: counts concurrent increments of a number that is in conflict", async () => {
-    const atAll = (request: (n: number) => object): Promise<unknown> =>
-      tables.wait(Promise.all(all.map((node, n) => tables.begin("UpdateItem", request(n), { at: node }))));
-    await atAll((n) => setting("carts", "reset", "n", N(100 * n)));
-    await tables.pass(100);
-    const { n } = (await itemOf("reset")) as { n: { N: string } };
-    await atAll(() => adding("carts", "reset"));
-    await tables.pass(100);
-    expect(await itemOf("reset")).toMatchObject({ n: N(Number(n.N) + all.length) });
+  it("I471: keeps concurrent additions to a number or a set that is in conflict", async () => {
+    const race = async (...updates: readonly [string, object?][]): Promise<unknown> => {
+      const writes = updates.map(([UpdateExpression, value], n) => {
+        const request = {
+          ...at("carts", "reset"),
+          UpdateExpression,
+          ExpressionAttributeValues: value && { ":v": value },
+        };
+        return tables.begin("UpdateItem", request, { at: `n${n + 1}` });
+      });
+      await tables.wait(Promise.all(writes));
+      return itemOf("reset");
+    };
+    const { n } = (await race(["SET n = :v", N(100)], ["SET n = :v", N(200)])) as { n: { N: string } };
+    expect(await race(["ADD n :v", N(1)], ["ADD n :v", N(1)])).toMatchObject({ n: N(Number(n.N) + 2) });
+    const member = (name: string): [string, object] => ["ADD s :v", { SS: [name] }];
+    await race(member("a"));
+    await race(member("b"), ["REMOVE s"]);
+    expect(await race(member("c"), member("d"))).toMatchObject({ s: { SS: ["b", "c", "d"] } });
   });
 
   it("I416: has an item in an index under its merged key, which none of its versions has", async () => {

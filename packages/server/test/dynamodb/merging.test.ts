@@ -138,6 +138,12 @@ describe("I471: concurrent updates", () => {
     expect([record.shown, record.open]).toEqual([{ c: { S: "y" }, n: { N: "3.5" } }, ["c"]]);
   });
 
+  it("changes only what an update names, also beside a conflict", () => {
+    const record = new Record().update("SET n = :0").race("SET n = :9", "ADD n :1", "SET n = :9");
+    const before = record.shown;
+    expect(record.update("SET a = :x").shown).toEqual({ ...before, a: { S: "x" } });
+  });
+
   it("counts an increment once that two nodes have applied", () => {
     const record = new Record().update("SET n = :0");
     const read = record.state.siblings;

@@ -18,9 +18,9 @@ import type { Failure, KeyState, PutDone, QuorumArg, Reply, RequestOptions, Sibl
 import { unitsOf } from "../../../dynamodb/items/capacity.js";
 import {
   besideConflicts,
+  buildsOnConflict,
   changesOf,
   hasIncrement,
-  incrementsConflict,
   merged,
   needsNoItem,
   stateIn,
@@ -107,8 +107,8 @@ export async function writeAvailable(
 
   const { stored, written } = applyWrite(write, shown.bytes);
   let w: QuorumArg = found.from === "quorum" ? "quorum" : "one";
-  // A write that decides a conflict sets the number, and two that set it alike count as one. So increments follow the decision.
-  if (mayDecide && incrementsConflict(update, shown)) {
+  // A write that decides a conflict replaces the whole value, and can't be merged with others. So the decision goes first.
+  if (mayDecide && buildsOnConflict(update, shown)) {
     await writeBack(context, putOf(id, shown.bytes, found.context), versions, w);
     return writeAvailable(context, id, write, name, false);
   }
