@@ -4,7 +4,7 @@ import type { Ancestors } from "./ancestors.js";
 import { addDecimals, compareDecimals, type Decimal } from "./decimal.js";
 import { canonicalJson, isJsonList, isJsonNumber, type Json } from "./json.js";
 import { amountIn, isCountable } from "./record/cursor.js";
-import { addUnseen, aligned, countedOnce, joinTallies, type Counter } from "./record/tally.js";
+import { addUnseen, aligned, countedOnce, fromEqualStarts, joinTallies, type Counter } from "./record/tally.js";
 import type { PathRule } from "./rules.js";
 import type { Side, Site } from "./site.js";
 import type { Held, MergeText } from "./types.js";
@@ -58,14 +58,18 @@ export function summed(site: Site, sides: readonly Side[], ancestors: Ancestors)
     tally: at.tally,
     clock: version.clock,
   }));
-  const byAncestor = (a: Counter, b: Counter): Decimal | undefined => {
+  const byStart = (a: Counter, b: Counter): Decimal | undefined => {
+    // Under this rule only increments count, so writers that set one value count as one.
+    if (rule === "count") return fromEqualStarts(a, b);
     const old = ancestors.between(site, a.clock, b.clock);
+    // Equal decisions about one conflict are one decision.
+    if (old === "open") return fromEqualStarts(a, b);
     const base = typeof old === "object" ? (old.value === undefined ? 0 : old.value) : undefined;
     return isCountable(base) ? addDecimals(a.value, addDecimals(b.value, base, -1)) : undefined;
   };
   const sum = folded(counters, (one, other) => {
     const [a, b] = [aligned(one, other), aligned(other, one)];
-    const value = addUnseen(a, b) ?? addUnseen(b, a) ?? (rule === "sum" ? byAncestor(a, b) : undefined);
+    const value = addUnseen(a, b) ?? addUnseen(b, a) ?? byStart(a, b);
     return value === undefined ? undefined : { value, tally: joinTallies(a, b), clock: a.clock.union(b.clock) };
   });
   return sum && countedOnce(sum);

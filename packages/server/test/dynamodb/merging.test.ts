@@ -144,6 +144,25 @@ describe("I471: concurrent updates", () => {
     expect(record.update("SET a = :x").shown).toEqual({ ...before, a: { S: "x" } });
   });
 
+  it.each([
+    [1, 1],
+    [3, 3],
+    [2, 0],
+    [1, 40],
+  ])("counts %i and %i increments after both sides of a split have decided a conflict alike", (...counts) => {
+    const record = new Record().update("SET n = :0").race("SET n = :1", "SET n = :9");
+    const conflict = record.state.siblings;
+    const { bytes } = merged(hashing, conflict);
+    counts.forEach((count, at) => {
+      const own = (): Sibling[] => record.state.siblings.filter(({ dot }) => dot.actor.instance === at + 3);
+      record.store(bytes, conflict, at + 3, changesOf(hashing, conflict, bytes as Uint8Array, [], new Uint8Array()));
+      for (let i = 0; i < count; i++) record.update("ADD n :1", own(), at + 3);
+    });
+    const sum = 9 + counts[0] + counts[1];
+    expect([record.shown, record.open]).toEqual([{ n: { N: String(sum) } }, []]);
+    expect(record.race("ADD n :1", "ADD n :1").shown).toEqual({ n: { N: String(sum + 2) } });
+  });
+
   it("counts an increment once that two nodes have applied", () => {
     const record = new Record().update("SET n = :0");
     const read = record.state.siblings;

@@ -78,6 +78,15 @@ export function addUnseen(to: Counter, from: Counter): Decimal | undefined {
   return value;
 }
 
+/** The sum of two counters that were set to one number independently, and counted on from there. Undefined for any others. */
+export function fromEqualStarts(a: Counter, b: Counter): Decimal | undefined {
+  const sumOf = ({ totals }: Tally): Decimal => totals.reduce<Decimal>((all, { sum }) => addDecimals(all, sum), 0);
+  const startOf = ({ value, tally }: Counter): Decimal => addDecimals(value, sumOf(tally), -1);
+  const joined = joinTallies(a, b);
+  if (joined.totals.length === 0 || compareDecimals(startOf(a), startOf(b)) !== 0) return undefined;
+  return addDecimals(startOf(a), sumOf(joined));
+}
+
 /** The tally of a merge: each chain's total comes from the side that has seen more of the chain. */
 export function joinTallies(a: Counter, b: Counter): Tally {
   const [ofA, ofB] = [byActor(a.tally), byActor(b.tally)];
