@@ -172,7 +172,7 @@ export function changesOf(
   update: Update,
   receipt: Uint8Array,
 ): Uint8Array | undefined {
-  // Behind a delete, the writer has seen no item, whatever older versions have.
+  // Behind a delete, the writer has seen no item, even if older versions have one.
   const seen = newestOf(replaced)?.deleted === true ? NONE : replaced;
   // A number that starts elsewhere than at zero is set by its first write: a merge would count the start of each writer.
   const isCounted = (action: Action): boolean => {
