@@ -149,6 +149,6 @@ describe("with tokens", () => {
       const headers = { authorization: `Bearer ${((await made.json()) as { token: string }).token}` };
       return (await fetch(`http://${doors.nodes[0]?.httpAddress}/v1/tables/${name}`, { headers })).status;
     };
-    expect([await statusFor(name), await statusFor("other")]).toEqual([200, 404]);
+    expect([await statusFor(name), await statusFor("other")]).toEqual([200, 403]);
   });
 });

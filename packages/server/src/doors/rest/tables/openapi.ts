@@ -17,7 +17,7 @@ export const tableOperations: readonly OperationDescription[] = [
     path: "/v1/tables/{name}",
     method: "get",
     operationId: "findTable",
-    summary: "The bucket of a table; 404 also if the token has no right on the table",
+    summary: "The bucket of a table, for a token with any right on the table",
     parameters: [name],
     responses: { "200": json("TableNames", "The table exists"), ...problems(...read, "not-found") },
   },

@@ -2,7 +2,7 @@
  * The items of a table, for `import` and `export`. They run DynamoDB's own Scan and PutItem, so the same rules hold. A
  * token is enough for them, and DynamoDB's door need not be open.
  */
-import { bucketRights, ok, type Outcome } from "@kvorum/core";
+import { bucketRights, ok, refusalTexts, type Outcome } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/errors.js";
 import { readBody } from "../../../http/body.js";
 import { eachOf } from "../../../inbox/at-once.js";
@@ -23,12 +23,13 @@ export const tableRoutes: readonly Route[] = [
   { method: "POST", path: PATH, needs: "credential", operation: "batch", handle: putItems },
 ];
 
-/** Never refuses: commands ask before they use a name as a bucket's, and that must leave no refusal in the audit log. */
+/** A refusal is not audited: commands ask before they use any name as a bucket's. */
 function find(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   const name = nameOf(target);
-  const isVisible = bucketRights.some((right) => exchange.caller.may(right, name));
-  const table = isVisible ? exchange.door.tables?.catalogue.find(name) : undefined;
+  if (!bucketRights.some((right) => exchange.caller.may(right, name)))
+    throw new ProblemError("forbidden", refusalTexts.forbidden);
+  const table = exchange.door.tables?.catalogue.find(name);
   if (table === undefined) throw noTable(name);
   exchange.json(200, { name, bucket: table.bucket });
 }
