@@ -41,14 +41,18 @@ export class Archive {
     return this.#horizon;
   }
 
-  /** All receipts, the oldest first. */
-  get receipts(): Uint8Array {
-    return joined(this.#pages.map(({ receipts }) => receipts));
+  /** All receipts, the oldest first, and those of the state if they follow. */
+  receiptsWith(state: Register): Uint8Array {
+    return joined([...this.#pages.map(({ receipts }) => receipts), this.leadsTo(state) ? state.receipts : NO_RECEIPTS]);
+  }
+
+  get #last(): Place | undefined {
+    return this.#pages.at(-1)?.last ?? this.#horizon;
   }
 
   /** Whether the state's own receipts follow these without a gap. */
   leadsTo({ dropped }: Pick<Register, "dropped">): boolean {
-    const last = this.#pages.at(-1)?.last ?? this.#horizon;
+    const last = this.#last;
     if (last === undefined || dropped === undefined) return last === dropped;
     return compareBallots(last.ballot, dropped.ballot) === 0;
   }
@@ -56,8 +60,10 @@ export class Archive {
   /** Adds what `after` has dropped of the receipts of `before`. False if the archive cannot lead to `after` that way. */
   follow(before: Register, after: Register, nowMs: number): boolean {
     if (this.leadsTo(after)) return true;
-    if (after.dropped === undefined || !this.leadsTo(before)) return false;
-    const receipts = receiptsUpTo(before.receipts, after.dropped.ballot);
+    // A proposer's archive is ahead of its own state if it has followed a higher one of another owner.
+    const known = this.leadsTo(before) ? NO_RECEIPTS : this.#last && receiptsUpTo(before.receipts, this.#last.ballot);
+    const receipts =
+      known && after.dropped && receiptsUpTo(before.receipts.subarray(known.length), after.dropped.ballot);
     if (receipts !== undefined) this.add(receipts, nowMs);
     return receipts !== undefined;
   }

@@ -4,11 +4,13 @@ import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { Archive } from "../../consensus/archive.js";
 import { checkReceipts, NO_RECEIPTS, receiptsUpTo, type Place } from "../../consensus/receipts.js";
-import type { Register } from "../../consensus/register.js";
+import { decodeRegister, NO_REGISTER, type Register } from "../../consensus/register.js";
+import { bodyIn } from "../../replication/record.js";
 import type { ArchiveSaid, AskArchive } from "../../wire/register-messages.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { Replica } from "../replica/replica.js";
 import type { Gathered, Peers } from "../rpc/peers.js";
 
 export interface ArchivesOptions {
@@ -16,6 +18,7 @@ export interface ArchivesOptions {
   readonly peers: Peers;
   readonly membership: Pick<Membership, "seemsAlive">;
   readonly placements: Pick<Placements, "of" | "keyOf">;
+  readonly replica: Pick<Replica, "glance">;
 }
 
 /** What an archive takes in memory beside its receipts. */
@@ -53,7 +56,7 @@ export class Archives {
     return archive?.leadsTo(register) === true ? archive : undefined;
   }
 
-  /** This node replaces the key's state `before` by `after`. */
+  /** This node replaces the key's state `before` by `after`, or builds on `after` as its proposer. */
   follow(key: KeyId, before: Register, after: Register): void {
     if (after.dropped === undefined) return;
     const known = this.#take(key);
@@ -79,9 +82,13 @@ export class Archives {
   }
 
   lend({ id, upTo }: AskArchive): ArchiveSaid {
-    const { environment, placements } = this.#options;
-    const archive = this.#archives.get(placements.keyOf(id).hash);
-    const receipts = archive && receiptsUpTo(archive.receipts, upTo);
+    const { environment, placements, replica } = this.#options;
+    const key = placements.keyOf(id);
+    const archive = this.#archives.get(key.hash);
+    // The asker's state may be higher than this node's, and have dropped receipts which that still has.
+    const record = replica.glance(key);
+    const own = typeof record === "object" ? decodeRegister(environment.primitives.text, bodyIn(record)) : NO_REGISTER;
+    const receipts = archive && receiptsUpTo(archive.receiptsWith(own), upTo);
     if (archive === undefined || receipts === undefined) return NOTHING;
     const { horizon } = archive;
     const agoMs = Math.floor(environment.clock.monotonicMs() - (horizon?.madeByMs ?? 0));

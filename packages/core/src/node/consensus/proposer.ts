@@ -116,14 +116,17 @@ export class Proposer {
 
   /** Finds the highest state. A proposal on an older one would outrank a chosen value. */
   #findBase(line: Line, tenure: Tenure, body: Uint8Array | undefined): void {
-    const { environment, terms, phases } = this.#options;
+    const { environment, terms, phases, archives } = this.#options;
     const own = body === undefined ? NO_REGISTER : decodeRegister(environment.primitives.text, body);
     const isHighest = tenure.isCaughtUp || tenure.hasProposed(own) || environment.injectedBugs.has("no-read-round");
     if (isHighest) return this.#propose(line, tenure, own);
     terms.neededReadRound(tenure);
-    phases.survey({ tenure, key: line.key, jobs: line.waiting }, own, (found) =>
-      "failure" in found ? this.#fail(line, found) : this.#propose(line, tenure, found),
-    );
+    phases.survey({ tenure, key: line.key, jobs: line.waiting }, own, (found) => {
+      if ("failure" in found) return this.#fail(line, found);
+      // The owner of a higher state may have restarted. Then only this node remembers the earlier receipts (I353).
+      if (found !== own) archives.follow(line.key, own, found);
+      this.#propose(line, tenure, found);
+    });
   }
 
   #propose(line: Line, tenure: Tenure, found: Register, mayBorrow = true): void {

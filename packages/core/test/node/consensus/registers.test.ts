@@ -318,6 +318,31 @@ describe("retries", () => {
     expect(versionOf(write())).toBe(version);
   });
 
+  it.each([0, 1])("I353: are settled by owner %i if the one with the highest state has restarted", (proposer) => {
+    const r = new RegisterCluster(3, { receiptsMax: 4, hints: false, antiEntropy: false });
+    const { cluster } = r;
+    const owners = r.owners("k");
+    const [first, second, third] = owners;
+    const write = (name: string, n: number, key = "k"): Outcome<PutDone> =>
+      r.put(name, key, INCREMENT, { ...AS_PATCH, operation: tag(n, "unknown") });
+    const [version] = Array.from({ length: 20 }, (_, n) => versionOf(write(first, n)));
+    for (const other of [second, third]) cluster.cut(first, other);
+    expect(write(first, 20).ok).toBe(false);
+    cluster.kill(first);
+    // A write of another key in the partition makes the second owner its proposer.
+    let neighbour = 0;
+    const partitionOf = (key: string): number => cluster.node(second).keyOfId(r.id(key)).partition;
+    while (partitionOf(`${neighbour}`) !== partitionOf("k")) neighbour++;
+    if (proposer === 1) valueOf(write(second, 21, `${neighbour}`));
+    cluster.kill(third);
+    cluster.heal(first, second);
+    cluster.restart(first);
+    cluster.timeline.run(5_000);
+    expect(versionOf(write(owners[proposer] as string, 0))).toBe(version);
+    expect(versionOf(write(owners[proposer] as string, 0))).toBe(version);
+    expect(r.read(second, "k")?.value).toBe('{"n":21}');
+  });
+
   it("I348: are told that their outcome is unknown if every owner has forgotten, and do not run again", () => {
     const r = new RegisterCluster(3, { receiptsMax: 4, archivedReceiptBytesMax: 0 });
     for (let n = 0; n < 10; n++) r.put("n1", "k", INCREMENT, { ...AS_PATCH, operation: tag(n) });
