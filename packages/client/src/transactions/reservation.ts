@@ -23,7 +23,10 @@ export class Reservation {
     return { idempotencyKey: this.#idempotencyKey, reservation: writes ? "use" : "make" };
   }
 
-  /** Frees the keys if no write has followed. Any request that uses a reservation ends it, whether or not its condition holds. Nobody waits for this one. */
+  /**
+   * Frees the keys if no write has followed. Any request that uses a reservation ends it, even if its condition fails.
+   * The caller does not wait for the answer: if the request is lost, the reservation lapses by itself.
+   */
   release(): void {
     if (this.#unused === undefined) return;
     const options = {
