@@ -48,7 +48,9 @@ test(`${BITS} flipped bits spread over a node's data are never served, and all a
     const seen = await numberOf(n2.http, "kvorum_damaged_records_total");
     const healed = await numberOf(n2.http, "kvorum_healed_records_total");
     const lost = await numberOf(n2.http, "kvorum_lost_records_total");
-    return seen > 0 && healed + lost >= seen && { seen, healed, lost };
+    // An assertion, so that a wait in vain names the numbers.
+    expect(healed + lost, `${seen} damaged, ${healed} healed, ${lost} lost`).toBeGreaterThanOrEqual(Math.max(1, seen));
+    return { seen, healed, lost };
   });
   console.log(
     `${BITS} bits: ${damaged.seen} damaged records, ${damaged.healed} healed, ${refused} reads refused meanwhile`,

@@ -121,12 +121,15 @@ export class RecordRepair {
   }
 
   /**
-   * Checks whether the record still needs a repair: in the meantime it may have been written, or read without a
-   * problem.
+   * Checks whether the record still needs a repair: in the meantime read repair may have healed it, or it may be
+   * readable again.
    */
   #examine(task: RepairTask): void {
     this.#options.replica.read(task.key, (held) => {
-      if (!isDamaged(held)) return this.#over(task);
+      if (!isDamaged(held)) {
+        this.healed++;
+        return this.#over(task);
+      }
       const { others, alive } = this.#othersOf(task.key);
       // The record is readable and merged with the owners that are up. It may only lack what the others have, so wait
       // for them.

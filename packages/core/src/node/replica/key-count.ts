@@ -5,7 +5,7 @@
  */
 import { BucketNames } from "../../base/key-id.js";
 import type { Clock } from "../../ports/clock.js";
-import { HASH_MAX, type IndexEntry, type Storage, type StoredRecord } from "../../ports/storage.js";
+import { HASH_MAX, type IndexEntry, type Scanned, type Storage, type StoredRecord } from "../../ports/storage.js";
 import { NO_VALUE, NEVER_EXPIRES } from "../../replication/live-keys.js";
 import type { BucketTags } from "./bucket-tags.js";
 import { scanIndexInSteps } from "./index-steps.js";
@@ -78,8 +78,7 @@ export class KeyCount {
     };
     stats.begin(partition);
     const scan = { partition, from: 0n, to: HASH_MAX, visit: look, pause: () => !this.#stopped };
-    scanIndexInSteps(this.#options, scan, ({ damaged, hashes }) => {
-      for (const hash of hashes) replica.damagedAt(partition, hash);
+    const end = replica.reporting<Required<Scanned>>(partition, ({ damaged, hashes }) => {
       if (damaged > hashes.length) onUnreadable(partition);
       // Two keys may have the same hash. If one of them must be read, the other one is read too, and must not be
       // counted twice.
@@ -89,6 +88,7 @@ export class KeyCount {
         done(counted.length);
       });
     });
+    scanIndexInSteps(this.#options, scan, end);
   }
 
   /** Reads the records at each of these hashes, one hash after the other. */

@@ -14,6 +14,7 @@ import {
   type LocalRecord,
 } from "../../replication/record.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
+import type { DamagedKeys } from "./damaged-keys.js";
 import type { Actors } from "./actors.js";
 import type { BucketTags } from "./bucket-tags.js";
 import type { OverwrittenValues } from "./overwritten-values.js";
@@ -65,15 +66,14 @@ const NO_RECORDS: readonly RecordWrite[] = [];
 export class RecordWriter {
   readonly #options: RecordWriterOptions;
   readonly #recent: RecentStates;
-  readonly #damaged: Set<bigint>;
+  readonly #damaged: DamagedKeys;
   readonly #encoder: RecordEncoder;
   readonly #acknowledgesEarly: boolean;
   readonly followers: Follower[] = [];
   /** How often the store went back to earlier states, because the disk was full. Otherwise a state only grows. */
   setbacks = 0;
 
-  /** `damaged`: the hashes of the keys that were reported as damaged. A key leaves it when its record is written or removed. */
-  constructor(options: RecordWriterOptions, recent: RecentStates, damaged: Set<bigint>) {
+  constructor(options: RecordWriterOptions, recent: RecentStates, damaged: DamagedKeys) {
     this.#options = options;
     this.#recent = recent;
     this.#damaged = damaged;
@@ -146,7 +146,7 @@ export class RecordWriter {
     // and its object outlives the write.
     const { body, incomplete, lifetime, reaped, voted } = change;
     const record: LocalRecord = { body, digest, incomplete, lifetime, reaped, voted };
-    this.#damaged.delete(key.hash);
+    this.#damaged.written(key.hash);
     this.#tellTree(key, held, treeDigest(record));
     const summary = states.summary(body, change.state);
     // Nothing is merged with a register's earlier values, and it loses none to a concurrent write.
@@ -162,7 +162,7 @@ export class RecordWriter {
   remove(key: KeyId, held: Held, { meta = [] }: Removal, done: (status: StoredStatus) => void): void {
     const { storage, states, stats } = this.#options;
     const before = recordOf(held);
-    this.#damaged.delete(key.hash);
+    this.#damaged.written(key.hash);
     this.#tellTree(key, held, NO_DIGEST);
     this.#tellFollowers(key, before?.body, undefined);
     const { partition, hash, id } = key;

@@ -22,6 +22,7 @@ import { encodePast } from "../../versions/past-operation.js";
 import { operationsGone } from "../../versions/retries.js";
 import { lifetimeAfterMerge } from "../../versions/write.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
+import { DamagedKeys } from "./damaged-keys.js";
 import type { DeletedBuckets } from "./deleted-buckets.js";
 import type { ConflictMode, KeyState } from "../../versions/key-state.js";
 import { recordOf, type Change, type Decided, type Held, type Kept } from "./held.js";
@@ -51,13 +52,10 @@ type Turn = () => void;
 const NO_FACTS = (): readonly MetaWrite[] => NO_META;
 const ABSENT: Held = { kind: "absent" };
 
-/** The number of damaged keys that are remembered as reported. If there are more, some are reported twice. */
-const DAMAGED_KEYS_MAX = 65_536;
-
 export class Replica {
   /** The keys that are being changed, by hash, with the changes that wait for their turn. */
   readonly #busy = new Map<bigint, Turn[]>();
-  readonly #damaged = new Set<bigint>();
+  readonly #damaged = new DamagedKeys();
   readonly #options: ReplicaOptions;
   readonly #fast: FastMerge;
   readonly #writer: RecordWriter;
@@ -121,11 +119,16 @@ export class Replica {
     prefix?: Uint8Array,
   ): void {
     const { storage, tags } = this.#options;
-    const report = (result: Scanned): void => {
-      for (const hash of result.hashes ?? []) this.damagedAt(partition, hash);
+    storage.scan(partition, fromHash, toHash, visit, this.reporting(partition, done), prefix && tags.filterFor(prefix));
+  }
+
+  /** Returns the end of a scan that begins now: it reports the records that the scan could not read, and calls `done`. */
+  reporting<Result extends Scanned>(partition: number, done: (result: Result) => void): (result: Result) => void {
+    const began = this.#damaged.now;
+    return (result) => {
+      for (const hash of result.hashes ?? []) this.#foundDamage({ id: new Uint8Array(), hash, partition }, began);
       done(result);
     };
-    storage.scan(partition, fromHash, toHash, visit, report, prefix && tags.filterFor(prefix));
   }
 
   /**
@@ -263,19 +266,14 @@ export class Replica {
     return { kind: "state", record };
   }
 
-  /** A scan could not read the record at this hash. */
-  damagedAt(partition: number, hash: bigint): void {
-    this.#foundDamage({ id: new Uint8Array(), hash, partition });
-  }
-
   /**
    * Reports each damaged key once, because each report retires all actors. If the key was already reported by a scan, a
    * read now tells its id, so that it can be repaired.
    */
-  #foundDamage(key: KeyId): void {
-    if (this.#damaged.has(key.hash)) return key.id.length > 0 ? this.#options.onDoubtful(key) : undefined;
-    if (this.#damaged.size >= DAMAGED_KEYS_MAX) this.#damaged.clear();
-    this.#damaged.add(key.hash);
+  #foundDamage(key: KeyId, began = this.#damaged.now): void {
+    const damage = this.#damaged.found(key.hash, began);
+    if (damage === "known" && key.id.length > 0) this.#options.onDoubtful(key);
+    if (damage !== "new") return;
     this.damagedRecords++;
     this.#options.onDamage(key);
   }

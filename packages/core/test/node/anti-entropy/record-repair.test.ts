@@ -36,6 +36,48 @@ describe("a damaged record", () => {
     expect(cluster.node("n1").digests()).toEqual(cluster.node("n2").digests());
   });
 
+  it("is counted once, also if a slow scan reports it after its repair", () => {
+    const cluster = TestCluster.of(3, 7, ALONE);
+    cluster.put("n1", "k", "v");
+    const place = cluster.place("k");
+    const { storage } = cluster.member("n1");
+    const scan = storage.scan.bind(storage);
+    let slowScans = 0;
+    // As the log does: it notes the damaged record, reads the ones beside it from disk, and only then reports.
+    storage.scan = (partition, from, to, visit, done, only) => {
+      if (partition !== place.partition || storage.peek(place) !== undefined) {
+        return scan(partition, from, to, visit, done, only);
+      }
+      slowScans++;
+      storage.after(30_000, () => done({ damaged: 1, hashes: [place.hash] }));
+    };
+    cluster.stop("n1");
+    storage.damage(place);
+    cluster.restart("n1");
+    cluster.settle();
+    cluster.timeline.until(() => slowScans > 0, 10_000, "a scan meets the record", 100);
+    cluster.get("n1", "k", { local: true });
+    cluster.timeline.run(120_000);
+    expect(stats(cluster, "n1")).toMatchObject({ damagedRecords: 1, healedRecords: 1, lostRecords: 0 });
+  });
+
+  it("counts as healed if a read has repaired it first", () => {
+    const cluster = TestCluster.of(3, 8, { antiEntropy: false, hints: false });
+    cluster.put("n1", "k", "v", { w: "all" });
+    cluster.kill("n3");
+    damageSeen(cluster, "n1", "k");
+    // The pauses between its tries grow meanwhile.
+    cluster.timeline.run(60_000);
+    cluster.restart("n3");
+    cluster.settle();
+    expect(stats(cluster, "n1").healedRecords).toBe(0);
+    cluster.get("n2", "k", { r: "all" });
+    cluster.timeline.run(100);
+    expect(cluster.values("n1", "k", { local: true })).toEqual(["v"]);
+    cluster.timeline.run(120_000);
+    expect(stats(cluster, "n1")).toMatchObject({ damagedRecords: 1, healedRecords: 1, lostRecords: 0 });
+  });
+
   it('counts as repaired only when every other owner has answered, and as "unknown" until then', () => {
     const cluster = TestCluster.of(3, 2, ALONE);
     cluster.put("n1", "k", "v");
