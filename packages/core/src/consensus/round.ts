@@ -193,9 +193,7 @@ export class Round {
     if (receipt.check !== check) return MISMATCH;
     if (done !== undefined) return { kind: "done", ballot: done.ballot, result: done.result, seen: this.#seen };
     const code = failureCodes[receipt.result[0] ?? 0] ?? "condition-failed";
-    return refused(
-      fail(code, `an earlier attempt with this idempotency key was refused (${code}), so this one is too`),
-    );
+    return refused(fail(code, "another attempt of this request was refused, so this one is too"));
   }
 
   #mayRun(attempt: Attempt): boolean {

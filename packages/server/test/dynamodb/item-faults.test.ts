@@ -51,6 +51,15 @@ describe("I465: the attempts of one call", () => {
     expect(await call("PutItem", put, { id: "loser", attempt: 1, at: "n3" })).toMatchObject(refused);
   });
 
+  it("are refused in plain words if the reason has gone since a retry was refused", async () => {
+    await call("PutItem", { TableName: "once", Item: { pk: S("text"), n: S("one") } });
+    const add = (attempt: number) => call("UpdateItem", adding("once", "text"), { id: "text", attempt });
+    expect(await add(2)).toMatchObject({ error: "ValidationException" });
+    await call("DeleteItem", at("once", "text"));
+    const message = "another attempt of this request was refused, so this one is too";
+    expect(await add(1)).toEqual({ error: "ValidationException", message });
+  });
+
   it("write a batch once", async () => {
     const batch = { RequestItems: { once: [{ PutRequest: { Item: { pk: S("c") } } }] } };
     await call("BatchWriteItem", batch, { id: "batch" });
