@@ -1,11 +1,21 @@
-/** A bucket need not be created, so a command that takes a table's name for a bucket's would find nothing, and succeed. */
+/** People know a table and its items by other names than those under which they are stored. */
 import { bucketProblem } from "@kvorum/core/checks";
 import type { KvorumApi } from "./api.js";
 import { usageError } from "./exit.js";
 import { segment } from "./http/paths.js";
 import { jsonOf } from "./http/replies.js";
+import type { Name } from "./inbox/inbox-api.js";
 
-/** @throws CliError if a table has the name, and the list of buckets shows that no bucket has it */
+/** The names that the user wrote. */
+export function readableName(name: Name): Name {
+  const { table } = name;
+  return table === undefined ? name : { bucket: table.name, key: table.key, sort: table.sort };
+}
+
+/**
+ * A bucket need not be created, so a command that takes a table's name for a bucket's would find nothing, and succeed.
+ * @throws CliError if a table has the name, and the list of buckets shows that no bucket has it
+ */
 export async function refuseTable({ http }: KvorumApi, name: string): Promise<void> {
   if (bucketProblem(name) !== undefined) return;
   const table = await http.send({ method: "GET", path: `/v1/tables/${segment(name)}` });

@@ -118,6 +118,7 @@ it("does not answer for a table as for an empty bucket of its name", async () =>
     "keys",
     "entries",
     "conflicts",
+    "resolve a --merge",
     "watch",
     "range a",
     "explain a",

@@ -1,5 +1,6 @@
 /** The documents about clients' requests; docs/guide/observability.md describes the requests. */
 import type { Trace } from "@kvorum/core";
+import type { KeyName } from "../../data/names.js";
 
 type Column = readonly (number | null)[];
 
@@ -29,24 +30,15 @@ export interface HotKeysDocument {
   readonly members: readonly {
     readonly node: string;
     readonly requests: number;
-    readonly keys: readonly {
-      readonly bucket: string;
-      readonly key: string;
-      readonly sort?: string;
-      readonly reads: number;
-      readonly writes: number;
-    }[];
+    readonly keys: readonly (KeyName & { readonly reads: number; readonly writes: number })[];
   }[];
 }
 
-export interface SlowRequest {
+export interface SlowRequest extends KeyName {
   readonly node: string;
   readonly id: string;
   readonly at: number;
   readonly operation: "get" | "put" | "patch" | "delete";
-  readonly bucket: string;
-  readonly key: string;
-  readonly sort?: string;
   readonly door: string;
   readonly result: string;
   readonly trace: Trace;

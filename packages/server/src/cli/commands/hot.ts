@@ -2,20 +2,15 @@
 import { shownNames } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
+import type { Name } from "../inbox/inbox-api.js";
 import { printable } from "../output.js";
+import { readableName } from "../table-names.js";
 import { columns } from "../table.js";
 
 interface HotKeysDocument {
   readonly members: readonly {
     readonly node: string;
-    readonly keys: readonly {
-      readonly bucket: string;
-      readonly key: string;
-      readonly sort?: string;
-      readonly reads: number;
-      readonly writes: number;
-      readonly share: number;
-    }[];
+    readonly keys: readonly (Name & { readonly reads: number; readonly writes: number; readonly share: number })[];
   }[];
   readonly unreached: readonly string[];
 }
@@ -40,7 +35,7 @@ function tableOf(cli: Cli, { members }: HotKeysDocument): string {
     .toSorted((a, b) => b.reads + b.writes - (a.reads + a.writes))
     .map(({ node, reads, writes, share, ...name }) => [
       printable(node),
-      printable(shownNames(name)),
+      printable(shownNames(readableName(name))),
       rate(reads),
       rate(writes),
       `${(100 * share).toFixed(1)}%`,

@@ -12,7 +12,7 @@ import type { Name } from "../inbox/inbox-api.js";
 import { formatTime, keyLine, plural, printable } from "../output.js";
 import { columns } from "../table.js";
 import { resolveCommand } from "../resolve-command.js";
-import { refuseTable } from "../table-names.js";
+import { readableName, refuseTable } from "../table-names.js";
 
 const CONTEXTS_AT_ONCE = 8;
 
@@ -86,12 +86,13 @@ async function listConflicts(
   if (json === true) return await cli.printJson({ conflicts, cursor, total });
   // The commands are for scripts. At a terminal they would break the lines, and `resolve` needs no context there.
   const isTerminal = cli.io.stdout.isTTY === true;
-  const hasSorts = conflicts.some(({ sort }) => sort !== undefined);
+  const hasSorts = conflicts.map(readableName).some(({ sort }) => sort !== undefined);
   const rows = conflicts.map((each) => {
+    const shown = readableName(each);
     const cells = [
-      printable(each.bucket),
-      keyLine(each.key),
-      ...(hasSorts ? [keyLine(each.sort ?? "")] : []),
+      printable(shown.bucket),
+      keyLine(shown.key),
+      ...(hasSorts ? [keyLine(shown.sort ?? "")] : []),
       each.siblings,
       formatTime(each.since),
     ];

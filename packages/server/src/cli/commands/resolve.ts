@@ -11,6 +11,7 @@ import { CliError, exitCodes, failedError, notFoundError, usageError, type ExitC
 import { InboxApi, type Name, type Unmerged } from "../inbox/inbox-api.js";
 import { plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
+import { refuseTable } from "../table-names.js";
 import { told } from "./data.js";
 
 interface ResolveOptions extends KeyOptions {
@@ -55,7 +56,10 @@ export function addResolveCommand(program: Command, cli: Cli): void {
           (options.undo === true ? undo : resolve)(cli, api, { bucket, key, sort: options.sort }, options),
         );
       checkWalk(cli, options);
-      return cli.client(options, async (api) => (await import("../inbox/walk.js")).walkInbox(cli, api, bucket));
+      return cli.client(options, async (api) => {
+        if (bucket !== undefined) await refuseTable(api, bucket);
+        return (await import("../inbox/walk.js")).walkInbox(cli, api, bucket);
+      });
     });
 }
 
@@ -86,7 +90,10 @@ function refuseUnseen(cli: Cli, { context, pick, value }: ResolveOptions): void 
 
 async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOptions): Promise<ExitCode> {
   const { envelope } = await api.envelope(name.bucket, name);
-  if (envelope.siblings.length === 0) throw notFoundError(name);
+  if (envelope.siblings.length === 0) {
+    await refuseTable(api, name.bucket);
+    throw notFoundError(name);
+  }
   if (envelope.version !== undefined && options.value !== undefined)
     throw usageError(
       `the bucket ${name.bucket} is consistent, so its keys have no conflicts to resolve: use kvorum put`,

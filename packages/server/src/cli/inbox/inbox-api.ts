@@ -1,6 +1,7 @@
 /** The conflict inbox over HTTP (docs/guide/inbox.md), as `kvorum resolve` uses it. */
 import type { ContentKind } from "@kvorum/core";
 import { writeBack, type Choice, type MergeView, type ShownVersion } from "@kvorum/core/checks";
+import type { TableName } from "../../inbox/table-items.js";
 import type { KvorumApi } from "../api.js";
 import type { SiblingView } from "../http/envelope.js";
 import { CliError } from "../exit.js";
@@ -10,6 +11,8 @@ export interface Name {
   readonly bucket: string;
   readonly key: string;
   readonly sort?: string | undefined;
+  /** Of an item in a table. Requests need the stored names, in which numbers and bytes are not readable. */
+  readonly table?: TableName | undefined;
 }
 
 export interface Version extends SiblingView {

@@ -9,6 +9,7 @@ import type { KvorumApi } from "../api.js";
 import type { Cli } from "../cli.js";
 import { widthOf } from "../io.js";
 import { coloursFor, formatTime, plural, printable, type Colours } from "../output.js";
+import { readableName } from "../table-names.js";
 import { Answers } from "./answers.js";
 import { dialogView, wholeVersions, writersOf } from "./compare.js";
 import { Deciding, numbersOf, type Chosen } from "./deciding.js";
@@ -202,5 +203,5 @@ function decidedBefore({ at, by, how, undone }: PastDecision): string {
 }
 
 function titleOf(name: Name): string {
-  return printable(shownNames(name));
+  return printable(shownNames(readableName(name)));
 }

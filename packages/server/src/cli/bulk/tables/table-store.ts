@@ -21,16 +21,19 @@ export class TableStore {
     this.#path = `/v1/tables/${segment(name)}/items`;
   }
 
-  /** Whether the name means a table: there is one that the token may use in this way, and it sees no bucket of that name. */
+  /** Whether the name means a table: there is one that the token has a right on, and it sees no bucket of that name. */
   async isMeant(use: "import" | "export"): Promise<boolean> {
     const isThere = async (): Promise<boolean> => {
       try {
         await (use === "import" ? this.#post([]) : this.#page(undefined));
         return true;
       } catch (error) {
-        // Also a node of an earlier release says 404. A busy table must not be taken for an empty bucket.
-        if (error instanceof CliError && error.problem.status !== 503) return false;
-        throw error;
+        // A busy table must not be taken for an empty bucket.
+        if (!(error instanceof CliError) || error.problem.status === 503) throw error;
+        // Also a node of an earlier release says 404.
+        if (error.problem.status !== 403) return false;
+        // The missing right is the error to show, and not that the input is wrong for a bucket.
+        return (await this.api.http.send({ method: "GET", path: `/v1/tables/${segment(this.name)}` })).status === 200;
       }
     };
     const unlessUnreachable = (error: unknown): void => {

@@ -11,7 +11,7 @@ import type { overviewDocuments } from "../console/overview-schemas.js";
 import type { transactionDocuments } from "../transactions/schemas.js";
 import type { tokenDocuments } from "../tokens/schemas.js";
 import type { trafficDocuments } from "../traffic/schemas.js";
-import { count, cursor, timestamp } from "../openapi/schema-parts.js";
+import { count, cursor, table, timestamp } from "../openapi/schema-parts.js";
 
 const person = z.string().refine((name) => writerProblem(name) === undefined, "expected 1-64 printable characters");
 const words = (most: number): z.ZodString => z.string().max(most);
@@ -32,11 +32,6 @@ const noted = {
 };
 
 const sort = z.string().optional().meta({ description: "In an ordered bucket: the item's sort key" });
-
-const table = z
-  .object({ name: z.string(), key: z.string(), sort: z.string().optional() })
-  .optional()
-  .meta({ description: "For an item of a DynamoDB table: the table's name, and the values of its key attributes" });
 
 export const conflictPage = z.object({
   conflicts: z.array(

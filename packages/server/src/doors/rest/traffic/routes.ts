@@ -1,5 +1,7 @@
 /** What all members report: their clients' requests of the last hour, hot keys, slow requests with their traces, and what they use of their machines. */
 import type { z } from "zod";
+import type { Name } from "../../../inbox/node-keys.js";
+import { tableNameOf } from "../../../inbox/table-items.js";
 import type { TrafficTopic } from "../../../observability/traffic/traffic.js";
 import { requireAll } from "../credentials.js";
 import type { Exchange } from "../exchange.js";
@@ -35,7 +37,11 @@ function hotKeys(exchange: Exchange, target: Target): void {
   const query = parseQuery(target.query, ["limit", "timeout"]);
   const limit = wholeNumber(query, "limit", LIMIT);
   gather(exchange, query, "hot-keys", memberHotKeys, (reports, unreached) => ({
-    members: reports.map(([node, { requests, keys }]) => ({ node, requests, keys: keys.slice(0, limit) })),
+    members: reports.map(([node, { requests, keys }]) => ({
+      node,
+      requests,
+      keys: keys.slice(0, limit).map((key) => withTable(exchange, key)),
+    })),
     unreached,
   }));
 }
@@ -44,10 +50,14 @@ function slowRequests(exchange: Exchange, { query }: Target): void {
   requireAll(exchange, "list");
   gather(exchange, parseQuery(query, ["timeout"]), "slow-requests", memberSlowRequests, (reports, unreached) => ({
     requests: reports
-      .flatMap(([node, requests]) => requests.map((request) => ({ node, ...request })))
+      .flatMap(([node, requests]) => requests.map((request) => ({ node, ...withTable(exchange, request) })))
       .toSorted((a, b) => b.at - a.at),
     unreached,
   }));
+}
+
+function withTable<T extends Name>({ door }: Exchange, name: T): T {
+  return { ...name, table: tableNameOf(door.tables?.catalogue.ofBucket(name.bucket), name) };
 }
 
 /** Answers with what `documentOf` makes of all members' reports. One that is no valid report counts as none. */

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { sampleFields } from "../../../observability/traffic/samples.js";
 import { explainedWrite } from "../keys/schemas.js";
-import { timestamp } from "../openapi/schema-parts.js";
+import { table, timestamp } from "../openapi/schema-parts.js";
 
 const rate = z.number().nonnegative().meta({ description: "In a second" });
 const unreached = z.array(z.string()).meta({ description: "Members that did not answer" });
@@ -29,6 +29,7 @@ export const memberHotKeys = z.object({
         bucket: z.string(),
         key: z.string(),
         sort: z.string().optional(),
+        table,
         reads: rate,
         writes: rate,
         share: z.number().min(0).max(1).meta({ description: "Of this member's reads and writes" }),
@@ -45,6 +46,7 @@ export const memberSlowRequests = z.array(
     bucket: z.string(),
     key: z.string(),
     sort: z.string().optional(),
+    table,
     door: z.string().meta({ description: "How it came: http, client, embedded, member" }),
     result: z.string().meta({ description: "ok, or the problem's name" }),
     trace: explainedWrite.shape.trace,
