@@ -14,6 +14,7 @@ import { NodeFailure } from "../node-failure.js";
 import { readNotes } from "./notes.js";
 import { resolve } from "./resolve.js";
 import { decide } from "./rules.js";
+import { asItemWrite } from "./table-items.js";
 import { asFirstWritten, ChangedSince, undo, UnknownResolution } from "./undo.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
 import { postponedKeys } from "./inbox.js";
@@ -102,7 +103,13 @@ async function one(
     if (previewed !== undefined && previewed !== seen) {
       return { ...result, outcome: "skipped", why: "it has changed since the preview" };
     }
-    if (dryRun) return { ...result, outcome: "resolved", decided, seen };
+    if (dryRun) {
+      // A merge may be too large for an item. The preview must fail where the run would.
+      const table = keys.tableOf(bucket);
+      if (table !== undefined && "value" in decided)
+        asItemWrite(table, name, { value: Buffer.from(decided.value, decided.encoding), context });
+      return { ...result, outcome: "resolved", decided, seen };
+    }
     const { resolution } = await resolve(keys, name, { context, result: decided, how: `rule "${rule}"`, by, batch });
     done.push([bucket, key, resolution.id, ...(sort === undefined ? [] : [sort])]);
     return { ...result, outcome: "resolved", decided };

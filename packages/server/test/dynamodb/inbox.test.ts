@@ -1,12 +1,14 @@
 /** The conflicts of an available table in the inbox: they have readable names, and a decision leaves a valid item (I407). */
-import { expect, test } from "vitest";
+import type { DynamoDB } from "@aws-sdk/client-dynamodb";
+import { beforeAll, describe, expect, test } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { keyText } from "../../src/dynamodb/values/keys.js";
 import { NodeKeys } from "../../src/inbox/node-keys.js";
 import { resolve } from "../../src/inbox/resolve.js";
 import { tableNameOf } from "../../src/inbox/table-items.js";
 import { undo } from "../../src/inbox/undo.js";
-import { useDoors } from "./door.js";
+import { runCli } from "../cli/run-cli.js";
+import { tableInput, useDoors } from "./door.js";
 import { N, S, VirtualTables } from "./virtual-tables.js";
 
 const doors = useDoors();
@@ -26,6 +28,17 @@ test("over HTTP, a table and the items in its conflicts have their own names, an
   expect(await json("GET", "/v1/conflicts")).toMatchObject({ conflicts: [{ table, siblings: 2 }] });
   expect(await json("POST", "/v1/resolutions", { rule: "merge" })).toMatchObject({ results: [{ table }], resolved: 1 });
   expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, a: N(1), b: N(2) });
+});
+
+test("the preview of a rule fails for a merge that is too large for an item, as the rule does", async () => {
+  const TableName = await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
+  const { bucket } = (await (await doors.rest("GET", `/v1/tables/${TableName}`)).json()) as { bucket: string };
+  for (const name of ["a", "b"]) {
+    const value = JSON.stringify({ pk: S("ada"), sk: S("1"), [name]: S("x".repeat(210_000)) });
+    await doors.rest("POST", `/v1/conflicts/${bucket}/ada/resolve?sort=1`, { context: null, value });
+  }
+  const preview = await doors.rest("POST", "/v1/resolutions", { rule: "merge", bucket, dryRun: true });
+  expect(await preview.json()).toMatchObject({ resolved: 0, failed: 1 });
 });
 
 test("a decision is stored as a canonical item, is refused if it is none or has another key, and can be undone", async () => {
@@ -61,4 +74,90 @@ test("a decision is stored as a canonical item, is refused if it is none or has 
   expect(await read()).toEqual({ Item: { pk: N("-4.5"), total: N(100) } });
   expect(await tables.wait(undo(keys, name, resolution.id, undefined))).toBe(2);
   expect(await read()).toMatchObject({ Item: { state: S("cancelled") } });
+});
+
+describe("a table with numbers as sort keys, under --auth", () => {
+  const guarded = useDoors({ auth: true });
+  const tokenOf = async (name: string, rights: readonly string[], more: object) =>
+    (await (await guarded.rest("POST", "/v1/tokens", { name, rights, ...more })).json()) as Record<string, string>;
+  const url = () => `http://${guarded.nodes[0]?.httpAddress}`;
+  const kvorum = (token: string | undefined, args: string, stdin = "") =>
+    runCli(args.split(" "), { env: { KVORUM_URL: url(), KVORUM_TOKEN: token as string }, stdin });
+  const send = (token: string | undefined, method: string, path: string, body?: object) =>
+    fetch(url() + path, {
+      method,
+      headers: { authorization: `Bearer ${token}` },
+      ...(body && { body: JSON.stringify(body) }),
+    });
+  const Key = { pk: S("ada"), sk: N("-4.5") };
+  const sort = keyText(Key.sk);
+  const tokens: Record<string, string | undefined> = {};
+  const buckets: Record<string, string> = {};
+  let db: DynamoDB;
+
+  async function makeConflict(table: string): Promise<void> {
+    for (const more of [{ a: N(1) }, { b: N(2) }]) {
+      const order = { context: null, value: JSON.stringify({ ...Key, ...more }) };
+      await guarded.rest("POST", `/v1/conflicts/${buckets[table]}/ada/resolve?sort=${encodeURIComponent(sort)}`, order);
+    }
+  }
+
+  beforeAll(async () => {
+    const { accessKeyId = "", secretAccessKey = "" } = await tokenOf("app", ["read", "configure"], { dynamodb: true });
+    db = guarded.client(0, { credentials: { accessKeyId, secretAccessKey } });
+    for (const table of ["orders", "others"]) {
+      await db.createTable({
+        ...tableInput(table),
+        AttributeDefinitions: [
+          { AttributeName: "pk", AttributeType: "S" },
+          { AttributeName: "sk", AttributeType: "N" },
+        ],
+        Tags: [{ Key: "kvorum:writes", Value: "available" }],
+      });
+      buckets[table] = ((await (await guarded.rest("GET", `/v1/tables/${table}`)).json()) as { bucket: string }).bucket;
+      await makeConflict(table);
+    }
+    for (const [name, rights] of Object.entries({ clerk: ["read", "list", "write"], reader: ["read"] }))
+      tokens[name] = (await tokenOf(name, rights, { buckets: ["orders"] }))["token"];
+  });
+
+  test("conflicts and hot show the values that the user wrote", async () => {
+    expect((await kvorum(guarded.token, "conflicts")).out).toMatch(/^orders +ada +-4\.5 +2 /m);
+    for (let n = 0; n < 20; n++) await db.getItem({ TableName: "others", Key: { ...Key, pk: S("bob") } });
+    expect((await kvorum(guarded.token, "hot")).out).toMatch(/ others\/bob\b.*-4\.5/);
+  });
+
+  test("an import with a token that may only read says so", async () => {
+    const { err } = await kvorum(tokens["reader"], "import orders -", JSON.stringify({ Item: Key }));
+    expect(err).toMatch(/not authorized/);
+  });
+
+  test("a token for one table sees and resolves its conflicts, and no others", async () => {
+    const { clerk, reader } = tokens;
+    const listed = (await kvorum(clerk, "conflicts --json")).json;
+    expect(listed).toMatchObject({ conflicts: [{ table: { name: "orders" } }], total: 1 });
+    const resolving = (table: string) => `resolve ${buckets[table]} ada --sort=${sort} --merge`;
+    expect((await kvorum(clerk, resolving("others"))).err).toContain("no right");
+    expect((await kvorum(reader, resolving("orders"))).err).toContain("no right");
+    expect(await kvorum(clerk, resolving("orders"))).toMatchObject({ exit: 0 });
+    await makeConflict("orders");
+    const ruled = await send(clerk, "POST", "/v1/resolutions", { rule: "newest" });
+    expect(await ruled.json()).toMatchObject({ results: [{ table: { name: "orders" } }], resolved: 1 });
+  });
+
+  test("such a token gets no other way to change the table, or to read all of it", async () => {
+    const { token } = await tokenOf("owner", ["read", "list", "write", "configure"], { buckets: ["orders"] });
+    const bucket = buckets["orders"];
+    await send(token, "POST", `/v1/buckets/${bucket}/empty`, {});
+    expect((await send(token, "PUT", `/v1/kv/${bucket}/ada`, {})).status).toBe(403);
+    expect((await send(token, "DELETE", `/v1/buckets/${bucket}`)).ok).toBe(false);
+    expect((await send(tokens["reader"], "GET", `/v1/watch/${bucket}`)).status).toBe(403);
+    expect((await db.getItem({ TableName: "orders", Key })).Item).toBeDefined();
+  });
+
+  test("a bucket with the table's name goes first", async () => {
+    for (const value of ["1", "2"])
+      await guarded.rest("POST", "/v1/conflicts/orders/k/resolve", { context: null, value });
+    expect((await kvorum(tokens["clerk"], "conflicts --json")).json).toMatchObject({ conflicts: [{ key: "k" }] });
+  });
 });

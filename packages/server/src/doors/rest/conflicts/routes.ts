@@ -2,7 +2,7 @@
  * The conflict inbox over HTTP: list, compare, resolve, undo, postpone, assign, and resolve many at once
  * (docs/guide/inbox.md).
  */
-import { conflictOrders, type ConflictQuery, type ConflictViews } from "@kvorum/core";
+import { conflictOrders, type BucketCount, type ConflictQuery } from "@kvorum/core";
 import type { z } from "zod";
 import { applyRule, undoRule } from "../../../inbox/bulk.js";
 import { linesOf, readHistory, type Resolution } from "../../../inbox/history.js";
@@ -62,27 +62,29 @@ function list(exchange: Exchange, target: Target): void {
   const { door } = exchange;
   const names = ["bucket", "age", "state", "deletes", "questions", "order", "limit", "cursor", "timeout"] as const;
   const query = parseQuery(target.query, names);
-  const bucket = scoped(exchange, ["list"], bucketIn(query).bucket);
-  const asked: ConflictQuery = {
-    ...(bucket !== undefined && { bucket }),
+  const named = bucketIn(query).bucket;
+  const scope = scoped(exchange, ["list"], named);
+  const paging: ConflictQuery = {
     ...pageOf(door, query),
     ageMs: ageOf(query),
     deletes: flag(query, "deletes", false),
     order: oneOf(query, "order", conflictOrders, "key"),
   };
   const timeoutMs = timeoutOf(door, query);
+  const state = oneOf(query, "state", inboxStates, "all");
   const asksQuestions = flag(query, "questions", false);
   const keys = keysOf(exchange, timeoutMs);
+  const asked = bucketMeant(exchange, keys, named, scope).then((bucket) => ({ ...paging, ...(bucket && { bucket }) }));
   if (query.get("state") === undefined && !asksQuestions) {
-    return exchange.ask<ConflictViews>(
-      (reply) => door.node.listConflicts(asked, timeoutMs, reply),
-      ({ conflicts, cursor, total }) =>
-        exchange.json(200, { conflicts: conflicts.map((each) => withTable(keys, each)), cursor, total }),
-    );
+    const page = asked.then((all) => keys.conflicts(all));
+    return work(exchange, page, ({ conflicts, cursor, total }) => ({
+      conflicts: conflicts.map((each) => withTable(keys, each)),
+      cursor,
+      total,
+    }));
   }
-  const state = oneOf(query, "state", inboxStates, "all");
   const mayRead = (name: string): boolean => exchange.caller.may("read", name);
-  const page = listInbox(keys, asked, state);
+  const page = asked.then((all) => listInbox(keys, all, state));
   work(exchange, asksQuestions ? page.then((all) => withQuestions(keys, all, mayRead)) : page, (all) =>
     documents.inboxDocument({ ...all, conflicts: all.conflicts.map((each) => withTable(keys, each)) }),
   );
@@ -170,12 +172,12 @@ function applyToMany(exchange: Exchange, target: Target): void {
     if (bucket !== undefined && only !== undefined && (only !== bucket || other !== undefined)) {
       throw new ProblemError("bad-parameter", `"keys" names a key outside of the bucket ${bucket}`);
     }
-    const named = allowed(other === undefined ? (only ?? bucket) : undefined);
+    const named = other === undefined ? (only ?? bucket) : undefined;
     const most = Math.min(limit, BULK_MAX);
     const page = {
       rule,
       previewed,
-      bucket: named,
+      bucket: await bucketMeant(exchange, keys, named, allowed(named)),
       ageMs,
       limit: most,
       cursor: cursor ?? undefined,
@@ -195,6 +197,19 @@ function takeBackMany(exchange: Exchange, target: Target): void {
   order(exchange, target, bulkUndoOrder, SMALL, (keys, { cursor }, by) =>
     undoRule(keys, id, { page: Number(cursor ?? 0), by }),
   );
+}
+
+/** A token for a single table need not name its bucket. As for the command line, a bucket with the table's name goes first. */
+async function bucketMeant(
+  { door }: Exchange,
+  keys: NodeKeys,
+  named: string | undefined,
+  scope: string | undefined,
+): Promise<string | undefined> {
+  const table = named === undefined && scope !== undefined ? door.tables?.catalogue.find(scope) : undefined;
+  if (table === undefined) return scope;
+  const buckets = await keys.ask<readonly BucketCount[]>((reply) => door.node.listBuckets(keys.leftMs(), reply));
+  return buckets.some(({ name }) => name === scope) ? scope : table.bucket;
 }
 
 /** Adds the names by which people know an item of a table. */
