@@ -171,7 +171,8 @@ export class MembershipAdmin {
     const moves = movesTo(after, (partition) => placements.of(partition).reads, weights, lost);
     const most = Math.max(0, ...moves.arrivals.map(({ bytes }) => bytes));
     const expectedMs = PHASES_MS + Math.ceil((most / limits.backgroundBytesPerSecondMax) * 1_000);
-    const awaited = rebalancing.waitingFor(after).filter(({ name }) => name !== lost);
+    // A member that has just died does not seem down yet.
+    const awaited = rebalancing.waitingFor(after, unknown).filter(({ name }) => name !== lost);
     const losesWrites = lost !== undefined && this.#losesWrites(lost);
     const warnings = this.#warnings(change, moves);
     if (losesWrites) warnings.unshift(lossText(lost));

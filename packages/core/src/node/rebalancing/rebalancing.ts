@@ -119,11 +119,11 @@ export class Rebalancing {
     return count;
   }
 
-  /** The members that seem down and without which partitions cannot reach their owners in `ring`. */
-  waitingFor(ring: Ring = this.#options.placements.ring): readonly Awaited[] {
+  /** The members that seem down, or are `silent`, and without which partitions cannot reach their owners in `ring`. */
+  waitingFor(ring: Ring = this.#options.placements.ring, silent: readonly string[] = []): readonly Awaited[] {
     const { membership, table } = this.#options;
     const seemsDown = (name: string): boolean =>
-      membership.memberTable.isMember(name) && membership.seemsOf(name) === "down";
+      membership.memberTable.isMember(name) && (membership.seemsOf(name) === "down" || silent.includes(name));
     return awaitedMembers({ ring, table, needsAll: this.#needsAll, seemsDown });
   }
 

@@ -57,6 +57,16 @@ describe("while a member is down", () => {
     expect(cluster.node("n1").cluster().waitingFor).toBeUndefined();
   });
 
+  it("a plan names it before it seems down", () => {
+    const cluster = filled(4);
+    cluster.kill("n3");
+    const view = valueOf<ChangeView>(cluster, (done) =>
+      cluster.node("n1").planChange({ change: "leave", name: "n4" }, done),
+    );
+    expect(cluster.node("n1").membership.seemsOf("n3")).not.toBe("down");
+    expect(view.waitingFor).toEqual(["n3"]);
+  });
+
   it("a cancelled leave brings back the owners from before it, and nothing waits any more", () => {
     const { cluster, ring } = leaving();
     expect(cancel(cluster, "n6")).toEqual({ ok: true, value: { name: "n6", wasLeaving: true } });
