@@ -39,13 +39,15 @@ export class UpdateLines {
       this.#lines.set(name, line);
       // Updates that come during the round must see what was written before their call, so they wait for the next read.
       const updates = alone-- > 0 ? [first] : [...line];
-      const reservation = first.losses < LOSSES_TO_RESERVE ? undefined : new UpdateReservation(first.registers);
+      const reservation =
+        first.mayReserve && first.losses >= LOSSES_TO_RESERVE ? new UpdateReservation(first.registers) : undefined;
       try {
         await round(key, first, updates, reservation);
       } catch (error) {
-        // A refusal, such as that of a value which is too large, may be the fault of one of them.
-        if (error instanceof ValidationError && error.effect === "none" && updates.length > 1) {
-          alone = updates.length;
+        // A refusal, such as that of a value which is too large, may be the fault of the reservation, or of one of the updates.
+        if (error instanceof ValidationError && error.effect === "none" && (reservation || updates.length > 1)) {
+          if (reservation) first.mayReserve = false;
+          else alone = updates.length;
           for (const update of updates) update.waitsFor = "turn";
         } else recover(line, error);
       }

@@ -24,6 +24,8 @@ export class Update<T> {
   waitsFor: Wait = "turn";
   /** How often another client has changed the key first. */
   losses = 0;
+  /** False once a reservation was refused: a node may take larger values than a transaction does. */
+  mayReserve = true;
   isOver = false;
   #settle: (outcome: () => Versioned<T>) => void = () => {};
 

@@ -1,6 +1,6 @@
 /** A reservation that no write follows is given back (I385). */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { json, Kvorum } from "../../src/index.js";
+import { json, Kvorum, ValidationError } from "../../src/index.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 
 test.each([
@@ -29,4 +29,17 @@ test.each([
     { reservation: "use", idempotencyKey: made?.idempotencyKey },
   ]);
   await seats.put("free", 9, { ifVersion: (await seats.get("free"))?.version });
+});
+
+test("an update whose value is too large for a transaction goes on without a reservation", async () => {
+  const node = await startMemoryNode();
+  onTestFinished(() => node.close());
+  const counts = Kvorum.over(node, { timeout: 60_000 }).consistentBucket("counts", { codec: json<number>() });
+  const transact = vi.spyOn(node, "transact").mockRejectedValue(new ValidationError("too-large", "over 4 MiB"));
+  const { value } = await counts.update("k", async (count = 0) => {
+    if (count < 5) await counts.put("k", count + 1);
+    return count + 100;
+  });
+  expect(value).toBe(105);
+  expect(transact.mock.calls.filter(([, { reservation }]) => reservation === "make")).toHaveLength(1);
 });
