@@ -5,6 +5,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { keyNamesProblem, sharedLimits, ttlProblem, valueBytesOf } from "@kvorum/core/client";
 import type { Operation, OperationResult, Transacted } from "@kvorum/core/client";
+import { errorAt } from "../buckets/error-at.js";
 import { contentTypeOf, keeping } from "../buckets/kept.js";
 import { taken } from "../buckets/known-options.js";
 import type { ConsistentCollection } from "../consistent/collection.js";
@@ -95,7 +96,7 @@ export class Run implements Transaction {
     taken("tx.get", options);
     const { registers, names } = this.#name(place, key);
     const held = heldFrom(await (this.#writes.get(nameOf(names)) ?? this.#read(names)));
-    return held && registers.decoded(held, this.#options.deadline);
+    return held && coded(names, () => registers.decoded(held, this.#options.deadline));
   }
 
   put<T>(place: Place<T>, key: Key, value: T, options: TransactionPutOptions = {}): void {
@@ -108,7 +109,7 @@ export class Run implements Transaction {
     const kept = this.#given.has(name) ? this.#given.get(name) : held && { ...held, expiry: keeping(held.expires) };
     const contentType = contentTypeOf(registers.codec, kept === undefined ? [] : [kept]);
     const expiry = ttl === undefined && kept !== undefined ? kept.expiry : { ttl };
-    const bytes = registers.encoded(value, held?.version, this.#options.deadline);
+    const bytes = coded(names, () => registers.encoded(value, held?.version, this.#options.deadline));
     const write = Promise.resolve(bytes).then((each) => registers.putOperation(names, each, contentType, expiry));
     // An error of the codec is thrown by `operations`.
     write.catch(() => {});
@@ -204,6 +205,19 @@ export class Run implements Transaction {
     if (this.isOutdated)
       throw new KvorumError("transaction-conflict", "a key has changed since it was read, so the function runs again");
     for (const [at, names] of wanted.entries()) this.#reads.set(nameOf(names), { ...names, ...results[at] });
+  }
+}
+
+/** A codec's error does not say which of the transaction's keys it is about. */
+function coded<T>(names: Names, code: () => T | Promise<T>): T | Promise<T> {
+  const locate = (error: unknown): never => {
+    throw error instanceof ValidationError ? errorAt(shownKey(names.bucket, names), error) : error;
+  };
+  try {
+    const given = code();
+    return given instanceof Promise ? given.catch(locate) : given;
+  } catch (error) {
+    return locate(error);
   }
 }
 

@@ -45,7 +45,10 @@ test("an error of the function, or of a codec, writes nothing", async () => {
       throw mistake;
     }),
   ).rejects.toBe(mistake);
-  await expect(write((tx) => tx.put(slow, "k", "v"))).rejects.toMatchObject({ code: "bad-value" });
+  await expect(write((tx) => tx.put(slow, "k", "v"))).rejects.toMatchObject({
+    code: "bad-value",
+    message: "slow/k: it was not written: no",
+  });
   await expect(write((tx) => tx.put(kv.bucket("plain", { codec: text() }) as never, "k", "v"))).rejects.toThrow(
     /consistentBucket/,
   );
