@@ -12,9 +12,10 @@ import type { RunningNode } from "../runtime/running-node.js";
 import { version } from "../version.js";
 import { KvorumApi } from "./api.js";
 import { exitCodes, type ExitCode } from "./exit.js";
+import { ConnectionError } from "./http/connection-error.js";
 import { HttpClient } from "./http/http-client.js";
 import { widthOf, write, type Io } from "./io.js";
-import { clusterOf } from "./known-members.js";
+import { clusterOf, memberUrls, type KnownCluster } from "./known-members.js";
 import { coloursFor, printable, type Colours } from "./output.js";
 import { savedToken, tokenOfNode } from "./saved-tokens.js";
 import { readTls } from "./tls.js";
@@ -118,9 +119,24 @@ export class Cli {
     const silenceMs = SILENCE_MS + (options.timeout ?? 0);
     const credentials = this.credentials(options);
     // With --url the user asks this very node.
-    const findOther = options.url === undefined ? (url: string) => this.#otherMember(url, credentials) : undefined;
+    const findOther =
+      options.url === undefined
+        ? (url: string) => this.#otherMember(url, clusterOf(this.io.env, url), credentials)
+        : undefined;
     const http = new HttpClient(urlOf(this.io, options), { connections, silenceMs, findOther, ...credentials });
     return new KvorumApi(http, this.#writer());
+  }
+
+  /** From now on `api` goes over to any of the present members, also with --url: for work that must outlast its node. */
+  async keepToCluster(api: KvorumApi): Promise<void> {
+    // A token may lack the right to see the members. Any other trouble shows in the work's own requests.
+    const view = await api.cluster().catch((error: unknown) => {
+      if (error instanceof ConnectionError) throw error;
+    });
+    if (view === undefined) return;
+    const { http } = api;
+    const known = { cluster: view.cluster, urls: [...new Set([http.url, ...memberUrls(http.url, view)])] };
+    http.findOther = (url) => this.#otherMember(url, known, http.security);
   }
 
   /** The name that is stored with everything that the command writes: `KVORUM_WRITER`, or the user's name. */
@@ -138,10 +154,13 @@ export class Cli {
   /** Finds a member of the same cluster that answers, if the one at `url` does not. */
   async #otherMember(
     url: string,
-    credentials: { readonly token: string | undefined; readonly tls: TlsOptions | undefined },
+    known: KnownCluster | undefined,
+    credentials: HttpClient["security"],
   ): Promise<string | undefined> {
-    const known = clusterOf(this.io.env, url);
-    for (const other of known?.urls ?? []) {
+    const urls = known?.urls ?? [];
+    const at = urls.indexOf(url);
+    // Those before it have failed earlier, and may each take seconds to fail again.
+    for (const other of [...urls.slice(at + 1), ...urls.slice(0, Math.max(0, at))]) {
       const http = new HttpClient(other, { connections: 1, silenceMs: OTHER_SILENCE_MS, member: true, ...credentials });
       try {
         // By now another cluster may have this address.

@@ -6,7 +6,10 @@ import { expect } from "./http/replies.js";
 import { keyPath } from "./http/paths.js";
 import type { KvorumApi } from "./api.js";
 import { CliError, failedError } from "./exit.js";
-import type { HttpReply } from "./http/messages.js";
+import type { HttpReply, HttpRequest } from "./http/messages.js";
+
+/** A node that is up answers a renewal by its timeout. After a silent one, time must be left to ask another. */
+const SILENCE_PER_TIMEOUT = 1.2;
 
 /** Makes the bucket consistent first, if it is not yet. */
 export async function httpLockKeys(api: KvorumApi, bucket: string, closed: AbortSignal): Promise<LockKeys> {
@@ -23,20 +26,37 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
     "idempotency-key": randomUUID(),
     "kvorum-attempt": "1",
   });
+  // Also leaves a node that may have got the request: a machine that is off refuses no connection.
+  const send = async (request: HttpRequest): Promise<HttpReply> => {
+    const { url } = http;
+    try {
+      return await http.send(request);
+    } catch (error) {
+      const hasMoved = error instanceof ConnectionError && !error.isUnconnected && (await http.moveFrom(url));
+      // A put could fail its condition because of its own first attempt. The lock tells those apart when it tries again.
+      if (!hasMoved || request.method === "PUT") throw error;
+      return await http.send(request);
+    }
+  };
   return {
     closed,
     async get(name) {
-      const reply = expect(await http.send({ method: "GET", path: keyPath(bucket, name) }), 200, 404);
+      const reply = expect(await send({ method: "GET", path: keyPath(bucket, name) }), 200, 404);
       return reply.status === 404 ? undefined : { holder: reply.body.toString(), version: versionOf(reply) };
     },
     async put(name, holder, { ifVersion, ttl, timeout }) {
       const path = keyPath(bucket, name) + (timeout === undefined ? "" : `?timeout=${Math.ceil(timeout)}`);
       const headers = { ...headersOf(ifVersion), "content-type": "text/plain", "kvorum-ttl": String(ttl) };
-      const reply = expect(await http.send({ method: "PUT", path, headers, body: Buffer.from(holder) }), 204, 412);
+      const silenceMs = timeout === undefined ? undefined : Math.ceil(timeout * SILENCE_PER_TIMEOUT);
+      const reply = expect(
+        await send({ method: "PUT", path, headers, body: Buffer.from(holder), silenceMs }),
+        204,
+        412,
+      );
       return reply.status === 412 ? undefined : versionOf(reply);
     },
     async delete(name, ifVersion) {
-      const reply = await http.send({ method: "DELETE", path: keyPath(bucket, name), headers: headersOf(ifVersion) });
+      const reply = await send({ method: "DELETE", path: keyPath(bucket, name), headers: headersOf(ifVersion) });
       return expect(reply, 204, 412).status === 204;
     },
     isPassing: (error) =>

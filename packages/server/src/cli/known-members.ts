@@ -14,22 +14,27 @@ const CLUSTERS_MAX = 20;
 
 export interface KnownCluster {
   readonly cluster: string;
-  /** The other members. */
   readonly urls: readonly string[];
 }
 
 /** Undefined if no command has seen the member at this URL. */
 export function clusterOf(env: Io["env"], url: string): KnownCluster | undefined {
   const found = Object.entries(readKnown(env)).find(([, urls]) => urls.includes(url));
-  return found && { cluster: found[0], urls: found[1].filter((other) => other !== url) };
+  return found && { cluster: found[0], urls: found[1] };
 }
 
-/** Remembers a cluster. `url`: where it was asked, which says whether the members use TLS. */
-export function rememberMembers(env: Io["env"], url: string, { cluster, members }: ClusterView): void {
+/** `url`: where the cluster was asked, which says whether the members use TLS. */
+export function memberUrls(url: string, { members }: ClusterView): string[] {
+  const scheme = url.slice(0, url.indexOf("://"));
+  return members.flatMap(({ http }) => (http === "" ? [] : [`${scheme}://${http}`]));
+}
+
+/** Remembers a cluster that was asked at `url`. */
+export function rememberMembers(env: Io["env"], url: string, view: ClusterView): void {
   const path = pathFor(env);
   if (path === undefined) return;
-  const scheme = url.slice(0, url.indexOf("://"));
-  const urls = members.flatMap(({ http }) => (http === "" ? [] : [`${scheme}://${http}`]));
+  const { cluster } = view;
+  const urls = memberUrls(url, view);
   const known = readKnown(env);
   if (!urls.includes(url) || known[cluster]?.join() === urls.join()) return;
   // An address belongs to one cluster: an earlier one has ended.

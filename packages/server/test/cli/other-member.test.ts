@@ -3,8 +3,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ClusterView } from "@kvorum/core";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { rememberMembers } from "../../src/cli/known-members.js";
+import { HttpClient } from "../../src/cli/http/http-client.js";
 import { FakeKvorum } from "./fake-kvorum.js";
 import { runCli } from "./run-cli.js";
 
@@ -45,4 +46,18 @@ test("a command asks no node of another cluster, and none if the command is abou
   expect((await kvorum([...args, "--local"])).exit).toBe(1);
   other.documents.set("/v1/cluster", { cluster: "c2", members: [] });
   expect((await kvorum(args)).exit).toBe(1);
+});
+
+test("a client searches again after it has found no member, and when the one that it found has gone", async () => {
+  const third = await FakeKvorum.start();
+  const found = [undefined, other.url, third.url];
+  const http = new HttpClient(down, { findOther: () => Promise.resolve(found.shift()) });
+  onTestFinished(() => (http.close(), third.stop()));
+  const ask = () => http.send({ method: "GET", path: "/v1/buckets/b" });
+  await expect(ask()).rejects.toThrow("no answer");
+  await Promise.all([ask(), ask()]);
+  expect(http.url).toBe(other.url);
+  await other.stop();
+  await ask();
+  expect(http.url).toBe(third.url);
 });

@@ -10,6 +10,7 @@ import { addClientCommand, duration, type Cli, type ClientOptions } from "../cli
 import { failedError, messageOf, type ExitCode } from "../exit.js";
 import { httpLockKeys } from "../http-lock-keys.js";
 import { printable } from "../output.js";
+import { ProcessTree } from "../process-tree.js";
 import { StopRequest } from "../stop-request.js";
 
 interface LockOptions extends ClientOptions {
@@ -42,6 +43,7 @@ export function addLockCommand(program: Command, cli: Cli): void {
         const stop = new StopRequest(cli.io);
         const ended = new AbortController();
         try {
+          await cli.keepToCluster(api);
           const lock = await take(api, name, options, stop, ended.signal);
           return await hold(cli, lock, command, options, stop);
         } finally {
@@ -105,7 +107,7 @@ async function hold(
 }
 
 /** Resolves with the command's exit code when it has ended, as a shell would give it. */
-function run(
+async function run(
   cli: Cli,
   program: string,
   args: readonly string[],
@@ -114,18 +116,25 @@ function run(
   lost: Promise<unknown>,
 ): Promise<ExitCode> {
   const child = spawn(program, args, { stdio: "inherit", env: { ...cli.io.env, KVORUM_LOCK_TOKEN: token } });
-  void Promise.race([stopped, lost]).then(() => child.kill("SIGTERM"));
-  void lost.then(() => setTimeout(() => child.kill("SIGKILL"), GRACE_MS).unref());
-  return new Promise((resolve, reject) => {
-    child.on("error", (error) =>
-      reject(
-        failedError(
-          "command-failed",
-          "The command did not start",
-          `cannot run ${printable(program)}: ${messageOf(error)}`,
-        ),
-      ),
-    );
-    child.on("exit", (code, signal) => resolve((code ?? 128 + constants.signals[signal ?? "SIGKILL"]) as ExitCode));
+  const tree = new ProcessTree(child);
+  let isStopped = false;
+  void Promise.race([stopped, lost]).then(() => {
+    isStopped = true;
+    tree.signal("SIGTERM");
   });
+  void lost.then(() => setTimeout(() => tree.signal("SIGKILL"), GRACE_MS).unref());
+  try {
+    const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
+    // A shell ends at once, while its programs may still be finishing their work under the lock.
+    if (isStopped) await tree.ended();
+    return (code ?? 128 + constants.signals[signal ?? "SIGKILL"]) as ExitCode;
+  } catch (error) {
+    throw failedError(
+      "command-failed",
+      "The command did not start",
+      `cannot run ${printable(program)}: ${messageOf(error)}`,
+    );
+  } finally {
+    tree.forget();
+  }
 }

@@ -36,9 +36,9 @@ export interface HttpClientOptions {
 
 export class HttpClient {
   #target: Target;
-  readonly #findOther: HttpClientOptions["findOther"];
-  /** The search for another member, which all requests that need one share. */
-  #search: Promise<string | undefined> | undefined;
+  findOther: HttpClientOptions["findOther"];
+  /** The running search for another member, which all requests that need one share. */
+  #search: Promise<void> | undefined;
   #member: HttpClientOptions["member"];
   readonly #agent: HttpAgent | HttpsAgent;
   readonly #request: typeof httpRequest;
@@ -53,7 +53,7 @@ export class HttpClient {
     { connections = 8, silenceMs = 30_000, token, tls, member, findOther }: HttpClientOptions = {},
   ) {
     this.#target = targetOf(url);
-    this.#findOther = findOther;
+    this.findOther = findOther;
     this.#member = member;
     const secure = this.url.startsWith("https:");
     // TLS takes longer to load than most commands take without it.
@@ -81,36 +81,38 @@ export class HttpClient {
 
   /**
    * Sends a request and reads the whole answer. If the server closed the kept-alive connection at that moment, a read
-   * is sent once more; a write is not, because it may have arrived. @throws ConnectionError
+   * is sent again; a write is not, because it may have arrived. @throws ConnectionError
    */
   async send(request: HttpRequest): Promise<HttpReply> {
+    const { url } = this;
     try {
       return await this.#once(request);
     } catch (error) {
       const isRead = request.method === "GET" || request.method === "HEAD";
-      const again = (error instanceof StaleConnection && isRead) || (await this.#hasOther(error));
-      if (!again) throw error;
+      if (error instanceof StaleConnection && isRead) return await this.send(request);
+      if (!(error instanceof ConnectionError && error.isUnconnected && (await this.moveFrom(url)))) throw error;
       return await this.#once(request);
     }
   }
 
-  /** Goes over to another member if there was no connection to this one. Nothing was sent then. */
-  async #hasOther(error: unknown): Promise<boolean> {
-    if (!(error instanceof ConnectionError) || !error.isUnconnected || this.#findOther === undefined) return false;
-    const other = await (this.#search ??= this.#findOther(this.url));
-    if (other === undefined) return false;
-    this.#target = targetOf(other);
-    this.#member = true;
-    return true;
+  /** Goes over to another member, unless an earlier request has left the one at `url` already. False if none answers. */
+  async moveFrom(url: string): Promise<boolean> {
+    if (url === this.url) {
+      await (this.#search ??= this.findOther?.(url)
+        .then((other) => {
+          if (other === undefined) return;
+          this.#target = targetOf(other);
+          this.#member = true;
+        })
+        .finally(() => (this.#search = undefined)));
+    }
+    return url !== this.url;
   }
 
   /** Reads an answer that may be too large for memory, as a stream. @throws ConnectionError if no answer begins */
   download(request: HttpRequest): Promise<Download> {
     return new Promise((resolve, reject) => {
-      const outgoing = this.#open(request);
-      outgoing.setTimeout(this.#silenceMs, () => {
-        outgoing.destroy(new Error(`silent for ${this.#silenceMs / 1000} seconds`));
-      });
+      const outgoing = this.#open(request, this.#silenceMs);
       outgoing.on("error", (error) => reject(this.#failure(outgoing, error)));
       outgoing.on("response", (incoming: IncomingMessage) => {
         outgoing.setTimeout(0);
@@ -128,11 +130,7 @@ export class HttpClient {
 
   #once(request: HttpRequest): Promise<HttpReply> {
     return new Promise((resolve, reject) => {
-      const outgoing = this.#open(request);
-      const silenceMs = Math.max(this.#silenceMs, request.patienceMs ?? 0);
-      outgoing.setTimeout(silenceMs, () => {
-        outgoing.destroy(new Error(`silent for ${silenceMs / 1000} seconds`));
-      });
+      const outgoing = this.#open(request, request.silenceMs ?? Math.max(this.#silenceMs, request.patienceMs ?? 0));
       outgoing.on("error", (error) => reject(this.#failure(outgoing, error)));
       outgoing.on("response", (incoming: IncomingMessage) => {
         readAll(incoming).then(
@@ -151,9 +149,11 @@ export class HttpClient {
     });
   }
 
-  #open({ method, path, headers, body, offer }: HttpRequest): ClientRequest {
+  #open({ method, path, headers, body, offer }: HttpRequest, silenceMs: number): ClientRequest {
     const bytes = body === undefined ? undefined : "open" in body ? body.bytes : body.byteLength;
-    return this.#request({
+    const outgoing = this.#request({
+      // Unlike `setTimeout` alone, this also ends the wait for a connection to a machine that is off.
+      timeout: silenceMs,
       agent: this.#agent,
       hostname: this.#target.hostname,
       port: this.#target.port,
@@ -168,6 +168,7 @@ export class HttpClient {
         ...(isOffered(body, offer) ? { expect: "100-continue" } : {}),
       },
     });
+    return outgoing.setTimeout(silenceMs, () => outgoing.destroy(new Error(`silent for ${silenceMs / 1000} seconds`)));
   }
 
   #failure(outgoing: ClientRequest, error: NodeJS.ErrnoException): ConnectionError {

@@ -19,6 +19,8 @@ export interface HttpRequest {
   readonly offer?: boolean;
   /** The server may need so long for its answer, even if that is more than the usual silence. */
   readonly patienceMs?: number | undefined;
+  /** Replaces the usual silence, for a request whose answer is of no use later. */
+  readonly silenceMs?: number | undefined;
 }
 
 export interface HttpReply {

@@ -1,0 +1,69 @@
+/** `lock` outlasts its node, and no program of its command outlasts the lock. */
+import { existsSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { httpLockKeys } from "../../src/cli/http-lock-keys.js";
+import { KvorumApi } from "../../src/cli/api.js";
+import { HttpClient } from "../../src/cli/http/http-client.js";
+import { FakeKvorum } from "./fake-kvorum.js";
+import { CliProcess } from "./run-cli.js";
+
+const until = (isSo: () => boolean) => vi.waitUntil(isSo, { timeout: 30_000, interval: 10 });
+
+/** Two members, each of which grants every lock. */
+async function members(onRelease = (): void => {}): Promise<[FakeKvorum, FakeKvorum]> {
+  const fakes = await Promise.all([FakeKvorum.start(), FakeKvorum.start()]);
+  for (const fake of fakes) {
+    onTestFinished(() => fake.stop());
+    fake.config = { consistency: "consistent" };
+    fake.documents.set("/v1/cluster", {
+      cluster: "c1",
+      members: fakes.map(({ url }) => ({ http: new URL(url).host })),
+    });
+    fake.fault = ({ method }, response) => {
+      if (method === "GET") return false;
+      if (method === "DELETE") onRelease();
+      response.writeHead(204, { etag: '"1"' }).end();
+      return true;
+    };
+  }
+  return fakes;
+}
+
+test("with --url, it goes on through another member when its node has gone", async () => {
+  const [first, second] = await members();
+  const holder = new CliProcess(["lock", "job", "--url", first.url, "--ttl", "1h"]);
+  await until(() => holder.out === "1\n");
+  await first.stop();
+  holder.signals.send();
+  expect((await holder.done).err).toBe(`${first.url} does not answer; asking ${second.url}\n`);
+  expect(second.seen.at(-1)?.method).toBe("DELETE");
+});
+
+test("after a renewal that a node leaves unanswered, another member is asked", async () => {
+  const [first, second] = await members();
+  first.fault = ({ method }) => method === "PUT";
+  const http = new HttpClient(first.url, { findOther: () => Promise.resolve(second.url) });
+  onTestFinished(() => http.close());
+  const keys = await httpLockKeys(new KvorumApi(http), "_locks", new AbortController().signal);
+  await expect(keys.put("job", "me", { ifVersion: "1", ttl: 1, timeout: 10 })).rejects.toThrow("silent");
+  expect(http.url).toBe(second.url);
+});
+
+test("a signal reaches the programs of a script, and the lock is held until they have ended", async () => {
+  const folder = await mkdtemp(join(tmpdir(), "kvorum-lock-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const has = (name: string): boolean => existsSync(join(folder, name));
+  let hadEnded = false;
+  const [{ url }] = await members(() => (hadEnded = has("ended")));
+  const work = `trap "sleep 0.1; touch ended; exit" TERM; touch begun; while [ -e begun ]; do sleep 0.05; done`;
+  const script = `cd "$0"; sh -c '${work}' 2>/dev/null; true`;
+  const holder = new CliProcess(["lock", "job", "--url", url, "--", "sh", "-c", script, folder], {
+    env: { PATH: process.env["PATH"] ?? "" },
+  });
+  await until(() => has("begun"));
+  holder.signals.send();
+  expect([(await holder.done).exit, hadEnded]).toEqual([143, true]);
+});
