@@ -4,7 +4,7 @@ import { keyPath } from "../http/paths.js";
 import type { KvorumApi } from "../api.js";
 import type { SiblingView } from "../http/envelope.js";
 import { addClientCommand, sortOption, type Cli, type ClientOptions, type KeyOptions } from "../cli.js";
-import { exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
+import { CliError, exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
 import type { Name } from "../inbox/inbox-api.js";
 import { formatBytes, formatTime, plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
@@ -23,6 +23,8 @@ interface HistoryDocument {
 }
 
 const VALUE_CHARS = 50;
+const NONE_KEPT =
+  "no overwritten value is kept: available buckets with --conflicts lww keep them for a while (--lww-history)";
 
 export function addHistoryCommand(program: Command, cli: Cli): void {
   addClientCommand(program, "history", "the overwritten values of a key in a last-write-wins bucket; restore one")
@@ -48,7 +50,8 @@ async function history(cli: Cli, api: KvorumApi, name: Name, options: HistoryOpt
     else await list(cli, found, name, options);
     return exitCodes.done;
   }
-  if (found.versions.length === 0) throw notFoundError(name);
+  if (found.versions.length === 0)
+    throw new CliError(exitCodes.notFound, { ...notFoundError(name).problem, detail: NONE_KEPT });
   const version = versionNamed(found, named);
   if (restore === undefined) {
     await cli.print(Buffer.from(version.value, version.encoding));
@@ -63,11 +66,7 @@ async function history(cli: Cli, api: KvorumApi, name: Name, options: HistoryOpt
 
 async function list(cli: Cli, { versions }: HistoryDocument, name: Name, options: ClientOptions): Promise<void> {
   const [newest] = versions;
-  if (newest === undefined) {
-    return cli.say(
-      "no overwritten value is kept: available buckets with --conflicts lww keep them for a while (--lww-history)",
-    );
-  }
+  if (newest === undefined) return cli.say(NONE_KEPT);
   const rows = versions.map((version, at) => [
     at + 1,
     version.dot,
