@@ -1,6 +1,7 @@
 /** The operations on items, as their clients see them. */
 import { describe, expect, it } from "vitest";
-import { encodeItem } from "../../src/dynamodb/items/stored.js";
+import { decodeItem, encodeItem } from "../../src/dynamodb/items/stored.js";
+import { FirstInIndex } from "../../src/dynamodb/pages/first-in-index.js";
 import { Page } from "../../src/dynamodb/pages/page.js";
 import { selectionOf } from "../../src/dynamodb/pages/selection.js";
 import type { GlobalIndex, Index } from "../../src/dynamodb/table.js";
@@ -137,6 +138,20 @@ describe("single calls", () => {
     expect([page.scannedCount, page.shown]).toEqual([0, []]);
     const next = await call("Scan", { TableName: "indexed", IndexName: "byRank", ExclusiveStartKey: page.lastKey });
     expect([page.lastKey, next]).toMatchObject([Key, { Count: 0 }]);
+  });
+
+  it("a consistent query of a local index keeps only the entries in memory, unless it fetches", () => {
+    const index: Index = { ...byRank, projection: { type: "KEYS_ONLY", attributes: [] } };
+    const table = { ...tables.catalogue.find("indexed")!, localIndexes: [index] };
+    const entry = { ...Key, score: N(1) };
+    const item = { ...entry, text: S("not projected") };
+    const kept = [false, true].map((isWhole) => {
+      const selection = selectionOf(table, { indexName: "byRank", isConsistent: true, isWhole });
+      const first = new FirstInIndex(selection, index, { hash: [Key.pk], equal: [] });
+      first.offer([encodeItem(item)]);
+      return first.items.map(decodeItem);
+    });
+    expect(kept).toEqual([[entry], [item]]);
   });
 
   it("count the units of the table, and of each index whose entry changes", async () => {

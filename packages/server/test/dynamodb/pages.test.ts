@@ -181,6 +181,15 @@ describe("limits, projections and refusals", () => {
     expect(filtered).toMatchObject({ Count: 0, ScannedCount: 5 });
   });
 
+  test("the items that a local index fetches count towards the page's 1 MB", async () => {
+    const local = { TableName, IndexName: "local", ConsistentRead: true, ProjectionExpression: "note" };
+    expect(await query(local)).toMatchObject({ Count: 4, LastEvaluatedKey: entryOf(2) });
+    expect(await clients[0]!.scan(local)).toMatchObject({ Count: 4, LastEvaluatedKey: entryOf(4) });
+    const Statement = `SELECT note FROM "${TableName}"."local" WHERE pk = 'a'`;
+    const { Items, NextToken } = await clients[0]!.executeStatement({ Statement, ConsistentRead: true });
+    expect([Items?.length, typeof NextToken]).toEqual([4, "string"]);
+  });
+
   test("a global index takes several attributes in each part of its key", async () => {
     const { Items } = await query({
       IndexName: "global",

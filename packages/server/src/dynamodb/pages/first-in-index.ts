@@ -1,16 +1,18 @@
 /** Picks one page of a local index from all items of a partition key, in memory for about that page. */
 import type { KeyRange } from "../expressions/key-condition.js";
 import { entryOf, isIndexed } from "../items/entries.js";
-import { decodeItem } from "../items/stored.js";
+import { decodeItem, encodeItem } from "../items/stored.js";
 import { PAGE_BYTES_MAX } from "../limits.js";
 import type { Index } from "../table.js";
 import { compareValues } from "../values/compare.js";
 import { itemSize } from "../values/size.js";
 import { attributeOf, type Item, type KeyValue } from "../values/value.js";
 import { isInRange } from "./bounds.js";
+import { fetchedBytes } from "./page.js";
 import type { Selection } from "./selection.js";
 
 interface Candidate {
+  /** The whole item only if the page needs it: a megabyte of entries can belong to gigabytes of items. */
   readonly stored: Uint8Array;
   /** Its sort key in the index, and that in the table. */
   readonly place: readonly [KeyValue, KeyValue];
@@ -33,14 +35,16 @@ export class FirstInIndex {
 
   offer(batch: readonly Uint8Array[]): void {
     const { index, range } = this;
-    const { table, startKey, limit = Infinity } = this.selection;
+    const { table, startKey, isFetched, limit = Infinity } = this.selection;
     const start = startKey && this.#placeOf(startKey);
     for (const stored of batch) {
       const item = decodeItem(stored);
       if (!isIndexed(index.key, item) || !isInRange(item, index.key, range)) continue;
       const place = this.#placeOf(item);
       if (start !== undefined && this.#compare(place, start) <= 0) continue;
-      this.#kept.push({ stored, place, bytes: itemSize(entryOf(table.key, index, item)) });
+      const entry = entryOf(table.key, index, item);
+      const bytes = itemSize(entry) + fetchedBytes(this.selection, item);
+      this.#kept.push({ stored: isFetched || entry === item ? stored : encodeItem(entry), place, bytes });
     }
     this.#kept.sort((a, b) => this.#compare(a.place, b.place));
     let bytes = 0;

@@ -11,6 +11,9 @@ import type { Item } from "../values/value.js";
 import type { Selection } from "./selection.js";
 import { pageKeyOf } from "./start-key.js";
 
+/** What an item adds to a page's megabyte beside its entry. Small entries would else fetch gigabytes into one answer. */
+export const fetchedBytes = ({ isFetched }: Selection, item: Item): number => (isFetched ? itemSize(item) : 0);
+
 export class Page {
   /** What passed the filter. An item that is shown as it is stored stays its JSON, and is not parsed. */
   readonly shown: (Item | Uint8Array)[] = [];
@@ -21,6 +24,8 @@ export class Page {
   #unsized: Uint8Array[] = [];
   /** An item's JSON is never shorter than its size. So sizes are needed only near the limit, or for the capacity. */
   #unsizedBytes = 0;
+  /** The part of the size that is charged to the table, and not to the local index. */
+  #fetchedBytes = 0;
   #fetchUnits = 0;
 
   constructor(private readonly selection: Selection) {}
@@ -42,7 +47,7 @@ export class Page {
 
   get usage(): Usage {
     const { index, isConsistent } = this.selection;
-    return sumOf([unitsOf(readUnits(this.size, isConsistent), index), unitsOf(this.#fetchUnits)]);
+    return sumOf([unitsOf(readUnits(this.size - this.#fetchedBytes, isConsistent), index), unitsOf(this.#fetchUnits)]);
   }
 
   add(stored: Uint8Array): void {
@@ -59,8 +64,10 @@ export class Page {
     }
     const item = decodeItem(stored);
     const entry = index === undefined ? item : entryOf(table.key, index, item);
-    this.#bytes += itemSize(entry);
-    if (isFetched) this.#fetchUnits += readUnits(itemSize(item), isConsistent);
+    const fetched = fetchedBytes(this.selection, item);
+    this.#bytes += itemSize(entry) + fetched;
+    this.#fetchedBytes += fetched;
+    if (isFetched) this.#fetchUnits += readUnits(fetched, isConsistent);
     if (filter !== undefined && !holds(filter, entry)) return;
     this.shown.push(projection === undefined ? (isWhole === true ? item : entry) : project(projection, item));
   }
