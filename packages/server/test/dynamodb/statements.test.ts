@@ -2,7 +2,7 @@
 import type { KeySchemaElement } from "@aws-sdk/client-dynamodb";
 import { DynamoDBDocument, type ExecuteStatementCommandInput } from "@aws-sdk/lib-dynamodb";
 import { beforeAll, expect, test } from "vitest";
-import { useDoors } from "./door.js";
+import { eventually, useDoors } from "./door.js";
 
 const doors = useDoors();
 let db: DynamoDBDocument;
@@ -80,6 +80,19 @@ test("a NextToken serves only its own statement", async () => {
   const { NextToken } = await db.executeStatement({ Statement: "SELECT * FROM songs WHERE album = 'a'", Limit: 1 });
   await expect(run("SELECT * FROM songs WHERE album = 'b'", { NextToken })).rejects.toThrow("does not match request");
   await expect(run("SELECT * FROM songs", { NextToken: "bnVsbA==" })).rejects.toThrow("Invalid NextToken");
+});
+
+test("a NextToken is accepted, however long the keys in it are", async () => {
+  const TableName = await doors.table({
+    AttributeDefinitions: ["pk", "sk", "team"].map((AttributeName) => ({ AttributeName, AttributeType: "S" })),
+    GlobalSecondaryIndexes: [
+      { IndexName: "global", KeySchema: keyOf("team", "sk"), Projection: { ProjectionType: "ALL" } },
+    ],
+  });
+  const long = "\u0001".repeat(2048);
+  await db.put({ TableName, Item: { pk: long, sk: long.slice(1024), team: long, name: "long" } });
+  await eventually(async () => expect(await run(`SELECT name FROM "${TableName}".global`)).toHaveLength(1));
+  expect(await pagesOf(`SELECT name FROM "${TableName}".global`, 1)).toEqual([["long"], []]);
 });
 
 test("a local index fetches what it lacks, and a global one refuses", async () => {

@@ -32,7 +32,8 @@ const ReturnConsumedCapacity = members.returnConsumedCapacity;
 const SINGLE = structure({
   ...GIVEN,
   ConsistentRead: boolean,
-  NextToken: text({ min: 1, max: 32_768 }),
+  // Four times Amazon's limit. A token holds up to 15 KB of keys, and JSON in base64 can make eight bytes of each.
+  NextToken: text({ min: 1, max: 131_072 }),
   Limit: integer({ min: 1 }),
   ReturnConsumedCapacity,
 });
