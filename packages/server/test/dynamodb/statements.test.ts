@@ -69,11 +69,13 @@ test("a SELECT pages through its ranges in order, and Limit counts what is read"
   ]);
 });
 
-test("a page of whole keys ends with the item that passes 1 MB", async () => {
+test("a page of whole keys, or of several ranges, ends with the item that passes 1 MB", async () => {
   const TableName = await doors.table();
   for (const name of "abcd") await db.put({ TableName, Item: { pk: "p", sk: name, name, text: "x".repeat(400_000) } });
   const select = `SELECT name FROM "${TableName}" WHERE pk = 'p' AND sk IN ['d', 'c', 'b', 'a', 'none']`;
   expect(await pagesOf(select, 10)).toEqual([["a", "b", "c"], ["d"]]);
+  const ranges = `SELECT name FROM "${TableName}" WHERE pk = 'p' AND (sk < 'c' OR sk >= 'c')`;
+  expect(await pagesOf(ranges, 10)).toEqual([["a", "b", "c"], ["d"]]);
 });
 
 test("a NextToken serves only its own statement", async () => {

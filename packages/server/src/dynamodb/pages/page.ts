@@ -36,8 +36,9 @@ export class Page {
 
   /** How many more items may be read. */
   get room(): number {
-    if (this.#bytes + this.#unsizedBytes >= PAGE_BYTES_MAX && this.size >= PAGE_BYTES_MAX) return 0;
-    return (this.selection.limit ?? Infinity) - this.#count;
+    const { limit = Infinity, bytesMax = PAGE_BYTES_MAX } = this.selection;
+    if (this.#bytes + this.#unsizedBytes >= bytesMax && this.size >= bytesMax) return 0;
+    return limit - this.#count;
   }
 
   /** The key of the last item that was read. */

@@ -23,6 +23,8 @@ export interface Asked {
   readonly segment?: { readonly index: number; readonly total: number } | undefined;
   /** How many items are read, whether they pass the filter or not. */
   readonly limit?: number | undefined;
+  /** What is left of the megabyte, if other ranges of a SELECT have begun the page. */
+  readonly bytesMax?: number | undefined;
   readonly startKey?: Item | undefined;
 }
 

@@ -56,7 +56,8 @@ export async function readRows(context: Context, select: Select, paging: Paging)
   const atOnce = ranges.every((range) => keyIn({ ...selection, range }) !== undefined) ? KEYS_AT_ONCE : 1;
   while (at < ranges.length) {
     const wave = ranges.slice(at, at + Math.min(room, atOnce));
-    const reads = wave.map((range) => readRange(context, { ...selection, range, startKey: after, limit: room }));
+    const rest = { ...selection, startKey: after, limit: room, bytesMax: PAGE_BYTES_MAX - bytes };
+    const reads = wave.map((range) => readRange(context, { ...rest, range }));
     for (const { page, lastKey } of await Promise.all(reads)) {
       if (bytes >= PAGE_BYTES_MAX) break;
       pages.push(page);
