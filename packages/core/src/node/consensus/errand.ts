@@ -15,6 +15,7 @@ import type { Deadline, Deadlines } from "../rpc/deadlines.js";
 import type { Forwarded, Forwarding } from "./forwarding.js";
 import type { KnownProposers } from "./known-proposers.js";
 import type { Owners } from "./owners.js";
+import type { Pace } from "./pace.js";
 import type { Job, Proposer } from "./proposer.js";
 import { TOO_LATE, type Setback } from "./setback.js";
 
@@ -26,6 +27,7 @@ export interface ErrandParts {
   readonly proposer: Proposer;
   readonly forwarding: Forwarding;
   readonly owners: Owners;
+  readonly pace: Pace;
 }
 
 /** The longest random pause after the first setback. It doubles with each further one, so that duels end. */
@@ -45,6 +47,7 @@ export class Errand implements Job {
   /** How often a proposer was given up that may still be at work. Each time, the next one gets longer. */
   #losses = 0;
   #failure = TOO_LATE.failure;
+  #givenAtMs = 0;
 
   constructor(
     readonly parts: ErrandParts,
@@ -92,11 +95,12 @@ export class Errand implements Job {
     const { environment, proposers, proposer, forwarding } = this.parts;
     const { self, clock } = environment;
     const { key, deadlineAtMs } = this;
+    this.#givenAtMs = clock.monotonicMs();
     if (member === self) return proposer.submit(key, this);
     const call: CallRecord = {
       member,
       asked: "coordinate",
-      askedAtMs: clock.monotonicMs(),
+      askedAtMs: this.#givenAtMs,
       endedAtMs: 0,
       answer: "none",
     };
@@ -127,6 +131,7 @@ export class Errand implements Job {
   }
 
   #take(member: string, result: Answer | Setback): void {
+    if ("kind" in result || result.isOutranked) this.parts.pace.worked(this.#givenAtMs);
     if ("kind" in result) return this.#finish(ok(result));
     if (isTelling(result.failure) || !isTelling(this.#failure)) this.#failure = result.failure;
     if (!result.isOutranked) this.#passed = [...this.#passed, member];

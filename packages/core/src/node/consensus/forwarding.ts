@@ -14,6 +14,7 @@ import type { NoReply } from "../rpc/calls.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
 import type { KnownProposers } from "./known-proposers.js";
+import type { Pace } from "./pace.js";
 import type { Job, Proposer } from "./proposer.js";
 import { ownSetback, TOO_LATE, type Setback } from "./setback.js";
 
@@ -25,6 +26,7 @@ export interface ForwardingOptions {
   readonly fence: Pick<Fence, "refusal" | "reconcile">;
   readonly proposers: KnownProposers;
   readonly proposer: Proposer;
+  readonly pace: Pace;
   /** For how long this process may just have been stalled, in milliseconds. */
   readonly stalledMs: () => number;
 }
@@ -32,8 +34,6 @@ export interface ForwardingOptions {
 /** `elsewhere`: the member has done nothing, because it takes `proposer` for the proposer. */
 export type Forwarded = Answer | Setback | { readonly elsewhere: string };
 
-/** A member that has answered no operation for this long is replaced. One that is only slow with some keys is not. */
-const SILENCE_MS = 700;
 /** The proposer gets a little less than the remaining time, so that its reason for a failure still arrives. */
 const PROPOSER_SHARE = 0.9;
 const NOT_SEEN = new Uint8Array();
@@ -53,7 +53,8 @@ export class Forwarding {
 
   /**
    * Calls `done` once. A setback's effect tells whether the member may have proposed the operation.
-   * `patience` stretches the time for which it may be silent.
+   * A member that has answered no operation for too long is given up, but not one that is only slow with some keys.
+   * `patience` stretches that time.
    */
   send(
     member: string,
@@ -62,7 +63,7 @@ export class Forwarding {
     how: { readonly insists: boolean; readonly patience: number; readonly deadlineAtMs: number },
     done: (result: Forwarded) => void,
   ): void {
-    const { environment, deadlines, peers, fence, proposers } = this.#options;
+    const { environment, deadlines, peers, fence, proposers, pace } = this.#options;
     const { clock, primitives } = environment;
     const { operation, isRetry } = attempt;
     const { insists, deadlineAtMs } = how;
@@ -81,7 +82,7 @@ export class Forwarding {
       insists,
     };
     const dueAtMs = (): number =>
-      Math.min(deadlineAtMs, Math.max(sentAtMs, this.#heardAtMs.get(member) ?? 0) + SILENCE_MS * how.patience);
+      Math.min(deadlineAtMs, Math.max(sentAtMs, this.#heardAtMs.get(member) ?? 0) + pace.patienceMs * how.patience);
     const take = (reply: Message | NoReply): void => {
       timer.cancel();
       if (reply.kind === "fenced") {
@@ -95,7 +96,7 @@ export class Forwarding {
       if (clock.monotonicMs() < dueAtMs()) return void (timer = deadlines.at(dueAtMs(), look));
       peers.abandon(requestId);
       // A request with little time says nothing about the member.
-      if (clock.monotonicMs() - sentAtMs < SILENCE_MS) done(this.#resultOf(member, { kind: "lost" }));
+      if (clock.monotonicMs() - sentAtMs < pace.patienceMs) done(this.#resultOf(member, { kind: "lost" }));
       else take({ kind: "lost" });
     };
     let timer = deadlines.at(dueAtMs(), look);

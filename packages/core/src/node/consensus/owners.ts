@@ -18,6 +18,7 @@ import type { Peers } from "../rpc/peers.js";
 import { OtherOwner, SharedCalls, type Asker } from "../rpc/shared-calls.js";
 import { ABSTAINS, type Acceptor } from "./acceptor.js";
 import type { KnownProposers } from "./known-proposers.js";
+import type { Pace } from "./pace.js";
 
 export interface OwnersOptions {
   readonly environment: Environment;
@@ -27,6 +28,7 @@ export interface OwnersOptions {
   readonly fence: Pick<Fence, "reconcile">;
   readonly acceptor: Acceptor;
   readonly proposers: KnownProposers;
+  readonly pace: Pace;
 }
 
 /** `silent`: it could not be reached, or did not answer in time. */
@@ -92,6 +94,11 @@ export class Owners {
     );
   }
 
+  /** How long a promise is waited for. Usually less than a vote, so that a request has the time to try further owners. */
+  get prepareMs(): number {
+    return Math.min(PATIENCE_MS, Math.max(PATIENCE_MS / 2, this.#options.pace.patienceMs));
+  }
+
   electorateOf(placement: Placement): Electorate {
     let electorate = this.#electorates.get(placement);
     if (electorate === undefined) {
@@ -121,7 +128,7 @@ export class Owners {
     const { environment, peers, acceptor } = this.#options;
     if (member === environment.self)
       return acceptor.prepare(partition, term, member, (said) => listener.hear(member, said));
-    peers.askWithin(member, { kind: "prepare", partition, term }, PATIENCE_MS / 2, (reply) => {
+    peers.askWithin(member, { kind: "prepare", partition, term }, this.prepareMs, (reply) => {
       const again = isRepeated ? undefined : (): void => this.prepare(member, partition, term, listener, true);
       this.#take(member, partition, answersIn(reply)?.[0], listener, again);
     });

@@ -21,12 +21,23 @@ import { Forwarding } from "./forwarding.js";
 import { KnownProposers } from "./known-proposers.js";
 import { LongResults } from "./long-results.js";
 import { Owners, type OwnersOptions } from "./owners.js";
+import { Pace } from "./pace.js";
 import { Phases, type PhasesOptions } from "./phases.js";
 import { Proposer, type ProposerOptions } from "./proposer.js";
 import { Reader } from "./reader.js";
 import { Terms, type TermsOptions } from "./terms.js";
 
-type Own = "acceptor" | "archives" | "longResults" | "outboxes" | "owners" | "phases" | "proposers" | "stats" | "terms";
+type Own =
+  | "acceptor"
+  | "archives"
+  | "longResults"
+  | "outboxes"
+  | "owners"
+  | "pace"
+  | "phases"
+  | "proposers"
+  | "stats"
+  | "terms";
 export type RegistersOptions = Omit<
   AcceptorOptions & OwnersOptions & TermsOptions & PhasesOptions & ProposerOptions,
   Own
@@ -67,11 +78,12 @@ export class Registers implements RegisterAccess {
     const { stats } = this;
     const { identity, clock } = options.environment;
     const proposers = new KnownProposers(options);
+    const pace = new Pace(clock);
     const archives = new Archives(options);
     this.longResults = new LongResults(options);
     const acceptor = new Acceptor({ ...options, proposers, archives, longResults: this.longResults });
-    const owners = new Owners({ ...options, acceptor, proposers });
-    const terms = new Terms({ ...options, proposers, owners, stats });
+    const owners = new Owners({ ...options, acceptor, proposers, pace });
+    const terms = new Terms({ ...options, proposers, owners, pace, stats });
     const proposer = new Proposer({
       ...options,
       terms,
@@ -84,6 +96,7 @@ export class Registers implements RegisterAccess {
       ...options,
       proposers,
       proposer,
+      pace,
       stalledMs: () => this.#stalledMs(clock.monotonicMs()),
     });
     const { environment, deadlines, placements } = options;
@@ -91,7 +104,7 @@ export class Registers implements RegisterAccess {
     this.#acceptor = acceptor;
     this.#archives = archives;
     this.#terms = terms;
-    this.#parts = { environment, deadlines, placements, proposers, proposer, forwarding, owners };
+    this.#parts = { environment, deadlines, placements, proposers, proposer, forwarding, owners, pace };
     this.#roundAtMs = clock.monotonicMs();
     this.versions = new VersionTexts(identity.clusterId);
     for (const each of clientFunctions) this.define(each);
@@ -161,8 +174,14 @@ export class Registers implements RegisterAccess {
     switch (message.kind) {
       case "prepare":
       case "surveys":
-      case "accepts":
-        return this.#acceptor.handle(message, from, (answers) => answer({ kind: "owner-said", answers }));
+      case "accepts": {
+        // The time of its own votes tells this node that rounds are slow, before one of its operations has waited.
+        const askedAtMs = this.#options.environment.clock.monotonicMs();
+        return this.#acceptor.handle(message, from, (answers) => {
+          this.#parts.pace.worked(askedAtMs);
+          answer({ kind: "owner-said", answers });
+        });
+      }
       case "propose":
         return this.#parts.forwarding.serve(message, from, Math.min(leftMs, limits.requestTimeoutMaxMs), answer);
       case "archive":

@@ -17,7 +17,8 @@ import type { Deadlines } from "../rpc/deadlines.js";
 import type { Suffrage } from "./api.js";
 import { Canvass } from "./canvass.js";
 import type { KnownProposers } from "./known-proposers.js";
-import { PATIENCE_MS, SILENT, type Heard, type Owners } from "./owners.js";
+import { SILENT, type Heard, type Owners } from "./owners.js";
+import type { Pace } from "./pace.js";
 import type { Promises } from "./promises.js";
 import { ownSetback, type Setback } from "./setback.js";
 
@@ -29,6 +30,7 @@ export interface TermsOptions {
   readonly suffrage: Suffrage;
   readonly proposers: KnownProposers;
   readonly owners: Owners;
+  readonly pace: Pace;
   readonly stats: ConsensusStats;
   /** Merges a partition from a member, in the background. Returns a function that stops it. */
   readonly mergeFrom: (partition: number, member: string, done: (isMerged: boolean) => void) => () => void;
@@ -140,7 +142,7 @@ export class Terms {
 
   /** The candidate's own promise is on its disk before it asks for others. Else it could use a term again after a crash. */
   #stand(partition: number, done: Waiter): void {
-    const { environment, deadlines, placements, promises, proposers, owners } = this.#options;
+    const { environment, deadlines, placements, promises, proposers, owners, pace } = this.#options;
     const { self, clock } = environment;
     const placement = placements.of(partition);
     if (!placement.reads.includes(self)) return done(ownSetback(self, { kind: "fenced" }));
@@ -160,8 +162,14 @@ export class Terms {
       if (said.kind === "agreed") this.#canvass(tenure, placement, before !== undefined && before !== self, done);
       else done(ownSetback(self, said));
     };
-    const deadline = deadlines.at(clock.monotonicMs() + PATIENCE_MS / 2, () => hear(self, SILENT));
-    owners.prepare(self, partition, term, { hear });
+    const askedAtMs = clock.monotonicMs();
+    const deadline = deadlines.at(askedAtMs + owners.prepareMs, () => hear(self, SILENT));
+    owners.prepare(self, partition, term, {
+      hear: (_, said) => {
+        pace.worked(askedAtMs);
+        hear(self, said);
+      },
+    });
   }
 
   #canvass(tenure: Tenure, { reads }: Placement, isTakeover: boolean, done: Waiter): void {

@@ -172,6 +172,31 @@ describe("when owners fail", () => {
     expect(r.count("takeovers")).toBe(1);
   });
 
+  it("I350: slow disks make no owner displace another, and afterwards a silent proposer is replaced as soon as before", () => {
+    const r = new RegisterCluster();
+    const { cluster } = r;
+    const [first, second, third] = r.owners("k");
+    const setFlushes = (ms: number): void => cluster.members.forEach(({ storage }) => (storage.flushMs = ms));
+    r.put(first, "k", "v");
+    setFlushes(500);
+    const codes: string[] = [];
+    const write = (name: string, left: number): void =>
+      r.begin(name, "k", "v", {}, (outcome) => {
+        codes.push(codeOf(outcome));
+        if (left > 1) write(name, left - 1);
+      });
+    for (const name of [first, second, third]) write(name, 5);
+    cluster.timeline.until(() => codes.length === 15, 60_000, "all writes are answered", 100);
+    expect([new Set(codes), r.count("takeovers")]).toEqual([new Set(["ok"]), 0]);
+
+    setFlushes(2);
+    cluster.timeline.run(12_000);
+    for (const other of [second, third]) cluster.cut(first, other);
+    const sinceMs = cluster.timeline.nowMs;
+    valueOf(r.put(second, "k", "after"));
+    expect(cluster.timeline.nowMs - sinceMs).toBeLessThan(1_000);
+  });
+
   it.each([1, 2])("a read asks the third owner if another is silent (%i), and needs no proposer", (place) => {
     const r = new RegisterCluster(3);
     const { cluster } = r;
