@@ -6,10 +6,13 @@ export const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** A double carries every number of up to 15 digits with an exponent of up to two. */
 const LONG_NUMBER = /(?:^|[:,[\s])-?\d(?:[\d.]{15}|[\d.]*[eE][+-]?\d{3})/;
+/** Such a number contains one of these. They are written out, because V8 then skips ahead, and needs a third of the time. */
+const MANY_DIGITS = /\d[\d.][\d.][\d.][\d.][\d.][\d.][\d.][\d.]{8}/;
+const LONG_EXPONENT = /\d[eE][\d+-]\d\d/;
 
 /** False for nearly all JSON, and much faster than {@link numbersOf}. */
 export function mayRound(json: string): boolean {
-  return LONG_NUMBER.test(json);
+  return (MANY_DIGITS.test(json) || LONG_EXPONENT.test(json)) && LONG_NUMBER.test(json);
 }
 
 /** The numbers of well-formed JSON, as they are written. */
