@@ -82,6 +82,13 @@ all_ended() {
     cat "$scratch/${names[i]}"
     ended "${names[i]}" "$status" "$(($(<"$scratch/${names[i]}.ended") - begun))" "${commands[i]}"
   done
+  names=() commands=() jobs=()
+}
+
+# The seeds only compute, and have no deadline. So they get the time in which the other tests wait.
+begin_seeds() {
+  begun=$SECONDS
+  beside sim nice -n 19 npm run --silent sim -- "${sim[@]}"
 }
 
 # Only the tests on real processes need them, so they are installed beside the first steps.
@@ -96,10 +103,8 @@ programs_are_there() {
 step build npm run --silent build
 export KVORUM_TEST_BUILT=1
 if [[ $mode == more ]]; then
-  begun=$SECONDS
-  beside scenarios vitest run --project simulations
-  beside sim npm run --silent sim -- "${sim[@]}"
-  all_ended "$begun"
+  begin_seeds
+  step scenarios vitest run --project simulations
   programs_are_there
   files=("${more[@]/#/test/}")
   step outside vitest run --project outside "${files[@]/%/.test.ts}"
@@ -110,15 +115,17 @@ else
   beside structure node test/structure.mjs
   beside format oxfmt --check .
   all_ended "$begun"
+  [[ $mode == long ]] || begin_seeds
   step unit vitest run --project unit --project general-path
   [[ $mode == short ]] || step scenarios vitest run --project simulations
-  step sim npm run --silent sim -- "${sim[@]}"
   programs_are_there
   without=()
   [[ $mode == long ]] || for file in "${more[@]}" "${long_only[@]}"; do without+=("--exclude=test/$file.test.ts"); done
   step outside vitest run --project outside "${without[@]}"
 fi
+all_ended "$begun"
 
+[[ $mode != long ]] || step sim npm run --silent sim -- "${sim[@]}"
 [[ $mode != long ]] || step large npm run --silent sim -- --seeds 4 --nodes 200
 [[ $mode == short ]] || step secure env KVORUM_TEST_SECURE=1 vitest run --project outside test/contract-
 
