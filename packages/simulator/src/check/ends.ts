@@ -18,6 +18,8 @@ export class Ends {
   #isSet = false;
   #changedMs = -Infinity;
   #wrong = 0;
+  /** When members went down with a wrong clock. The others learn only from the member itself that it was set right. */
+  readonly #downWrongAtMs = new Map<string, number>();
   #doubtfulFromMs = Infinity;
 
   constructor(
@@ -32,13 +34,16 @@ export class Ends {
     if (kind !== "fault" && kind !== "down" && kind !== "up") return;
     if ("fault" in about && CLOCK_FAULTS.has(about.fault)) this.#changedMs = this.world.nowMs;
     if ("fault" in about && about.fault === "skew") this.#isSet = true;
+    if ("how" in about && this.#isWrong(about.node)) this.#downWrongAtMs.set(about.node, this.world.nowMs);
+    if ("boot" in about && this.#isRemembered(about.node)) this.#changedMs = this.world.nowMs;
+    if ("boot" in about) this.#downWrongAtMs.delete(about.node);
     this.#look();
   }
 
   /** Whether all clocks have been right for long enough that the members know it. */
   get areClocksRight(): boolean {
     const isCalm = this.world.nowMs - this.#changedMs > TOLERANCE_MS;
-    return isCalm && !this.world.standing.some((name) => this.#isWrong(name));
+    return isCalm && !this.world.standing.some((name) => this.#isWrong(name) || this.#isRemembered(name));
   }
 
   get wasAClockWrong(): boolean {
@@ -71,6 +76,11 @@ export class Ends {
     const up = world.standing.filter((name) => world.isUp(name));
     const areAlone = up.length > 0 && up.every((name) => this.#isWrong(name));
     if (areAlone || wrong * 2 >= world.standing.length) this.#doubtfulFromMs = world.nowMs;
+  }
+
+  /** Whether others may still count the wrong clock of a member that is down. They stop when they suspect it. */
+  #isRemembered(name: string): boolean {
+    return this.world.nowMs - (this.#downWrongAtMs.get(name) ?? -Infinity) < limits.suspectAfterMs + TOLERANCE_MS;
   }
 
   #isWrong(name: string): boolean {

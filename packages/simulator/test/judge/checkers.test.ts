@@ -294,3 +294,23 @@ describe("the checker for expiry", () => {
     expect(run.judge(expiry)).toEqual([]);
   });
 });
+
+it("a clock that is set right while its member is down counts as wrong until the others can know better", () => {
+  let errorMs = 0;
+  const world = {
+    nowMs: 0,
+    standing: OWNERS,
+    isUp: () => true,
+    clockErrorMs: (name: string) => (name === "n1" ? errorMs : 0),
+  };
+  const ends = new Ends(world, 0);
+  errorMs = 86_400_000;
+  ends.event({ kind: "down", node: "n1", how: "kill" });
+  errorMs = 0;
+  ends.event({ kind: "down", node: "n2", how: "kill" });
+  const areRightAt = (nowMs: number): boolean => {
+    world.nowMs = nowMs;
+    return ends.areClocksRight;
+  };
+  expect([areRightAt(3_000), areRightAt(7_000)]).toEqual([false, true]);
+});
