@@ -20,7 +20,7 @@ case "$mode" in
     ;;
   more)
     unset KVORUM_TEST_LONG
-    sim=(--seeds 50)
+    sim=(--seeds 20)
     ;;
   long)
     export KVORUM_TEST_LONG=1

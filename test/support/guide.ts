@@ -63,6 +63,10 @@ export async function follow(page: string, address: (port: string) => string, to
     KVORUM_HTTP: address("7400"),
     KVORUM_LISTEN: address("7401"),
     XDG_CONFIG_HOME: file("config"),
+    // With these, Go compiles its libraries in two thirds of the time.
+    CGO_ENABLED: "0",
+    GOGC: "800",
+    GOFLAGS: "'-gcflags=all=-l -dwarf=false' -ldflags=-w",
   };
   const shell = spawn("bash", [file("script")], { cwd: file("here"), env, stdio: ["ignore", output, output] });
   const timer = setTimeout(() => shell.kill("SIGKILL"), DEADLINE_MS);
