@@ -347,7 +347,7 @@ export class NodeParts {
       synced: options.synced,
       checkpoints: options.checkpoints,
       outbidding: this.outbidding,
-      isKept: (key) => hints.queue.hasHintFor(key),
+      hints,
       onPlacements: (partitions) => {
         trees.placementsChanged(identity.partitions);
         notes.placementsChanged(partitions);

@@ -47,6 +47,8 @@ export class Hints {
   /** When each hint was stored, on the monotonic clock. Hints from an earlier start are not included. */
   readonly #takenAtMs = new WeakMap<QueuedHint, number>();
   readonly #startedAtMs: number;
+  /** For each partition, the number of writes that may still need a hint. */
+  readonly #expected: Uint32Array;
   /** Set when this member has left the cluster. New hints would be lost with it. */
   isClosed = false;
 
@@ -55,6 +57,28 @@ export class Hints {
     this.queue = new HintQueue({ hintsMax: limits.hintsMax, bytesMax: limits.hintBytesMax }, options.epochs);
     this.queue.restore(options.found);
     this.#startedAtMs = options.environment.clock.monotonicMs();
+    this.#expected = new Uint32Array(options.environment.identity.partitions);
+  }
+
+  /**
+   * A write begins. Only its end tells which owners lack it, and their hints need this node's copy. So that copy must
+   * remain until {@link release}, even if the partition has other owners by then (I483).
+   */
+  expect(partition: number): void {
+    this.#expected[partition] = (this.#expected[partition] as number) + 1;
+  }
+
+  release(partition: number): void {
+    this.#expected[partition] = (this.#expected[partition] as number) - 1;
+  }
+
+  areExpectedIn(partition: number): boolean {
+    return this.#expected[partition] !== 0;
+  }
+
+  /** Whether this node keeps no hint, and no write may still need one. */
+  get isEmpty(): boolean {
+    return this.queue.count === 0 && this.#expected.every((writes) => writes === 0);
   }
 
   /**
@@ -136,9 +160,11 @@ export class Hints {
     const { environment, replica } = this.#options;
     if (!environment.settings.hints || names.length === 0) return;
     let taken: TakenHints | undefined;
+    this.expect(key.partition);
     replica.modify(
       key,
       (held) => {
+        this.release(key.partition);
         const record = recordOf(held);
         taken = record && this.take(key, record.body, record, this.targetsOf(names));
         return record && taken && { ...record, meta: taken.meta };

@@ -97,7 +97,7 @@ export class Departure {
 
   #isEmpty(): boolean {
     const { membership, hints, rebalancing } = this.#options;
-    return rebalancing.isEmpty && membership.allKnowAssignments() && hints.queue.count === 0;
+    return rebalancing.isEmpty && membership.allKnowAssignments() && hints.isEmpty;
   }
 
   #remove(): void {

@@ -3,7 +3,6 @@
  * (assignment-driver.ts) and learns those of other authors (assignment-sync.ts), merges the data of new partitions
  * (transfers.ts), and deletes that of partitions which other members own now (sweeper.ts).
  */
-import type { KeyId } from "../../base/key-id.js";
 import { authorOf, isSameList } from "../../ring/assignment.js";
 import type { Ring } from "../../ring/ring.js";
 import type { MessageOf } from "../../wire/messages.js";
@@ -14,7 +13,7 @@ import type { StateFormat } from "../membership/state-format.js";
 import { AssignmentDriver } from "./assignment-driver.js";
 import { AssignmentSync } from "./assignment-sync.js";
 import type { Checkpoints } from "./checkpoints.js";
-import { Sweeper } from "./sweeper.js";
+import { Sweeper, type SweeperOptions } from "./sweeper.js";
 import type { TransferSourceParts } from "./transfer-source.js";
 import { Transfers } from "./transfers.js";
 import { awaitedMembers, type Awaited } from "./waiting.js";
@@ -27,8 +26,7 @@ export interface RebalancingOptions extends TransferSourceParts {
   readonly synced: Set<number>;
   readonly checkpoints: Checkpoints;
   readonly outbidding: Pick<Outbidding, "run">;
-  /** Whether a hint needs this node's copy of a key. The copy must then remain until an owner has it. */
-  readonly isKept: (key: KeyId) => boolean;
+  readonly hints: SweeperOptions["hints"];
   /** Called when partitions have new owners. */
   readonly onPlacements: (partitions: readonly number[]) => void;
   /**
@@ -83,7 +81,7 @@ export class Rebalancing {
       placements,
       replica,
       budget,
-      isKept: options.isKept,
+      hints: options.hints,
     });
     table.onChange = (partitions) => this.#assignmentsChanged(partitions);
   }

@@ -3,9 +3,9 @@
  * lifetime is deleted with the copy. So if this node owns the key again later, it writes it with new actors (I5).
  */
 import { compareBytes } from "../../base/bytes.js";
-import type { KeyId } from "../../base/key-id.js";
 import type { Clock } from "../../ports/clock.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
+import type { Hints } from "../handoff/hints.js";
 import type { Placements } from "../membership/placements.js";
 import type { Replica } from "../replica/replica.js";
 import type { Budget } from "../rpc/budget.js";
@@ -13,19 +13,23 @@ import type { Budget } from "../rpc/budget.js";
 const KEYS_AT_ONCE = 64;
 /** Partitions without keys need almost no time. But after this many in a row, other work gets its turn. */
 const EMPTY_AT_ONCE = 64;
+const POSTPONE_MS = 500;
 
 export interface SweeperOptions {
   readonly clock: Clock;
   readonly placements: Placements;
   readonly replica: Replica;
   readonly budget: Budget;
-  /** Whether a hint needs this copy. It must then remain until an owner has it. */
-  readonly isKept: (key: KeyId) => boolean;
+  /** A copy that a hint needs must remain until an owner has it. */
+  readonly hints: Pick<Hints, "queue" | "areExpectedIn">;
 }
 
 export class Sweeper {
   readonly #options: SweeperOptions;
   readonly #due = new Set<number>();
+  /** Partitions that wait for the end of this node's writes. */
+  readonly #postponed = new Set<number>();
+  #cancelRetry: (() => void) | undefined;
   #running = false;
   #stopped = false;
   #cancel: (() => void) | undefined;
@@ -45,6 +49,7 @@ export class Sweeper {
   stop(): void {
     this.#stopped = true;
     this.#cancel?.();
+    this.#cancelRetry?.();
   }
 
   /**
@@ -66,9 +71,23 @@ export class Sweeper {
     });
   }
 
+  #postpone(partition: number): void {
+    this.#postponed.add(partition);
+    this.#cancelRetry ??= this.#options.clock.after(POSTPONE_MS, () => {
+      const partitions = [...this.#postponed];
+      this.#postponed.clear();
+      this.#cancelRetry = undefined;
+      this.placementsChanged(partitions);
+    });
+  }
+
   #sweep(partition: number, fromHash: bigint, afterId: Uint8Array, done: (removed: number) => void, earlier = 0): void {
     if (this.#stopped || !this.#isForeign(partition)) return done(earlier);
-    const { replica, budget } = this.#options;
+    const { replica, budget, hints } = this.#options;
+    if (hints.areExpectedIn(partition)) {
+      this.#postpone(partition);
+      return done(earlier);
+    }
     const found: StoredRecord[] = [];
     let bytes = 0;
     const take = (record: StoredRecord): boolean => {
@@ -87,18 +106,18 @@ export class Sweeper {
   }
 
   #remove(records: readonly StoredRecord[], done: () => void): void {
-    const { replica, isKept } = this.#options;
+    const { replica, hints } = this.#options;
     let waiting = 1;
     const one = (): void => {
       if (--waiting === 0) done();
     };
     for (const { partition, hash, key: id } of records) {
       const key = { partition, hash, id };
-      if (isKept(key)) continue;
+      if (hints.queue.hasHintFor(key)) continue;
       waiting++;
       // Check again in the same step that removes the record, because this node may have become an owner again.
       const decide = (): { readonly remove: true } | undefined => {
-        if (this.#isForeign(partition) && !isKept(key)) return { remove: true };
+        if (this.#isForeign(partition) && !hints.queue.hasHintFor(key)) return { remove: true };
         one();
         return undefined;
       };

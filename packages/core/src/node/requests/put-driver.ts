@@ -107,6 +107,7 @@ export class PutDriver<T> implements StoreListener {
       sloppy || node.injectedBugs.has("fallback-counts-as-primary"),
     );
     this.#epochInFlight = node.epochs.enter();
+    node.hints.expect(request.key.partition);
     request.enter();
     this.#deadline = node.deadlines.at(request.deadlineAtMs, () => this.#expire());
   }
@@ -440,6 +441,7 @@ export class PutDriver<T> implements StoreListener {
       this.node.hints.owe(request.key, missed);
       if (missed.length > 0) this.#owed = [...this.#owed, ...missed];
     }
+    this.node.hints.release(request.key.partition);
     if (request.isTold(request.answeredAtMs)) this.#tellHints();
     request.leave();
   }
