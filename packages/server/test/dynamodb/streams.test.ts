@@ -95,7 +95,10 @@ it("continues at every kind of place, also within a page", async () => {
   expect(await from("AFTER_SEQUENCE_NUMBER", { SequenceNumber })).toBe(11);
   expect(await from("AT_SEQUENCE_NUMBER", { SequenceNumber: range?.StartingSequenceNumber })).toBe(1);
   expect(await from("AT_TIMESTAMP", { Timestamp: all[0]?.dynamodb?.ApproximateCreationDateTime })).toBe(1);
-  expect(await from("AT_TIMESTAMP", { Timestamp: new Date(Date.now() + 60_000) })).toBeUndefined();
+  const tomorrow = await iterator({ ShardIteratorType: "AT_TIMESTAMP", Timestamp: new Date(Date.now() + 86_400_000) });
+  await put(itemOf("c", 22));
+  expect(numbersOf(await records(2, latest))).toEqual([21, 22]);
+  expect(await records(0, tomorrow)).toEqual([]);
 });
 
 it("takes more writes of one item of 400 KB at once than its outbox holds, and gives at most 1 MB at a time", async () => {

@@ -6,7 +6,7 @@ const PAGE_DIGITS = 16;
 const OFFSET_DIGITS = 5;
 const ITERATOR_LIFE_MS = 15 * 60_000;
 const ITERATOR = /^(.+)\|1\|([\w-]+)$/;
-const PLACE = /^(\d{1,16}) (\d{1,6}) (\d{1,16})$/;
+const PLACE = /^(\d{1,16}) (\d{1,6}) (\d{1,16}) (\d{1,16})$/;
 
 export function sequenceNumberOf({ page, offset }: StreamPosition): string {
   return String(page).padStart(PAGE_DIGITS, "0") + String(offset).padStart(OFFSET_DIGITS, "0");
@@ -24,19 +24,22 @@ export function positionOf(sequenceNumber: string): StreamPosition | undefined {
 export interface ShardIterator {
   readonly arn: string;
   readonly position: StreamPosition;
+  /** Earlier records are skipped. A position cannot say that for a time that is still to come. */
+  readonly fromMs: number;
 }
 
 /** It needs no signature: each request that brings one is checked for its rights on the table. */
-export function iteratorText({ arn, position }: ShardIterator, nowMs: number): string {
-  return `${arn}|1|${Buffer.from(`${position.page} ${position.offset} ${Math.floor(nowMs)}`).toString("base64url")}`;
+export function iteratorText({ arn, position, fromMs }: ShardIterator, nowMs: number): string {
+  const numbers = [position.page, position.offset, nowMs, Math.min(fromMs, Number.MAX_SAFE_INTEGER)].map(Math.floor);
+  return `${arn}|1|${Buffer.from(numbers.join(" ")).toString("base64url")}`;
 }
 
 /** @throws DynamoError */
 export function readIterator(text: string, nowMs: number): ShardIterator {
   const [, arn, place = ""] = ITERATOR.exec(text) ?? [];
-  const [, page = NaN, offset = 0, madeAtMs = 0] =
+  const [, page = NaN, offset = 0, madeAtMs = 0, fromMs = 0] =
     PLACE.exec(Buffer.from(place, "base64url").toString())?.map(Number) ?? [];
   if (arn === undefined || !Number.isSafeInteger(page)) throw invalid("Invalid ShardIterator");
   if (nowMs - madeAtMs > ITERATOR_LIFE_MS) throw new DynamoError("ExpiredIteratorException", "Iterator expired");
-  return { arn, position: { page, offset } };
+  return { arn, position: { page, offset }, fromMs };
 }

@@ -108,22 +108,26 @@ export const getShardIterator: Operation = async (json, context) => {
     throw invalid("A Timestamp must be given with AT_TIMESTAMP, and only with it");
   const stream = find(context, StreamArn);
   if (ShardId !== stream.shardId) throw notFound("Shard does not exist");
-  const fromMs = type === "LATEST" ? Infinity : Math.max(horizonMs(context), (Timestamp ?? 0) * 1000);
+  const fromMs = Math.max(0, (Timestamp ?? 0) * 1000);
   const position = await (SequenceNumber === undefined
-    ? seek(context, stream, fromMs)
+    ? seek(context, stream, type === "LATEST" ? Infinity : Math.max(horizonMs(context), fromMs))
     : placeOf(context, stream, SequenceNumber, type === "AFTER_SEQUENCE_NUMBER"));
-  return { ShardIterator: iteratorText({ arn: stream.arn, position }, context.clock.wallMs()) };
+  return { ShardIterator: iteratorText({ arn: stream.arn, position, fromMs }, context.clock.wallMs()) };
 };
 
 export const getRecords: Operation = async (json, context) => {
   const { ShardIterator, Limit = RECORDS_MAX } = readRequest(GET_RECORDS, json);
   const nowMs = context.clock.wallMs();
-  const { arn, position } = readIterator(ShardIterator, nowMs);
+  const { arn, position, fromMs } = readIterator(ShardIterator, nowMs);
   const stream = find(context, arn);
   const { records, next } = await read(context, stream, position, Limit);
-  const shown = records.map((record) => shownRecord(stream.table, context.region, record));
+  const shown = records
+    .filter(({ atMs }) => atMs >= fromMs)
+    .map((record) => shownRecord(stream.table, context.region, record));
   const isOver = records.length === 0 && nowMs > (stream.disabledAtMs ?? Infinity) + CLOSING_MS;
-  const more = isOver ? "" : `,"NextShardIterator":${JSON.stringify(iteratorText({ arn, position: next }, nowMs))}`;
+  const more = isOver
+    ? ""
+    : `,"NextShardIterator":${JSON.stringify(iteratorText({ arn, position: next, fromMs }, nowMs))}`;
   return Buffer.from(`{"Records":[${shown.join(",")}]${more}}`);
 };
 
