@@ -197,6 +197,14 @@ describe("when owners fail", () => {
     expect(cluster.timeline.nowMs - sinceMs).toBeLessThan(1_000);
   });
 
+  it("I350: a term is won although each promise needs more than a second to reach the disk", () => {
+    const r = new RegisterCluster();
+    const [first] = r.owners("k");
+    r.cluster.members.forEach(({ storage }) => (storage.flushMs = 1_100));
+    for (let attempt = 0; attempt < 5 && r.count("terms") === 0; attempt++) r.put(first, "k", "v");
+    expect(r.count("terms")).toBeGreaterThan(0);
+  });
+
   it.each([1, 2])("a read asks the third owner if another is silent (%i), and needs no proposer", (place) => {
     const r = new RegisterCluster(3);
     const { cluster } = r;
