@@ -4,8 +4,11 @@ import { TestCluster } from "../cluster.js";
 
 const keys = Array.from({ length: 60 }, (_, i) => `k${i}`);
 
-/** Writes through n2 what n3 does not get, and lets `change` move partitions before n2 gives up waiting for n3. */
-function missingAfter(members: number, change: (cluster: TestCluster) => void): string[] {
+/**
+ * Writes through n2 what n3 does not get, and lets `change` move partitions before n2 gives up waiting for n3. Returns
+ * the keys that an owner lacks in the end, or that another member still has.
+ */
+function misplacedAfter(members: number, change: (cluster: TestCluster) => void): string[] {
   const cluster = TestCluster.of(members, 1, { antiEntropy: false });
   const written = keys.filter((key) => ["n2", "n3"].every((name) => cluster.owners(key).includes(name)));
   expect(written).not.toEqual([]);
@@ -19,16 +22,19 @@ function missingAfter(members: number, change: (cluster: TestCluster) => void): 
   change(cluster);
   cluster.settle();
   cluster.timeline.run(30_000);
-  const lacks = (owner: string, key: string): boolean => cluster.values(owner, key, { local: true }).length === 0;
-  return written.flatMap((key) => cluster.owners(key).flatMap((owner) => (lacks(owner, key) ? `${owner} ${key}` : [])));
+  const holders = (key: string): string[] =>
+    [...cluster.members.values()].flatMap(({ name, storage }) =>
+      storage.peek(cluster.place(key)) === "absent" ? [] : name,
+    );
+  return written.filter((key) => holders(key).join() !== cluster.owners(key).toSorted().join());
 }
 
 describe("a write that an owner has missed", () => {
   it("reaches it although a new member has taken the coordinator's place", () => {
-    expect(missingAfter(3, (cluster) => void cluster.start("n4"))).toEqual([]);
+    expect(misplacedAfter(3, (cluster) => void cluster.start("n4"))).toEqual([]);
   });
 
   it("reaches it although the coordinator has left", () => {
-    expect(missingAfter(4, (cluster) => cluster.leave("n2"))).toEqual([]);
+    expect(misplacedAfter(4, (cluster) => cluster.leave("n2"))).toEqual([]);
   });
 });
