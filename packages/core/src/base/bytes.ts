@@ -263,6 +263,10 @@ export class Reader {
     return this.raw(this.uvarint());
   }
 
+  skipBlob(): void {
+    this.#advance(this.uvarint());
+  }
+
   /**
    * Text that is not UTF-8 is malformed: it would come back as other text, and longer, each time it is written again.
    */

@@ -147,6 +147,21 @@ export function expiryIn(body: Uint8Array): number | undefined {
   return readHeader(new Reader(noText, body));
 }
 
+/** The bytes of the value, as a slice of `body`. It decodes no text, and nothing behind them. @throws MalformedError */
+export function valueIn(body: Uint8Array): Uint8Array | undefined {
+  const reader = new Reader(noText, body);
+  readHeader(reader);
+  if (body[1] === 0) return undefined;
+  readBallot(reader);
+  reader.u8();
+  readBallot(reader);
+  readStamp(reader);
+  // The content type and the writer.
+  reader.skipBlob();
+  reader.skipBlob();
+  return reader.blob();
+}
+
 /** Reads no more than the flags. @throws MalformedError */
 export function hasIntent(body: Uint8Array): boolean {
   return (flagsIn(body) & WITH_INTENT) !== 0;

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { MalformedError, Writer } from "../../src/base/bytes.js";
 import { findReceipt, idsIn } from "../../src/consensus/receipts.js";
-import { encodeRegister, receiveRegister } from "../../src/consensus/register.js";
+import { encodeRegister, receiveRegister, valueIn } from "../../src/consensus/register.js";
 import { testPrimitives } from "../primitives.js";
 
 const { text } = testPrimitives;
@@ -40,4 +40,25 @@ test("with any byte changed it is malformed, or a register that has just these b
       for (const id of idsIn(register.receipts)) expect(findReceipt(register.receipts, id)?.id).toBe(id);
     }
   }
+});
+
+test("the value is found without decoding, whatever stands before and behind it", () => {
+  const register = receiveRegister(text, example);
+  const bytes = new Uint8Array(300).fill(7);
+  const full = { bytes, contentType: `text/${"x".repeat(130)}`, expiresAtMs: 1_800_000_000_000, writer: "Zoë" };
+  const empty = { bytes: new Uint8Array(), contentType: "", expiresAtMs: undefined, writer: undefined };
+  for (const value of [register.content.value, full, empty, undefined]) {
+    for (const intent of [undefined, Uint8Array.of(1, 2, 3)]) {
+      const writer = new Writer(text);
+      encodeRegister(writer, { ...register, content: { ...register.content, value, intent } });
+      expect(valueIn(writer.take())).toEqual(value?.bytes);
+    }
+  }
+});
+
+test("a value that is cut short is malformed", () => {
+  const end = Buffer.from(example).indexOf("hi") + 2;
+  expect(valueIn(example.subarray(0, end))).toEqual(Uint8Array.of(0x68, 0x69));
+  for (let length = 0; length < end; length++)
+    expect(() => valueIn(example.subarray(0, length))).toThrow(MalformedError);
 });

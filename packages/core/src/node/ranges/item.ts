@@ -1,6 +1,6 @@
-/** An item of a page. Most callers use only some of its fields, so each is computed at its first use. */
+/** An item of a page. Most callers use only some of its fields, so each is computed when it is read. */
 import { namesOf, sortStartOf } from "../../base/key-id.js";
-import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
+import { isRegisterBody, valueIn } from "../../consensus/register.js";
 import type { KeyState } from "../../versions/key-state.js";
 import type { Got } from "../../wire/messages.js";
 import type { PageItem } from "../api/ranges.js";
@@ -43,8 +43,7 @@ export class Item implements PageItem {
   }
 
   get value(): Uint8Array | undefined {
-    if (isRegisterBody(this.#body))
-      return decodeRegister(this.#states.primitives.text, this.#body).content.value?.bytes;
+    if (isRegisterBody(this.#body)) return valueIn(this.#body);
     const [first, other] = this.#states.decode(this.#body).siblings;
     return other === undefined && first?.deleted === false ? first.value : undefined;
   }

@@ -93,7 +93,8 @@ async function* batches(
   isShownAt: (merged: Uint8Array, item: PageItem) => boolean = () => true,
 ): Batches {
   const storedOf = (item: PageItem): Uint8Array | undefined => {
-    if (item.value !== undefined) return item.value;
+    const { value } = item;
+    if (value !== undefined) return value;
     const merged = itemBytesIn(context.primitives, item.got);
     return merged !== undefined && isShownAt(merged, item) ? merged : undefined;
   };
