@@ -9,6 +9,10 @@ const FLAGS = [
   "--heap-growing-percent=200",
   // Few young objects survive. Waiting for other threads on a busy machine takes longer than copying them.
   "--no-parallel-scavenge",
+  // What a request holds while other members answer looks long-lived to V8, which would then allocate its like among the old objects.
+  "--no-allocation-site-pretenuring",
+  // A small young generation fills up before the requests in flight end, and so their objects are promoted as well.
+  "--semi-space-growth-factor=16",
 ];
 
 /** Flags that the operator has given to Node.js keep their values. */
