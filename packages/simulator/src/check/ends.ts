@@ -43,7 +43,9 @@ export class Ends {
   /** Whether all clocks have been right for long enough that the members know it. */
   get areClocksRight(): boolean {
     const isCalm = this.world.nowMs - this.#changedMs > TOLERANCE_MS;
-    return isCalm && !this.world.standing.some((name) => this.#isWrong(name) || this.#isRemembered(name));
+    // This includes members that are gone for good: the others learn of that later.
+    const isOneRemembered = [...this.#downWrongAtMs.keys()].some((name) => this.#isRemembered(name));
+    return isCalm && !isOneRemembered && !this.world.standing.some((name) => this.#isWrong(name));
   }
 
   get wasAClockWrong(): boolean {

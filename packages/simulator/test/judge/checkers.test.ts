@@ -314,3 +314,21 @@ it("a clock that is set right while its member is down counts as wrong until the
   };
   expect([areRightAt(3_000), areRightAt(7_000)]).toEqual([false, true]);
 });
+
+it("the wrong clock of a member that is wiped counts until the others can suspect the member", () => {
+  const world = {
+    nowMs: 0,
+    standing: OWNERS,
+    isUp: () => true,
+    clockErrorMs: (name: string) => (name === "n1" ? 86_400_000 : 0),
+  };
+  const ends = new Ends(world, 0);
+  ends.event({ kind: "down", node: "n1", how: "power" });
+  world.standing = ["n2", "n3"];
+  ends.event({ kind: "down", node: "n2", how: "kill" });
+  const areRightAt = (nowMs: number): boolean => {
+    world.nowMs = nowMs;
+    return ends.areClocksRight;
+  };
+  expect([areRightAt(3_000), areRightAt(7_000)]).toEqual([false, true]);
+});
