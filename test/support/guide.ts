@@ -18,7 +18,7 @@ import {
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { cleanEnvironment } from "./program.js";
+import { cleanEnvironment, SHORT_LIVED } from "./program.js";
 
 const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", import.meta.url));
 /** Go compiles its libraries at the first use. */
@@ -48,7 +48,8 @@ export async function follow(page: string, address: (port: string) => string, to
   // The cluster of `kvorum dev` is the test's, and `kvorum resolve` alone asks a person. A node in the background ends with the shell.
   program(
     file("bin/kvorum"),
-    `[ "$1" = dev ] || [ "$*" = resolve ] || exec setpriv --pdeathsig KILL ${process.execPath} ${bin} "$@"`,
+    `[ "$1" != start ] || flags="${SHORT_LIVED.join(" ")}"
+    [ "$1" = dev ] || [ "$*" = resolve ] || exec setpriv --pdeathsig KILL ${process.execPath} $flags ${bin} "$@"`,
   );
   program(file("bin/npx"), 'exec "$@"');
   writeFileSync(file("script"), scriptOf(blocks, file("output"), file("failed"), address));

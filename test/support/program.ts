@@ -2,9 +2,16 @@
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
+import { isLong } from "../../packages/core/test/counts.js";
 
 const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", import.meta.url));
 const RUN_DEADLINE_MS = 60_000;
+
+/**
+ * Flags of Node.js for the nodes of tests. Most of them end before optimized code has paid for its compilation, and no
+ * core is left for V8's other threads. The long run has V8 as users have it.
+ */
+export const SHORT_LIVED = isLong ? [] : ["--interrupt-budget=1000000", "--single-threaded-gc"];
 
 const alive = new Set<ChildProcessWithoutNullStreams>();
 process.on("exit", () => {
@@ -23,7 +30,8 @@ export interface ProgramOptions {
 /** Starts the program as a child that the kernel kills when this process ends for any reason. */
 export function spawnKvorum(args: readonly string[], options: ProgramOptions = {}): ChildProcessWithoutNullStreams {
   const { env = {}, cwd, wrapper = [], program = bin } = options;
-  const command = ["--pdeathsig", "KILL", ...wrapper, process.execPath, program, ...args];
+  const flags = args[0] === "start" ? SHORT_LIVED : [];
+  const command = ["--pdeathsig", "KILL", ...wrapper, process.execPath, ...flags, program, ...args];
   const child = spawn("setpriv", command, { cwd, env: { ...cleanEnvironment(), ...env }, stdio: "pipe" });
   alive.add(child);
   child.once("exit", () => alive.delete(child));
