@@ -1,6 +1,7 @@
 /** The conflicts of an available table in the inbox: they have readable names, and a decision leaves a valid item (I407). */
 import type { DynamoDB } from "@aws-sdk/client-dynamodb";
-import { beforeAll, describe, expect, test } from "vitest";
+import { connect, text } from "@kvorum/client";
+import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { keyText } from "../../src/dynamodb/values/keys.js";
 import { NodeKeys } from "../../src/inbox/node-keys.js";
@@ -151,8 +152,33 @@ describe("a table with numbers as sort keys, under --auth", () => {
     await send(token, "POST", `/v1/buckets/${bucket}/empty`, {});
     expect((await send(token, "PUT", `/v1/kv/${bucket}/ada`, {})).status).toBe(403);
     expect((await send(token, "DELETE", `/v1/buckets/${bucket}`)).ok).toBe(false);
+    const kv = await connect([guarded.nodes[0]?.peerAddress as string], { token: token as string });
+    onTestFinished(() => kv.close());
+    await expect(kv.deleteBucket(bucket as string)).rejects.toThrow(/table/);
+    await expect(kv.configure(bucket as string, { conflicts: "last-write-wins" })).rejects.toThrow(/table/);
     expect((await send(tokens["reader"], "GET", `/v1/watch/${bucket}`)).status).toBe(403);
     expect((await db.getItem({ TableName: "orders", Key })).Item).toBeDefined();
+  });
+
+  test("in the typed client it reads the table's items and conflicts, but writes none, and reads no other table", async () => {
+    await makeConflict("orders");
+    const kv = await connect([guarded.nodes[0]?.peerAddress as string], { token: tokens["clerk"] as string });
+    onTestFinished(() => kv.close());
+    const bucketOf = (table: string) => kv.bucket(buckets[table] as string, { codec: text() });
+    expect((await bucketOf("orders").conflicts().next()).value).toMatchObject({ key: "ada", sort });
+    await expect(bucketOf("others").conflicts().next()).rejects.toMatchObject({ code: "forbidden" });
+    const itemsOf = (table: string) => bucketOf(table).collection("ada");
+    expect((await itemsOf("orders").getSiblings(sort))?.siblings.length).toBeGreaterThan(1);
+    await expect(itemsOf("others").getSiblings(sort)).rejects.toMatchObject({ code: "forbidden" });
+    await expect(itemsOf("orders").put(sort, "{}")).rejects.toThrow(/DynamoDB/);
+    await guarded.rest("POST", "/v1/resolutions", { rule: "newest", bucket: buckets["orders"] });
+  });
+
+  test("an access key for a table has no right on a table that is named like its bucket", async () => {
+    const key = await tokenOf("narrow", ["configure"], { dynamodb: true, buckets: ["orders"] });
+    const credentials = { accessKeyId: key["accessKeyId"] ?? "", secretAccessKey: key["secretAccessKey"] ?? "" };
+    const creating = guarded.client(0, { credentials }).createTable(tableInput(buckets["orders"] as string));
+    await expect(creating).rejects.toMatchObject({ name: "AccessDeniedException" });
   });
 
   test("a bucket with the table's name goes first", async () => {

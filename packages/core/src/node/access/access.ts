@@ -31,8 +31,11 @@ export interface AccessOptions {
   readonly entropy: (count: number) => Uint8Array;
   /** Undefined if members need not prove anything, as in the simulator. */
   readonly memberKey: Uint8Array | undefined;
+  readonly tableOf?: TableOf | undefined;
 }
 
+/** The table whose items a bucket holds. A token names a table as SDKs do, and has its rights on that bucket too. */
+export type TableOf = (bucket: string) => string | undefined;
 type NewToken = Parameters<TokenAdmin["addToken"]>[0];
 
 /** Records of tokens stay for ever. The rest of a member's room for facts is kept for revocations and other changes. */
@@ -89,12 +92,15 @@ export class Access implements AccessControl, TokenAdmin {
     if (!this.#isRequired) return everyone;
     const isCertified = token === undefined && certificate !== undefined;
     const record = isCertified ? this.#recordNamed(certificate) : this.#recordOf(token ?? "");
-    return record?.kind === "access" && this.#isUsable(record) ? new TokenHolder(this, record) : undefined;
+    return record?.kind === "access" && this.#isUsable(record)
+      ? new TokenHolder(this, record, this.#options.tableOf)
+      : undefined;
   }
 
   holderOf(id: string): ReturnType<AccessControl["holderOf"]> {
     const record = this.#records.get(id);
     if (record?.kind !== "access" || !this.#isUsable(record)) return undefined;
+    // An access key is asked about tables, and one of them may be named like another's bucket.
     return { caller: new TokenHolder(this, record), record };
   }
 
@@ -260,10 +266,12 @@ const NOT_KEPT = fail("storage-failed", "this member could not write the change 
 class TokenHolder implements Caller {
   readonly #access: Access;
   readonly #record: TokenRecord;
+  readonly #tableOf: TableOf | undefined;
 
-  constructor(access: Access, record: TokenRecord) {
+  constructor(access: Access, record: TokenRecord, tableOf?: TableOf) {
     this.#access = access;
     this.#record = record;
+    this.#tableOf = tableOf;
   }
 
   get name(): string {
@@ -285,6 +293,7 @@ class TokenHolder implements Caller {
     if (!isOfBuckets || bucket === undefined) return true;
     // It contains values of all other buckets.
     if (bucket === SYSTEM_BUCKET) return rights.includes("administer") && buckets.length === 0;
-    return buckets.length === 0 || (bucket !== ALL_BUCKETS && buckets.includes(bucket));
+    if (buckets.length === 0) return true;
+    return bucket !== ALL_BUCKETS && (buckets.includes(bucket) || buckets.includes(this.#tableOf?.(bucket) ?? bucket));
   }
 }

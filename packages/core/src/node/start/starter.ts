@@ -309,6 +309,7 @@ export class Starter implements NetworkHandler {
       ...{ primitives, entropy, log, facts: known.facts, isWanted: this.#options.access?.isWanted === true },
       monotonicMs: () => clock.monotonicMs(),
       memberKey: this.#credentials.keyOf(identity),
+      tableOf: this.#options.tableOf,
     });
     this.#access = access;
     const given = { settings, primitives, clock, rng, log, faults };

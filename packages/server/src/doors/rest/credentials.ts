@@ -2,8 +2,8 @@
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { certifiedBy } from "@kvorum/client/internal";
-import { ALL_BUCKETS, everyone, refusalTexts, scopeOf, type Caller, type Credential, type Right } from "@kvorum/core";
-import type { DoorContext, Exchange } from "./exchange.js";
+import { ALL_BUCKETS, everyone, refusalTexts, scopeOf, type Credential, type Right } from "@kvorum/core";
+import type { Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 
 const BEARER = /^Bearer +([\x21-\x7e]{1,512}) *$/i;
@@ -27,21 +27,6 @@ function certificateOf(socket: Socket): string | undefined {
   const name = certified?.role === "client" ? certified.names[0] : undefined;
   if (name !== undefined) certificates.set(socket, name);
   return name;
-}
-
-/** Who has sent the request. A token names a table as SDKs do, and here its rights are for the bucket of the table's items too. */
-export function callerOf({ access, tables }: DoorContext, request: IncomingMessage): Caller | undefined {
-  const caller = access.identify(credentialOf(request));
-  if (caller?.buckets === undefined || tables === undefined) return caller;
-  return {
-    name: caller.name,
-    buckets: caller.buckets,
-    get isValid() {
-      return caller.isValid;
-    },
-    may: (right, bucket) =>
-      caller.may(right, bucket) || caller.may(right, tables.catalogue.ofBucket(bucket ?? "")?.name ?? bucket),
-  };
 }
 
 /**

@@ -6,7 +6,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { everyone, refusalOf, refusalTexts } from "@kvorum/core";
 import { begin } from "../../http/exchange.js";
 import type { CorsRules } from "../../http/origins.js";
-import { callerOf } from "./credentials.js";
+import { credentialOf } from "./credentials.js";
 import { Exchange, type DoorContext } from "./exchange.js";
 import { refuseChangedPath } from "./mangled-paths.js";
 import { bucketOf } from "./parameters.js";
@@ -57,7 +57,7 @@ function refuseConditions({ method, headers }: IncomingMessage): void {
 function authorize(exchange: Exchange, { needs, path }: Entry): void {
   const { door, request } = exchange;
   if (needs === "nothing") return;
-  const caller = callerOf(door, request);
+  const caller = door.access.identify(credentialOf(request));
   const isOfBucket = caller !== everyone && caller !== undefined && path.includes("/:bucket");
   const bucket = isOfBucket ? bucketOf(parseTarget(request.url as string)) : undefined;
   const refusal = refusalOf(caller, needs, bucket);

@@ -1,6 +1,6 @@
 /** `GET /v1/watch/:bucket`: the changes of a key, a prefix or a bucket as server-sent events. */
 import { ok, refusalOf, refusalTexts, rightsToWatch, type ClientWatched } from "@kvorum/core";
-import { callerOf } from "../credentials.js";
+import { credentialOf } from "../credentials.js";
 import { EVENT_HEADERS } from "../events.js";
 import type { Exchange } from "../exchange.js";
 import { bucketOf } from "../parameters.js";
@@ -20,7 +20,7 @@ function watch(exchange: Exchange, target: Target): void {
   const { door, request, caller } = exchange;
   const query = parseQuery(target.query, ["key", "prefix", "cursor"]);
   const scope = { bucket: bucketOf(target), key: query.get("key") ?? "", prefix: query.get("prefix") ?? "" };
-  const refusal = () => refusalOf(callerOf(door, request), rightsToWatch(scope), scope.bucket);
+  const refusal = () => refusalOf(door.access.identify(credentialOf(request)), rightsToWatch(scope), scope.bucket);
   const why = refusal();
   if (why !== undefined) {
     const from = request.socket.remoteAddress;
