@@ -18,9 +18,10 @@ const computing = {
   ...built,
   isolate: false,
   maxWorkers: "100%",
-  // As for `npm run sim`. No core is left for V8's background work.
+  // No core is left for V8's background work, as in `npm run sim`.
   execArgv: [
     "--always-sparkplug",
+    "--interrupt-budget=400000",
     "--max-inlined-bytecode-size-cumulative=300",
     "--single-threaded-gc",
     "--max-semi-space-size=32",

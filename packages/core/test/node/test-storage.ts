@@ -1,5 +1,4 @@
 /** A memory store for tests, whose reads can be slow and whose disk can be full, fail, lose power or damage records. */
-import { compareBytes } from "../../src/base/bytes.js";
 import { Image, ownedBatch } from "../../src/ports/image.js";
 import { MemoryStorage } from "../../src/ports/memory-storage.js";
 import { NO_LOSSES, type Losses } from "../../src/ports/storage.js";
@@ -173,7 +172,7 @@ export class TestStorage implements Storage {
     const dropped = (batch.drops ?? []).flatMap((partition) => this.disk.partitions.get(partition) ?? []);
     const records: RecordWrite[] = [...dropped];
     for (const { partition, hash, key } of batch.records ?? []) {
-      const stored = this.disk.partitions.get(partition)?.find((record) => isSame(record, { partition, hash, key }));
+      const stored = this.disk.record({ partition, hash, key });
       records.push(stored ?? { partition, hash, key, value: undefined });
     }
     const meta: MetaWrite[] = [];
@@ -182,10 +181,6 @@ export class TestStorage implements Storage {
     }
     return { records, meta };
   }
-}
-
-function isSame(a: RecordKey, b: RecordKey): boolean {
-  return a.hash === b.hash && compareBytes(a.key, b.key) === 0;
 }
 
 function valueOf(outcome: ReadOutcome): Uint8Array | undefined {

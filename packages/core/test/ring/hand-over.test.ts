@@ -225,12 +225,12 @@ class Model {
 function exploreAll(model: Model): { states: number; missed: boolean; found: boolean } {
   const seen = new Set<string>();
   const pending = [model.start()];
-  let [missed, found] = [false, false];
+  let found = false;
   for (let state = pending.pop(); state !== undefined; state = pending.pop()) {
     const key = JSON.stringify(state);
     if (seen.has(key)) continue;
     seen.add(key);
-    missed ||= state.verdict === "missed";
+    if (state.verdict === "missed") return { states: seen.size, missed: true, found };
     found ||= state.verdict === "found";
     for (const event of model.events(state)) {
       const next = JSON.parse(key) as State;
@@ -238,7 +238,7 @@ function exploreAll(model: Model): { states: number; missed: boolean; found: boo
       pending.push(next);
     }
   }
-  return { states: seen.size, missed, found };
+  return { states: seen.size, missed: false, found };
 }
 
 /** Follows one random history to its end. */
