@@ -41,7 +41,7 @@ describe("a folder is refused with one line", () => {
   /** A cluster of one node. Each test leaves it stopped. */
   let other: Cluster;
   beforeAll(async () => {
-    other = await Cluster.start({ count: 1, prefix: "other" });
+    other = await Cluster.start({ count: 1, prefix: "other", hasAllPartitions: true });
     await other.node(0).stop();
   });
   afterAll(() => other.destroy());

@@ -12,7 +12,7 @@ import { race } from "./race.js";
 import { fillShop } from "./shop.js";
 
 /** Every request is slow, so that there are traces to show. */
-const cluster = useCluster({ count: 4, hasDynamodb: true, flags: ["--slow-request", "1ms"] });
+const cluster = useCluster({ count: 4, hasDynamodb: true, flags: ["--slow-request", "1ms"], hasAllPartitions: true });
 useBrowser();
 
 interface Scene {

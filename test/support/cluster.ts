@@ -5,6 +5,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach } from "vitest";
+import { isLong } from "../../packages/core/test/counts.js";
 import type { Host } from "./netns.js";
 import { freePort, KvorumNode } from "./node.js";
 import { kvorum } from "./program.js";
@@ -43,11 +44,15 @@ export interface ClusterOptions {
   readonly isSecure?: boolean;
   /** Another build of the program than the one under test. */
   readonly program?: string;
+  /** Keeps the default number of partitions in the short run too. */
+  readonly hasAllPartitions?: boolean;
 }
 
 const LOG_LINES_SHOWN = 60;
 /** Fast gossip, so that tests wait less for membership and settings to spread. */
 const QUICK = ["--gossip-interval", "200ms"];
+/** Moving the default 256 partitions takes a quarter of a founding. The long run and the contract's tests have them all. */
+const FEW_PARTITIONS = ["--partitions", "64"];
 
 export class Cluster {
   #hasDynamodb = false;
@@ -65,7 +70,8 @@ export class Cluster {
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
     const { count = 3, flags = [], prefix = "n", hosts = [], env, isSecure = false, program } = options;
     const folder = await mkdtemp(join(tmpdir(), "kvorum-outside-"));
-    const cluster = new Cluster(folder, [...QUICK, ...flags], hosts, env, isSecure, program);
+    const partitions = isLong || options.hasAllPartitions === true ? [] : FEW_PARTITIONS;
+    const cluster = new Cluster(folder, [...QUICK, ...partitions, ...flags], hosts, env, isSecure, program);
     cluster.#hasDynamodb = options.hasDynamodb === true;
     try {
       if (isSecure) await cluster.certify("init");
@@ -180,9 +186,9 @@ export class Cluster {
 
 /** Like {@link useCluster}, with tokens and TLS if `KVORUM_TEST_SECURE` is set. test/run.sh runs the contract's tests both ways. */
 export function useContractCluster(options: ClusterOptions = {}): () => Cluster {
-  if (process.env["KVORUM_TEST_SECURE"] === undefined) return useCluster(options);
+  if (process.env["KVORUM_TEST_SECURE"] === undefined) return useCluster({ ...options, hasAllPartitions: true });
   const flags = [...(options.flags ?? []), "--auth", "--join-token", `kvorum_${"1f".repeat(26)}`];
-  return useCluster({ ...options, flags, isSecure: true });
+  return useCluster({ ...options, flags, isSecure: true, hasAllPartitions: true });
 }
 
 /** Starts one cluster for all tests of the calling file or block. */
