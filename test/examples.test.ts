@@ -10,8 +10,7 @@ import { promisify } from "node:util";
 import { transform } from "esbuild";
 import { startCluster, type LocalCluster } from "kvorum/testing";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { follow, type Told } from "./support/guide.js";
-import { freePortBase } from "./support/node.js";
+import { expectAsPromised, follow } from "./support/guide.js";
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -138,20 +137,6 @@ it("docs/guide/backups.md, without S3 and intervals, which test/cluster-backup.t
   expectAsPromised(await follow(here, addressOf));
 });
 
-/** Pages whose commands start nodes of their own. A part that begins with nothing has a heading here. */
-it.each([
-  ["operating.md", "# Running Kvorum"],
-  ["members.md", "# Members"],
-  ["access.md", "# Who may use the cluster"],
-  ["access.md", "## TLS"],
-])("docs/guide/%s from %s on, with its own nodes", async (name, heading) => {
-  const page = await readFile(join(root, "docs/guide", name), "utf8");
-  const [, part = ""] = page.split(heading);
-  const base = await freePortBase(32);
-  const told = await follow(part.split("\n## TLS")[0] ?? "", (port) => `127.0.0.1:${base + Number(port) - 7400}`);
-  expectAsPromised(told);
-});
-
 it("docs/guide/operating.md tells what to do about each alert", async () => {
   const [page, rules] = await Promise.all(
     ["docs/guide/operating.md", "deploy/monitoring/alerts.yaml"].map((path) => readFile(join(root, path), "utf8")),
@@ -159,20 +144,6 @@ it("docs/guide/operating.md tells what to do about each alert", async () => {
   const alerts = [...String(rules).matchAll(/- alert: (\w+)/g)].map(([, name]) => name);
   expect([...String(page).matchAll(/^\| `(Kvorum\w+)` \|/gm)].map(([, name]) => name)).toEqual(alerts);
 });
-
-function expectAsPromised({ output, promised, failed, announced }: Told): void {
-  expect(promised.length).toBeGreaterThan(0);
-  let at = 0;
-  for (const line of promised) {
-    const found = output.indexOf(line, at);
-    expect(found, `"${line}" is missing in:\n${output}`).toBeGreaterThanOrEqual(0);
-    at = found + line.length;
-  }
-  expect(
-    failed.map((line) => line.split(" ")[0]),
-    `${failed.join("\n")}\n${output}`,
-  ).toEqual(announced);
-}
 
 it("docs/guide/observability.md: the recipe for OpenTelemetry compiles, strictly, and makes a span of each request", async () => {
   const page = await readFile(join(root, "docs/guide/observability.md"), "utf8");

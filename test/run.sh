@@ -5,13 +5,14 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH="$PWD/node_modules/.bin:$PATH"
 
-more=(access alerts backup buckets certificates chart cli client/adapters client/endings client/updates clocks consistent-faults console/conflicts console/pages
-  counting damage data-folder dynamodb/backup dynamodb/libraries dynamodb/once examples expiry faults flush growing import-export kill member-down merging network
-  one-writer operations packages/one-file packages/release repair sloppy storage/power rolling telemetry upgrade/change-records
-  upgrade/migration upgrade/promises upgrade/ring-change upgrade/stored-data upgrade/upgrade walk)
+more=(access backup buckets certificates cli client/adapters client/client client/endings client/updates clocks consistent-faults console/conflicts
+  console/pages counting damage data-folder dynamodb/backup dynamodb/libraries dynamodb/once examples expiry explain faults flush growing
+  import-export kill member-down merging network one-writer operations packages/one-file packages/release processes repair sloppy storage/power
+  rolling telemetry transactions upgrade/change-records upgrade/migration upgrade/promises upgrade/ring-change upgrade/stored-data upgrade/upgrade
+  value-history walk)
 # CI has no time for these. Run them after a change of what they test.
-long_only=(addresses backup-choice bench cluster-backup founding guide-kubernetes import kubernetes 'long/*' manifests memory packages/packages proxy rollout
-  simulation storage/faults)
+long_only=(addresses alerts backup-choice bench chart cluster-backup founding guide-kubernetes guide-operators import kubernetes 'long/*' manifests
+  memory packages/packages proxy rollout simulation storage/faults)
 mode=${1:-}
 case "$mode" in
   short)

@@ -18,6 +18,7 @@ import {
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { expect } from "vitest";
 import { cleanEnvironment, SHORT_LIVED } from "./program.js";
 
 const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", import.meta.url));
@@ -85,6 +86,20 @@ export async function follow(page: string, address: (port: string) => string, to
   };
   rmSync(folder, { recursive: true, force: true });
   return told;
+}
+
+export function expectAsPromised({ output, promised, failed, announced }: Told): void {
+  expect(promised.length).toBeGreaterThan(0);
+  let at = 0;
+  for (const line of promised) {
+    const found = output.indexOf(line, at);
+    expect(found, `"${line}" is missing in:\n${output}`).toBeGreaterThanOrEqual(0);
+    at = found + line.length;
+  }
+  expect(
+    failed.map((line) => line.split(" ")[0]),
+    `${failed.join("\n")}\n${output}`,
+  ).toEqual(announced);
 }
 
 interface Block {
