@@ -4,6 +4,7 @@ import { connect, text } from "@kvorum/client";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { keyText } from "../../src/dynamodb/values/keys.js";
+import { guardedApi } from "../../src/doors/embedded/guarded-api.js";
 import { NodeKeys } from "../../src/inbox/node-keys.js";
 import { resolve } from "../../src/inbox/resolve.js";
 import { tableNameOf } from "../../src/inbox/table-items.js";
@@ -154,8 +155,8 @@ describe("a table with numbers as sort keys, under --auth", () => {
     expect((await send(token, "DELETE", `/v1/buckets/${bucket}`)).ok).toBe(false);
     const kv = await connect([guarded.nodes[0]?.peerAddress as string], { token: token as string });
     onTestFinished(() => kv.close());
-    await expect(kv.deleteBucket(bucket as string)).rejects.toThrow(/table/);
-    await expect(kv.configure(bucket as string, { conflicts: "last-write-wins" })).rejects.toThrow(/table/);
+    await expect(kv.deleteBucket(bucket as string)).rejects.toThrow("belongs to a table");
+    await expect(kv.configure(bucket as string, { conflicts: "lww" })).rejects.toThrow("belongs to a table");
     expect((await send(tokens["reader"], "GET", `/v1/watch/${bucket}`)).status).toBe(403);
     expect((await db.getItem({ TableName: "orders", Key })).Item).toBeDefined();
   });
@@ -172,6 +173,17 @@ describe("a table with numbers as sort keys, under --auth", () => {
     await expect(itemsOf("others").getSiblings(sort)).rejects.toMatchObject({ code: "forbidden" });
     await expect(itemsOf("orders").put(sort, "{}")).rejects.toThrow(/DynamoDB/);
     await guarded.rest("POST", "/v1/resolutions", { rule: "newest", bucket: buckets["orders"] });
+  });
+
+  test("an embedded program with such a token lists the table's keys, and not those of another", async () => {
+    const node = guarded.nodes[0] as (typeof guarded.nodes)[number];
+    const api = guardedApi(node.api, { ...node, token: tokens["clerk"] });
+    const list = (table: string) =>
+      new Promise((resolve) =>
+        api.listKeys({ bucket: buckets[table] as string, prefix: "", limit: 10 }, 5_000, resolve),
+      );
+    expect(await list("orders")).toMatchObject({ ok: true });
+    expect(await list("others")).toMatchObject({ failure: { code: "forbidden" } });
   });
 
   test("an access key for a table has no right on a table that is named like its bucket", async () => {
