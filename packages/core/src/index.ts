@@ -24,6 +24,7 @@ export { receiptsIn } from "./merging/record/codec.js";
 export { inSameOrder, partsOf } from "./merging/shapes.js";
 export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
 export type { Access } from "./node/access/access.js";
+export { findBucketMeant, listConflictsIn } from "./node/access/bucket-meant.js";
 export { WRONG_TREE } from "./node/anti-entropy/tree-keeper.js";
 export type * from "./node/api/functions.js";
 export { injectedBugs, type InjectedBug } from "./node/api/injected-bugs.js";

@@ -59,6 +59,7 @@ export type EmbeddedApi = Pick<
   | "listKeys"
   | "ranges"
   | "listConflicts"
+  | "listBuckets"
   | "bucketConfig"
   | "setBucketConfig"
   | "deleteBucket"

@@ -29,6 +29,8 @@ export interface Caller {
   readonly buckets: readonly string[] | undefined;
   /** Whether it has a right. `bucket`: a name, or {@link ALL_BUCKETS}; undefined: at least one bucket. */
   may(right: Right, bucket?: string): boolean;
+  /** The bucket with the items of the table that has this name, if there is one. */
+  bucketOfTable?(name: string): string | undefined;
 }
 
 /** What a caller shows to prove who it is. */
@@ -66,17 +68,23 @@ export function refusalOfTransaction(
   return refusalOf(caller, "credential") ?? refusals.find((refusal) => refusal !== undefined);
 }
 
+export interface Scope {
+  /** Undefined for all buckets. */
+  readonly bucket: string | undefined;
+  /** Set if the request names no bucket, and a table has the name of its caller's only one. Then either may be meant. */
+  readonly tableBucket?: string | undefined;
+}
+
 /**
  * The bucket that a request over several buckets is about: the one that it names, or else the only one that its caller
- * has rights on. `bucket` is undefined for all buckets. Returns undefined if the caller may not do this.
+ * has rights on. Returns undefined if the caller may not do this.
  */
-export function scopeOf(
-  caller: Caller,
-  needs: readonly Right[],
-  named: string | undefined,
-): { readonly bucket: string | undefined } | undefined {
+export function scopeOf(caller: Caller, needs: readonly Right[], named: string | undefined): Scope | undefined {
   const bucket = named ?? (caller.buckets?.length === 1 ? caller.buckets[0] : undefined);
-  return refusalOf(caller, needs, bucket ?? ALL_BUCKETS) === undefined ? { bucket } : undefined;
+  if (refusalOf(caller, needs, bucket ?? ALL_BUCKETS) !== undefined) return undefined;
+  return named === undefined && bucket !== undefined
+    ? { bucket, tableBucket: caller.bucketOfTable?.(bucket) }
+    : { bucket };
 }
 
 /** For people. The texts are the same whether or not the bucket, the key or the path exists. */

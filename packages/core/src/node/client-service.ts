@@ -6,6 +6,7 @@ import { bucketProblem } from "../base/names.js";
 import type { Hangup } from "../ports/hangup.js";
 import type { ClientBucketSaid, ClientRequest } from "../wire/client-messages.js";
 import type { ClientEntries, ClientRange, Message } from "../wire/messages.js";
+import { listConflictsIn } from "./access/bucket-meant.js";
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, NodeApi } from "./api/api.js";
 import { bucketChangeProblem } from "./api/bucket-change.js";
 import type { ItemPage } from "./api/ranges.js";
@@ -40,9 +41,9 @@ export function serveClient(
       return api.listKeys(query, timeoutMs, answered(reply, statesListed));
     }
     case "client-conflicts": {
-      const { bucket, limit, cursor } = request;
-      const query = { limit, ...(bucket !== "" && { bucket }), ...(cursor !== "" && { cursor }) };
-      return api.listConflicts(query, timeoutMs, answered(reply, conflictsListed));
+      const { limit, cursor } = request;
+      const query = { limit, ...(cursor !== "" && { cursor }) };
+      return listConflictsIn(api, request, query, timeoutMs, answered(reply, conflictsListed));
     }
     case "client-bucket":
       return reply(ok(bucketSaid(api.bucketConfig(request.bucket))));

@@ -55,6 +55,8 @@ export interface ClientStatesSaid {
 export interface ClientConflicts {
   readonly kind: "client-conflicts";
   readonly bucket: string;
+  /** Is not sent: the node adds it from the scope of the client's token. */
+  readonly tableBucket?: string | undefined;
   readonly limit: number;
   readonly cursor: string;
 }

@@ -154,7 +154,10 @@ async function startOn(
     functions: tableFunctions,
     indexesOf: (bucket) => indexDefinitionsOf(catalogue.ofBucket(bucket)),
     recorderOf: (bucket) => recorderOf(catalogue.ofBucket(bucket)),
-    tableOf: (bucket) => catalogue.ofBucket(bucket)?.name,
+    tables: {
+      tableOf: (bucket) => catalogue.ofBucket(bucket)?.name,
+      bucketOf: (table) => catalogue.find(table)?.bucket,
+    },
     rng: new Rng(randomInt(2 ** 32)),
     entropy: (count) => getRandomValues(new Uint8Array(count)),
     partitions: config.partitions,

@@ -167,6 +167,7 @@ describe("a table with numbers as sort keys, under --auth", () => {
     onTestFinished(() => kv.close());
     const bucketOf = (table: string) => kv.bucket(buckets[table] as string, { codec: text() });
     expect((await bucketOf("orders").conflicts().next()).value).toMatchObject({ key: "ada", sort });
+    expect((await kv.conflicts().next()).value).toMatchObject({ bucket: buckets["orders"], key: "ada", sort });
     await expect(bucketOf("others").conflicts().next()).rejects.toMatchObject({ code: "forbidden" });
     const itemsOf = (table: string) => bucketOf(table).collection("ada");
     expect((await itemsOf("orders").getSiblings(sort))?.siblings.length).toBeGreaterThan(1);
@@ -184,6 +185,21 @@ describe("a table with numbers as sort keys, under --auth", () => {
       );
     expect(await list("orders")).toMatchObject({ ok: true });
     expect(await list("others")).toMatchObject({ failure: { code: "forbidden" } });
+  });
+
+  test("an embedded program with such a token lists the table's conflicts without naming it", async () => {
+    await makeConflict("orders");
+    const node = guarded.nodes[0] as (typeof guarded.nodes)[number];
+    const list = (token: string | undefined, more = {}) =>
+      new Promise((resolve) =>
+        guardedApi(node.api, { ...node, token }).listConflicts({ limit: 10, ...more }, 5_000, resolve),
+      );
+    expect(await list(tokens["clerk"])).toMatchObject({ value: { conflicts: [{ bucket: buckets["orders"] }] } });
+    expect(await list(tokens["clerk"], { bucket: buckets["others"] })).toMatchObject({
+      failure: { code: "forbidden" },
+    });
+    expect(await list(tokens["reader"])).toMatchObject({ failure: { code: "forbidden" } });
+    expect(await list("unknown")).toMatchObject({ failure: { code: "unauthorized" } });
   });
 
   test("an access key for a table has no right on a table that is named like its bucket", async () => {

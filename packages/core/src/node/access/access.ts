@@ -31,11 +31,15 @@ export interface AccessOptions {
   readonly entropy: (count: number) => Uint8Array;
   /** Undefined if members need not prove anything, as in the simulator. */
   readonly memberKey: Uint8Array | undefined;
-  readonly tableOf?: TableOf | undefined;
+  readonly tables?: TableNames | undefined;
 }
 
-/** The table whose items a bucket holds. A token names a table as SDKs do, and has its rights on that bucket too. */
-export type TableOf = (bucket: string) => string | undefined;
+/** A token names a table as SDKs do, and has its rights on the bucket that holds the table's items too. */
+export interface TableNames {
+  tableOf(bucket: string): string | undefined;
+  bucketOf(table: string): string | undefined;
+}
+
 type NewToken = Parameters<TokenAdmin["addToken"]>[0];
 
 /** Records of tokens stay for ever. The rest of a member's room for facts is kept for revocations and other changes. */
@@ -93,7 +97,7 @@ export class Access implements AccessControl, TokenAdmin {
     const isCertified = token === undefined && certificate !== undefined;
     const record = isCertified ? this.#recordNamed(certificate) : this.#recordOf(token ?? "");
     return record?.kind === "access" && this.#isUsable(record)
-      ? new TokenHolder(this, record, this.#options.tableOf)
+      ? new TokenHolder(this, record, this.#options.tables)
       : undefined;
   }
 
@@ -266,12 +270,12 @@ const NOT_KEPT = fail("storage-failed", "this member could not write the change 
 class TokenHolder implements Caller {
   readonly #access: Access;
   readonly #record: TokenRecord;
-  readonly #tableOf: TableOf | undefined;
+  readonly #tables: TableNames | undefined;
 
-  constructor(access: Access, record: TokenRecord, tableOf?: TableOf) {
+  constructor(access: Access, record: TokenRecord, tables?: TableNames) {
     this.#access = access;
     this.#record = record;
-    this.#tableOf = tableOf;
+    this.#tables = tables;
   }
 
   get name(): string {
@@ -294,6 +298,12 @@ class TokenHolder implements Caller {
     // It contains values of all other buckets.
     if (bucket === SYSTEM_BUCKET) return rights.includes("administer") && buckets.length === 0;
     if (buckets.length === 0) return true;
-    return bucket !== ALL_BUCKETS && (buckets.includes(bucket) || buckets.includes(this.#tableOf?.(bucket) ?? bucket));
+    return (
+      bucket !== ALL_BUCKETS && (buckets.includes(bucket) || buckets.includes(this.#tables?.tableOf(bucket) ?? bucket))
+    );
+  }
+
+  bucketOfTable(name: string): string | undefined {
+    return this.#tables?.bucketOf(name);
   }
 }

@@ -49,7 +49,7 @@ export class ClientGate {
       const scope = scopeOf(caller, ["list"], undefined);
       return scope === undefined
         ? this.#refuse("forbidden", message, from)
-        : { ...message, bucket: scope.bucket ?? "" };
+        : { ...message, bucket: scope.bucket ?? "", tableBucket: scope.tableBucket };
     }
     const bucket = this.#bucketOf(message);
     const refusal =

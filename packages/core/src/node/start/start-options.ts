@@ -6,7 +6,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Faults } from "../../ports/faults.js";
 import type { Network } from "../../ports/network.js";
 import type { Storage } from "../../ports/storage.js";
-import type { TableOf } from "../access/access.js";
+import type { TableNames } from "../access/access.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
 import type { IndexesOf } from "../api/ranges.js";
 import type { AdvertisedAddresses, NodeSettings } from "../api/settings.js";
@@ -32,7 +32,7 @@ export interface StartOptions {
   readonly functions?: readonly RegisterFunction<unknown>[];
   /** Says which buckets have a stream. */
   readonly recorderOf?: RecorderOf;
-  readonly tableOf?: TableOf;
+  readonly tables?: TableNames;
   readonly clock: Clock;
   /** Random numbers for all purposes except secrets and ids, which come from `entropy`. */
   readonly rng: Rng;

@@ -309,7 +309,7 @@ export class Starter implements NetworkHandler {
       ...{ primitives, entropy, log, facts: known.facts, isWanted: this.#options.access?.isWanted === true },
       monotonicMs: () => clock.monotonicMs(),
       memberKey: this.#credentials.keyOf(identity),
-      tableOf: this.#options.tableOf,
+      tables: this.#options.tables,
     });
     this.#access = access;
     const given = { settings, primitives, clock, rng, log, faults };

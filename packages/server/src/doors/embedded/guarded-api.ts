@@ -4,15 +4,18 @@ import {
   ALL_BUCKETS,
   everyone,
   fail,
+  listConflictsIn,
   refusalOf,
   refusalOfTransaction,
   refusalTexts,
   rightsFor,
   rightsToWatch,
+  scopeOf,
   SLASH,
   type Authorizer,
   type Needs,
   type Primitives,
+  type Refusal,
   type Reply,
 } from "@kvorum/core";
 
@@ -30,7 +33,7 @@ export function guardedApi(
     const caller = access.identify({ token });
     const refusal = caller === everyone ? undefined : refusalOf(caller, needs, bucket);
     if (refusal === undefined) run();
-    else reply(fail(refusal, refusalTexts[refusal]));
+    else refuse(refusal, reply);
   };
   const bucketOf = (id: Uint8Array): string => primitives.text.decode(id, 0, id.indexOf(SLASH));
   return {
@@ -47,7 +50,7 @@ export function guardedApi(
     transact: (command, options, reply) => {
       const refusal = refusalOfTransaction(access.identify({ token }), command.operations);
       if (refusal === undefined) api.transact(command, options, reply);
-      else reply(fail(refusal, refusalTexts[refusal]));
+      else refuse(refusal, reply);
     },
     watches: {
       // Again with the answer, because the token may be revoked while the request waits.
@@ -68,8 +71,12 @@ export function guardedApi(
       },
     },
     listConflicts: (query, timeoutMs, reply) => {
-      guard("list", query.bucket ?? ALL_BUCKETS, reply, () => api.listConflicts(query, timeoutMs, reply));
+      const caller = access.identify({ token });
+      const scope = caller && scopeOf(caller, ["list"], query.bucket);
+      if (scope === undefined) refuse(refusalOf(caller, "credential") ?? "forbidden", reply);
+      else listConflictsIn(api, scope, query, timeoutMs, reply);
     },
+    listBuckets: (timeoutMs, reply) => guard("list", ALL_BUCKETS, reply, () => api.listBuckets(timeoutMs, reply)),
     setBucketConfig: (bucket, change, reply) => {
       guard("configure", bucket, reply, () => api.setBucketConfig(bucket, change, reply));
     },
@@ -77,4 +84,8 @@ export function guardedApi(
       guard(["configure", "write"], bucket, reply, () => api.deleteBucket(bucket, reply));
     },
   };
+}
+
+function refuse<T>(refusal: Refusal, reply: Reply<T>): void {
+  reply(fail(refusal, refusalTexts[refusal]));
 }

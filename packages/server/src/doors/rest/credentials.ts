@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { certifiedBy } from "@kvorum/client/internal";
-import { ALL_BUCKETS, everyone, refusalTexts, scopeOf, type Credential, type Right } from "@kvorum/core";
+import { ALL_BUCKETS, everyone, refusalTexts, scopeOf, type Credential, type Right, type Scope } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 
@@ -30,13 +30,13 @@ function certificateOf(socket: Socket): string | undefined {
 }
 
 /**
- * The bucket that a request is about, if its path names none: undefined for all buckets. A token for a single bucket
+ * What a request is about, if its path names no bucket. A token for a single bucket or table
  * need not name it. @throws ProblemError if the client has no right on it
  */
-export function scoped(exchange: Exchange, needs: readonly Right[], named: string | undefined): string | undefined {
+export function scoped(exchange: Exchange, needs: readonly Right[], named: string | undefined): Scope {
   const scope = scopeOf(exchange.caller, needs, named);
   if (scope === undefined) throw new ProblemError("forbidden", refusalTexts.forbidden);
-  return scope.bucket;
+  return scope;
 }
 
 /** Idempotency keys belong to their sender: a client that guesses another one's neither disturbs it nor learns of its writes. */

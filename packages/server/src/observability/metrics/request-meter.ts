@@ -83,6 +83,7 @@ export class RequestMeter {
         scan: (query, options, reply) => api.ranges.scan(query, options, counted("list", reply)),
       },
       listConflicts: (query, timeoutMs, reply) => api.listConflicts(query, timeoutMs, counted("conflicts", reply)),
+      listBuckets: (timeoutMs, reply) => api.listBuckets(timeoutMs, reply),
       setBucketConfig: (bucket, change, reply) => api.setBucketConfig(bucket, change, counted("set-bucket", reply)),
       deleteBucket: (bucket, reply) => api.deleteBucket(bucket, counted("set-bucket", reply)),
     };

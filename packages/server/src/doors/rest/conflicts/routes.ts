@@ -2,7 +2,7 @@
  * The conflict inbox over HTTP: list, compare, resolve, undo, postpone, assign, and resolve many at once
  * (docs/guide/inbox.md).
  */
-import { conflictOrders, type BucketCount, type ConflictQuery } from "@kvorum/core";
+import { conflictOrders, findBucketMeant, type ConflictQuery, type Scope } from "@kvorum/core";
 import type { z } from "zod";
 import { applyRule, undoRule } from "../../../inbox/bulk.js";
 import { linesOf, readHistory, type Resolution } from "../../../inbox/history.js";
@@ -62,8 +62,7 @@ function list(exchange: Exchange, target: Target): void {
   const { door } = exchange;
   const names = ["bucket", "age", "state", "deletes", "questions", "order", "limit", "cursor", "timeout"] as const;
   const query = parseQuery(target.query, names);
-  const named = bucketIn(query).bucket;
-  const scope = scoped(exchange, ["list"], named);
+  const scope = scoped(exchange, ["list"], bucketIn(query).bucket);
   const paging: ConflictQuery = {
     ...pageOf(door, query),
     ageMs: ageOf(query),
@@ -74,7 +73,7 @@ function list(exchange: Exchange, target: Target): void {
   const state = oneOf(query, "state", inboxStates, "all");
   const asksQuestions = flag(query, "questions", false);
   const keys = keysOf(exchange, timeoutMs);
-  const asked = bucketMeant(exchange, keys, named, scope).then((bucket) => ({ ...paging, ...(bucket && { bucket }) }));
+  const asked = bucketMeant(exchange, keys, scope).then((bucket) => ({ ...paging, ...(bucket && { bucket }) }));
   if (query.get("state") === undefined && !asksQuestions) {
     const page = asked.then((all) => keys.conflicts(all));
     return work(exchange, page, ({ conflicts, cursor, total }) => ({
@@ -162,7 +161,7 @@ function applyToMany(exchange: Exchange, target: Target): void {
   order(exchange, target, bulkOrder, BULK_BYTES_MAX, async (keys, asked, by) => {
     const { rule, bucket, age = 0, dryRun = false, limit = BULK_DEFAULT, cursor, batch } = asked;
     const ageMs = 1_000 * age;
-    const allowed = (name: string | undefined): string | undefined =>
+    const allowed = (name: string | undefined): Scope =>
       scoped(exchange, ["read", "write"], name === undefined ? undefined : checkedBucket(name));
     const previewed = asked.keys?.map((each) => {
       allowed(each.bucket);
@@ -177,7 +176,7 @@ function applyToMany(exchange: Exchange, target: Target): void {
     const page = {
       rule,
       previewed,
-      bucket: await bucketMeant(exchange, keys, named, allowed(named)),
+      bucket: await bucketMeant(exchange, keys, allowed(named)),
       ageMs,
       limit: most,
       cursor: cursor ?? undefined,
@@ -199,17 +198,8 @@ function takeBackMany(exchange: Exchange, target: Target): void {
   );
 }
 
-/** A token for a single table need not name its bucket. As for the command line, a bucket with the table's name goes first. */
-async function bucketMeant(
-  { door }: Exchange,
-  keys: NodeKeys,
-  named: string | undefined,
-  scope: string | undefined,
-): Promise<string | undefined> {
-  const table = named === undefined && scope !== undefined ? door.tables?.catalogue.find(scope) : undefined;
-  if (table === undefined) return scope;
-  const buckets = await keys.ask<readonly BucketCount[]>((reply) => door.node.listBuckets(keys.leftMs(), reply));
-  return buckets.some(({ name }) => name === scope) ? scope : table.bucket;
+function bucketMeant({ door }: Exchange, keys: NodeKeys, scope: Scope): Promise<string | undefined> {
+  return keys.ask((reply) => findBucketMeant(door.node, scope, keys.leftMs(), reply));
 }
 
 /** Adds the names by which people know an item of a table. */
