@@ -39,15 +39,16 @@ export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRul
   const walk = new Walk({ ancestors, mergeText, decide, isText: kind === "text", isRecorded: false });
   const { value, draft } = walk.merge(root, root.sides);
   const isComplete = walk.open.length === 0 && value !== undefined;
-  const same = isComplete ? root.sides.findLast(({ at }) => sameJson(at.value, value))?.version : undefined;
+  // A version that equals the merge is kept as it was written, so the draft has its order of members too.
+  const same = isComplete ? root.sides.findLast(({ at }) => sameJson(at.value, value)) : undefined;
   const print = (merged: Json): string =>
     kind === "text" && typeof merged === "string" ? merged : printJson(merged, like);
   return {
     kind,
     open: walk.open,
     value,
-    draft,
-    bytes: same?.value ?? (isComplete ? encoded(print(value), options.text) : undefined),
+    draft: same?.at.value ?? draft,
+    bytes: same?.version.value ?? (isComplete ? encoded(print(value), options.text) : undefined),
     contentType: contentTypeOf(placed, kind),
     ancestor: () => ancestors.common(root, root.sides),
     changed: () => changedPaths(root, ancestors, versions.length),

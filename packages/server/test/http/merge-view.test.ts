@@ -149,6 +149,13 @@ describe("the view of a merge", () => {
     await fc.assert(property, { numRuns: count(60, 3_000) });
   });
 
+  test("I298: has the order of members of the version that the merge keeps", async () => {
+    await send("PUT", `/v1/buckets/${bucket}`, { merge: { "/n": "sum" } });
+    const shown = await fork("k", { n: 1 }, { n: 1, a: 1, b: 1 }, { n: 1, b: 1, a: 1 });
+    await send("POST", `/v1/conflicts/${bucket}/k/resolve`, { context: shown.context, merge: "exact" });
+    expect((await show("k")).siblings).toMatchObject([{ value: picked(shown) }]);
+  });
+
   test("is counted in the list, if that is asked for", async () => {
     await fork("clean", { a: 1 }, { a: 2 }, { a: 1, b: 1 });
     await fork("large", "", "a".repeat(70_000), "b");
