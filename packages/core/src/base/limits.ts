@@ -180,6 +180,8 @@ export const limits = /* @__PURE__ */ (() =>
     archivedReceiptBytesMax: 4 * 1024 * 1024,
     /** How many bytes a node remembers of the results that are too long for a receipt, such as the items that writes of a table return. */
     longResultBytesMax: 32 * 1024 * 1024,
+    /** The size up to which a patch's new value is among these results, so that a retry gets it even after later writes. */
+    patchResultBytesMax: 16 * 1024,
     /** How many operations on one register share a round, and after how many bytes of values no further one joins them. */
     roundOperationsMax: 128,
     roundBytesMax: 4 * 1024 * 1024,

@@ -1,12 +1,12 @@
 /** The functions behind clients' requests: read, put and delete, touch, and patch. */
 import { isUtf8, MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { fail, type FailureCode } from "../base/failure.js";
+import { limits } from "../base/limits.js";
 import type { Primitives } from "../base/primitives.js";
 import { parseJson, printJson } from "../merging/json.js";
 import { applyPatch, parsePatch, patchTypes, type Patch } from "../merging/patch.js";
 import { conditionFailure, onlyVersion, readCondition, writeCondition, type Condition } from "./conditions.js";
 import type { Occasion, RegisterFunction, Step } from "./operation.js";
-import { RESULT_BYTES_MAX } from "./receipts.js";
 import { readValue, writeValue, type Content, type Value } from "./register.js";
 
 /** Has the highest state chosen, and returns it. */
@@ -85,7 +85,10 @@ function obstacleTo(content: Content, condition: Condition): Step | undefined {
   return failure && { kind: "refused", failure };
 }
 
-/** A small result is kept in the receipt, so that a retry is told the value that its first attempt has made. */
+/**
+ * The new value is the result, so that a retry is told the value that its first attempt has made. A large one is not:
+ * patches that share a round would each send a copy to all owners.
+ */
 function patched({ value: old }: Content, patching: Patching, { ballot, primitives }: Occasion): Step {
   const { patch, keepsExpiry, valueBytesMax } = patching;
   const oldText = old && textOf(primitives, old);
@@ -106,7 +109,7 @@ function patched({ value: old }: Content, patching: Patching, { ballot, primitiv
     value: { bytes, contentType, expiresAtMs, writer: patching.value.writer },
     intent: undefined,
   };
-  return { kind: "done", next, result: bytes.length <= RESULT_BYTES_MAX ? bytes : undefined, shows: true };
+  return { kind: "done", next, result: bytes.length <= limits.patchResultBytesMax ? bytes : undefined, shows: true };
 }
 
 function textOf({ text }: Primitives, { bytes }: Value): string | undefined {

@@ -8,7 +8,7 @@ import { PATCH, TOUCH, WRITE } from "../../consensus/functions.js";
 import { majorityOf } from "../../consensus/majorities.js";
 import type { Operation, Seen } from "../../consensus/operation.js";
 import type { OperationName } from "../../consensus/receipts.js";
-import { decodeRegister, hasExpired, NO_REGISTER } from "../../consensus/register.js";
+import { decodeRegister, hasExpired, NO_REGISTER, type Value } from "../../consensus/register.js";
 import { asKeyState } from "../../consensus/shown.js";
 import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
@@ -21,8 +21,12 @@ import { UpdateTurns } from "./update-turns.js";
 import { quorumProblem, type RegisterPlan } from "./write-plan.js";
 
 const NOTHING = new Uint8Array();
-const EMPTY_OBJECT = Uint8Array.of(0x7b, 0x7d);
 const NO_CONDITION: Condition = { match: undefined, noneMatch: undefined };
+const VALUE_FORGOTTEN = fail(
+  "outcome-unknown",
+  "the patch has taken effect, but the key was written since, and the value that the patch made is not known any more; read the key",
+  "unknown",
+);
 
 export class RegisterRequests {
   readonly #turns: UpdateTurns;
@@ -62,9 +66,24 @@ export class RegisterRequests {
     const errand = this.node.registers.errand(request.key, operation.value, ageMs, request.deadlineAtMs);
     errand.calls = callsOf(request);
     runPastIntents(this.node.registers, errand, (outcome) => {
-      reply(outcome.ok ? ok(this.#done(request, command, expiry.value, outcome.value)) : outcome);
+      if (!outcome.ok) reply(outcome);
+      else if (command.patch === undefined) reply(ok(this.#done(request, command, expiry.value, outcome.value)));
+      else {
+        this.#patchedValue(request, outcome.value, (value) =>
+          reply(
+            value.length > 0 ? ok(this.#done(request, command, expiry.value, outcome.value, value)) : VALUE_FORGOTTEN,
+          ),
+        );
+      }
       this.#turns.written(request.key.hash, command);
     });
+  }
+
+  /** Empty if it is forgotten. The value of a later write would give two callers the same number of a counter. */
+  #patchedValue({ key }: Request, done: Done, then: (value: Uint8Array) => void): void {
+    const known = done.result.length > 0 ? done.result : ownValueOf(done)?.bytes;
+    if (known === undefined) this.node.registers.longResults.recall(key, done.ballot, then);
+    else then(known);
   }
 
   /** In milliseconds since the epoch. */
@@ -114,25 +133,27 @@ export class RegisterRequests {
     return { kind: "got", body, context: NOTHING, needed, received: needed, fallbacks: 0, version: text };
   }
 
-  #done(request: Request, command: PutCommand, expiry: number | undefined, { ballot, result, seen }: Done): PutDone {
+  #done(request: Request, command: PutCommand, expiry: number | undefined, done: Done, value?: Uint8Array): PutDone {
     const isDelete = command.value === undefined;
     const needed = majorityFor(request);
-    const shown = seen?.content.value;
-    // A retried patch whose result was too large for its receipt is told the value of now.
-    const value = command.patch && (result.length > 0 ? result : (shown?.bytes ?? EMPTY_OBJECT));
+    const own = ownValueOf(done);
     return {
       kind: "put-done",
       context: NOTHING,
       siblings: isDelete ? 0 : 1,
       value,
-      expiresAtMs:
-        seen !== undefined && compareBallots(seen.content.version, ballot) === 0 ? shown?.expiresAtMs : expiry,
-      version: isDelete ? undefined : this.node.registers.versions.format(ballot),
+      expiresAtMs: own === undefined ? expiry : own.expiresAtMs,
+      version: isDelete ? undefined : this.node.registers.versions.format(done.ballot),
       needed,
       received: needed,
       fallbacks: 0,
     };
   }
+}
+
+/** The value that a write has made, if the answer shows the key and no later write has replaced it. */
+function ownValueOf({ ballot, seen }: Done): Value | undefined {
+  return seen !== undefined && compareBallots(seen.content.version, ballot) === 0 ? seen.content.value : undefined;
 }
 
 function majorityFor({ placement }: Request): number {

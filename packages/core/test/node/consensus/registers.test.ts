@@ -1,9 +1,10 @@
 /** Reads and writes in a consistent bucket, on whole nodes in virtual time. */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
+import { limits } from "../../../src/base/limits.js";
 import { SYSTEM_BUCKET } from "../../../src/base/names.js";
 import { CURRENT_CONTEXT } from "../../../src/versions/context-token.js";
-import type { PutCommand, PutDone } from "../../../src/wire/messages.js";
+import type { OperationTag, PutCommand, PutDone } from "../../../src/wire/messages.js";
 import { AS_PATCH, codeOf, INCREMENT, RegisterCluster, tag, valueOf, versionOf } from "./register-cluster.js";
 
 describe("a register", () => {
@@ -291,6 +292,25 @@ describe("retries", () => {
       expect(valueOf(r.put(name, "k", INCREMENT, { ...AS_PATCH, operation: tag(2, "unknown") }))).toEqual(patched);
       expect(r.read(name, "k")).toBeUndefined();
     }
+  });
+
+  it("I348: of a patch never get the value of a later write, however long their own was", () => {
+    const r = new RegisterCluster(4);
+    const patch = (name: string, key: string, operation: OperationTag): Outcome<PutDone> =>
+      r.put(name, key, INCREMENT, { ...AS_PATCH, operation });
+    r.put("n1", "long", JSON.stringify({ text: "x".repeat(1_000) }));
+    r.put("n1", "huge", JSON.stringify({ text: "x".repeat(limits.patchResultBytesMax) }));
+    const [long, huge] = [patch("n1", "long", tag(1)), patch("n1", "huge", tag(2))];
+    expect(patch("n2", "huge", tag(2, 50))).toEqual(huge);
+    patch("n3", "long", tag(3));
+    patch("n3", "huge", tag(4));
+    expect(patch("n2", "huge", tag(2, 50))).toMatchObject({ failure: { code: "outcome-unknown", effect: "unknown" } });
+    expect(r.read("n2", "huge")?.value).toContain('"n":2');
+    const [first] = r.owners("long");
+    r.cluster.kill(first);
+    r.cluster.timeline.run(5_000);
+    for (const name of ["n1", "n2", "n3", "n4"].filter((each) => each !== first))
+      expect(patch(name, "long", tag(1, "unknown"))).toEqual(long);
   });
 
   it("I348: of 1,000 that race for a name while its proposer dies, one wins and all learn their outcome", () => {
