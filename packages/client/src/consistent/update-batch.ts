@@ -11,7 +11,7 @@ interface Step {
   readonly update: Update<unknown>;
   readonly tried: Tried<unknown>;
   /** The value after it. */
-  readonly held: Held;
+  readonly held: Expiring;
 }
 
 export class UpdateBatch {
@@ -45,7 +45,7 @@ export class UpdateBatch {
       this.held = { bytes: tried.bytes, contentType: tried.contentType, version, expires: expiry.expires, expiry };
       update.waitsFor = "write";
     }
-    this.#steps.push({ update, tried, held: this.held as Held });
+    this.#steps.push({ update, tried, held: this.held as Expiring });
   }
 
   /** Settles its updates, and returns the batch that goes on from their value. @throws ConditionFailedError if the key has changed. */
@@ -61,8 +61,15 @@ export class UpdateBatch {
     const written = { ...held, version: done.version ?? "", expires: done.expires };
     for (const { update, tried, held: own } of this.#steps) {
       if ("error" in tried) update.fail(tried.error);
-      else update.succeed(tried.value, own === held ? written : own, done.trace);
+      else
+        update.succeed(tried.value, own === held ? written : { ...own, expires: expiresOf(own, written) }, done.trace);
     }
     return new UpdateBatch(key, written);
   }
+}
+
+/** When a value that a later one of its batch has replaced would have expired. The cluster tells only the expiry that was written. */
+function expiresOf({ expiry }: Expiring, written: Expiring): number | undefined {
+  if (expiry === written.expiry) return written.expires;
+  return expiry.ttl ? Date.now() + expiry.ttl * 1000 : expiry.expires;
 }

@@ -38,6 +38,23 @@ test("the version of an update that a later one has replaced allows no write", a
     expect(await rejection(counts.put("k", 0, { ifVersion: version }))).toBeInstanceOf(ConditionFailedError);
 });
 
+test("updates that share a write each tell when their value expires", async () => {
+  const kv = await fake();
+  await kv.configure("counts", { consistency: "consistent", ttl: 600 });
+  const counts = kv.consistentBucket("counts", { codec, ...PATIENT });
+  const fromMs = Date.now();
+  // The first has a round of its own and writes nothing, so the others create the key together.
+  const shared = (key: string, ttls: readonly (number | undefined)[]) => {
+    counts.update(key, () => Promise.reject(new Error("nothing"))).catch(() => {});
+    return Promise.all(ttls.map(async (ttl) => (await counts.update(key, add, { ttl })).expires));
+  };
+  const [first, second] = await shared("bucket's", [undefined, undefined]);
+  expect([first, second]).toEqual([expect.any(Number), first]);
+  const [own, kept, never, last] = await shared("own", [6_000, undefined, 0, 60]);
+  for (const expires of [own, kept]) expect(expires).toBeGreaterThanOrEqual(fromMs + 6_000_000);
+  expect([never, last]).toEqual([undefined, (await counts.get("own"))?.expires]);
+});
+
 test("a change that throws because of a value which was never written runs again", async () => {
   const [stock, other] = (await clients(2)) as [ConsistentBucket<number>, ConsistentBucket<number>];
   const take = (left = 0): number => {
