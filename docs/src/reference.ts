@@ -283,7 +283,7 @@ const clientErrors: Readonly<Record<Exclude<KvorumErrorCode, FailureCode>, reado
   "session-not-met": ["KvorumError", "No reachable replica has everything that the session has seen"],
   "lock-lost": [
     "KvorumError",
-    "The reason of a lock's `signal`: the lock could not be renewed in time, or its key was changed",
+    "The reason of a lock's `signal`: the lock could not be renewed in time, or its key was changed. Also from `lock` and `tryLock`, if taking it lasts as long as its `ttl`",
   ],
   "cluster-changed": ["KvorumError", "Only members of another cluster answer, as after a restore: connect again"],
   protocol: ["KvorumError", "The client does not understand the answer"],

@@ -9,7 +9,7 @@ import type { Sibling } from "./sibling.js";
  * The cluster's codes, and those of the client: `timeout`, `unreachable`, `closed`, `protocol` (an answer that the client does not
  * understand), `conflict` (the resolver left the choice to a person), `unresolved` (the program read siblings as if they were one
  * value), `bad-value` (the codec rejected the value), `resolver-failed`, `session-not-met` (no reachable replica has everything that
- * this session has seen), `cluster-changed` (only members of another cluster answer, as after a restore: connect again), `lock-lost` (the reason of a lock's signal).
+ * this session has seen), `cluster-changed` (only members of another cluster answer, as after a restore: connect again), `lock-lost` (the reason of a lock's signal, or its ttl was too short to take it).
  */
 export type KvorumErrorCode =
   | FailureCode

@@ -1,7 +1,7 @@
 /** Takes a lock by creating its key, and waits while another holder has it. */
 import { randomUUID } from "node:crypto";
 import { sharedLimits } from "@kvorum/core/client";
-import { TimeoutError, ValidationError } from "../errors.js";
+import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
 import { pause } from "../waits/aborts.js";
 import type { LockKeys } from "./lock-keys.js";
 import { leftOf, Lock } from "./lock.js";
@@ -25,12 +25,16 @@ const TTL_DEFAULT_SECONDS = 30;
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 250;
 
-/** Undefined if another holder has the lock. `unanswered`: the holders of earlier tries whose write has failed, and may still have taken the lock. */
+/**
+ * Undefined if another holder has the lock. `unanswered`: the holders of earlier tries whose write has failed, and may still have taken the lock.
+ * A write that is answered too late to rely on is repeated until `endMs`, and at least for the time of one request.
+ */
 export async function tryLock(
   locks: LockKeys,
   name: string,
   { ttl = TTL_DEFAULT_SECONDS, signal }: LockOptions,
   unanswered = new Set<string>(),
+  endMs = 0,
 ): Promise<Lock | undefined> {
   const most = sharedLimits.lockTtlSecondsMax;
   if (!Number.isInteger(ttl) || ttl < 1 || ttl > most)
@@ -38,6 +42,7 @@ export async function tryLock(
       "bad-parameter",
       `a lock's ttl is a whole number of seconds from 1 to ${most}, not ${ttl}`,
     );
+  const lastMs = Math.max(endMs, performance.now() + sharedLimits.requestTimeoutMs);
   for (;;) {
     // A read costs less than a write that fails.
     const found = await locks.get(name, signal);
@@ -52,6 +57,11 @@ export async function tryLock(
     if (leftOf(lease) > 0 && signal?.aborted !== true) return new Lock(lease);
     await locks.delete(name, version);
     signal?.throwIfAborted();
+    if (performance.now() >= lastMs)
+      throw new KvorumError(
+        "lock-lost",
+        `the lock ${name} was lost before it could be used: taking it lasts about as long as its ttl of ${ttl} s, so give it a longer one`,
+      );
   }
 }
 
@@ -67,7 +77,7 @@ export async function waitForLock(locks: LockKeys, name: string, options: LockWa
     if (!isWaiting || !locks.isPassing(error) || performance.now() >= endMs) throw error;
   };
   for (let pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
-    const lock = await tryLock(locks, name, options, unanswered).catch(unlessPassing);
+    const lock = await tryLock(locks, name, options, unanswered, endMs).catch(unlessPassing);
     if (lock !== undefined) return lock;
     isWaiting = true;
     const leftMs = endMs - performance.now();

@@ -91,6 +91,26 @@ describe("a lock with a TTL of ten seconds", () => {
     },
   );
 
+  test("is not tried for ever if each write takes longer than that", async () => {
+    const { key, locks, lock } = await held();
+    await lock.release();
+    const slow: LockKeys = {
+      ...locks,
+      put: (...write) => new Promise((wake) => setTimeout(wake, 10_000)).then(() => locks.put(...write)),
+    };
+    for (const take of [
+      () => tryLock(slow, "job", { ttl: 10 }),
+      () => waitForLock(slow, "job", { ttl: 10, timeout: 25_000 }),
+    ]) {
+      const ended = vi.fn();
+      take().then(ended, ended);
+      await vi.advanceTimersByTimeAsync(30_000);
+      expect(ended).toHaveBeenCalledWith(expect.objectContaining({ code: "lock-lost" }));
+      expect(key.value).toBeUndefined();
+    }
+    expect(key.writes).toBe(1 + 1 + 3);
+  });
+
   test("signals its loss before the cluster can give it to another", async () => {
     const { key, lock } = await held();
     key.trouble = "no majority";
