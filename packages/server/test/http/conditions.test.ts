@@ -99,6 +99,20 @@ test("a transaction tells a value's expiry, and can write it back", async () => 
   expect((await ask("GET", "seats/held")).headers["kvorum-expires"]).toBe(String(expires));
 });
 
+test("a tag means the same in a header, a batch and a transaction", async () => {
+  const statusesFor = async (tag: string): Promise<unknown[]> => {
+    const body = JSON.stringify({
+      operations: [{ op: "put", bucket: "seats", key: "tags", value: "1", ifMatch: tag }],
+    });
+    const { results } = (await door.ask("POST", "/v1/batch", { body })).json() as { results: [{ status: number }] };
+    const transaction = await door.ask("POST", "/v1/transactions", { body });
+    return [(await ask("PUT", "seats/tags", { "if-match": tag })).status, results[0].status, transaction.status];
+  };
+  await ask("PUT", "seats/tags");
+  expect(await statusesFor("*")).toEqual([204, 204, 200]);
+  expect(await statusesFor('"*"')).toEqual([412, 412, 412]);
+});
+
 test("a consistent bucket refuses contexts, decisions, and quorums of its own", async () => {
   const context = String((await ask("PUT", "carts/other")).headers["kvorum-context"]);
   const asked = [

@@ -14,9 +14,9 @@ export function entityTag(version: string): string {
   return `"${version}"`;
 }
 
-/** The version in an entity tag; any other text is taken for a version itself. */
+/** The version in an entity tag; any other text is taken for a version itself. `"*"` keeps its quotes, or it would match every version. */
 export function versionIn(text: string): string {
-  return /^"(.*)"$/s.exec(text)?.[1] ?? text;
+  return text === '"*"' ? text : (/^"(.*)"$/s.exec(text)?.[1] ?? text);
 }
 
 /** Whether a bucket can honour them is for the node to say. @throws ProblemError for a malformed header. */
