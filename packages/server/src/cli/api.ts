@@ -67,7 +67,10 @@ export class KvorumApi {
    * written.
    */
   async context(bucket: string, key: Key): Promise<string | undefined> {
-    const reply = await this.http.send({ method: "HEAD", path: keyPath(bucket, key) });
+    const path = keyPath(bucket, key);
+    const head = await this.http.send({ method: "HEAD", path });
+    // The reason of a refusal is in the body, which only a GET has.
+    const reply = [400, 401, 403].includes(head.status) ? await this.http.send({ method: "GET", path }) : head;
     return expect(reply, 200, 300, 404).headers[contextHeader];
   }
 

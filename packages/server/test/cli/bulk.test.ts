@@ -294,6 +294,15 @@ describe("import", () => {
     expect(summary).toMatchObject({ stored: 2, retries: 0, failed: [{ where: "bad", reason: "resolve first" }] });
   });
 
+  test("says why the read before a write was refused, although the answer to a HEAD has no body", async () => {
+    fake.fault = ({ method }, response) => {
+      if (method !== "PUT") problem(response, 403, "forbidden", "no right");
+      return method !== "PUT";
+    };
+    const { failed } = await importLines(`{"key":"a","value":"1"}`);
+    expect(failed).toMatchObject([{ where: "a", reason: "no right" }]);
+  });
+
   test("stops if the server is gone, instead of trying every remaining entry", async () => {
     await fake.stop();
     const many = Array.from({ length: 1000 }, (_, i) => `{"key":"k${i}","value":""}`).join("\n");
