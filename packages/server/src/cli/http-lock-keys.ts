@@ -18,7 +18,11 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
     if (!(error instanceof CliError) || error.problem.status !== 403) throw error;
   });
   if (config !== undefined && config.consistency !== "consistent")
-    await api.setBucket(bucket, { consistency: "consistent" });
+    await api.setBucket(bucket, { consistency: "consistent" }).catch((error: unknown) => {
+      if (!(error instanceof CliError) || error.problem.status !== 403) throw error;
+      const detail = `the bucket of the lock is not consistent yet, and the token lacks the right to configure; an operator can run \`kvorum bucket ${bucket} --consistent\``;
+      throw new CliError(error.exit, { ...error.problem, detail });
+    });
   const { http, writer } = api;
   const headersOf = (ifVersion: string | undefined): Record<string, string> => ({
     ...(ifVersion === undefined ? { "if-none-match": "*" } : { "if-match": `"${ifVersion}"` }),

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { httpLockKeys } from "../../src/cli/http-lock-keys.js";
 import { KvorumApi } from "../../src/cli/api.js";
 import { HttpClient } from "../../src/cli/http/http-client.js";
-import { FakeKvorum } from "./fake-kvorum.js";
+import { FakeKvorum, problem } from "./fake-kvorum.js";
 import { CliProcess } from "./run-cli.js";
 
 const until = (isSo: () => boolean) => vi.waitUntil(isSo, { timeout: 30_000, interval: 10 });
@@ -40,6 +40,17 @@ test("with --url, it goes on through another member when its node has gone", asy
   holder.signals.send();
   expect((await holder.done).err).toBe(`${first.url} does not answer; asking ${second.url}\n`);
   expect(second.seen.at(-1)?.method).toBe("DELETE");
+});
+
+test("says who can create the bucket of locks, if its token cannot", async () => {
+  const [fake] = await members();
+  fake.config = {};
+  fake.fault = ({ method }, response) => {
+    if (method === "PUT") problem(response, 403, "forbidden", "no right");
+    return method === "PUT";
+  };
+  const { exit, err } = await new CliProcess(["lock", "job", "--url", fake.url]).done;
+  expect([exit, err]).toEqual([1, expect.stringContaining("`kvorum bucket _locks --consistent`")]);
 });
 
 test("after a renewal that a node leaves unanswered, another member is asked", async () => {
