@@ -64,7 +64,8 @@ export function problemError(problem: Problem, status: number, retryAfterMs?: nu
 /** The problem in one line for people. For a write it also says whether the write may have had an effect. */
 export function problemLine(problem: Problem): string {
   const detail = oneLine(problem.detail === "" ? problem.title : problem.detail);
-  if (problem["effect"] !== "unknown") return detail;
+  // The detail of `outcome-unknown` says what is known, which may be that the write has taken effect.
+  if (problem["effect"] !== "unknown" || problem.type === "urn:kvorum:outcome-unknown") return detail;
   return `${detail}${detail.endsWith(".") ? "" : "."} The write is neither promised nor undone: it may still appear`;
 }
 

@@ -169,6 +169,18 @@ describe("the command line", () => {
     expect((await kvorum(line, '{"key":"k","value":"v"}\n')).exit).toBe(2);
   });
 
+  test("says that a repeated patch has taken effect, if its value is not known any more", async () => {
+    await kvorum("put seats large", JSON.stringify({ text: "x".repeat(20_000) }));
+    const patch = (key: string): Promise<CliRun> =>
+      kvorum(`patch seats large {"increment":{"/n":1}} --idempotency-key ${key}`);
+    await patch("first");
+    await patch("second");
+    expect(await patch("first")).toMatchObject({
+      exit: 1,
+      err: expect.stringMatching(/has taken effect.*read the key\n$/),
+    });
+  });
+
   test("exports a consistent bucket, which an import creates again", async () => {
     await kvorum("bucket source --consistent");
     await kvorum("put source a 1");

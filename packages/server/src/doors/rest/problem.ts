@@ -34,7 +34,7 @@ export const problemKinds: Readonly<Record<ProblemName, ProblemKind>> = {
   "idempotency-mismatch": { status: 422, title: "The idempotency key belongs to another write" },
   exists: { status: 412, title: "The key has a value" },
   "condition-failed": { status: 412, title: "The key does not have the version that the write asks for" },
-  "outcome-unknown": { status: 409, title: "Nobody can tell any more whether the write's first attempt took effect" },
+  "outcome-unknown": { status: 409, title: "The answer to the write's first attempt is not known any more" },
   "too-many-siblings": { status: 409, title: "The key has too many siblings for a write without a context" },
   "clock-skew": { status: 503, title: "The node's clock is too far off to stamp writes" },
   "n-fixed": { status: 409, title: "The number of replicas is the cluster's and cannot be changed here" },
