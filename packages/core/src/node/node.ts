@@ -354,6 +354,17 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     if (answer !== undefined) this.#admin.riskReport.ask(bounded(timeoutMs), answer);
   }
 
+  /** False for up to a second after a start or a pause, while this node may have missed changes of buckets and tables. */
+  isCaughtUp(): boolean {
+    // After a pause, requests that have waited in the sockets may come before the round of gossip that notices it.
+    this.#parts.catchUpIfPaused();
+    return this.#parts.catchUp.isDone;
+  }
+
+  whenCaughtUp(run: () => void): void {
+    this.#parts.catchUp.whenDone(limits.clockWaitMs, run);
+  }
+
   ready(): boolean {
     const { boot, clock, membership, storage } = this.#parts;
     const { memberTable } = membership;

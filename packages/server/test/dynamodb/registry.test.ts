@@ -86,6 +86,22 @@ test("I446: a definition that is published late neither undoes a change nor brin
   expect(catalogue.all()).toEqual([]);
 });
 
+test("I445: a member that was paused while a table was replaced writes to the new one", async () => {
+  const world = new VirtualTables();
+  const { cluster } = world;
+  const { change } = doorOf(world, "n2");
+  await change("orders", creating("orders"));
+  for (const other of ["n2", "n3"]) cluster.cut("n1", other);
+  await change("orders", dropping);
+  await change("orders", creating("orders"));
+  for (const other of ["n2", "n3"]) cluster.heal("n1", other);
+  // No timer runs, so the request is the first thing that n1 does after its pause.
+  cluster.timeline.nowMs += 2 * limits.clockWaitMs;
+  expect(await world.call("PutItem", { TableName: "orders", Item: ITEM })).toEqual({});
+  cluster.timeline.run(2_000);
+  expect(await world.call("GetItem", { TableName: "orders", Key: ITEM })).toEqual({ Item: ITEM });
+});
+
 test("a table whose register was lost keeps its items, and can still be deleted", async () => {
   const world = new VirtualTables();
   world.define("orders");

@@ -2,7 +2,7 @@
 import { everyone, limits, tableBucket, type Clock, type Outcome } from "@kvorum/core";
 import { TestCluster } from "../../../core/test/node/cluster.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
-import type { Context } from "../../src/doors/dynamodb/operation.js";
+import { type Context, type Operation, perform } from "../../src/doors/dynamodb/operation.js";
 import { operations, streamOperations } from "../../src/doors/dynamodb/operations/all.js";
 import { DynamoError } from "../../src/dynamodb/errors.js";
 import { indexDefinitionsOf } from "../../src/dynamodb/items/index-keys.js";
@@ -78,7 +78,8 @@ export class VirtualTables {
   async begin(operation: string, request: object, sent: Sent = {}): Promise<Answer> {
     const body = Buffer.from(JSON.stringify(request));
     try {
-      const answer = await (operations[operation] ?? streamOperations[operation])?.(
+      const answer = await perform(
+        (operations[operation] ?? streamOperations[operation]) as Operation,
         JSON.parse(String(body)),
         this.#contextOf(operation, body, sent),
       );

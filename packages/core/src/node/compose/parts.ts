@@ -387,6 +387,10 @@ export class NodeParts {
     if (this.membership.memberTable.members().length > 1) this.catchUp.begin();
   }
 
+  catchUpIfPaused(): void {
+    if (this.membership.roundLateMs > limits.clockWaitMs) this.catchUpWithOthers();
+  }
+
   /** Ends all background work, and tells the operator why the node cannot continue. */
   end(kind: "storage" | "identity" | "copy", reason: string): void {
     this.ended = true;
@@ -433,7 +437,7 @@ export class NodeParts {
     // This process was paused. Messages that arrived in the meantime are handled only now, and may be older than any
     // message should be.
     if (lateMs > settings.messageLifeMs / 2) this.epochs.stalled(clock.monotonicMs());
-    if (lateMs > limits.clockWaitMs) this.catchUpWithOthers();
+    this.catchUpIfPaused();
     this.registers.tick();
     this.streams.tick();
     this.buckets.checkMirrors();

@@ -49,6 +49,12 @@ export class GossipRounds {
     this.#writer = new Writer(options.primitives.text);
   }
 
+  /** For how long the next round has been due. It is far above 0 only if this process was paused. */
+  get lateMs(): number {
+    const { clock, intervalMs } = this.#options;
+    return this.#lastMs === undefined ? 0 : clock.monotonicMs() - this.#lastMs - intervalMs;
+  }
+
   /**
    * Starts with the seeds. If a seed belongs to another cluster, it refuses this node before the node serves any
    * request.
@@ -111,7 +117,7 @@ export class GossipRounds {
   #round(): void {
     const { clock, facts, rng, intervalMs, peers, addressOf, onRound } = this.#options;
     const now = clock.monotonicMs();
-    onRound(this.#lastMs === undefined ? 0 : now - this.#lastMs - intervalMs);
+    onRound(this.lateMs);
     this.#lastMs = now;
     facts.gossip.beat();
     const disputed = clock.disputed.flatMap((instance) => addressOf(instance) ?? []);

@@ -3,7 +3,7 @@ import type { Caller } from "@kvorum/core";
 import { textOf } from "../../dynamodb/items/stored.js";
 import type { HttpExchange } from "../../http/exchange.js";
 import { contextOf } from "./call.js";
-import type { Context, Served } from "./operation.js";
+import { type Context, perform, type Served } from "./operation.js";
 import { putItem } from "./operations/items.js";
 import { scan } from "./operations/pages.js";
 
@@ -31,12 +31,12 @@ export class BulkItems {
 
   async scan(ExclusiveStartKey: unknown): Promise<ScanPage> {
     const request = { TableName: this.#name, ConsistentRead: !this.#isAvailable, ExclusiveStartKey };
-    const page = await scan(request, this.#contextOf("Scan"));
+    const page = await perform(scan, request, this.#contextOf("Scan"));
     return (page instanceof Uint8Array ? JSON.parse(textOf(page)) : page) as ScanPage;
   }
 
   put(Item: unknown): Promise<unknown> {
-    return putItem({ TableName: this.#name, Item }, this.#contextOf("PutItem"));
+    return perform(putItem, { TableName: this.#name, Item }, this.#contextOf("PutItem"));
   }
 
   /** Each write needs a context of its own, which names it. */

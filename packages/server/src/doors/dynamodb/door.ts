@@ -17,7 +17,7 @@ import { TableSizes } from "../../tables/sizes.js";
 import { contextOf } from "./call.js";
 import { authenticate } from "./callers.js";
 import { answerTo, Exchange } from "./exchange.js";
-import type { Operation, Served } from "./operation.js";
+import { type Operation, perform, type Served } from "./operation.js";
 import { operations, streamOperations } from "./operations/all.js";
 
 interface Target {
@@ -70,7 +70,7 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
       const run = (body: Uint8Array): Promise<object> => {
         const json = parseBody(body);
         exchange.asking();
-        return target.run(json, contextOf(served, exchange, sender, { operation: target.name, body }));
+        return perform(target.run, json, contextOf(served, exchange, sender, { operation: target.name, body }));
       };
       const encoding = headers["content-encoding"]?.toLowerCase() ?? "identity";
       const running = encoding === "identity" ? run(arrived) : unpacked(exchange, encoding, arrived).then(run);

@@ -13,6 +13,16 @@ import type { Registry } from "../../tables/registry.js";
  */
 export type Operation = (request: unknown, context: Context) => Promise<object | Uint8Array>;
 
+/**
+ * An operation looks up its table before it calls the node. A member that has just started or was paused may still know
+ * a table that was replaced, and would acknowledge writes to it. So the lookup waits until it has caught up (I445).
+ */
+export function perform(operation: Operation, request: unknown, context: Context): ReturnType<Operation> {
+  const { node } = context;
+  if (node.isCaughtUp()) return operation(request, context);
+  return new Promise<void>((resolve) => node.whenCaughtUp(resolve)).then(() => operation(request, context));
+}
+
 /** What all requests share. */
 export interface Served extends Pick<Home, "account"> {
   readonly node: Node;
