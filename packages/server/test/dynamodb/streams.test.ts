@@ -160,6 +160,30 @@ it("refuses what names no stream, shard or place", async () => {
   expect(doors.errors).toEqual([]);
 });
 
+it("tells a reader that its record has expired, also if the stream has been quiet since, or has begun again", async () => {
+  const tables = new VirtualTables(1);
+  const stream = { label: "2023-11-14T22:13:20.000", viewType: "KEYS_ONLY", createdAtMs: 1_700_000_000_000 } as const;
+  tables.define("orders-01", { streams: [stream] });
+  const put = (pk: string) => tables.call("PutItem", { TableName: "orders-01", Item: { pk: S(pk) } });
+  const iterator = (ShardIteratorType: string, SequenceNumber?: string) =>
+    tables.call("GetShardIterator", {
+      StreamArn: `arn:aws:dynamodb:local:000000000000:table/orders-01/stream/${stream.label}`,
+      ...{ ShardId: "shardId-00000001700000000000-orders-0", ShardIteratorType, SequenceNumber },
+    });
+  const numbers = async (from: object) =>
+    ((await tables.call("GetRecords", from))["Records"] as _Record[]).map(({ dynamodb }) => dynamodb?.SequenceNumber);
+  for (const pk of ["read", "missed"]) await put(pk);
+  const [read, missed] = await numbers(await iterator("TRIM_HORIZON"));
+  const resume = () => iterator("AFTER_SEQUENCE_NUMBER", read);
+  expect(await numbers(await resume())).toEqual([missed]);
+  tables.cluster.timeline.nowMs += 26 * 3_600_000;
+  expect(await resume()).toMatchObject({ error: "TrimmedDataAccessException" });
+  await put("later");
+  expect(await resume()).toMatchObject({ error: "TrimmedDataAccessException" });
+  const [later] = await numbers(await iterator("TRIM_HORIZON"));
+  expect(await numbers(await iterator("AT_SEQUENCE_NUMBER", later))).toEqual([later]);
+});
+
 it("ends the shard of a disabled stream after its last record, and lets iterators expire", async () => {
   const tables = new VirtualTables(1);
   const stream = { label: "2023-11-14T22:13:20.000", viewType: "KEYS_ONLY", createdAtMs: 1_700_000_000_000 } as const;

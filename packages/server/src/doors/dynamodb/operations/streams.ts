@@ -133,19 +133,28 @@ export const getRecords: Operation = async (json, context) => {
 
 async function placeOf(context: Context, stream: Found, number: string, isAfter: boolean): Promise<StreamPosition> {
   const position = positionOf(number);
-  if (position === undefined || position.page > (await endOf(context, stream)).page)
-    throw invalid(`Invalid SequenceNumber: ${number} does not belong to the shard ${stream.shardId}`);
+  const end = await endOf(context, stream);
+  const foreign = invalid(`Invalid SequenceNumber: ${number} does not belong to the shard ${stream.shardId}`);
+  if (position === undefined) throw foreign;
   if (position.page <= stream.start.page) return seek(context, stream, horizonMs(context));
-  // Only to tell the client now if the record has expired.
-  await read(context, stream, position, 1);
+  // A shard without writes for a day expires whole, and begins again at higher numbers. Then only a number's age tells
+  // that it was a record's. The reader must learn of that: it may have missed later ones.
+  const isOld = position.page < firstPageAt(horizonMs(context));
+  if (position.page > end.page) throw isOld && end === stream.start ? trimmed() : foreign;
+  const { records, next } = await read(context, stream, position, 1);
+  if (isOld && (records[0]?.position ?? next).page > position.page + 1) throw trimmed();
   return isAfter ? { page: position.page, offset: position.offset + 1 } : position;
+}
+
+function trimmed(): DynamoError {
+  return new DynamoError("TrimmedDataAccessException", "The records at this position are older than 24 hours");
 }
 
 function read(context: Context, { shard }: Found, from: StreamPosition, limit: number): Promise<StreamRead> {
   const query = { shard, from, limit, bytesMax: RECORDS_BYTES_MAX };
   return held<StreamRead>(context, (reply) => context.node.streams.read(query, reply)).catch((error: unknown) => {
     if (!(error instanceof NodeFailure) || error.problem.code !== "not-found") throw error;
-    throw new DynamoError("TrimmedDataAccessException", "The records at this position are older than 24 hours");
+    throw trimmed();
   });
 }
 
