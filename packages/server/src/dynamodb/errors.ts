@@ -84,3 +84,10 @@ const ECHO_LENGTH_MAX = 8192;
 /** A part of the request as a message repeats it: a request of megabytes must not get an error of megabytes. */
 export const echo = (text: string): string =>
   text.length > ECHO_LENGTH_MAX ? `${text.slice(0, ECHO_LENGTH_MAX)}...` : text;
+
+/** In the words of the calls on items. Those on tables also name it. */
+export const noSuchTable = (): DynamoError =>
+  new DynamoError("ResourceNotFoundException", "Requested resource not found");
+
+export const noSuchIndex = (name: string): DynamoError =>
+  invalid(`The table does not have the specified index: ${name}`);

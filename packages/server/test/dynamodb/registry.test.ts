@@ -8,11 +8,11 @@ import type { Table } from "../../src/dynamodb/table.js";
 import { named, newTable } from "../../src/dynamodb/tables/create.js";
 import { describeTable } from "../../src/dynamodb/tables/describe.js";
 import type { CreateTable } from "../../src/dynamodb/tables/members.js";
-import { Catalogue } from "../../src/tables/catalogue.js";
+import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
 import { Registry, type Named } from "../../src/tables/registry.js";
 import { TableSizes } from "../../src/tables/sizes.js";
 import { tableInput } from "./door.js";
-import { S, VirtualTables } from "./virtual-tables.js";
+import { type Answer, S, VirtualTables } from "./virtual-tables.js";
 
 const MEMBERS = ["n1", "n2", "n3"];
 const ITEM = { pk: S("a"), sk: S("b") };
@@ -100,6 +100,40 @@ test("I445: a member that was paused while a table was replaced writes to the ne
   expect(await world.call("PutItem", { TableName: "orders", Item: ITEM })).toEqual({});
   cluster.timeline.run(2_000);
   expect(await world.call("GetItem", { TableName: "orders", Key: ITEM })).toEqual({ Item: ITEM });
+});
+
+test("a request is not held for a table or an index that is deleted while it runs", async () => {
+  const world = new VirtualTables();
+  const { cluster, catalogue, clock } = world;
+  const key = { hash: [{ name: "g", type: "S" }], range: [] } as const;
+  const projection = { type: "ALL", attributes: [] } as const;
+  const globalIndexes = [{ name: "byG", id: "g0", status: "ACTIVE", key, projection, capacity: {} }] as const;
+  world.define("carts", { isAvailable: true });
+  world.define("orders", { globalIndexes });
+  const table = catalogue.find("orders") as Table;
+  const errorOf = async (answer: Promise<Answer>): Promise<unknown> => {
+    const startMs = clock.monotonicMs();
+    const { error } = await world.wait(answer);
+    expect(clock.monotonicMs() - startMs).toBeLessThan(limits.requestTimeoutMs / 2);
+    return error;
+  };
+
+  // All members hear of the deletion while the scan's questions are on their way.
+  const scan = world.begin("Scan", { TableName: "orders", IndexName: "byG" });
+  await new Promise(setImmediate);
+  catalogue.follow({ follow: (tell) => tell(table.bucket, encodeTable({ ...table, globalIndexes: [] })) }, () => {});
+  expect(await errorOf(scan)).toBe("ValidationException");
+
+  // The put has found its table, and reads the item only after the deletion.
+  const node = cluster.node("n1");
+  const get = node.get.bind(node);
+  let late = (): void => {};
+  node.get = (...all) => void (late = () => get(...all));
+  const put = world.begin("PutItem", { TableName: "carts", Item: ITEM });
+  node.get = get;
+  await doorOf(world, "n2").change("carts", dropping);
+  late();
+  expect(await errorOf(put)).toBe("ResourceNotFoundException");
 });
 
 test("a table whose register was lost keeps its items, and can still be deleted", async () => {

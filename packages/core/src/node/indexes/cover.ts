@@ -44,7 +44,7 @@ export class Cover {
     readonly parts: CoverParts,
     readonly read: PageRead,
     readonly ask: AskCandidates,
-    readonly waits: boolean,
+    readonly waits: () => boolean,
     done: Reply<readonly CandidatesSaid[]>,
   ) {
     this.#done = done;
@@ -116,7 +116,7 @@ export class Cover {
     if (isTrusting || this.#missing.every((missing) => missing <= 0)) return this.#end(ok(this.#answers));
     if (this.#waiting === 1 || isBuilding) this.#askRest();
     // It has waited before it answered.
-    if (isBuilding && this.waits) this.#askAll([member]);
+    if (isBuilding && this.waits()) this.#askAll([member]);
     if (--this.#waiting === 0) this.#giveUp();
   }
 

@@ -49,7 +49,7 @@ export class Indexes implements IndexReads {
       reply(outcome.ok ? ok(true) : outcome === NOT_BUILT ? ok(false) : outcome);
     this.#take(query, { door: "node", timeoutMs }, answer, (read) => {
       const end: Reply<unknown> = (outcome) => read.answer(outcome.ok ? ok({ items: [], cursor: null }) : outcome);
-      new Cover(this.parts, read, askOf(query, read.span, 1), false, end).start();
+      new Cover(this.parts, read, askOf(query, read.span, 1), () => false, end).start();
     });
   }
 
@@ -76,11 +76,15 @@ export class Indexes implements IndexReads {
     takePage(this.parts, query, options, reply, {
       plan,
       run: (read) => {
-        const definition = this.parts.indexesOf?.(bucket).find(({ id }) => id === index);
+        const definition = this.#definitionOf(query);
         if (definition !== undefined) run(read, definition);
         else read.answer(fail("not-found", `the bucket ${bucket} has no index ${index}, as far as this node knows`));
       },
     });
+  }
+
+  #definitionOf({ bucket, index }: IndexQuery): IndexDefinition | undefined {
+    return this.parts.indexesOf?.(bucket).find(({ id }) => id === index);
   }
 
   #round(read: PageRead, query: IndexQuery, source: Source<Candidate>, number: number): void {
@@ -99,7 +103,9 @@ export class Indexes implements IndexReads {
       const candidates = positions.map((position) => ({ position, id: concat(bucket, nameAt(position)) }));
       read.take(candidates, cut ?? (span.reverse ? span.from : span.to), source, next);
     };
-    new Cover(this.parts, read, askOf(query, span, limit), true, take).start();
+    // Members answer for a deleted index as for one that they are still building.
+    const waits = (): boolean => this.#definitionOf(query) !== undefined;
+    new Cover(this.parts, read, askOf(query, span, limit), waits, take).start();
   }
 
   /** Up to the first cut: behind it, a member has not named all its candidates. */

@@ -1,7 +1,7 @@
 /** The {@link Context} of one request. */
 import { refusalOf, type RequestOptions, type Right } from "@kvorum/core";
 import { parseArn, tableArn } from "../../dynamodb/arn.js";
-import { DynamoError, echo, invalid } from "../../dynamodb/errors.js";
+import { DynamoError, echo, invalid, noSuchTable } from "../../dynamodb/errors.js";
 import type { Table } from "../../dynamodb/table.js";
 import type { HttpExchange } from "../../http/exchange.js";
 import type { Sender } from "./callers.js";
@@ -51,7 +51,7 @@ export function contextOf(
 
   const table = (nameOrArn: string, needs: Right | readonly Right[]): Table => {
     const found = catalogue.find(allowed(nameOrArn, needs));
-    if (found === undefined) throw new DynamoError("ResourceNotFoundException", "Requested resource not found");
+    if (found === undefined) throw noSuchTable();
     return found;
   };
 

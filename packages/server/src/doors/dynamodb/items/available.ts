@@ -27,8 +27,9 @@ import {
 } from "../../../dynamodb/items/merging.js";
 import { decodeItem, ITEM_TYPE } from "../../../dynamodb/items/stored.js";
 import { applyWrite, returned, type PlannedWrite, type Written } from "../../../dynamodb/items/write.js";
+import type { Table } from "../../../dynamodb/table.js";
 import { NodeFailure } from "../../../node-failure.js";
-import { type Calling, held } from "./holding.js";
+import { type Calling, heldFor } from "./holding.js";
 import { answerForgotten, earlierAttemptsMs } from "./invocations.js";
 
 /** `from`: how many replicas have answered. */
@@ -41,8 +42,10 @@ const QUORUM_WAIT_MS = 1_000;
 const NOTHING = new Uint8Array();
 const UNREAD: Read = { body: NOTHING, context: NOTHING, from: "none" };
 
-export async function readAvailable(context: Calling, id: Uint8Array): Promise<Uint8Array | undefined> {
-  const found = await held<Read>(context, (reply) => read(context, id, context.options("read"), reply));
+export async function readAvailable(context: Calling, table: Table, id: Uint8Array): Promise<Uint8Array | undefined> {
+  const found = await heldFor<Read>(context, table, undefined, (reply) =>
+    read(context, id, context.options("read"), reply),
+  );
   const versions = versionsOf(stateIn(context.primitives, found));
   const { bytes, open } = merged(context.primitives, versions);
   const isSettled = open.length === 0 && versions.every(({ deleted }) => !deleted);
@@ -77,11 +80,11 @@ function read({ node }: Calling, id: Uint8Array, options: RequestOptions, reply:
 }
 
 /** Where all owners are cut off, a write that needs nothing of the item goes on without it. Fallbacks keep it for the merge. */
-function readToWrite(context: Calling, id: Uint8Array, { rules }: PlannedWrite): Promise<Read> {
+function readToWrite(context: Calling, id: Uint8Array, { table, rules }: PlannedWrite): Promise<Read> {
   const { node } = context;
   const mayGoOn = (): boolean =>
     alive(node, node.placement(node.keyOfId(id).partition).all).length === 0 && needsNoItem(rules);
-  return held(context, (reply) =>
+  return heldFor(context, table, undefined, (reply) =>
     read(context, id, context.options("write"), (outcome) =>
       reply(!outcome.ok && isUnreached(outcome.failure) && mayGoOn() ? ok(UNREAD) : outcome),
     ),
@@ -127,7 +130,7 @@ export async function writeAvailable(
   const tag = node.operationOf(key, put, 1);
   const operation = hasIncrement(update) ? asCounting(tag) : tag;
   try {
-    await held<PutDone>(context, (reply) => {
+    await heldFor<PutDone>(context, write.table, undefined, (reply) => {
       const options = context.options("write");
       const request = node.request(id, w === "quorum" ? briefly(options) : options);
       node.put(request, { kind: "put", ...put, w, operation, changes: changes ?? NO_CHANGES }, (outcome) => {

@@ -54,7 +54,7 @@ export class Expirer {
         const cursor = await this.#deletePage(table, table.ttlAttribute, this.#cursors.get(bucket));
         if (cursor !== null) cursors.set(bucket, cursor);
       } catch (error) {
-        const level = error instanceof NodeFailure ? "debug" : "error";
+        const level = error instanceof NodeFailure || catalogue.ofBucket(bucket) === undefined ? "debug" : "error";
         log(level, "expired items wait for the next attempt", { table: name, why: (error as Error).message });
       }
     }
@@ -89,10 +89,10 @@ export class Expirer {
   }
 
   #calling(): Calling {
-    const { node, primitives, clock, timeoutMs } = this.#options;
+    const { node, primitives, clock, catalogue, timeoutMs } = this.#options;
     const options = (): RequestOptions => ({ door: "node", timeoutMs });
     const sender = { accessKeyId: "", invocationId: undefined, attempt: undefined, operation: "", body: NO_BODY };
-    return { node, primitives, clock, deadlineAtMs: clock.monotonicMs() + timeoutMs, options, ...sender };
+    return { node, primitives, clock, catalogue, deadlineAtMs: clock.monotonicMs() + timeoutMs, options, ...sender };
   }
 }
 

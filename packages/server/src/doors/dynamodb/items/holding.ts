@@ -3,6 +3,8 @@
  * member is noticed. So the door repeats the call itself, until the request's deadline.
  */
 import type { Failure, FailureCode, Outcome, Reply } from "@kvorum/core";
+import { noSuchIndex, noSuchTable } from "../../../dynamodb/errors.js";
+import { type Index, isGlobal, type Table } from "../../../dynamodb/table.js";
 import { NodeFailure } from "../../../node-failure.js";
 import type { Context } from "../operation.js";
 
@@ -12,6 +14,7 @@ export type Calling = Pick<
   | "node"
   | "primitives"
   | "clock"
+  | "catalogue"
   | "hotKeys"
   | "deadlineAtMs"
   | "options"
@@ -57,5 +60,24 @@ export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs">, call: 
       clock.after(waitMs, again);
     };
     again();
+  });
+}
+
+/**
+ * {@link held}, for a call that the node refuses once its table or index is deleted. Waiting would not mend that, so the
+ * request gets the error of one that has arrived after the deletion.
+ */
+export function heldFor<T>(context: Calling, table: Table, index: Index | undefined, call: Call<T>): Promise<T> {
+  const checkIsThere = (): void => {
+    const now = context.catalogue.ofBucket(table.bucket);
+    if (now === undefined) throw noSuchTable();
+    if (index && isGlobal(index) && !now.globalIndexes.some(({ id }) => id === index.id)) throw noSuchIndex(index.name);
+  };
+  return held<T>(context, (reply, mayHaveRun) => {
+    checkIsThere();
+    call(reply, mayHaveRun);
+  }).catch((error: unknown) => {
+    checkIsThere();
+    throw error;
   });
 }

@@ -16,7 +16,7 @@ export async function fetchItem(context: Calling, table: Table, key: Item): Prom
   const { node } = context;
   const id = itemId(context, table, key);
   context.hotKeys?.saw(id, false);
-  if (table.isAvailable) return readAvailable(context, id);
+  if (table.isAvailable) return readAvailable(context, table, id);
   const { content } = await held<{ readonly content: Content }>(context, (reply) =>
     node.functions.read(node.request(id, context.options("read")), reply),
   );
