@@ -56,7 +56,7 @@ const callOf = ({ replicas }: Trace, { name }: KvorumNode): Trace["replicas"][nu
   replicas.findLast(({ node }) => node === name);
 
 it("a trace is in the envelope or a document of its own; an ordinary request has none", async () => {
-  const [first] = owners;
+  const [first] = (await ownersOf(cluster().nodes, "traces", "plain")) as [KvorumNode];
   const target = kv("traces", "plain");
   expect((await first.http.put(target, "v")).status).toBe(204);
   const put = await first.http.put(`${target}?explain=true`, "v");
