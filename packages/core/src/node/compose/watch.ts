@@ -21,7 +21,7 @@ export function composeWatch(
   refusal: () => Outcome<never> | undefined,
 ): WatchParts {
   const { environment, peers, membership, placements, buckets, states, deleted, registers, stateFormat } = parts;
-  const { changes } = parts;
+  const { changes, catchUp } = parts;
   const stats: WatchStats = { watchers: 0, bufferBytes: 0, changesSent: 0, reads: 0, resets: 0 };
   const moments = new Moments();
   const memory = new LogMemory(2 * environment.settings.watchBufferBytes);
@@ -44,7 +44,7 @@ export function composeWatch(
   const hasEarlierMember = (): boolean =>
     membership.memberTable.members().some(({ instance }) => parts.facts.isEarlier(instance));
   const watches = new Watches({
-    ...{ environment, membership, buckets, stateFormat, moments, memory, reads, stats },
+    ...{ environment, membership, buckets, catchUp, stateFormat, moments, memory, reads, stats },
     ...{ ask, copiesOf, isStray, hasEarlierMember, refusal },
   });
   return {

@@ -8,6 +8,7 @@ import type { ClientWatched, WatchScope } from "../../wire/watch-messages.js";
 import type { Reply } from "../api/api.js";
 import type { WatchApi, WatchQuery, WatchStats } from "../api/watch.js";
 import type { Buckets } from "../membership/buckets.js";
+import type { CatchUp } from "../membership/catch-up.js";
 import type { StateFormat } from "../membership/state-format.js";
 import { Feed, type FeedOptions } from "./feed.js";
 import { TOO_MANY_BUCKETS } from "./own-changes.js";
@@ -18,6 +19,7 @@ import { Watcher, type WatcherOptions } from "./watcher.js";
 export interface WatchesOptions extends FeedOptions, WatcherOptions {
   readonly membership: FeedOptions["membership"];
   readonly buckets: Pick<Buckets, "kindOf">;
+  readonly catchUp: Pick<CatchUp, "whenDone">;
   readonly stateFormat: Pick<StateFormat, "isKnownToAll">;
   readonly hasEarlierMember: () => boolean;
   readonly stats: WatchStats;
@@ -52,7 +54,13 @@ export class Watches implements WatchApi {
     return this.#polls.size;
   }
 
+  /** Only a first page depends on the kind of its bucket, which a paused member may not know yet (I445). */
   watch(query: WatchQuery, reply: Reply<ClientWatched>, hangup?: Hangup): void {
+    if (query.cursor !== "") this.#poll(query, reply, hangup);
+    else this.#options.catchUp.whenDone(limits.clockWaitMs, () => this.#poll(query, reply, hangup));
+  }
+
+  #poll(query: WatchQuery, reply: Reply<ClientWatched>, hangup: Hangup | undefined): void {
     const { bucket, key, prefix, cursor } = query;
     const scope = { bucket, key, prefix };
     const refusal = hangup?.hasHappened === true ? CLIENT_GONE : this.#refusal(query);

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
+import { limits } from "../../../src/base/limits.js";
 import type { BucketChange } from "../../../src/node/api/api.js";
 import type { NodeSettings } from "../../../src/node/api/settings.js";
 import type { ClientWatched } from "../../../src/wire/watch-messages.js";
@@ -280,4 +281,16 @@ test("a node that stops, or is cut off, sends its waiting watchers away", () => 
   cutOff.ask(100, note);
   cluster.timeline.run(200);
   expect(codes).toEqual(["stopping", "quorum-not-met"]);
+});
+
+test("I445: a member that was paused while a bucket became ordered begins a watch of sort keys", () => {
+  const { cluster } = clusterWith();
+  for (const other of ["n1", "n2"]) cluster.cut("n3", other);
+  valueOf(cluster.wait<Outcome<unknown>>((done) => cluster.node("n1").setBucketConfig("c", { ordered: true }, done)));
+  for (const other of ["n1", "n2"]) cluster.heal("n3", other);
+  // No timer runs, so the request comes before the round of gossip that is due.
+  cluster.timeline.nowMs += 2 * limits.clockWaitMs;
+  const follower = new Follower(cluster, "n3", { bucket: "c", key: "k", prefix: "a" });
+  valueOf(cluster.put("n1", "k", "1", { id: cluster.node("n1").keyOf("c", "k", undefined, "a1").id }));
+  expect(follower.drain()).toEqual(["k:a1=1"]);
 });
