@@ -61,7 +61,7 @@ export type EmbeddedApi = Pick<
   | "listConflicts"
   | "listBuckets"
   | "bucketConfig"
-  | "whenCaughtUp"
+  | "readBucketConfig"
   | "setBucketConfig"
   | "deleteBucket"
 >;
@@ -170,10 +170,7 @@ export class NodeTransport implements Transport {
 
   async bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig> {
     checkBucket(bucket);
-    const { api } = this.#options;
-    return this.#ask(options, (timeoutMs, reply) =>
-      api.whenCaughtUp(() => reply({ ok: true, value: api.bucketConfig(bucket) }), timeoutMs / 2),
-    );
+    return this.#ask(options, (timeoutMs, reply) => this.#options.api.readBucketConfig(bucket, timeoutMs, reply));
   }
 
   async setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig> {

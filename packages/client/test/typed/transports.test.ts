@@ -21,7 +21,7 @@ test("I445: an embedded node gives a bucket's configuration when it has caught u
   const { node, primitives, close } = await memoryNode();
   const transport = new NodeTransport({ api: node, primitives, timeoutMs: 60_000, close });
   onTestFinished(() => transport.close());
-  node.whenCaughtUp = (run) => node.setBucketConfig("b", { ttl: 60 }, run);
+  node.readBucketConfig = (bucket, _, reply) => node.setBucketConfig(bucket, { ttl: 60 }, reply);
   expect(await transport.bucketConfig("b", {})).toMatchObject({ ttl: 60 });
 });
 

@@ -46,7 +46,7 @@ export function serveClient(
       return listConflictsIn(api, request, query, timeoutMs, answered(reply, conflictsListed));
     }
     case "client-bucket":
-      return api.whenCaughtUp(() => reply(ok(bucketSaid(api.bucketConfig(request.bucket)))), timeoutMs / 2);
+      return api.readBucketConfig(request.bucket, timeoutMs, answered(reply, bucketSaid));
     case "client-delete-bucket":
       return api.deleteBucket(request.bucket, answered(reply, bucketSaid));
     case "client-puts":

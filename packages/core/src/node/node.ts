@@ -2,7 +2,7 @@
  * A node: takes requests from the doors and messages from the network, and gives each to the part that handles it. Clock, network and disk
  * are ports, so that the same node runs on Node.js and in the simulator (decision 2).
  */
-import { fail, type Outcome } from "../base/failure.js";
+import { fail, ok, type Outcome } from "../base/failure.js";
 import { keyIdOf, type KeyId, type KeyKind } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
 import type { Address, NetworkHandler } from "../ports/network.js";
@@ -280,6 +280,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.buckets.config(bucket);
   }
 
+  readBucketConfig(bucket: string, timeoutMs: number, reply: api.Reply<api.BucketConfig>): void {
+    this.#parts.catchUp.whenDone(timeoutMs / 2, () => reply(ok(this.bucketConfig(bucket))));
+  }
+
   setBucketConfig(bucket: string, config: api.BucketChange, reply: api.Reply<api.BucketConfig>): void {
     const answer = this.#intake.enter(reply);
     if (answer !== undefined) this.#admin.bucketAdmin.set(bucket, config, answer);
@@ -359,8 +363,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.catchUp.isDone();
   }
 
-  whenCaughtUp(run: () => void, withinMs: number = limits.clockWaitMs): void {
-    this.#parts.catchUp.whenDone(withinMs, run);
+  whenCaughtUp(run: () => void): void {
+    this.#parts.catchUp.whenDone(limits.clockWaitMs, run);
   }
 
   ready(): boolean {

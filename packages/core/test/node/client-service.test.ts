@@ -26,7 +26,7 @@ function fakeNode(): { readonly api: NodeApi; readonly asked: unknown[] } {
       reply(ok({ conflicts: [{ bucket: "b", key: "k", siblings: 2, since: 5, ...view }], cursor: null, total: 1 }));
     },
     bucketConfig: () => config,
-    whenCaughtUp: (run) => run(),
+    readBucketConfig: (_, __, reply) => reply(ok(config)),
     setBucketConfig: (bucket, change, reply) => {
       asked.push({ bucket, change });
       reply(ok({ ...config, ttl: 60 }));
@@ -61,13 +61,10 @@ test('a client can list keys and conflicts, and an empty cursor or bucket means 
   ]);
 });
 
-test("I445: a client gets a bucket's configuration when the node has caught up, within half of its time", () => {
+test("I445: a client gets a bucket's configuration when the node has caught up", () => {
   const { api } = fakeNode();
-  api.whenCaughtUp = (run, withinMs) => {
-    api.bucketConfig = () => ({ ...config, ttl: withinMs as number });
-    run();
-  };
-  expect(ask(api, { kind: "client-bucket", bucket: "b" })).toMatchObject({ value: { ttl: 350 } });
+  api.readBucketConfig = (_, timeoutMs, reply) => reply(ok({ ...config, ttl: timeoutMs }));
+  expect(ask(api, { kind: "client-bucket", bucket: "b" })).toMatchObject({ value: { ttl: 700 } });
 });
 
 test("a client reads and changes a bucket's configuration, and fields that it leaves out stay as they are", () => {

@@ -138,6 +138,8 @@ export interface NodeApi {
   /** Names of all buckets that are configured or hold a key. */
   listBuckets(timeoutMs: number, reply: Reply<readonly BucketCount[]>): void;
   bucketConfig(bucket: string): BucketConfig;
+  /** The same for a client that asks: see {@link NodeApi.whenCaughtUp}. It waits for at most half of the time. */
+  readBucketConfig(bucket: string, timeoutMs: number, reply: Reply<BucketConfig>): void;
   /** Answers when the change is on this node's disk. Gossip then tells the other members. */
   setBucketConfig(bucket: string, config: BucketChange, reply: Reply<BucketConfig>): void;
   /** Deletes the bucket's keys and settings. Answers with the default settings, when a majority of members has the change. */
@@ -166,8 +168,8 @@ export interface NodeApi {
   ready(): boolean;
   /**
    * Calls `run` at once, unless this node has just started or was paused. Then it first asks the others for the changes
-   * of buckets and tables that it has missed, for up to a second or `withinMs`.
+   * of buckets and tables that it has missed, for up to a second.
    */
-  whenCaughtUp(run: () => void, withinMs?: number): void;
+  whenCaughtUp(run: () => void): void;
   stats(): NodeStats;
 }

@@ -60,6 +60,20 @@ describe("a change of settings", () => {
     expect(cluster.values("n1", "k")).toEqual([]);
   });
 
+  test.each([
+    ["once it hears the others", true, 60],
+    ["but not after half of the request's time", false, undefined],
+  ])("I445: that a paused member has missed is in the settings that it gives, %s", (_, isHealed, ttl) => {
+    const cluster = TestCluster.of(3);
+    for (const other of ["n1", "n2"]) cluster.cut("n3", other);
+    configure(cluster, "n1", { ttl: 60 });
+    if (isHealed) for (const other of ["n1", "n2"]) cluster.heal("n3", other);
+    const startMs = (cluster.timeline.nowMs += 2 * limits.clockWaitMs);
+    const read = cluster.wait((done) => cluster.node("n3").readBucketConfig("b", 700, done));
+    expect(read.value.ttl).toBe(ttl);
+    expect(cluster.timeline.nowMs - startMs).toBeLessThanOrEqual(350);
+  });
+
   test("through a member that has missed an earlier one wins, though its clock is behind", () => {
     const cluster = TestCluster.of(3);
     cluster.member("n3").skewMs = -1_500;

@@ -41,7 +41,6 @@ export function guardedApi(
     cluster: () => api.cluster(),
     keyOf: (bucket, key, kind, sort) => api.keyOf(bucket, key, kind, sort),
     bucketConfig: (bucket) => api.bucketConfig(bucket),
-    whenCaughtUp: (run, withinMs) => api.whenCaughtUp(run, withinMs),
     request: (id, options) => api.request(id, options),
     get: (request, command, reply) => {
       guard("read", bucketOf(command.id), reply, () => api.get(request, command, reply));
@@ -79,6 +78,9 @@ export function guardedApi(
       else listConflictsIn(api, scope, query, timeoutMs, reply);
     },
     listBuckets: (timeoutMs, reply) => guard("list", ALL_BUCKETS, reply, () => api.listBuckets(timeoutMs, reply)),
+    readBucketConfig: (bucket, timeoutMs, reply) => {
+      guard("read", bucket, reply, () => api.readBucketConfig(bucket, timeoutMs, reply));
+    },
     setBucketConfig: (bucket, change, reply) => {
       guard("configure", bucket, reply, () => api.setBucketConfig(bucket, change, reply));
     },

@@ -67,7 +67,7 @@ export class RequestMeter {
       cluster: () => api.cluster(),
       keyOf: (bucket, key, kind, sort) => api.keyOf(bucket, key, kind, sort),
       bucketConfig: (bucket) => api.bucketConfig(bucket),
-      whenCaughtUp: (run, withinMs) => api.whenCaughtUp(run, withinMs),
+      readBucketConfig: (bucket, timeoutMs, reply) => api.readBucketConfig(bucket, timeoutMs, reply),
       request: (id, options) => api.request(id, options),
       get: (request, command, reply) => {
         this.metrics.hotKeys.saw(command.id, false);

@@ -1,0 +1,33 @@
+/** The rights of an embedded program's token (I156), through the transport that its calls take. */
+import { NodeTransport } from "@kvorum/client/internal";
+import { expect, onTestFinished, test } from "vitest";
+import { memoryNode } from "../../../client/src/testing/memory-node.js";
+import { guardedApi } from "../../src/doors/embedded/guarded-api.js";
+
+const RIGHTS = ["read", "write", "list", "configure"];
+const page = { prefix: "", limit: 1 };
+const calls = {
+  get: [["read"], (transport) => transport.get("b", "k", {})],
+  put: [["write"], (transport) => transport.put("b", "k", new Uint8Array(1), {})],
+  listKeys: [["list"], (transport) => transport.listKeys("b", page, {})],
+  listEntries: [["list", "read"], (transport) => transport.listEntries("b", page, {})],
+  listConflicts: [["list"], (transport) => transport.listConflicts({ bucket: "b", limit: 1 }, {})],
+  bucketConfig: [["read"], (transport) => transport.bucketConfig("b", {})],
+  setBucketConfig: [["configure"], (transport) => transport.setBucketConfig("b", { ttl: 60 }, {})],
+  deleteBucket: [["configure", "write"], (transport) => transport.deleteBucket("b", {})],
+};
+
+test.each(Object.entries(calls))("I156: an embedded program's %s needs its rights", async (_, [needed, call]) => {
+  const { node, primitives, close } = await memoryNode();
+  onTestFinished(close);
+  const withRights = (rights: string[]) => {
+    const access = { identify: () => ({ name: "app", isValid: true, may: (right) => rights.includes(right) }) };
+    const api = guardedApi(node, { access, primitives, token: "token" });
+    return new NodeTransport({ api, primitives, timeoutMs: 60_000, close });
+  };
+  for (const missing of needed) {
+    const others = RIGHTS.filter((right) => right !== missing);
+    await expect(call(withRights(others))).rejects.toMatchObject({ code: "forbidden" });
+  }
+  await expect(call(withRights(needed))).resolves.toBeDefined();
+});
