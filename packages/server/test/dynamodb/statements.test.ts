@@ -178,6 +178,10 @@ test("a transaction applies all its statements once, or none", async () => {
   const request = { TransactStatements: each(update, insert(3)), ClientRequestToken: "once" };
   await db.executeTransaction(request);
   await db.executeTransaction(request);
+  await expect(db.executeTransaction({ ...request, TransactStatements: each(update) })).rejects.toMatchObject({
+    name: "IdempotentParameterMismatchException",
+    message: "Specified idempotent token was used with different request parameters within the idempotency window",
+  });
   const { Responses = [] } = await db.executeTransaction({ TransactStatements: each(select(1), select(2), select(3)) });
   expect(Responses.map(({ Item }) => Item)).toEqual([{ plays: 1 }, undefined, { plays: 0 }]);
   await expect(db.executeTransaction({ TransactStatements: each(update, select(2)) })).rejects.toThrow(

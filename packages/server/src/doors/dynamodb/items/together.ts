@@ -161,7 +161,8 @@ function rethrow(error: unknown, steps: number, isRetry: boolean): never {
   const { code, effect } = error instanceof NodeFailure ? error.problem : { code: undefined, effect: undefined };
   if (code === "too-large") throw invalid(TOO_LARGE);
   if (code === "idempotency-mismatch") {
-    const message = "The request uses the same ClientRequestToken as an earlier one, but has other parameters";
+    const message =
+      "Specified idempotent token was used with different request parameters within the idempotency window";
     throw new DynamoError("IdempotentParameterMismatchException", message);
   }
   if (code !== "transaction-conflict") throw error;
