@@ -218,6 +218,19 @@ test.each([
   await expect(db.executeTransaction({ TransactStatements: each(statement) })).rejects.toThrow("[ValidationError]");
 });
 
+test.each(["SELECT *", "DELETE"])("each %s with a wrong key is a reason of the cancellation", async (verb) => {
+  const tracks = ["'one'", "9", "'two'"];
+  const TransactStatements = each(
+    ...tracks.map((track) => `${verb} FROM songs WHERE album = 'a' AND track = ${track}`),
+  );
+  const misfit = { Code: "ValidationError", Message: "The provided key element does not match the schema" };
+  await expect(db.executeTransaction({ TransactStatements })).rejects.toHaveProperty("CancellationReasons", [
+    misfit,
+    { Code: "None" },
+    misfit,
+  ]);
+});
+
 test.each([
   ["DELETE FROM songs WHERE album = 'a' AND track = 9 AND track = 8", "Multiple conditions on same key track."],
   ['SELECT * FROM "no songs"', "Table name should be within the length [3, 255]"],

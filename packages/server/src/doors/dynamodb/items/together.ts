@@ -50,8 +50,15 @@ export function cancelled(reasons: readonly Reason[]): DynamoError {
   return new DynamoError("TransactionCanceledException", message, { CancellationReasons: reasons });
 }
 
-/** Plans each step. The first that does not fit its table is the reason of a cancellation; other errors are plain ones. */
-export function planEach<Step, Planned>(steps: readonly Step[], plan: (step: Step) => Planned): Planned[] {
+/**
+ * Plans each step. One that does not fit its table cancels the transaction; other errors are plain ones.
+ * @param blamed Which of those steps get a reason. Amazon names all such statements, but only the first such action.
+ */
+export function planEach<Step, Planned>(
+  steps: readonly Step[],
+  blamed: "first" | "all",
+  plan: (step: Step) => Planned,
+): Planned[] {
   const planned: Planned[] = [];
   const reasons = steps.map((step, at) => {
     try {
@@ -59,7 +66,7 @@ export function planEach<Step, Planned>(steps: readonly Step[], plan: (step: Ste
       return INNOCENT;
     } catch (error) {
       if (!(error instanceof SchemaMismatch)) throw error;
-      return planned.length === at ? reasonOf(error) : INNOCENT;
+      return blamed === "all" || planned.length === at ? reasonOf(error) : INNOCENT;
     }
   });
   if (planned.length < steps.length) throw cancelled(reasons);

@@ -213,7 +213,7 @@ export const executeTransaction: Operation = async (json, context) => {
   });
   const statements = steps.map(({ statement }) => statement);
   if (statements.every(isSelect)) return selectTogether(context, statements, metering);
-  const writes = planEach(steps, ({ statement, given }) =>
+  const writes = planEach(steps, "all", ({ statement, given }) =>
     plan(tableOf(context, statement, given), statement as Write, given, metering),
   );
   const { usages, isReplayed } = await writeTogether(context, writes, request.ClientRequestToken).catch(
@@ -234,7 +234,7 @@ function rethrowNamingDuplicates(error: unknown, writes: readonly PlannedWrite[]
 }
 
 async function selectTogether(context: Context, selects: readonly Select[], metering: Metering): Promise<object> {
-  const reads = planEach(selects, (select) => {
+  const reads = planEach(selects, "all", (select) => {
     const table = context.table(select.table, "read");
     const key = keyOfSelect(table, select, context.operation);
     checkKey(table.key, key);

@@ -50,7 +50,7 @@ export const transactWriteItems: Operation = async (json, context) => {
     const rights = change.action === "check" ? "read" : rightsToWrite(change);
     return { table: context.table(name, rights), change };
   });
-  const writes = planEach(steps, ({ table, change }) => planWrite(table, change));
+  const writes = planEach(steps, "first", ({ table, change }) => planWrite(table, change));
   const { usages, isReplayed } = await writeTogether(context, writes, request.ClientRequestToken);
   const byTable = actions.map(({ name }, at) => [name, usages[at]] as const);
   return {
@@ -93,7 +93,7 @@ export const transactGetItems: Operation = async (json, context) => {
     projection: readExpressions(get, "projection").projection,
   }));
   const reads = asked.map((each) => ({ ...each, table: context.table(each.name, "read") }));
-  planEach(reads, ({ table, key, projection }) => {
+  planEach(reads, "first", ({ table, key, projection }) => {
     checkKey(table.key, key);
     checkKeysAreScalars(table, projection);
   });
