@@ -207,6 +207,16 @@ describe("UpdateTable", () => {
     });
   });
 
+  test("unlike at Amazon, neither dates nor counts changes of the capacity", async () => {
+    const name = await doors.table({ BillingMode: "PROVISIONED", ProvisionedThroughput: UNITS });
+    const ProvisionedThroughput = { ReadCapacityUnits: 9, WriteCapacityUnits: 1 };
+    await doors.client().updateTable({ TableName: name, ProvisionedThroughput });
+    expect((await described(name))?.ProvisionedThroughput).toEqual({
+      ...ProvisionedThroughput,
+      NumberOfDecreasesToday: 0,
+    });
+  });
+
   test("raises the warm throughput with the capacity, and dates a change of class", async () => {
     const provisioned = { BillingMode: "PROVISIONED", ProvisionedThroughput: UNITS } as const;
     const name = await doors.table({ ...provisioned, WarmThroughput: { ReadUnitsPerSecond: 100 } });
