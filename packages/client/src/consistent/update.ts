@@ -26,7 +26,7 @@ export class Update<T> {
   losses = 0;
   /** False once a reservation was refused: a node may take larger values than a transaction does. */
   mayReserve = true;
-  isOver = false;
+  #isSettled = false;
   #settle: (outcome: () => Versioned<T>) => void = () => {};
 
   constructor(
@@ -40,6 +40,11 @@ export class Update<T> {
       (outcome) => outcome(),
       (reason: unknown) => this.#giveUp(reason),
     );
+  }
+
+  /** An abort counts at once: its rejection arrives only after the changes of a round have run. */
+  get isOver(): boolean {
+    return this.#isSettled || this.deadline.ends.signal?.aborted === true;
   }
 
   /** Runs the change on a value of its own, so that one which modifies its argument spoils no other. Never throws or rejects. */
@@ -64,7 +69,7 @@ export class Update<T> {
   }
 
   succeed(value: T, written: Held, trace: Trace | undefined): void {
-    this.isOver = true;
+    this.#isSettled = true;
     this.#settle(() => {
       tell(this.options, trace);
       return versioned(value, written, this.options.explain ? trace : undefined);
@@ -72,7 +77,7 @@ export class Update<T> {
   }
 
   fail(error: unknown): void {
-    this.isOver = true;
+    this.#isSettled = true;
     this.#settle(() => {
       throw error;
     });
@@ -80,7 +85,7 @@ export class Update<T> {
 
   /** The deadline does not know how far the update has come. */
   #giveUp(reason: unknown): never {
-    this.isOver = true;
+    this.#isSettled = true;
     if (!(reason instanceof KvorumError) || reason === this.deadline.ends.signal?.reason) throw reason;
     const error = reason.code === "timeout" ? this.deadline.over(this.waitsFor) : reason;
     if (this.losses > 0) error.message += `; other clients have changed the key first ${this.losses} times`;

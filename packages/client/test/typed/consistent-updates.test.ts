@@ -162,3 +162,24 @@ test("an update gets through although a patch follows each of its reads, and kee
   expect(updated).toMatchObject({ value: { title: "Home" }, expires });
   expect(await mine!.get("home")).toMatchObject({ value: { views: patches.length, title: "Home" }, expires });
 });
+
+test("an update that is aborted before or during its change writes nothing, also in a shared round", async () => {
+  const kv = await fake();
+  const counts = kv.consistentBucket("counts", { codec, ...PATIENT });
+  const stop = new AbortController();
+  const { signal } = stop;
+  const later = vi.fn<typeof add>(add);
+  const [, aborting, aborted, other] = await Promise.allSettled([
+    counts.update("k", add),
+    counts.update("k", () => (stop.abort("enough"), 100), { signal }),
+    counts.update("k", later, { signal }),
+    counts.update("k", add),
+  ]);
+  expect([aborting, aborted, other]).toMatchObject([
+    { reason: "enough" },
+    { reason: "enough" },
+    { value: { value: 2 } },
+  ]);
+  expect(later).not.toHaveBeenCalled();
+  expect((await counts.get("k"))?.value).toBe(2);
+});
