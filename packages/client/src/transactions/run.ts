@@ -80,8 +80,13 @@ export class Run implements Transaction {
   async preload(earlier: Run, send: Send): Promise<void> {
     const keys = [...earlier.#asked.values()];
     if (keys.length === 0 || valueBytesOf([...earlier.#reads.values()]) > sharedLimits.transactionBytesMax / 2) return;
-    const { results } = await send(keys.map((each) => ({ op: "get", ...namesIn(each) })));
-    for (const [at, each] of keys.entries()) this.#spare.set(nameOf(each), { ...namesIn(each), ...results[at] });
+    try {
+      const { results } = await send(keys.map((each) => ({ op: "get", ...namesIn(each) })));
+      for (const [at, each] of keys.entries()) this.#spare.set(nameOf(each), { ...namesIn(each), ...results[at] });
+    } catch (error) {
+      // The earlier run has not seen the sizes of all these values. The function may spread them over several requests.
+      if (!(error instanceof KvorumError && error.code === "too-large")) throw error;
+    }
   }
 
   get<T>(place: Place<T>, key: Key, options: object = {}): Promise<T | undefined> {

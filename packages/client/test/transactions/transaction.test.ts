@@ -280,3 +280,21 @@ test("a refused read that the function catches does not fail its next run", asyn
   });
   expect(await amounts()).toEqual([2, 100]);
 });
+
+test.each([1, 2])("a function that reads more than one request holds also succeeds after %i losses", async (losses) => {
+  const { kv, accounts, amounts } = await bank();
+  const files = kv.consistentBucket("files", { codec: text() });
+  const [first, later] = [
+    ["a", "b"],
+    ["c", "d", "e"],
+  ];
+  await files.putMany([...first, ...later].map((key) => ({ key, value: "x".repeat(1_000_000) })));
+  let runs = 0;
+  await kv.transaction(async (tx) => {
+    tx.put(accounts, "b", (await tx.get(accounts, "a")) ?? 0);
+    await Promise.all(first.map((key) => tx.get(files, key)));
+    if (++runs <= losses) await accounts.put("a", runs);
+    await Promise.all(later.map((key) => tx.get(files, key)));
+  });
+  expect([runs, await amounts()]).toEqual([losses + 1, [losses, losses]]);
+});
