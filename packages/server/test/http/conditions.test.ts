@@ -192,3 +192,16 @@ describe("the command line", () => {
     expect((await kvorum("buckets")).out).toMatch(/copy +1 +consistent/);
   });
 });
+
+test("a batch with sloppy=true refuses the keys of a consistent bucket, as requests of their own do", async () => {
+  const operations = ["seats", "carts"].flatMap((bucket) => [
+    { op: "put", bucket, key: "sloppy", value: "1", context: "current" },
+    { op: "get", bucket, key: "sloppy" },
+  ]);
+  const statusesFor = async (query: string): Promise<number[]> => {
+    const answer = await door.ask("POST", `/v1/batch${query}`, { body: JSON.stringify({ operations }) });
+    return (answer.json() as { results: { status: number }[] }).results.map(({ status }) => status);
+  };
+  expect(await statusesFor("?sloppy=true")).toEqual([400, 400, 204, 200]);
+  expect(await statusesFor("")).toEqual([204, 200, 204, 200]);
+});

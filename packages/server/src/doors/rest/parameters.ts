@@ -78,9 +78,14 @@ export function quorumParametersOf(
   isRead: boolean,
 ): QuorumParameters {
   const query = parseQuery(target.query, isRead ? READ_PARAMETERS : WRITE_PARAMETERS);
+  checkSloppy(door, query, bucket);
+  return quorumsOf(door, query, bucket);
+}
+
+/** The node cannot check this: it does not learn whether the request has asked for fallbacks, or has them by default. */
+export function checkSloppy(door: DoorContext, query: Query, bucket: string): void {
   if (query.get("sloppy") === "true" && door.node.bucketConfig(bucket).consistency === "consistent")
     throw new ProblemError("bad-parameter", "a consistent bucket has no fallbacks: leave out sloppy=true");
-  return quorumsOf(door, query, bucket);
 }
 
 /** `bucket` is empty if the request is about several. */

@@ -9,8 +9,9 @@ import { contextText, itemDocument } from "../keys/envelope.js";
 import { reading, writing, type Question, type Write, type Written } from "../keys/key-calls.js";
 import { valueIn } from "../keys/operation-body.js";
 import { contextOf, type WriteHeaders } from "../keys/write-headers.js";
-import { checkedNames, type QuorumParameters } from "../parameters.js";
+import { checkedNames, checkSloppy, type QuorumParameters } from "../parameters.js";
 import { problemDocument, ProblemError, type Problem } from "../problem.js";
+import type { Query } from "../target.js";
 import { batchOperation } from "./schemas.js";
 
 export const BATCH_PATH = "/v1/batch";
@@ -32,6 +33,7 @@ export class Batch {
 
   constructor(
     readonly exchange: Exchange,
+    readonly query: Query,
     readonly quorum: QuorumParameters,
     readonly headers: WriteHeaders,
   ) {
@@ -45,6 +47,7 @@ export class Batch {
       this.#authorize(fields);
       const { door } = this.exchange;
       const { bucket, key, sort } = checkedNames(door, fields);
+      checkSloppy(door, this.query, bucket);
       const { id } = door.node.keyOf(bucket, key, undefined, sort);
       const work = fields.op === "get" ? this.#reading(id, fields) : this.#writing(id, fields, index);
       const name = Buffer.from(id).toString("latin1");

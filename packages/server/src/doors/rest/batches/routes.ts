@@ -19,7 +19,8 @@ export const batchRoutes: readonly Route[] = [
 function batch(exchange: Exchange, target: Target): void {
   const { door, request } = exchange;
   const { batchOperationsMax, batchBytesMax, batchOperationsAtOnce } = door.limits;
-  const quorum = quorumsOf(door, parseQuery(target.query, ["r", "w", "sloppy", "timeout"]), "");
+  const query = parseQuery(target.query, ["r", "w", "sloppy", "timeout"]);
+  const quorum = quorumsOf(door, query, "");
   refuseHeadersOfOneKey(request.headers);
   const headers = writeHeadersOf(request.headers, door.limits);
   readBody(exchange, batchBytesMax, (body) => {
@@ -28,7 +29,7 @@ function batch(exchange: Exchange, target: Target): void {
       const detail = `a batch has at most ${batchOperationsMax} operations, not ${operations.length}`;
       throw new ProblemError("bad-parameter", detail);
     }
-    const running = new Batch(exchange, quorum, headers);
+    const running = new Batch(exchange, query, quorum, headers);
     exchange.ask<object[]>(
       (reply) =>
         void eachOf([...operations.entries()], ([at, each]) => running.run(each, at), batchOperationsAtOnce).then(
