@@ -158,7 +158,8 @@ it("one member is restored as a new instance, and keys that were deleted since i
   const deleted = KEYS.slice(0, 20);
   for (const key of deleted) expect((await cluster().node(0).http.delete(kv("b", key))).status).toBe(204);
   const data = join(folder, "n3-restored");
-  await json("restore", join(folder, "backup-n3"), "--data", data);
+  const restored = await kvorum(["restore", join(folder, "backup-n3"), "--data", data]);
+  expect([restored.code, restored.stderr]).toEqual([0, expect.stringMatching(/without data.*--new-cluster/)]);
   const doors = ["--http", "127.0.0.1:0", "--listen", "127.0.0.1:0"];
   const alone = await kvorum(["start", "--name", "n3", "--data", data, ...doors]);
   expect([alone.code, alone.stderr]).toEqual([2, expect.stringContaining("--seeds")]);

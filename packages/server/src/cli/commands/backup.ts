@@ -211,5 +211,5 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
 
 function restoredText({ name, cluster, data, mode }: Restored): string {
   if (mode === "new-cluster") return `${printable(name)} of the new cluster ${cluster} is in ${data}`;
-  return `${printable(name)} of cluster ${cluster} is in ${data}, as a new instance without data: start it with --name ${printable(name)} --data and --seeds, and the other members fill it`;
+  return `${printable(name)} of cluster ${cluster} is in ${data}, as a new instance without data: start it with --name ${printable(name)} --data and --seeds, and the other members fill it. If no other member has the data, restore again with --new-cluster`;
 }
