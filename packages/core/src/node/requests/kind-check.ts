@@ -18,14 +18,13 @@ export function kindRefusal(
   if (isItem(id) && !ordered && door !== "member" && door !== "dynamodb") {
     return fail(door === "http" ? "bad-parameter" : "kind-fixed", notOrderedText(bucket));
   }
-  // No program has chosen this id, but a member that had not heard of the bucket's creation or deletion yet.
-  if (door === "http" || door === "dynamodb" || door === "member")
+  // No program has chosen this id, but a member that had not heard of the bucket's creation or deletion yet. In an ordered
+  // bucket, it adds the empty sort key for clients too.
+  if (door === "http" || door === "dynamodb" || door === "member" || isRegister(id) === isConsistent)
     return fail("overloaded", `the bucket ${bucket} has just been created or deleted; send the request again`);
   // Not `kind-fixed`: clients of release 0.1 come here, and do not know that code.
-  if (isConsistent && !isRegister(id))
+  if (isConsistent)
     return fail("bad-parameter", `the bucket ${bucket} is consistent: open it with consistentBucket, not with bucket`);
-  if (ordered && !isItem(id))
-    return fail("bad-parameter", `the bucket ${bucket} is ordered: reach the items of a key with collection(key)`);
   if (bucket === SYSTEM_BUCKET) return fail("forbidden", `the registers of ${bucket} belong to the cluster itself`);
   return fail(
     "kind-fixed",
