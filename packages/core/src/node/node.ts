@@ -281,7 +281,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   readBucketConfig(bucket: string, timeoutMs: number, reply: api.Reply<api.BucketConfig>): void {
-    this.#parts.catchUp.whenDone(timeoutMs / 2, () => reply(ok(this.bucketConfig(bucket))));
+    this.whenCaughtUp(() => reply(ok(this.bucketConfig(bucket))), timeoutMs / 2);
   }
 
   setBucketConfig(bucket: string, config: api.BucketChange, reply: api.Reply<api.BucketConfig>): void {
@@ -358,13 +358,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     if (answer !== undefined) this.#admin.riskReport.ask(bounded(timeoutMs), answer);
   }
 
-  /** Whether {@link whenCaughtUp} would not wait. */
   isCaughtUp(): boolean {
     return this.#parts.catchUp.isDone();
   }
 
-  whenCaughtUp(run: () => void): void {
-    this.#parts.catchUp.whenDone(limits.clockWaitMs, run);
+  whenCaughtUp(run: () => void, withinMs: number = limits.clockWaitMs): void {
+    this.#parts.catchUp.whenDone(withinMs, run);
   }
 
   ready(): boolean {

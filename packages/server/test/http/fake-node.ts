@@ -303,6 +303,10 @@ export class FakeNode implements NodeApi {
     return clusterView;
   }
 
+  isCaughtUp(): boolean {
+    return true;
+  }
+
   whenCaughtUp(run: () => void): void {
     run();
   }

@@ -1,7 +1,8 @@
 /** Health, metrics and the start page; unknown paths; requests that are not valid HTTP; and how the server stops. */
 import { once } from "node:events";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { fail, ok } from "@kvorum/core";
+import { systemClock } from "../../../client/src/system-clock.js";
 import type { Table } from "../../src/dynamodb/table.js";
 import { nothing } from "./fake-node.js";
 import { gotOf, openDoor, untilClosed } from "./harness.js";
@@ -28,6 +29,7 @@ test("I445: settings and tables are looked up when the node has caught up", asyn
   let bucket = "old";
   const catalogue = { find: () => ({ bucket }) as Table, ofBucket: () => undefined };
   const own = await openDoor({}, 0, { tables: { catalogue, open: () => undefined as never } });
+  own.node.isCaughtUp = () => false;
   own.node.whenCaughtUp = (run) =>
     setImmediate(() => {
       own.node.config = { ...own.node.config, ttl: 60 };
@@ -39,6 +41,41 @@ test("I445: settings and tables are looked up when the node has caught up", asyn
   expect((await own.ask("GET", "/v1/tables/orders")).json()).toEqual({ name: "orders", bucket: "new" });
   expect((await own.ask("GET", "/v1/buckets/b?unknown")).status).toBe(400);
   await own.door.close();
+});
+
+test.each([
+  ["GET", "/v1/kv/b/k?sort=s", undefined],
+  ["PUT", "/v1/kv/b/k?sort=s", "v"],
+  ["PUT", "/v1/kv/b/k", "v"],
+  ["POST", "/v1/batch", JSON.stringify({ operations: [{ op: "get", bucket: "b", key: "k", sort: "s" }] })],
+])("I445: %s %s finds that its bucket has become ordered in a pause", async (method, path, body) => {
+  const own = await openDoor();
+  onTestFinished(() => own.door.close());
+  const keyOf = vi.spyOn(own.node, "keyOf");
+  own.node.isCaughtUp = () => false;
+  own.node.whenCaughtUp = (run) =>
+    setImmediate(() => {
+      own.node.config = { ...own.node.config, ordered: true };
+      run();
+    });
+  await own.ask(method, path, { body });
+  expect(keyOf.mock.calls.map(([, , , sort]) => sort)).toEqual([path === "/v1/kv/b/k" ? "" : "s"]);
+});
+
+test.each([
+  ["?timeout=300", 150, 150],
+  ["?timeout=5000", 1_000, 4_000],
+])("a request with %s waits %i ms for a node that hears no other, and has %i left", async (query, waitMs, leftMs) => {
+  let nowMs = 0;
+  const own = await openDoor({}, 0, { clock: { ...systemClock, monotonicMs: () => nowMs } });
+  onTestFinished(() => own.door.close());
+  own.node.isCaughtUp = () => false;
+  own.node.whenCaughtUp = (run, withinMs) => {
+    nowMs += withinMs;
+    run();
+  };
+  await own.ask("PUT", `/v1/kv/b/k${query}`, { body: "v" });
+  expect([nowMs, own.node.puts[0]?.timeoutMs]).toEqual([waitMs, leftMs]);
 });
 
 test("metrics have the documented names and count the answers", async () => {

@@ -168,8 +168,10 @@ export interface NodeApi {
   ready(): boolean;
   /**
    * Calls `run` at once, unless this node has just started or was paused. Then it first asks the others for the changes
-   * of buckets and tables that it has missed, for up to a second.
+   * of buckets and tables that it has missed, for up to a second or `withinMs`.
    */
-  whenCaughtUp(run: () => void): void;
+  whenCaughtUp(run: () => void, withinMs?: number): void;
+  /** Whether {@link NodeApi.whenCaughtUp} would not wait. */
+  isCaughtUp(): boolean;
   stats(): NodeStats;
 }

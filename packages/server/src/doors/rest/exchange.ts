@@ -38,6 +38,8 @@ export class Exchange extends HttpExchange<DoorContext> {
   caller: Caller = everyone;
   /** `bucket/key`, if the request is about one: its errors begin with it. */
   subject: string | undefined;
+  /** The part of its timeout that has passed before its handler began. */
+  waitedMs = 0;
 
   /** Calls the node. If that fails, the failure is the answer; otherwise `answer` receives the result. */
   ask<T>(question: (reply: Reply<T>) => void, answer: (value: T) => void): void {

@@ -1,7 +1,7 @@
 /** Reads and checks the parameters of requests: names, quorums, timeouts and page sizes. */
 import { bucketProblem, keyNamesProblem, keyProblem, notOrderedText, parseQuorumArg } from "@kvorum/core";
 import type { KeyNames, QuorumArg } from "@kvorum/core";
-import type { DoorContext } from "./exchange.js";
+import type { DoorContext, Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 import { decodeSegment, parameterOf, parseQuery } from "./target.js";
 import type { Query, Target } from "./target.js";
@@ -56,9 +56,9 @@ export function checkedNames(
 }
 
 /** For a route whose only parameter is `timeout`, and `sort` if it is about a key. */
-export function onlyTimeoutOf(door: DoorContext, { path, query }: Target): number {
+export function onlyTimeoutOf(exchange: Exchange, { path, query }: Target): number {
   const isOfKey = path.length > PLACE_OF_BUCKET + 1 && (path[2] === "kv" || path[2] === "conflicts");
-  return timeoutOf(door, parseQuery(query, isOfKey ? ["sort", "timeout"] : ["timeout"]));
+  return timeoutOf(exchange, parseQuery(query, isOfKey ? ["sort", "timeout"] : ["timeout"]));
 }
 
 export function checkedKey(key: string): string {
@@ -72,14 +72,14 @@ export function checkedKey(key: string): string {
  * is only for reads.
  */
 export function quorumParametersOf(
-  door: DoorContext,
+  exchange: Exchange,
   target: Target,
   bucket: string,
   isRead: boolean,
 ): QuorumParameters {
   const query = parseQuery(target.query, isRead ? READ_PARAMETERS : WRITE_PARAMETERS);
-  checkSloppy(door, query, bucket);
-  return quorumsOf(door, query, bucket);
+  checkSloppy(exchange.door, query, bucket);
+  return quorumsOf(exchange, query, bucket);
 }
 
 /** The node cannot check this: it does not learn whether the request has asked for fallbacks, or has them by default. */
@@ -89,7 +89,8 @@ export function checkSloppy(door: DoorContext, query: Query, bucket: string): vo
 }
 
 /** `bucket` is empty if the request is about several. */
-export function quorumsOf(door: DoorContext, query: Query, bucket: string): QuorumParameters {
+export function quorumsOf(exchange: Exchange, query: Query, bucket: string): QuorumParameters {
+  const { door } = exchange;
   return {
     r: quorumParameter(door, bucket, query, "r"),
     w: quorumParameter(door, bucket, query, "w"),
@@ -97,16 +98,14 @@ export function quorumsOf(door: DoorContext, query: Query, bucket: string): Quor
     local: flag(query, "local", false),
     explain: flag(query, "explain", false),
     siblings: oneOf(query, "siblings", siblingsAnswers, "all"),
-    timeoutMs: timeoutOf(door, query),
+    timeoutMs: timeoutOf(exchange, query),
   };
 }
 
-export function timeoutOf(door: DoorContext, query: Query): number {
-  return wholeNumber(query, "timeout", {
-    least: 1,
-    most: door.limits.requestTimeoutMaxMs,
-    unless: defaultTimeoutMs(door),
-  });
+/** What is left of the request's timeout. */
+export function timeoutOf({ door, waitedMs }: Exchange, query: Query): number {
+  const bounds = { least: 1, most: door.limits.requestTimeoutMaxMs, unless: defaultTimeoutMs(door) };
+  return Math.max(1, wholeNumber(query, "timeout", bounds) - waitedMs);
 }
 
 /** The whole number in parameter `name`, or `unless` if it is missing or empty. */

@@ -18,11 +18,6 @@ export interface Route {
   handle(exchange: Exchange, target: Target): void;
 }
 
-/** For a handler that looks up settings or tables by itself. Requests to the node wait in its intake instead. */
-export function whenCaughtUp(handle: Route["handle"]): Route["handle"] {
-  return (exchange, target) => exchange.door.node.whenCaughtUp(() => exchange.run(() => handle(exchange, target)));
-}
-
 export class Router {
   /** By the number of segments. A fixed segment wins over a variable one, so routes with fewer variables come first. */
   readonly #byLength = new Map<number, { readonly route: Route; readonly pattern: readonly string[] }[]>();

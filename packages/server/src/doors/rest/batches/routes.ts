@@ -20,7 +20,7 @@ function batch(exchange: Exchange, target: Target): void {
   const { door, request } = exchange;
   const { batchOperationsMax, batchBytesMax, batchOperationsAtOnce } = door.limits;
   const query = parseQuery(target.query, ["r", "w", "sloppy", "timeout"]);
-  const quorum = quorumsOf(door, query, "");
+  const quorum = quorumsOf(exchange, query, "");
   refuseHeadersOfOneKey(request.headers);
   const headers = writeHeadersOf(request.headers, door.limits);
   readBody(exchange, batchBytesMax, (body) => {

@@ -9,7 +9,7 @@ import { readDocument } from "../json-body.js";
 import { order, SMALL } from "../keys/key-work.js";
 import { bucketOf, checkedQuorum, timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
-import { whenCaughtUp, type Route } from "../routes.js";
+import type { Route } from "../routes.js";
 import { bucketChange, emptyOrder } from "./schemas.js";
 import { parseQuery } from "../target.js";
 import type { Target } from "../target.js";
@@ -19,7 +19,7 @@ const EXAMPLE = '{"r":"quorum","w":"quorum","conflicts":"siblings"}';
 
 export const bucketRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/buckets", needs: "list", operation: "buckets", handle: list },
-  { method: "GET", path: PATH, needs: "read", operation: "get-bucket", handle: whenCaughtUp(get) },
+  { method: "GET", path: PATH, needs: "read", operation: "get-bucket", handle: get },
   { method: "PUT", path: PATH, needs: "configure", operation: "set-bucket", handle: put },
   { method: "DELETE", path: PATH, needs: ["configure", "write"], operation: "set-bucket", handle: remove },
   { method: "POST", path: `${PATH}/empty`, needs: ["list", "write"], operation: "set-bucket", handle: empty },
@@ -27,7 +27,7 @@ export const bucketRoutes: readonly Route[] = [
 
 function list(exchange: Exchange, { query }: Target): void {
   const { door } = exchange;
-  const timeoutMs = timeoutOf(door, parseQuery(query, ["timeout"]));
+  const timeoutMs = timeoutOf(exchange, parseQuery(query, ["timeout"]));
   exchange.ask<readonly BucketCount[]>(
     (reply) => door.node.listBuckets(timeoutMs, reply),
     (all) => {

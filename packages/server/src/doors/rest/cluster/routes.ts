@@ -66,7 +66,7 @@ function digests(exchange: Exchange, { query }: Target): void {
 
 function risk(exchange: Exchange, { query }: Target): void {
   const { door } = exchange;
-  const timeoutMs = timeoutOf(door, parseQuery(query, ["timeout"]));
+  const timeoutMs = timeoutOf(exchange, parseQuery(query, ["timeout"]));
   exchange.ask<RiskView>(
     (reply) => door.node.risk(timeoutMs, reply),
     (view) => exchange.json(200, view),
@@ -93,7 +93,7 @@ function startRepair(exchange: Exchange, { query }: Target): void {
 function explain(exchange: Exchange, target: Target): void {
   const { door } = exchange;
   const { bucket, key, sort } = keyNamesOf(door, target);
-  const timeoutMs = onlyTimeoutOf(door, target);
+  const timeoutMs = onlyTimeoutOf(exchange, target);
   const { id } = door.node.keyOf(bucket, key, undefined, sort);
   exchange.ask<Explanation>(
     (reply) => door.node.explain(id, timeoutMs, reply),

@@ -69,7 +69,7 @@ function list(exchange: Exchange, target: Target): void {
     deletes: flag(query, "deletes", false),
     order: oneOf(query, "order", conflictOrders, "key"),
   };
-  const timeoutMs = timeoutOf(door, query);
+  const timeoutMs = timeoutOf(exchange, query);
   const state = oneOf(query, "state", inboxStates, "all");
   const asksQuestions = flag(query, "questions", false);
   const keys = keysOf(exchange, timeoutMs);
@@ -92,7 +92,7 @@ function list(exchange: Exchange, target: Target): void {
 function show(exchange: Exchange, target: Target): void {
   const { door } = exchange;
   const name = keyNamesOf(door, target);
-  const timeoutMs = onlyTimeoutOf(door, target);
+  const timeoutMs = onlyTimeoutOf(exchange, target);
   const keys = keysOf(exchange, timeoutMs);
   work(exchange, showConflict(keys, name), (shown) =>
     documents.conflictDocument(door.primitives, withTable(keys, name), shown),
@@ -146,7 +146,7 @@ function history(exchange: Exchange, target: Target): void {
   const query = parseQuery(target.query, ["bucket", "limit", "timeout"]);
   const { bucket } = bucketIn(query);
   const limit = wholeNumber(query, "limit", { least: 1, most: 500, unless: 100 });
-  const keys = keysOf(exchange, timeoutOf(exchange.door, query));
+  const keys = keysOf(exchange, timeoutOf(exchange, query));
   work(exchange, readHistory(keys), (entries) => {
     const isShown = (name: string | null): boolean =>
       name === null ? hasAll(exchange, "list") : exchange.caller.may("list", name);

@@ -18,7 +18,7 @@ export const historyRoutes: readonly Route[] = [
 
 function show(exchange: Exchange, target: Target): void {
   const name = keyNamesOf(exchange.door, target);
-  const timeoutMs = onlyTimeoutOf(exchange.door, target);
+  const timeoutMs = onlyTimeoutOf(exchange, target);
   work(exchange, listOverwritten(keysOf(exchange, timeoutMs), name), (versions) => ({
     ...name,
     versions: versions.map((version) => ({ ...siblingDocument(version), bytes: version.value.length })),

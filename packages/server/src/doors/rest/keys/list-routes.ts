@@ -24,7 +24,7 @@ function keys(exchange: Exchange, target: Target): void {
   const query = parseQuery(target.query, ["prefix", "limit", "cursor", "timeout", "within", "values", "items", "r"]);
   if (flag(query, "values", false)) return entries(exchange, bucket, query);
   const isWanted = (): boolean => !exchange.request.socket.destroyed;
-  const timeoutMs = timeoutOf(door, query);
+  const timeoutMs = timeoutOf(exchange, query);
   const withinMs = wholeNumber(query, "within", { least: 1, most: door.limits.requestTimeoutMaxMs, unless: timeoutMs });
   const page = {
     bucket,
@@ -44,7 +44,7 @@ function entries(exchange: Exchange, bucket: string, query: Query): void {
   const { door, caller } = exchange;
   const refusal = refusalOf(caller, "read", bucket);
   if (refusal !== undefined) throw new ProblemError(refusal, refusalText(refusal, "read"));
-  const { r, timeoutMs } = quorumsOf(door, query, bucket);
+  const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
   const page = { bucket, prefix: prefixOf(door, bucket, query), r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.scan(page, optionsOf(exchange, timeoutMs), reply),
@@ -57,7 +57,7 @@ function range(exchange: Exchange, target: Target): void {
   const query = parseQuery(target.query, ["prefix", "start", "end", "reverse", "limit", "cursor", "r", "timeout"]);
   const { bucket, key, sort } = keyNamesOf(door, target);
   if (sort === undefined) throw new ProblemError("bad-parameter", notOrderedText(bucket));
-  const { r, timeoutMs } = quorumsOf(door, query, bucket);
+  const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
   // An empty parameter is one that a form has left out. No sort key is below an empty end.
   const [prefix, start, end] = ["prefix", "start", "end"].map((name) => query.get(name) || undefined);
   const problem = boundsProblem([prefix, start, end]);

@@ -42,7 +42,7 @@ export const kvRoutes: readonly Route[] = [
 function get(exchange: Exchange, target: Target): void {
   const { door, request } = exchange;
   const names = namesOf(exchange, target);
-  const quorum = quorumParametersOf(door, target, names.bucket, true);
+  const quorum = quorumParametersOf(exchange, target, names.bucket, true);
   const asEnvelope = quorum.explain || wantsEnvelope(request.headers.accept);
   const { id } = door.node.keyOf(names.bucket, names.key, undefined, names.sort);
   const conditions = conditionsOf(request.headers);
@@ -97,7 +97,7 @@ function namesOf(exchange: Exchange, target: Target): KeyNames {
 function writeOf(exchange: Exchange, target: Target): Write {
   const { door, request } = exchange;
   const { bucket, key, sort } = namesOf(exchange, target);
-  const quorum = quorumParametersOf(door, target, bucket, false);
+  const quorum = quorumParametersOf(exchange, target, bucket, false);
   const headers = writeHeadersOf(request.headers, door.limits);
   const { id } = door.node.keyOf(bucket, key, undefined, sort);
   return { id, headers, conditions: conditionsOf(request.headers), quorum };

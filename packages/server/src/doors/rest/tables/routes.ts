@@ -10,7 +10,7 @@ import { NodeFailure } from "../../../node-failure.js";
 import type { Exchange, TableItems } from "../exchange.js";
 import { readDocument } from "../json-body.js";
 import { ProblemError, type ProblemName } from "../problem.js";
-import { whenCaughtUp, type Route } from "../routes.js";
+import type { Route } from "../routes.js";
 import { decodeSegment, parseQuery, type Target } from "../target.js";
 import { tableDocuments } from "./schemas.js";
 
@@ -18,9 +18,9 @@ const PATH = "/v1/tables/:name/items";
 
 // The rights are on the table's name, which may be longer than a bucket's.
 export const tableRoutes: readonly Route[] = [
-  { method: "GET", path: "/v1/tables/:name", needs: "credential", operation: undefined, handle: whenCaughtUp(find) },
-  { method: "GET", path: PATH, needs: "credential", operation: "list", handle: whenCaughtUp(listItems) },
-  { method: "POST", path: PATH, needs: "credential", operation: "batch", handle: whenCaughtUp(putItems) },
+  { method: "GET", path: "/v1/tables/:name", needs: "credential", operation: undefined, handle: find },
+  { method: "GET", path: PATH, needs: "credential", operation: "list", handle: listItems },
+  { method: "POST", path: PATH, needs: "credential", operation: "batch", handle: putItems },
 ];
 
 /** A refusal is not audited: commands ask before they use any name as a bucket's. */

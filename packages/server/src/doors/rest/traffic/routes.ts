@@ -70,7 +70,7 @@ function gather<S extends z.ZodType>(
 ): void {
   const { door } = exchange;
   exchange.ask<ReadonlyMap<string, string>>(
-    (reply) => door.node.doorReports.ask(topic, timeoutOf(door, query), reply),
+    (reply) => door.node.doorReports.ask(topic, timeoutOf(exchange, query), reply),
     (texts) => {
       const reports = [...texts].flatMap(([node, text]) => {
         const report = schema.safeParse(parsed(text));

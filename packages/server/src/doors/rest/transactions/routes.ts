@@ -25,7 +25,7 @@ export const transactionRoutes: readonly Route[] = [
 
 function transact(exchange: Exchange, target: Target): void {
   const { door, request } = exchange;
-  const timeoutMs = timeoutOf(door, parseQuery(target.query, ["timeout"]));
+  const timeoutMs = timeoutOf(exchange, parseQuery(target.query, ["timeout"]));
   const key = idempotencyKeyOf(request.headers["idempotency-key"], door.limits);
   const idempotencyKey = key && ownKey(exchange, key);
   const writer = writerOf(request.headers["kvorum-writer"]);
