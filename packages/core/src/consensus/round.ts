@@ -25,6 +25,8 @@ export interface RoundSetting extends Now {
   /** Between these lies the true time. They differ from `wallMs` only while a clock is in doubt. */
   readonly earliestMs: number;
   readonly latestMs: number;
+  /** Whether a new receipt may look old, because its proposer's time was far behind. Then receipts are dropped only for room. */
+  readonly isAgeInDoubt: boolean;
   readonly nextBallot: () => Ballot;
   /** Of the versions that the round makes. */
   readonly stamp: Stamp;
@@ -142,8 +144,8 @@ export class Round {
   /** The state to propose. Its ballot is that of the last operation. */
   get proposal(): Register {
     const { base } = this;
-    const { receiptsMax, earliestMs } = this.setting;
-    const sinceSeconds = Math.floor((earliestMs - limits.receiptLifeMs) / 1000);
+    const { receiptsMax, earliestMs, isAgeInDoubt } = this.setting;
+    const sinceSeconds = isAgeInDoubt ? 0 : Math.floor((earliestMs - limits.receiptLifeMs) / 1000);
     const { receipts, dropped = base.dropped } = withReceipts(base.receipts, this.#receipts, receiptsMax, sinceSeconds);
     const refusals = withReceipts(base.refusals, this.#refusals, receiptsMax, sinceSeconds).receipts;
     return {

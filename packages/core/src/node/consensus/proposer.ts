@@ -15,6 +15,7 @@ import { bodyIn } from "../../replication/record.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
+import type { ClusterClock } from "../membership/cluster-clock.js";
 import type { Membership } from "../membership/membership.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf } from "../replica/held.js";
@@ -29,6 +30,7 @@ import type { Traceable } from "./tracing.js";
 export interface ProposerOptions {
   readonly environment: Environment;
   readonly membership: Pick<Membership, "stamp">;
+  readonly clusterClock: Pick<ClusterClock, "agreedForMs">;
   readonly buckets: Pick<Buckets, "floorOf" | "isDropped">;
   readonly deleted: Pick<DeletedBuckets, "covers">;
   readonly replica: Pick<Replica, "glance" | "modify">;
@@ -189,6 +191,7 @@ export class Proposer {
       monotonicMs: clock.monotonicMs(),
       earliestMs,
       latestMs,
+      isAgeInDoubt: this.#options.clusterClock.agreedForMs < limits.receiptLifeMs,
       nextBallot: injectedBugs.has("n-counts-per-key") ? countingFrom(tenure, found.ballot) : tenure.nextBallot,
       stamp: membership.stamp(floor > base.stamp ? floor : base.stamp),
       archive: archives.of(key, base),

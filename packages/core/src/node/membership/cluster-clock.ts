@@ -58,6 +58,7 @@ export class ClusterClock implements Clock {
   #followsMachine = true;
   #isOff = false;
   #lastMs = 0;
+  #agreedSinceMs: number;
   #waiting: (() => void)[] | undefined = [];
   /** Whether this node has adopted the time of a member that was already running. */
   wasTold = false;
@@ -68,7 +69,9 @@ export class ClusterClock implements Clock {
     readonly onBack: () => void,
     /** An injected bug: the clocks of other members are ignored. */
     readonly believesMachine = false,
-  ) {}
+  ) {
+    this.#agreedSinceMs = machine.monotonicMs();
+  }
 
   monotonicMs(): number {
     return this.machine.monotonicMs();
@@ -138,6 +141,14 @@ export class ClusterClock implements Clock {
     return heard.sort((a, b) => offsetOf(a) - offsetOf(b)).filter((_, at) => at === 0 || at === heard.length - 1);
   }
 
+  /**
+   * For how long this node has run without hearing of a member whose time is far behind its own. Members can have
+   * different times for as long as no majority of the clocks agrees.
+   */
+  get agreedForMs(): number {
+    return this.machine.monotonicMs() - this.#agreedSinceMs;
+  }
+
   /** False after the start, until the cluster's time was found from other members or the wait for them has ended. */
   get isKnown(): boolean {
     return this.#waiting === undefined;
@@ -183,6 +194,8 @@ export class ClusterClock implements Clock {
     const lateMs = known !== undefined && heardAtMs - known.heardAtMs < LATE_MAX_MS ? known.offsetMs - offsetMs : 0;
     if (lateMs <= 0 || lateMs > LATE_MAX_MS) this.#readings.set(instance, { offsetMs, heardAtMs });
     if (clusterMs > 0) this.#toldMs ??= clusterMs - heardAtMs;
+    const behindMs = heardAtMs + (this.#offsetMs ?? -Infinity) - (clusterMs || wallMs);
+    if (behindMs > limits.clockSkewMaxMs) this.#agreedSinceMs = heardAtMs;
     // A reading that confirms the cluster's time can wait for the next round, which compares all clocks anyway.
     const confirms = this.#isProven && Math.abs(offsetMs - (this.#offsetMs as number)) <= limits.clocksApartMs;
     if (!confirms) this.#judge();

@@ -278,6 +278,28 @@ describe("when the clocks leap ahead", () => {
     setClocks(0);
     expect(r.read("n2", "k")).toEqual({ value: "v", version });
   });
+
+  it.each([
+    ["while the members run", false],
+    ["while the members are down", true],
+  ])("I348: %s, a receipt still lasts for its time, and no longer", (_, areDown) => {
+    const r = new RegisterCluster(3, { gossipIntervalMs: 2_000 });
+    const { cluster } = r;
+    const create = (operation: OperationTag) => r.put("n1", "k", "mine", { ifAbsent: true, operation });
+    cluster.timeline.run(limits.receiptLifeMs);
+    const version = versionOf(create(tag(1)));
+    for (const member of cluster.members.values()) {
+      if (areDown) cluster.kill(member.name);
+      member.skewMs = 30 * 60_000;
+    }
+    if (areDown) for (const name of cluster.members.keys()) cluster.restart(name);
+    cluster.timeline.run(20_000);
+    valueOf(r.put("n2", "k", "other"));
+    expect(versionOf(create(tag(1, 25_000)))).toBe(version);
+    cluster.timeline.run(limits.receiptLifeMs);
+    valueOf(r.put("n2", "k", "other"));
+    expect(codeOf(create(tag(1, 25_000)))).toBe("exists");
+  });
 });
 
 describe("retries", () => {

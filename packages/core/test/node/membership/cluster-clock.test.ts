@@ -263,3 +263,16 @@ it("a delayed message does not make its sender's clock seem slow", () => {
   all.set(0, 3 * SECOND);
   expect(all.error(0)).toBe(0);
 });
+
+it.each([
+  ["is far behind", -YEAR, 0],
+  ["is a little behind", -30 * SECOND, HOUR],
+  ["is ahead", YEAR, HOUR],
+])("I348: agreedForMs after a member has told a time that %s", (_, errorMs, agreedForMs) => {
+  const world = new Clocks(0, 0, 0);
+  const [clock] = world.clocks;
+  world.meet(0, 1, 2);
+  world.nowMs += HOUR;
+  clock.heard(1, { wallMs: EPOCH + world.nowMs, clusterMs: EPOCH + world.nowMs + errorMs });
+  expect(clock.agreedForMs).toBe(agreedForMs);
+});
