@@ -45,6 +45,12 @@ export function findReceipt(receipts: Uint8Array, id: bigint): Receipt | undefin
   return undefined;
 }
 
+export function countOf(receipts: Uint8Array): number {
+  let count = 0;
+  for (let at = 0; at < receipts.length; at = after(receipts, at)) count++;
+  return count;
+}
+
 export function idsIn(receipts: Uint8Array): bigint[] {
   const ids: bigint[] = [];
   for (let at = 0; at < receipts.length; at = after(receipts, at)) ids.push(u64At(receipts, at + ID_AT));
@@ -84,8 +90,7 @@ export function withReceipts(
   countMax: number,
   sinceSeconds: number,
 ): { readonly receipts: Uint8Array; readonly dropped: Place | undefined } {
-  let count = added.length;
-  for (let at = 0; at < receipts.length; at = after(receipts, at)) count++;
+  let count = countOf(receipts) + added.length;
   let from = 0;
   let last = -1;
   for (; from < receipts.length; from = after(receipts, from), count--) {

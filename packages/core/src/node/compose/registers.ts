@@ -7,7 +7,7 @@ import type { Membership } from "../membership/membership.js";
 import { TransferSource, type TransferSourceParts } from "../rebalancing/transfer-source.js";
 import type { ReapTime } from "../tombstones/reap-time.js";
 
-type Parts = Omit<RegistersOptions, "time" | "mergeFrom" | "clusterClock"> &
+type Parts = Omit<RegistersOptions, "time" | "mergeFrom"> &
   TransferSourceParts & { readonly membership: Membership; readonly clock: ClusterClock };
 
 export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
@@ -42,6 +42,5 @@ export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
     suffrage,
     mergeFrom,
     time,
-    clusterClock: parts.clock,
   });
 }

@@ -3,7 +3,7 @@ import { MalformedError } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { Archive } from "../../consensus/archive.js";
-import { checkReceipts, NO_RECEIPTS, receiptsUpTo, type Place } from "../../consensus/receipts.js";
+import { checkReceipts, countOf, NO_RECEIPTS, receiptsUpTo, type Place } from "../../consensus/receipts.js";
 import { decodeRegister, NO_REGISTER, type Register } from "../../consensus/register.js";
 import { bodyIn } from "../../replication/record.js";
 import type { ArchiveSaid, AskArchive } from "../../wire/register-messages.js";
@@ -16,7 +16,7 @@ import type { Gathered, Peers } from "../rpc/peers.js";
 export interface ArchivesOptions {
   readonly environment: Environment;
   readonly peers: Peers;
-  readonly membership: Pick<Membership, "seemsAlive">;
+  readonly membership: Pick<Membership, "seemsAlive" | "ageDoubtMs">;
   readonly placements: Pick<Placements, "of" | "keyOf">;
   readonly replica: Pick<Replica, "glance">;
 }
@@ -60,7 +60,7 @@ export class Archives {
   follow(key: KeyId, before: Register, after: Register): void {
     if (after.dropped === undefined) return;
     const known = this.#take(key);
-    if (this.#hasEnded(after.dropped)) return;
+    if (this.#hasEnded(after.dropped, after.receipts)) return;
     const nowMs = this.#options.environment.clock.monotonicMs();
     const archive = known?.follow(before, after, nowMs) === true ? known : begun(before, after, nowMs);
     this.#keep(key, archive);
@@ -121,9 +121,12 @@ export class Archives {
     peers.gather(others, question, loans.askedAtMs + LOAN_TIMEOUT_MS, () => {}, take);
   }
 
-  /** Whether the receipt is so old that no retry needs it. */
-  #hasEnded({ atSeconds }: Place): boolean {
-    return (atSeconds + 1) * 1000 <= this.#options.environment.clock.wallMs() - limits.receiptLifeMs;
+  /** Whether the dropped receipt is so old that no retry needs it. `kept`: the receipts that its state has after it. */
+  #hasEnded({ atSeconds }: Place, kept?: Uint8Array): boolean {
+    const { environment, membership } = this.#options;
+    if ((atSeconds + 1) * 1000 > environment.clock.wallMs() - limits.receiptLifeMs) return false;
+    // A state with room has dropped it for its age, which no proposer does while it doubts that.
+    return membership.ageDoubtMs === 0 || (kept !== undefined && countOf(kept) < environment.settings.receiptsMax);
   }
 
   #loansOf(archive: Archive): Loans {

@@ -8,14 +8,14 @@ import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { compareTerms, type Ballot } from "../../consensus/ballot.js";
 import type { Answer } from "../../consensus/operation.js";
-import { decodeRegister, NO_REGISTER, type Register } from "../../consensus/register.js";
+import { decodeRegister, hasExpired, NO_REGISTER, type Register } from "../../consensus/register.js";
 import type { Attempt } from "../../consensus/retries.js";
 import { OUTBOX_FULL, Round } from "../../consensus/round.js";
+import { isRecordId } from "../../consensus/transactions/record-id.js";
 import { bodyIn } from "../../replication/record.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
-import type { ClusterClock } from "../membership/cluster-clock.js";
 import type { Membership } from "../membership/membership.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf } from "../replica/held.js";
@@ -29,8 +29,7 @@ import type { Traceable } from "./tracing.js";
 
 export interface ProposerOptions {
   readonly environment: Environment;
-  readonly membership: Pick<Membership, "stamp">;
-  readonly clusterClock: Pick<ClusterClock, "agreedForMs">;
+  readonly membership: Pick<Membership, "stamp" | "ageDoubtMs">;
   readonly buckets: Pick<Buckets, "floorOf" | "isDropped">;
   readonly deleted: Pick<DeletedBuckets, "covers">;
   readonly replica: Pick<Replica, "glance" | "modify">;
@@ -186,12 +185,15 @@ export class Proposer {
     const wallMs = clock.wallMs();
     const outboxes = this.#options.outboxes();
     const { earliestMs, latestMs } = time(wallMs);
+    const isAgeInDoubt = membership.ageDoubtMs > 0;
+    // A transaction's record is its receipt.
+    const isKept = isAgeInDoubt && hasExpired(base.content, earliestMs) && isRecordId(primitives, key.id);
     return new Round(base, {
       wallMs,
       monotonicMs: clock.monotonicMs(),
-      earliestMs,
+      earliestMs: isKept ? 0 : earliestMs,
       latestMs,
-      isAgeInDoubt: this.#options.clusterClock.agreedForMs < limits.receiptLifeMs,
+      isAgeInDoubt,
       nextBallot: injectedBugs.has("n-counts-per-key") ? countingFrom(tenure, found.ballot) : tenure.nextBallot,
       stamp: membership.stamp(floor > base.stamp ? floor : base.stamp),
       archive: archives.of(key, base),

@@ -142,11 +142,12 @@ export class ClusterClock implements Clock {
   }
 
   /**
-   * For how long this node has run without hearing of a member whose time is far behind its own. Members can have
-   * different times for as long as no majority of the clocks agrees.
+   * For how much longer something that a retry needs may look older than it is, because a member with a time far behind
+   * has stamped it. Members can have different times for as long as no majority of the clocks agrees. The doubt lasts
+   * for a receipt's life after this node has heard of such a member, and after its start, before which it heard nothing.
    */
-  get agreedForMs(): number {
-    return this.machine.monotonicMs() - this.#agreedSinceMs;
+  get ageDoubtMs(): number {
+    return Math.max(0, this.#agreedSinceMs + limits.receiptLifeMs - this.machine.monotonicMs());
   }
 
   /** False after the start, until the cluster's time was found from other members or the wait for them has ended. */

@@ -187,6 +187,11 @@ export class Membership {
     return this.#options.clock.wasTold;
   }
 
+  /** While this is above 0, nothing that a retry needs is given up for its age (I348, I373). */
+  get ageDoubtMs(): number {
+    return this.#options.clock.ageDoubtMs;
+  }
+
   /** How far this machine's clock is ahead, if it is too wrong to decide which write is the newest; otherwise 0. */
   get clockOffMs(): number {
     return this.#options.clock.offMs;

@@ -6,11 +6,13 @@ import { stampMs } from "../../base/hlc.js";
 import { isRegister } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { expiryIn } from "../../consensus/register.js";
+import { isRecordId } from "../../consensus/transactions/record-id.js";
 import { HASH_MAX, MARK_MAX, type IndexEntry, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { DeadRecord } from "../../replication/reaping.js";
 import { newestStamp, type ConflictMode } from "../../versions/key-state.js";
 import { possibleRetries } from "../../versions/reapable.js";
 import type { Environment } from "../environment.js";
+import type { Membership } from "../membership/membership.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { Budget } from "../rpc/budget.js";
@@ -27,6 +29,7 @@ export interface FoundDead {
 
 export interface TombstoneScanOptions {
   readonly environment: Environment;
+  readonly membership: Pick<Membership, "ageDoubtMs">;
   readonly storage: Storage;
   readonly replica: Replica;
   readonly states: States;
@@ -102,13 +105,19 @@ export class TombstoneScan {
   }
 
   #take(stored: StoredRecord, search: Search): void {
-    const { environment, replica, states, time } = this.#options;
+    const { environment, membership, replica, states, time } = this.#options;
     const record = replica.decode(stored);
     if (record === undefined || record.incomplete) return;
     const isOfRegister = isRegister(stored.key);
-    if (isOfRegister && (expiryIn(record.body) ?? Infinity) <= time.nowMs) return this.#options.onExpired(stored.key);
-    const dueMs = states.reapableFromMs(record.body);
-    if (dueMs === Infinity) return;
+    const doubtMs = isOfRegister ? membership.ageDoubtMs : 0;
+    if (isOfRegister && (expiryIn(record.body) ?? Infinity) <= time.nowMs) {
+      // Its proposer would keep it, and be asked again at each round.
+      if (doubtMs > 0 && isRecordId(environment.primitives, stored.key)) return;
+      return this.#options.onExpired(stored.key);
+    }
+    const fromMs = states.reapableFromMs(record.body);
+    if (fromMs === Infinity) return;
+    const dueMs = doubtMs > 0 && fromMs > 0 ? Math.max(fromMs, time.nowMs + doubtMs) : fromMs;
     const state = states.decode(record.body);
     const sinceMs = stampMs(newestStamp(state));
     const actors = isOfRegister ? [] : state.vector.lifetimes.map(({ instance }) => instance);

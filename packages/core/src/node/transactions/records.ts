@@ -1,13 +1,12 @@
 /** The records of transactions, as any node reaches them: it begins and decides attempts, and finishes them, also those of other nodes. */
 import { ok, type Outcome } from "../../base/failure.js";
-import { idOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { Answer } from "../../consensus/operation.js";
 import { TRANSACTION_NAME_BYTES, type Attempt, type Verdict } from "../../consensus/transactions/intent.js";
 import { RESOLVE } from "../../consensus/transactions/key-functions.js";
 import { BEGIN, DECIDE, FINISH, REOPEN, SHOW } from "../../consensus/transactions/record-functions.js";
+import { recordIdOf } from "../../consensus/transactions/record-id.js";
 import { ABORTED, decodeRecord, isOfAttempt, recordIn } from "../../consensus/transactions/record.js";
 import type { Decision, Proposal, TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Clock } from "../../ports/clock.js";
@@ -131,7 +130,6 @@ export class Records {
   }
 
   #idOf(name: Uint8Array): Uint8Array {
-    const hex = Array.from(name, (byte) => byte.toString(16).padStart(2, "0")).join("");
-    return idOf(this.primitives, SYSTEM_BUCKET, hex, "consistent");
+    return recordIdOf(this.primitives, name);
   }
 }

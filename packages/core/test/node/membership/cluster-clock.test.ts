@@ -1,5 +1,6 @@
 /** How a node determines the time: it uses its own clock, and corrects it if most other members disagree. */
 import { beforeEach, describe, expect, it } from "vitest";
+import { limits } from "../../../src/base/limits.js";
 import { ClusterClock } from "../../../src/node/membership/cluster-clock.js";
 
 const SECOND = 1_000;
@@ -265,14 +266,14 @@ it("a delayed message does not make its sender's clock seem slow", () => {
 });
 
 it.each([
-  ["is far behind", -YEAR, 0],
-  ["is a little behind", -30 * SECOND, HOUR],
-  ["is ahead", YEAR, HOUR],
-])("I348: agreedForMs after a member has told a time that %s", (_, errorMs, agreedForMs) => {
+  ["is far behind", -YEAR, limits.receiptLifeMs],
+  ["is a little behind", -30 * SECOND, 0],
+  ["is ahead", YEAR, 0],
+])("I348: the doubt of ages after a member has told a time that %s", (_, errorMs, doubtMs) => {
   const world = new Clocks(0, 0, 0);
   const [clock] = world.clocks;
   world.meet(0, 1, 2);
   world.nowMs += HOUR;
   clock.heard(1, { wallMs: EPOCH + world.nowMs, clusterMs: EPOCH + world.nowMs + errorMs });
-  expect(clock.agreedForMs).toBe(agreedForMs);
+  expect(clock.ageDoubtMs).toBe(doubtMs);
 });

@@ -1,0 +1,14 @@
+/** The register that holds a transaction's record: its key is the transaction's name in hexadecimal. */
+import { idOf, kindOfId, namesOf } from "../../base/key-id.js";
+import { SYSTEM_BUCKET } from "../../base/names.js";
+import type { Primitives } from "../../base/primitives.js";
+
+export function recordIdOf(primitives: Primitives, name: Uint8Array): Uint8Array {
+  const hex = Array.from(name, (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return idOf(primitives, SYSTEM_BUCKET, hex, "consistent");
+}
+
+export function isRecordId(primitives: Primitives, id: Uint8Array): boolean {
+  const { bucket, key } = namesOf(primitives, id);
+  return bucket === SYSTEM_BUCKET && kindOfId(id) === "consistent" && /^[0-9a-f]+$/.test(key);
+}
