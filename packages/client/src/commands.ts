@@ -30,6 +30,10 @@ export function checkedKey(bucket: string, named: Key): ItemKey {
   return names;
 }
 
+export function tooLarge(bytes: number, bytesMax: number): ValidationError {
+  return new ValidationError("too-large", `the value is ${bytes} bytes, and the limit is ${bytesMax}`);
+}
+
 export function entryPageOf(items: readonly (ItemKey & { readonly got: Got })[], cursor: string | null): EntryPage {
   return { entries: items.map(({ key, sort, got }) => ({ key, sort, read: new ReadResult(nodeText, got) })), cursor };
 }

@@ -34,6 +34,7 @@ import {
   NO_CONTEXT,
   putCommandOf,
   rangePageOf,
+  tooLarge,
   writeResult,
   type Write,
 } from "./commands.js";
@@ -116,7 +117,7 @@ export class RawClient implements Transport {
       const { context = NO_CONTEXT, contentType = DEFAULT_CONTENT_TYPE } = options;
       const { ttlSeconds, expiresAtMs } = expiryOf(options);
       const address = this.keyOf(bucket, key, options);
-      this.#checkSize(value);
+      this.checkSize(value);
       const write = { value, contentType, ttlSeconds, expiresAtMs, context };
       const { hash } = address;
       const mayGather = options.group && !this.session.isWriting(writtenKeyOf(hash)) && !this.#batched.has(hash);
@@ -276,12 +277,12 @@ export class RawClient implements Transport {
   }
 
   /** Applies the members' limit here, because a member closes the connection of a client that exceeds it. */
-  #checkSize({ length }: Uint8Array): void {
+  checkSize({ length }: Uint8Array): void {
     const { valueBytesMax } = this.ring;
     if (length <= valueBytesMax) return;
     // An operator may have raised the limit in the meantime; the new ring will tell.
     this.session.doubtRing();
-    throw new ValidationError("too-large", `the value is ${length} bytes, and the limit is ${valueBytesMax}`);
+    throw tooLarge(length, valueBytesMax);
   }
 
   #askAnyone<T>(message: Message, accept: (answer: Message) => T | undefined, options: CallOptions): Promise<T> {

@@ -43,9 +43,10 @@ export async function open({
   // Checked before the node starts: if this threw later, the caller would have no object with which to stop the node.
   checkOptions({ timeout, hedge, resolve });
   warnOfUnknown("open()", options, [...nodeOptionNames, "timeout", "hedge", "resolve", "token", "log"]);
-  const node = await keptAlive(runPatiently(openConfigOf(options), log));
+  const config = openConfigOf(options);
+  const node = await keptAlive(runPatiently(config, log));
   const api = guardedApi(node.api, { access: node.access, primitives: node.primitives, token: token?.trim() });
-  return new EmbeddedKvorum({ ...node, api }, { timeout, hedge, resolve });
+  return new EmbeddedKvorum({ ...node, api, valueBytesMax: config.valueBytesMax }, { timeout, hedge, resolve });
 }
 
 async function runPatiently(config: OpenConfig, log: Log): Promise<NodeInProcess> {

@@ -72,6 +72,7 @@ export class Updates<T> {
     const { basis, context, contentType, guessed } = base;
     const given = encoded(this.#versions.codec, value, context);
     const bytes = given instanceof Promise ? await deadline.within("codec", given) : given;
+    this.#versions.transport.checkSize(bytes);
     const expiry = ttl === undefined ? base.expiry : { ttl };
     const send: Send = async (draft, replaced, { timeoutMs: timeout, signal }) => {
       const text = replaced instanceof Uint8Array ? contextText(replaced) : replaced;

@@ -54,7 +54,10 @@ export class Update<T> {
       if (value === undefined)
         throw new ValidationError("bad-value", "the update gave undefined: return the new value, or use delete");
       const contentType = contentTypeOf(registers.codec, held === undefined ? [] : [held]);
-      return after(registers.encoded(value, held?.version, deadline), (bytes) => ({ value, bytes, contentType }));
+      return after(registers.encoded(value, held?.version, deadline), (bytes) => {
+        registers.transport.checkSize(bytes);
+        return { value, bytes, contentType };
+      });
     };
     this.waitsFor = "change";
     try {

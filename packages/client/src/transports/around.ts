@@ -31,6 +31,10 @@ export class TransportAround implements Transport {
     return this.inner.closed;
   }
 
+  checkSize(value: Uint8Array): void {
+    this.inner.checkSize(value);
+  }
+
   get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     return this.inner.get(bucket, key, options);
   }

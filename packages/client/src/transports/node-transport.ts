@@ -16,6 +16,7 @@ import {
   type ClientWatched,
   type WatchQuery,
   Hangup,
+  sharedLimits,
 } from "@kvorum/core/client";
 import { checkTimeout } from "../client-session.js";
 import {
@@ -27,6 +28,7 @@ import {
   NO_CONTEXT,
   putCommandOf,
   rangePageOf,
+  tooLarge,
   writeResult,
 } from "../commands.js";
 import { ClosedError, errorOf, ValidationError } from "../errors.js";
@@ -71,6 +73,8 @@ export interface NodeTransportOptions {
   readonly primitives: Primitives;
   /** Timeout of calls that set none. */
   readonly timeoutMs: number;
+  /** The node's setting, if it is not the default. */
+  readonly valueBytesMax?: number;
   /** Stops the node. */
   readonly close: () => Promise<void>;
 }
@@ -92,6 +96,11 @@ export class NodeTransport implements Transport {
 
   get closed(): AbortSignal {
     return this.#end.signal;
+  }
+
+  checkSize({ length }: Uint8Array): void {
+    const { valueBytesMax = sharedLimits.valueBytesMax } = this.#options;
+    if (length > valueBytesMax) throw tooLarge(length, valueBytesMax);
   }
 
   async get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {

@@ -65,6 +65,8 @@ export interface Transport {
   readonly cluster: string;
   /** Aborted when the transport is closed; then all waiting calls end. */
   readonly closed: AbortSignal;
+  /** For a value that may never be sent, because a later update replaces it. @throws ValidationError if a put would be refused for its size. */
+  checkSize(value: Uint8Array): void;
   get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult>;
   put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult>;
   delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult>;

@@ -142,6 +142,22 @@ test("an update whose value is too large fails alone, and those that wait with i
   ]);
 });
 
+test.each(["available", "consistent"])(
+  "%s: a value that is too large fails though a later one replaces it",
+  async (kind) => {
+    const kv = await fake();
+    const options = { codec: json<string>(), ...PATIENT };
+    const notes = kind === "consistent" ? kv.consistentBucket("notes", options) : kv.bucket("notes", options);
+    const changes = [() => "a", () => "b", () => "x".repeat(2 ** 20), (text = "") => `${text.slice(0, 9)}c`];
+    expect(await Promise.allSettled(changes.map((change) => notes.update("k", change)))).toMatchObject([
+      { value: { value: "a" } },
+      { value: { value: "b" } },
+      { reason: { name: "ValidationError", code: "too-large", effect: "none" } },
+      { value: { value: "bc" } },
+    ]);
+  },
+);
+
 test("an update gets through although a patch follows each of its reads, and keeps the expiry", async () => {
   const node = await startMemoryNode();
   onTestFinished(() => node.close());

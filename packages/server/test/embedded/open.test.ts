@@ -165,3 +165,11 @@ test("an option that is none of Kvorum's gets a warning", async () => {
   await node.close();
   expect(String(await warned)).toContain("open() ignores gossip_interval; did you mean gossipInterval?");
 });
+
+test("an update may be as large as the node's setting allows", async () => {
+  const kv = await open({ data: await folder(), valueBytesMax: "2MiB" });
+  onTestFinished(() => kv.close());
+  const blobs = kv.bucket("blobs", { codec: bytes() });
+  expect((await blobs.update("k", () => new Uint8Array(2 ** 21))).value.length).toBe(2 ** 21);
+  expect(await rejection(blobs.update("k", () => new Uint8Array(2 ** 21 + 1)))).toMatchObject({ code: "too-large" });
+});

@@ -11,6 +11,7 @@ import { Ending } from "./ending.js";
 export interface EmbeddedNode {
   readonly api: EmbeddedApi;
   readonly primitives: Primitives;
+  readonly valueBytesMax: number;
   /** The node's addresses as `host:port`; empty if it does not listen. */
   readonly peerAddress: string;
   readonly httpAddress: string;
@@ -33,12 +34,12 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
 
   /** @internal */
   constructor(node: EmbeddedNode, defaults: ClientDefaults) {
-    const { api, primitives } = node;
+    const { api, primitives, valueBytesMax } = node;
     const timeoutMs = defaults.timeout ?? limits.requestTimeoutMs;
     let onClosed = (): void => {};
     const closed = new Promise<undefined>((resolve) => (onClosed = () => resolve(undefined)));
     const close = (): Promise<void> => node.stop().finally(onClosed);
-    super(stackOver(new NodeTransport({ api, primitives, timeoutMs, close }), timeoutMs), defaults);
+    super(stackOver(new NodeTransport({ api, primitives, valueBytesMax, timeoutMs, close }), timeoutMs), defaults);
     this.#failed = Promise.race([node.failed, node.departed.then(() => undefined), closed]);
     this.#departed = Promise.race([node.departed, node.failed.then(() => undefined), closed]);
     this.address = node.peerAddress === "" ? undefined : node.peerAddress;
