@@ -29,6 +29,11 @@ export function nameOf(bucket: string, named: Key): string {
   return sort === "" ? `${bucket}/${key}` : `${bucket} ${JSON.stringify(String(key))}${sort}`;
 }
 
+/** A key alone and its empty sort key have one name, but a bucket that is not ordered refuses the second. So they share no request. */
+export function hasSort(key: Key): boolean {
+  return typeof key !== "string" && itemKeyOf(key).sort !== undefined;
+}
+
 /** For messages. */
 export function shownKey(bucket: string, named: Key): string {
   return shownNames({ bucket, ...itemKeyOf(named) });

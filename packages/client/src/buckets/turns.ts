@@ -7,10 +7,11 @@ import type { WriteResult } from "../request-options.js";
 import type { Deadline } from "../waits/deadline.js";
 import { SharedWrite, type Draft, type Send } from "./shared-write.js";
 
-/** Updates share their requests only if both fields are equal. */
+/** Updates share their requests only if all fields are equal. */
 export interface Sharing {
   readonly transport: object;
   readonly quorums: string;
+  readonly hasSort: boolean;
 }
 
 interface Waiter {
@@ -30,7 +31,9 @@ class Line {
 
   isNextSharing(sharing: Sharing): boolean {
     const next = this.sharers > 0 ? this.waiting[0]?.sharing : undefined;
-    return next?.transport === sharing.transport && next.quorums === sharing.quorums;
+    return (
+      next?.transport === sharing.transport && next.quorums === sharing.quorums && next.hasSort === sharing.hasSort
+    );
   }
 
   /** Gives the turn to the next update: at once if it can go on from the held write, and otherwise when that has ended. */

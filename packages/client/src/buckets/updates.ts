@@ -1,7 +1,7 @@
 /** The calls that read a key and write it again. Those of one key take turns (turns.ts). */
 import { contextText } from "../context-text.js";
 import { ValidationError } from "../errors.js";
-import { nameOf, type Key } from "../key.js";
+import { hasSort, nameOf, type Key } from "../key.js";
 import type { Basis } from "../merging/recent-reads.js";
 import { Undecided } from "../resolvers/resolver.js";
 import type { Deadline } from "../waits/deadline.js";
@@ -42,7 +42,7 @@ export class Updates<T> {
     deadline: Deadline,
   ): Promise<Resolved<T>> {
     const update = (turn: Turn): Promise<Resolved<T>> => this.#updateNow(key, change, options, deadline, turn);
-    return turns.take(this.#lineOf(key), deadline, this.#sharing(options), update);
+    return turns.take(this.#lineOf(key), deadline, this.#sharing(key, options), update);
   }
 
   touch(key: Key, ttl: number, options: UpdateOptions<T>, deadline: Deadline): Promise<Written | undefined> {
@@ -124,10 +124,10 @@ export class Updates<T> {
   }
 
   /** A traced update shows its own requests, so it shares none. */
-  #sharing({ r, w, sloppy, explain = false }: UpdateOptions<T>): Sharing | undefined {
+  #sharing(key: Key, { r, w, sloppy, explain = false }: UpdateOptions<T>): Sharing | undefined {
     const own = this.#versions.options;
     const quorums = `${r ?? own.r} ${w ?? own.w} ${sloppy ?? own.sloppy}`;
-    return explain === false ? { transport: this.#versions.transport, quorums } : undefined;
+    return explain === false ? { transport: this.#versions.transport, quorums, hasSort: hasSort(key) } : undefined;
   }
 
   async #touchNow(key: Key, ttl: number, options: UpdateOptions<T>, deadline: Deadline): Promise<Written | undefined> {

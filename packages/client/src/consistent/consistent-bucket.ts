@@ -135,7 +135,7 @@ export class ConsistentBucket<T> {
     options: ConsistentUpdateOptions = NO_OPTIONS,
   ): Promise<Versioned<T>> {
     return this.#call("update", key, options, (each, deadline) =>
-      this.#lines.update(key, new Update(this.registers, change, each, deadline)),
+      this.#lines.update(new Update(this.registers, key, change, each, deadline)),
     );
   }
 

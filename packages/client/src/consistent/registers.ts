@@ -10,7 +10,7 @@ import type { ValueSource } from "../buckets/value-lists.js";
 import { decoded, encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import { ConditionFailedError, KvorumError, ValidationError } from "../errors.js";
-import { itemKeyOf, type ItemKey, type Key } from "../key.js";
+import { hasSort, type ItemKey, type Key } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type { PutOptions as RawPutOptions, WriteResult } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
@@ -55,7 +55,7 @@ export class Registers<T> {
 
   /** Whether the bucket shall be ordered, if a call for this key creates it. */
   wantsOrder(key: Key): boolean {
-    return this.options.ordered === true || (typeof key !== "string" && itemKeyOf(key).sort !== undefined);
+    return this.options.ordered === true || hasSort(key);
   }
 
   /** Checks the options of a list, waits until the bucket is consistent, and returns them with the bucket's timeout. */

@@ -5,7 +5,7 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ConditionFailedError, ValidationError } from "../errors.js";
-import { nameOf, type Key } from "../key.js";
+import { hasSort, nameOf } from "../key.js";
 import type { Versioned } from "./options.js";
 import { heldIn } from "./registers.js";
 import { UpdateReservation } from "./reservation.js";
@@ -23,26 +23,26 @@ export class UpdateLines {
   /** By the key's name, in the order of the calls. */
   readonly #lines = new Map<string, Line>();
 
-  update<T>(key: Key, update: Update<T>): Promise<Versioned<T>> {
-    const name = nameOf(update.registers.name, key);
+  update<T>(update: Update<T>): Promise<Versioned<T>> {
+    const name = nameOf(update.registers.name, update.key);
     const line = this.#lines.get(name);
-    if (line === undefined) void this.#run(name, key, [update as Update<unknown>]);
+    if (line === undefined) void this.#run(name, [update as Update<unknown>]);
     else line.push(update as Update<unknown>);
     return update.result;
   }
 
   /** Never rejects. */
-  async #run(name: string, key: Key, line: Line): Promise<void> {
+  async #run(name: string, line: Line): Promise<void> {
     /** How many of the next rounds have one update each. */
     let alone = 0;
     for (let first = line[0]; first !== undefined; first = line[0]) {
       this.#lines.set(name, line);
       // Updates that come during the round must see what was written before their call, so they wait for the next read.
-      const updates = alone-- > 0 ? [first] : [...line];
+      const updates = alone-- > 0 ? [first] : sharersOf(first, line);
       const reservation =
         first.mayReserve && first.losses >= LOSSES_TO_RESERVE ? new UpdateReservation(first.registers) : undefined;
       try {
-        await round(key, first, updates, reservation);
+        await round(first, updates, reservation);
       } catch (error) {
         // A refusal, such as that of a value which is too large, may be the fault of the reservation, or of one of the updates.
         if (error instanceof ValidationError && error.effect === "none" && (reservation || updates.length > 1)) {
@@ -58,9 +58,14 @@ export class UpdateLines {
   }
 }
 
+/** The updates at the head of the line that name their key as the first does. */
+function sharersOf(first: Update<unknown>, line: Line): Line {
+  const end = line.findIndex(({ key }) => hasSort(key) !== hasSort(first.key));
+  return line.slice(0, end < 0 ? undefined : end);
+}
+
 async function round(
-  key: Key,
-  { registers, losses, begunMs }: Update<unknown>,
+  { registers, key, losses, begunMs }: Update<unknown>,
   updates: Line,
   reservation: UpdateReservation | undefined,
 ): Promise<void> {

@@ -4,6 +4,7 @@ import { tell } from "../buckets/found.js";
 import { contentTypeOf } from "../buckets/kept.js";
 import { isThenable } from "../buckets/values.js";
 import { KvorumError, ValidationError, type Wait } from "../errors.js";
+import type { Key } from "../key.js";
 import { after } from "../waits/after.js";
 import type { Deadline } from "../waits/deadline.js";
 import type { ConsistentUpdateOptions, Versioned } from "./options.js";
@@ -31,6 +32,7 @@ export class Update<T> {
 
   constructor(
     readonly registers: Registers<T>,
+    readonly key: Key,
     readonly change: (current: T | undefined) => T | Promise<T>,
     readonly options: ConsistentUpdateOptions,
     readonly deadline: Deadline,

@@ -50,6 +50,32 @@ test.each(["available", "consistent"] as const)("%s: calls at the same time keep
   expect(await bucket.getMany(names)).toMatchObject(names.map((name, at) => ({ ...name, found: { value: at + 2 } })));
 });
 
+test.each(["available", "consistent"] as const)(
+  "%s: updates with an empty sort key count only if it is ordered",
+  async (kind) => {
+    const { kv, [kind]: ordered } = await both();
+    const options = { codec: json<number>() };
+    const plain = kind === "consistent" ? kv.consistentBucket("plain", options) : kv.bucket("plain", options);
+    await plain.put("k", 0);
+    const item = { key: "k", sort: "" };
+    const counted = (bucket: typeof plain, keys: readonly (string | typeof item)[]) =>
+      Promise.all(
+        keys.map((key) =>
+          bucket
+            .update(key, (n = 0) => n + 1)
+            .then(
+              ({ value }) => value,
+              ({ code }) => code,
+            ),
+        ),
+      );
+    expect(await counted(plain, [item])).toEqual(["kind-fixed"]);
+    expect(await counted(plain, ["k", "k", item, "k"])).toEqual([1, 2, "kind-fixed", 3]);
+    expect(await counted(plain, [item, "k", "k", item])).toEqual(["kind-fixed", 4, 5, "kind-fixed"]);
+    expect(await counted(ordered, [item, "k", "k", item, item, "k"])).toEqual([1, 2, 3, 4, 5, 6]);
+  },
+);
+
 test("a range resolves siblings as get does, and its context replaces them", async () => {
   const kv = await fake();
   await kv.configure("tags", { ordered: true });
