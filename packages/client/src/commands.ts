@@ -23,9 +23,9 @@ export const DEFAULT_CONTENT_TYPE = "application/octet-stream";
 export const NO_CONTEXT = new Uint8Array(0);
 
 /** @throws ValidationError for an invalid bucket, key or sort key. */
-export function checkedKey(bucket: string, named: Key): ItemKey {
+export function checkedKey(bucket: string, named: Key, isOrdered?: boolean): ItemKey {
   const names = itemKeyOf(named);
-  const problem = bucketProblem(bucket) ?? keyNamesProblem(names);
+  const problem = bucketProblem(bucket) ?? keyNamesProblem(names, isOrdered);
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
   return names;
 }

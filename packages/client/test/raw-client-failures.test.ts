@@ -195,7 +195,7 @@ describe("an error", () => {
     ["", "k"],
     ["b", ""],
     ["b", "\ud800"],
-    ["b", "k".repeat(limits.keyBytesMax + 1)],
+    ["b", "k".repeat(limits.orderedKeyBytesMax + 1)],
   ])("for bucket %j or key %.20j is thrown before anything is sent", async (bucket, key) => {
     const nodes = await cluster(1);
     const client = await connected(nodes);

@@ -254,7 +254,8 @@ export class NodeTransport implements Transport {
 
   #idOf(bucket: string, named: Key, options: KindOptions): Uint8Array {
     const { api } = this.#options;
-    const { key, sort = api.bucketConfig(bucket).ordered === true ? "" : undefined } = checkedKey(bucket, named);
+    const isOrdered = api.bucketConfig(bucket).ordered === true;
+    const { key, sort = isOrdered ? "" : undefined } = checkedKey(bucket, named, isOrdered);
     return api.keyOf(bucket, key, kindOf(options), sort).id;
   }
 }

@@ -40,12 +40,16 @@ export function sortProblem(sort: string): string | undefined {
   return textProblem("sort key", sort, sharedLimits.sortKeyBytesMax);
 }
 
-/** For a key with or without a sort key. `isOrdered`: its bucket is known to be ordered. */
+/**
+ * For a key with or without a sort key. `isOrdered` is undefined if the caller does not know the bucket. Then only a key that no bucket
+ * takes has a problem, and the node judges the others.
+ */
 export function keyNamesProblem(
   { key, sort }: { readonly key: string; readonly sort?: string | undefined },
-  isOrdered = false,
+  isOrdered?: boolean,
 ): string | undefined {
-  return sort === undefined ? keyProblem(key, isOrdered) : (keyProblem(key, true) ?? sortProblem(sort));
+  if (sort !== undefined) return keyProblem(key, true) ?? sortProblem(sort);
+  return isOrdered === undefined ? keyProblem(key, true) && keyProblem(key) : keyProblem(key, isOrdered);
 }
 
 /** For the prefix, start and end of a range. A bound may be a sort key with a NUL behind it, which is the next text. */

@@ -48,10 +48,11 @@ export function operationFailure(index: number, problem: string, code: FailureCo
   return fail(code, `operation ${index}: ${problem}`);
 }
 
-/** Why a transaction is invalid, judged without reading its keys; undefined if it is valid. */
+/** Why a transaction is invalid, judged without reading its keys; undefined if it is valid. Only a node knows `isOrdered`. */
 export function transactionRefusal(
   operations: readonly Operation[],
   valueBytesMax: number,
+  isOrdered?: (bucket: string) => boolean,
 ): Outcome<never> | undefined {
   const { transactionKeysMax, transactionBytesMax } = sharedLimits;
   if (operations.length === 0 || operations.length > transactionKeysMax)
@@ -59,7 +60,8 @@ export function transactionRefusal(
   const named = new Map<string, number>();
   for (const [index, operation] of operations.entries()) {
     const { bucket, key, sort = "", value } = operation;
-    const problem = bucketProblem(bucket) ?? keyNamesProblem(operation) ?? operationProblem(operation);
+    const problem =
+      bucketProblem(bucket) ?? keyNamesProblem(operation, isOrdered?.(bucket)) ?? operationProblem(operation);
     if (problem !== undefined) return operationFailure(index, problem);
     if (value !== undefined && value.length > valueBytesMax)
       return operationFailure(

@@ -1,7 +1,7 @@
 /** Gives each message from the network to the part that handles it. Client requests are authorized, and member messages validated, first. */
 import { MalformedError } from "../base/bytes.js";
 import { fail, type Outcome } from "../base/failure.js";
-import { firstItemOf, isItem } from "../base/key-id.js";
+import { firstItemOf, isItem, SLASH } from "../base/key-id.js";
 import type { Link } from "../ports/network.js";
 import {
   descriptors,
@@ -244,13 +244,13 @@ export class Dispatcher {
   ): void {
     const { environment, api, fence, buckets } = this.#options;
     const door = from.role === "member" ? "member" : "client";
-    const problem = commandProblem(environment.primitives, command);
+    // A client does not know whether a bucket is ordered. There, a key alone means the empty sort key.
+    const isOrdered = door === "client" && command.id.includes(SLASH) && buckets.configOf(command.id).ordered === true;
+    const problem = commandProblem(environment.primitives, command, isOrdered);
     // A member has checked the command before it forwarded it.
     if (problem !== undefined && door === "member") throw invalid(command, problem);
     if (problem !== undefined) return answer(messageOf(fail("bad-parameter", problem)));
-    // A client does not know whether a bucket is ordered. There, a key alone means the empty sort key.
-    if (door === "client" && buckets.configOf(command.id).ordered === true && !isItem(command.id))
-      command = { ...command, id: firstItemOf(environment.primitives, command.id) };
+    if (isOrdered && !isItem(command.id)) command = { ...command, id: firstItemOf(environment.primitives, command.id) };
     const request = api.request(command.id, {
       door,
       timeoutMs: deadlineMs,

@@ -113,7 +113,7 @@ describe("a command that fails", () => {
     for (const args of [
       ["get", "b/c", "k"],
       ["get", "b", ""],
-      ["put", "b", "k".repeat(1025), "v"],
+      ["put", "b", "k".repeat(4097), "v"],
       ["keys", "ü"],
     ]) {
       const { exit, err } = await kvorum(args);

@@ -2,7 +2,7 @@
 import { MalformedError } from "../../base/bytes.js";
 import { namesOf, SLASH } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { bucketProblem, keyProblem, sortProblem, utf8Length, writerProblem } from "../../base/names.js";
+import { bucketProblem, keyNamesProblem, utf8Length, writerProblem } from "../../base/names.js";
 import { expiresProblem, ttlProblem } from "../../base/ttl.js";
 import type { Primitives } from "../../base/primitives.js";
 import { isCurrentContext } from "../../versions/context-token.js";
@@ -20,8 +20,13 @@ export function isBlindDelete({ value, context }: PutCommand): boolean {
 const ID_BYTES_MAX = limits.bucketBytesMax + 3 + limits.orderedKeyBytesMax + limits.sortKeyBytesMax;
 
 /** Returns a message for people that says what is wrong with the command, or undefined if it is valid. */
-export function commandProblem(primitives: Primitives, command: GetCommand | PutCommand): string | undefined {
-  if (idProblem(primitives, command.id) !== undefined) return namesProblem(primitives, command.id);
+export function commandProblem(
+  primitives: Primitives,
+  command: GetCommand | PutCommand,
+  isOrdered = false,
+): string | undefined {
+  if (idProblem(primitives, command.id, isOrdered) !== undefined)
+    return namesProblem(primitives, command.id, isOrdered);
   if (command.kind === "get") return undefined;
   if (utf8Length(command.contentType) > limits.contentTypeBytesMax) {
     return `the content type is longer than ${limits.contentTypeBytesMax} bytes`;
@@ -45,11 +50,9 @@ function isTouch(bytes: Uint8Array): boolean {
 }
 
 /** Says what is wrong with an id in terms of the bucket and the key, for people. */
-function namesProblem(primitives: Primitives, id: Uint8Array): string {
+function namesProblem(primitives: Primitives, id: Uint8Array, isOrdered: boolean): string {
   if (id.length > ID_BYTES_MAX) return `the key's id is ${id.length} bytes, and the limit is ${ID_BYTES_MAX}`;
   if (!id.includes(SLASH)) return "the key's id is not bucket/key";
   const { bucket, key, sort } = namesOf(primitives, id);
-  return (
-    bucketProblem(bucket) ?? keyProblem(key, sort !== undefined) ?? sortProblem(sort ?? "") ?? "the key is not UTF-8"
-  );
+  return bucketProblem(bucket) ?? keyNamesProblem({ key, sort }, isOrdered) ?? "the key is not UTF-8";
 }

@@ -20,15 +20,15 @@ export interface MessageCheckOptions {
   readonly assignmentsProblem: (records: Uint8Array) => string | undefined;
 }
 
-/** What is wrong with a key's id (`bucket/key` in UTF-8), or undefined. Called for each request between replicas. */
-export function idProblem(primitives: Primitives, id: Uint8Array): string | undefined {
+/** What is wrong with a key's id (`bucket/key` in UTF-8), or undefined. Called for each request between replicas. `isOrdered`: a key alone will get the empty sort key. */
+export function idProblem(primitives: Primitives, id: Uint8Array, isOrdered = false): string | undefined {
   const slash = slashOf(id);
   const keyStart = keyStartOf(id, slash);
   const sortStart = sortStartOf(id);
   const keyEnd = sortStart === 0 ? id.length : sortStart - 1;
   const isKeySized =
     sortStart === 0
-      ? keyEnd - keyStart <= limits.keyBytesMax && !isItem(id)
+      ? keyEnd - keyStart <= (isOrdered ? limits.orderedKeyBytesMax : limits.keyBytesMax) && !isItem(id)
       : keyEnd - keyStart <= limits.orderedKeyBytesMax && id.length - sortStart <= limits.sortKeyBytesMax;
   const isSized = slash > 0 && slash <= limits.bucketBytesMax && keyEnd > keyStart && isKeySized;
   if (!isSized) return `an id of ${id.length} bytes that is not bucket/key`;

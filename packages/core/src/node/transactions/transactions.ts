@@ -106,7 +106,8 @@ export class Transactions {
     const { environment, buckets } = this.#options;
     const problem = writer === undefined ? undefined : writerProblem(writer);
     if (problem !== undefined) return fail("bad-parameter", problem);
-    const refusal = transactionRefusal(operations, environment.settings.valueBytesMax);
+    const isOrdered = (bucket: string): boolean => buckets.config(bucket).ordered === true;
+    const refusal = transactionRefusal(operations, environment.settings.valueBytesMax, isOrdered);
     if (refusal !== undefined) return refusal;
     const ofTable = operations.find((each) => isWrite(each) && isTableBucket(each.bucket));
     if (ofTable !== undefined)
