@@ -17,7 +17,7 @@ import { fake, rejection } from "./support.js";
 
 const numbers = { codec: json<number>(), resolve: resolvers.max<number>() };
 
-test("I445: an embedded node gives a bucket's configuration when it has caught up", async () => {
+test("the embedded transport takes a bucket's configuration from readBucketConfig, not from the node's memory", async () => {
   const { node, primitives, close } = await memoryNode();
   const transport = new NodeTransport({ api: node, primitives, timeoutMs: 60_000, close });
   onTestFinished(() => transport.close());

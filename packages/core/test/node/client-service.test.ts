@@ -61,7 +61,7 @@ test('a client can list keys and conflicts, and an empty cursor or bucket means 
   ]);
 });
 
-test("I445: a client gets a bucket's configuration when the node has caught up", () => {
+test("a client's request for a bucket's configuration goes to readBucketConfig, with its timeout", () => {
   const { api } = fakeNode();
   api.readBucketConfig = (_, timeoutMs, reply) => reply(ok({ ...config, ttl: timeoutMs }));
   expect(ask(api, { kind: "client-bucket", bucket: "b" })).toMatchObject({ value: { ttl: 700 } });
