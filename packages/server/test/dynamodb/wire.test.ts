@@ -1,8 +1,8 @@
 /** The door's protocol: what it answers to requests that no SDK would send, and whom it lets in. */
 import { crc32, gzipSync } from "node:zlib";
 import type { DynamoDB } from "@aws-sdk/client-dynamodb";
-import type { TokenRecord } from "@kvorum/core";
-import { describe, expect, test } from "vitest";
+import { Node, type TokenRecord } from "@kvorum/core";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { openConfigOf } from "../../src/config/open-options.js";
 import { accessKeyOf } from "../../src/dynamodb/access-keys.js";
 import type { NodeInProcess } from "../../src/runtime/running-node.js";
@@ -95,6 +95,22 @@ describe("with tokens", () => {
     );
     return client;
   }
+
+  test("I445: an access key is looked up when the member has caught up", async () => {
+    const credentials = await keyOf("late", ALL);
+    const { access } = doors.nodes[0]!;
+    const behind = [
+      vi.spyOn(access, "holderOf").mockReturnValue(undefined),
+      vi.spyOn(Node.prototype, "isCaughtUp").mockReturnValue(false),
+      vi.spyOn(Node.prototype, "whenCaughtUp").mockImplementation((run) => {
+        catchUp();
+        setImmediate(run);
+      }),
+    ];
+    const catchUp = (): void => behind.forEach((spy) => spy.mockRestore());
+    onTestFinished(catchUp);
+    expect(await doors.client(0, { credentials }).listTables({})).toHaveProperty("TableNames");
+  });
 
   test("I451: only a request that is signed with the secret, lately and as it arrives, is served by any member", async () => {
     const credentials = await keyOf("app", ALL);

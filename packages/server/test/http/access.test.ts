@@ -3,7 +3,7 @@
  * tells nothing else.
  */
 import { once } from "node:events";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { bucketRights, openAccess, type Caller, type Needs, type Right } from "@kvorum/core";
 import { routes } from "../../src/doors/rest/door.js";
 import { openDoor, type Answer, type Harness } from "./harness.js";
@@ -154,4 +154,26 @@ test("what administrators do is in the log, with their names", async () => {
   await ask("DELETE", "/v1/cluster/members/n3", "admin");
   await ask("GET", "/v1/cluster", "admin");
   expect(log).toEqual(["audit admin"]);
+});
+
+test("I445: a token is checked when the node has caught up, but health, metrics and views of the cluster never wait", async () => {
+  let valid = "old";
+  const own = await openDoor({}, 0, {
+    access: { ...access, identify: ({ token }) => (token === valid ? admin : undefined) },
+  });
+  onTestFinished(() => own.door.close());
+  own.node.isCaughtUp = () => false;
+  own.node.whenCaughtUp = (run) => {
+    valid = "new";
+    setImmediate(run);
+  };
+  const statusOf = async (method: string, path: string, token: string): Promise<number> => {
+    valid = "old";
+    return (await own.ask(method, path, { headers: { authorization: `Bearer ${token}` } })).status;
+  };
+  for (const { method, path } of guarded.filter(({ needs }) => needs !== "observe"))
+    expect([path, await statusOf(method, pathOf(path), "old")]).toEqual([path, 401]);
+  expect(await statusOf("GET", "/v1/buckets/b", "new")).toBe(200);
+  for (const path of ["/health/live", "/metrics", "/v1/cluster"])
+    expect([path, await statusOf("GET", path, "old"), valid]).toEqual([path, 200, "old"]);
 });

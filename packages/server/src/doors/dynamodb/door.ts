@@ -64,18 +64,25 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
     exchange.refuseIfStopping();
     if (isProbe) return answerProbe(served, exchange);
     if (target === undefined) throw unknown(String(headers["x-amz-target"] ?? ""));
-    const senderOf = authenticate(served.access, request);
-    readBody(exchange, REQUEST_BYTES_MAX, (arrived) => {
-      const sender = senderOf(arrived);
-      const run = (body: Uint8Array): Promise<object> => {
-        const json = parseBody(body);
-        exchange.asking();
-        return perform(target.run, json, contextOf(served, exchange, sender, { operation: target.name, body }));
-      };
-      const encoding = headers["content-encoding"]?.toLowerCase() ?? "identity";
-      const running = encoding === "identity" ? run(arrived) : unpacked(exchange, encoding, arrived).then(run);
-      running.then((answer) => exchange.succeed(answer)).catch((error: unknown) => exchange.caught(error));
-    });
+    // The member may have missed that the access key was created or revoked (I445).
+    if (served.node.isCaughtUp()) take(served, exchange, target);
+    else served.node.whenCaughtUp(() => exchange.run(() => take(served, exchange, target)));
+  });
+}
+
+function take(served: Served, exchange: Exchange, target: Target): void {
+  const { request } = exchange;
+  const senderOf = authenticate(served.access, request);
+  readBody(exchange, REQUEST_BYTES_MAX, (arrived) => {
+    const sender = senderOf(arrived);
+    const run = (body: Uint8Array): Promise<object> => {
+      const json = parseBody(body);
+      exchange.asking();
+      return perform(target.run, json, contextOf(served, exchange, sender, { operation: target.name, body }));
+    };
+    const encoding = request.headers["content-encoding"]?.toLowerCase() ?? "identity";
+    const running = encoding === "identity" ? run(arrived) : unpacked(exchange, encoding, arrived).then(run);
+    running.then((answer) => exchange.succeed(answer)).catch((error: unknown) => exchange.caught(error));
   });
 }
 

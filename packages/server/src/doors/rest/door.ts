@@ -9,7 +9,6 @@ import { NodeKeys } from "../../inbox/node-keys.js";
 import { backupRoutes } from "./backups/routes.js";
 import { batchRoutes } from "./batches/routes.js";
 import { bucketRoutes } from "./buckets/routes.js";
-import { whenCaughtUp } from "./caught-up.js";
 import { clusterRoutes } from "./cluster/routes.js";
 import { conflictRoutes } from "./conflicts/routes.js";
 import { consoleRoutes } from "./console/routes.js";
@@ -74,10 +73,7 @@ export const routes: readonly Route[] = [
   ...consoleRoutes,
 ];
 
-/** The routes that name a bucket or a table. A transaction looks its buckets up in the node, and waits there. */
-const OF_BUCKETS = /\/:bucket|^\/v1\/(batch|tables\/)/;
-
-const router = new Router(routes.map((route) => (OF_BUCKETS.test(route.path) ? whenCaughtUp(route) : route)));
+const router = new Router(routes);
 
 /** How long the deletion of a bucket waits until its notes and decisions are removed. */
 const FORGET_MS = 1_000;

@@ -6,6 +6,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { everyone, refusalOf, refusalText } from "@kvorum/core";
 import { begin } from "../../http/exchange.js";
 import type { CorsRules } from "../../http/origins.js";
+import { mustWait, whenCaughtUp } from "./caught-up.js";
 import { credentialOf } from "./credentials.js";
 import { Exchange, type DoorContext } from "./exchange.js";
 import { refuseChangedPath } from "./mangled-paths.js";
@@ -40,11 +41,17 @@ export function enter(
   const isGrouped = operation === "get" || operation === "put" || operation === "patch" || operation === "delete";
   begin(Exchange, door, { request, response, operation, isGrouped }, (exchange) => {
     if (!exchange.admitsPage(entry.path, CORS)) return;
-    authorize(exchange, entry);
-    refuseChangedPath(request);
-    if (!isGrouped && operation !== "transaction" && operation !== "batch") refuseConditions(request);
-    step(exchange);
+    if (mustWait(exchange, entry.needs)) whenCaughtUp(exchange, () => admit(exchange, entry, isGrouped, step));
+    else admit(exchange, entry, isGrouped, step);
   });
+}
+
+function admit(exchange: Exchange, entry: Entry, isOfKey: boolean, step: (exchange: Exchange) => void): void {
+  const { request, operation } = exchange;
+  authorize(exchange, entry);
+  refuseChangedPath(request);
+  if (!isOfKey && operation !== "transaction" && operation !== "batch") refuseConditions(request);
+  step(exchange);
 }
 
 /** Only keys have versions. Ignoring a condition would carry out a request that its client did not mean (I382). */
