@@ -82,6 +82,7 @@ async function remove(cli: Cli, name: string, options: RemoveOptions, isShown = 
     const view = await api.remove(name, options);
     if (options.json === true) return await cli.printJson(view);
     await cli.print(isShown || isAsked === "yes" ? removalText(view) : `${movesText(cli, view)}${removalText(view)}`);
+    cli.say(`${printable(name)} is removed. See with status whether its partitions have moved`);
   });
 }
 
