@@ -173,9 +173,13 @@ export class MembershipAdmin {
     const expectedMs = PHASES_MS + Math.ceil((most / limits.backgroundBytesPerSecondMax) * 1_000);
     // A member that has just died does not seem down yet.
     const awaited = rebalancing.waitingFor(after, unknown).filter(({ name }) => name !== lost);
-    const losesWrites = lost !== undefined && this.#losesWrites(lost);
+    const losesWrites = lost !== undefined && this.#losesWrites(lost, []);
     const warnings = this.#warnings(change, moves);
     if (losesWrites) warnings.unshift(lossText(lost));
+    else if (lost !== undefined && this.#losesWrites(lost, unknown))
+      warnings.unshift(
+        `If ${unknown.join(" and ")} ${unknown.length === 1 ? "does" : "do"} not come back either, consistent buckets may lose acknowledged writes that the disk of ${lost} still has.`,
+      );
     const waiting = waitingText(awaited);
     if (waiting !== undefined) warnings.push(waiting.replace(/^the/, "The"));
     return {
@@ -190,10 +194,11 @@ export class MembershipAdmin {
   }
 
   /** Whether a majority of some set of owners would be removed: they alone may have voted for a write (I363). */
-  #losesWrites(name: string): boolean {
+  #losesWrites(name: string, alsoGone: readonly string[]): boolean {
     const { environment, membership, placements, buckets } = this.#options;
     if (![...buckets.kinds.values()].some(isConsistentKind)) return false;
-    const isGone = (owner: string): boolean => owner === name || !membership.memberTable.isCounted(owner);
+    const isGone = (owner: string): boolean =>
+      owner === name || alsoGone.includes(owner) || !membership.memberTable.isCounted(owner);
     for (let partition = 0; partition < environment.identity.partitions; partition++) {
       const owners = placements.of(partition).named.reads;
       if (owners.includes(name) && owners.filter(isGone).length >= majority(owners.length)) return true;

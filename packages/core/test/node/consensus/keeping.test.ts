@@ -116,7 +116,9 @@ test("the removal of a majority of owners needs a flag, and afterwards the rest 
   valueOf(bucket.put("n1", "k", "v"));
   cluster.timeline.run(100);
   for (const name of ["n2", "n3"]) cluster.kill(name);
-  expect(valueOf(cluster.remove("n2", "n1", true)).losesWrites).toBeUndefined();
+  const first = valueOf(cluster.remove("n2", "n1", true));
+  expect(first.losesWrites).toBeUndefined();
+  expect(first.warnings?.[0]).toMatch(/^If n3 does not come back either, consistent buckets may lose/);
   const n1 = cluster.node("n1");
   const plan = cluster.wait<Outcome<ChangeView>>((done) => n1.planChange({ change: "remove", name: "n3" }, done));
   expect(valueOf(plan).losesWrites).toBe(true);
