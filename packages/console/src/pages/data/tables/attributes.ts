@@ -7,6 +7,8 @@ import type { KeyAttribute, Table } from "./types.js";
 type AttributeValue = Readonly<Record<string, unknown>>;
 export type Item = ReadonlyMap<string, AttributeValue>;
 
+const PLAIN_NAME = /^[\p{L}\p{N}_.-]+$/u;
+
 /** The item in the newest version; empty if the key has no version. */
 export function itemIn(siblings: readonly Version[]): Item {
   const newest = siblings.toSorted((a, b) => a.timestamp - b.timestamp).at(-1);
@@ -17,21 +19,29 @@ export function typeOf(value: AttributeValue): string {
   return Object.keys(value)[0] ?? "";
 }
 
-/** Strings have quotes only within a list, a set or a map. Numbers keep all their digits. */
+/** Marks that change the direction of text are escaped: they would turn the brackets and neighbours round, too. */
+function quoted(text: string): string {
+  return JSON.stringify(text).replace(
+    /[\u202a-\u202e\u2066-\u2069]/g,
+    (mark) => `\\u${mark.charCodeAt(0).toString(16)}`,
+  );
+}
+
+/** Strings have quotes only within a list, a set or a map, or if they are blank. Numbers keep all their digits. */
 export function textOf(value: AttributeValue | undefined, isInner = false): string {
   const [type, content] = Object.entries(value ?? {})[0] ?? [];
   switch (type) {
     case undefined:
       return "";
     case "S":
-      return isInner ? JSON.stringify(content) : (content as string);
+      return isInner || (content as string).trim() === "" ? quoted(content as string) : (content as string);
     case "NULL":
       return "null";
     case "L":
       return `[${(content as AttributeValue[]).map((each) => textOf(each, true)).join(", ")}]`;
     case "M": {
       const members = Object.entries(content as Record<string, AttributeValue>);
-      return `{${members.map(([name, each]) => `${name}: ${textOf(each, true)}`).join(", ")}}`;
+      return `{${members.map(([name, each]) => `${PLAIN_NAME.test(name) ? name : quoted(name)}: ${textOf(each, true)}`).join(", ")}}`;
     }
     case "SS":
     case "NS":
