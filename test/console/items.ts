@@ -2,6 +2,13 @@
 import { expect } from "vitest";
 import type { KvorumNode } from "../support/node.js";
 
+/** Sends a request of DynamoDB's API for the table. */
+export async function callTable(node: KvorumNode, operation: string, request: object): Promise<void> {
+  const headers = { "x-amz-target": `DynamoDB_20120810.${operation}` };
+  const body = JSON.stringify({ TableName: "Music", ...request });
+  expect((await fetch(node.dynamodb, { method: "POST", headers, body })).status).toBe(200);
+}
+
 export async function fillItems(node: KvorumNode): Promise<void> {
   expect((await node.http.put("/v1/buckets/orders", '{"ordered":true}')).status).toBe(200);
   const put = async (key: string, sort: string, order: object, writer = "checkout-web", context?: string) => {
@@ -26,14 +33,9 @@ export async function fillItems(node: KvorumNode): Promise<void> {
   await put("mara", "2026-11-30#2210", { total: 48.8, state: "shipped" }, "warehouse", read);
   await put("mara", "2026-11-30#2210", { total: 48.8, state: "cancelled" }, "support-desk", read);
 
-  const call = async (operation: string, request: object): Promise<void> => {
-    const headers = { "x-amz-target": `DynamoDB_20120810.${operation}` };
-    const body = JSON.stringify({ TableName: "Music", ...request });
-    expect((await fetch(node.dynamodb, { method: "POST", headers, body })).status).toBe(200);
-  };
   const types = Object.entries({ artist: "S", track: "N", album: "S" });
   const hash = (AttributeName: string) => ({ AttributeName, KeyType: "HASH" });
-  await call("CreateTable", {
+  await callTable(node, "CreateTable", {
     BillingMode: "PAY_PER_REQUEST",
     AttributeDefinitions: types.map(([AttributeName, AttributeType]) => ({ AttributeName, AttributeType })),
     KeySchema: [hash("artist"), { AttributeName: "track", KeyType: "RANGE" }],
@@ -49,7 +51,7 @@ export async function fillItems(node: KvorumNode): Promise<void> {
     ["Nina Simone", 7, "Feeling Good", "I Put a Spell on You"],
   ] as const) {
     const more = { tags: { SS: ["jazz", "vinyl"] }, stock: { M: { graz: { N: "2" }, online: { BOOL: true } } } };
-    await call("PutItem", {
+    await callTable(node, "PutItem", {
       Item: { artist: { S: artist }, track: { N: `${track}` }, title: { S: title }, album: { S: album }, ...more },
     });
   }

@@ -7,7 +7,7 @@ import { looks, openConsole, useBrowser, type ConsolePage, type Look } from "../
 import { useCluster } from "../support/cluster.js";
 import { kvorum } from "../support/program.js";
 import { until } from "../support/until.js";
-import { fillItems } from "./items.js";
+import { callTable, fillItems } from "./items.js";
 import { race } from "./race.js";
 import { fillShop } from "./shop.js";
 
@@ -328,6 +328,46 @@ test("a table appears by its name, with its definition and its items", async () 
   await page.getByText("all hold the same").waitFor();
   await opened.picture("data-table-item-light");
   await opened.check();
+  await page.context().close();
+});
+
+test("a long attribute name leaves room for the values on a phone, and a deleted table is not shown as a bucket", async () => {
+  const { http } = cluster().node(0);
+  const name = "shippingAddressVerificationStatusUpdatedAt";
+  await callTable(cluster().node(0), "PutItem", {
+    Item: { artist: { S: "Can" }, track: { N: "1" }, [name]: { S: "now" } },
+  });
+  const { buckets } = await http.json<{ buckets: { name: string; table?: string }[] }>("/v1/buckets");
+  const bucket = buckets.find(({ table }) => table === "Music")?.name;
+  const { page } = await openConsole(cluster().node(0), `/data/${bucket}/Can`, "phone");
+  await page.getByRole("link", { name: "1", exact: true }).click();
+  const value = page.locator(".attributes").getByRole("cell", { name: "now" });
+  expect((await value.boundingBox())?.width).toBeGreaterThan(150);
+  await callTable(cluster().node(0), "DeleteTable", {});
+  await page.reload();
+  await page.getByText("This table does not exist any more").waitFor();
+  await page.context().close();
+});
+
+test("a save that fails says whether it may still take effect, and the replicas are asked again", async () => {
+  const { page } = await openConsole(cluster().node(0), "/data/seats/12a");
+  await page.clock.install();
+  await page.reload();
+  await page.getByText("all hold the same").waitFor();
+  const replicas = ["ok", "timeout", "timeout"].map((reply, at) => ({ node: `n${at + 1}`, reply, siblings: [] }));
+  await page.route("**/12a/explain", (route) => route.fulfill({ json: { partition: 7, agree: false, replicas } }));
+  for (const [effect, text] of [
+    ["none", "Nothing was changed: n2 did not answer."],
+    ["unknown", "The change may have been made, or may still be: n2 did not answer."],
+  ] as const) {
+    const json = { type: "urn:kvorum:quorum-not-met", detail: "n2 did not answer", effect };
+    await page.route("**/seats/12a", (route) => route.fulfill({ status: 503, json }));
+    await page.getByRole("button", { name: /^Save/ }).click();
+    await page.getByText(text).waitFor();
+  }
+  // The page's next read fails too.
+  await page.clock.runFor(5_000);
+  await page.getByText("Only 1 replica of partition 7 answered.").waitFor();
   await page.context().close();
 });
 

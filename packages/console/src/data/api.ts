@@ -19,6 +19,14 @@ export class ApiError extends Error {
   }
 }
 
+/** The error of a write, which first says whether the write took effect. */
+export function withEffect(error: unknown): Error {
+  if (!(error instanceof ApiError) || error.problem.effect === undefined) return error as Error;
+  const effect =
+    error.problem.effect === "none" ? "Nothing was changed" : "The change may have been made, or may still be";
+  return new Error(`${effect}: ${error.message}`);
+}
+
 export interface Ask {
   /** Empty values are left out. */
   readonly query?: Readonly<Record<string, string | number | undefined>>;

@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import { linkTo } from "../../app/router.js";
 import { notice } from "../../app/undo.js";
+import { withEffect } from "../../data/api.js";
 import { idOf, type KeyName } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
 import { Icon } from "../../parts/icon.js";
@@ -44,7 +45,7 @@ export function KeyView({ name }: { readonly name: KeyName }) {
       await deleteKey(key);
       await changed();
     } catch (failure) {
-      if (!isOvertaken(failure)) return setError(failure as Error);
+      if (!isOvertaken(failure)) return setError(withEffect(failure));
       setError(new Error("nothing was deleted: the key has changed since it was shown"));
       await look();
     }
@@ -68,7 +69,7 @@ export function KeyView({ name }: { readonly name: KeyName }) {
         )}
       </Loaded>
       {shown !== undefined && <Overwritten shown={shown} changed={changed} />}
-      <Replicas name={name} versions={stored.value?.siblings.map(({ dot }) => dot).join() ?? ""} />
+      <Replicas name={name} of={stored} />
       <TracedRead name={name} />
     </article>
   );

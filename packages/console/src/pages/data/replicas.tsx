@@ -1,26 +1,27 @@
 /** What each replica of a key holds, as it stands on its disk. Those that lack a version are marked. */
 import { get, keyPath } from "../../data/api.js";
 import { idOf, type KeyName } from "../../data/names.js";
-import { useResource } from "../../data/resource.js";
+import { useResource, type Resource } from "../../data/resource.js";
 import type { Explanation } from "../../data/types.js";
 import { Icon } from "../../parts/icon.js";
 import { Loaded } from "../../parts/states.js";
 import { count } from "../../parts/text.js";
 import { clockTime } from "../../parts/time.js";
+import type { StoredKey } from "./types.js";
 
 interface Props {
   readonly name: KeyName;
-  /** Asks again when the key has other versions. */
-  readonly versions: string;
+  /** The read of the key. Asks again when it gives other versions, or begins or ceases to fail. */
+  readonly of: Resource<StoredKey>;
 }
 
 type Replica = Explanation["replicas"][number];
 
-export function Replicas({ name, versions }: Props) {
+export function Replicas({ name, of: { value, error } }: Props) {
   const explanation = useResource(
     (signal) => get<Explanation>(keyPath("kv", name, "explain"), { signal }),
     [idOf(name)],
-    { now: versions },
+    { now: error === undefined ? (value?.siblings.map(({ dot }) => dot).join() ?? "") : "failed" },
   );
   return (
     <section aria-labelledby="replicas">
@@ -39,7 +40,9 @@ function Table({ of: { replicas, agree, partition } }: { readonly of: Explanatio
   return (
     <>
       <p>
-        {isSame ? (
+        {answered.length === 1 && replicas.length > 1 ? (
+          `Only 1 replica of partition ${partition} answered.`
+        ) : isSame ? (
           `${count(answered.length, "replica")} of partition ${partition} answered, and all hold the same.`
         ) : (
           <>

@@ -2,6 +2,7 @@
 import { writeBack, type WrittenValue } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
+import { withEffect } from "../../data/api.js";
 import { useResource } from "../../data/resource.js";
 import { base64Of, Content, isImage } from "../../parts/content.js";
 import { typed } from "../../parts/dialog.js";
@@ -71,7 +72,7 @@ export function ValueEditor({ shown, newest, hold, look, changed }: EditorProps)
       await changed();
     } catch (failure) {
       if (isOvertaken(failure)) await look();
-      else setError(failure as Error);
+      else setError(withEffect(failure));
     }
     setSaving(false);
   };

@@ -25,7 +25,7 @@ export function ItemView({ table, name }: { readonly table: Table; readonly name
       <Loaded of={stored} what="the item">
         {(found) => <Attributes table={table} of={found} />}
       </Loaded>
-      <Replicas name={name} versions={siblings.map(({ dot }) => dot).join()} />
+      <Replicas name={name} of={stored} />
       <TracedRead name={name} />
     </article>
   );
