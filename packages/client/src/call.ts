@@ -40,6 +40,7 @@ export interface Question<T> {
 export interface Asked<T> {
   readonly question: Question<T>;
   readonly timeoutMs: number;
+  readonly isImpatient?: boolean | undefined;
   readonly trace: Pick<RequestTrace, "target" | "retries" | "hedged"> | undefined;
 }
 
@@ -95,6 +96,10 @@ export class Call<T> implements Waiter {
 
   start(): void {
     this.#dispatch(this.asked.timeoutMs);
+  }
+
+  get isImpatient(): boolean {
+    return this.asked.isImpatient === true;
   }
 
   /** The member that was asked last. */

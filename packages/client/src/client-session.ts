@@ -131,11 +131,11 @@ export class ClientSession implements Dispatcher {
   /** Rejects if the call fails. @throws ValidationError for an invalid timeout. */
   ask<T>(question: Question<T>, options: HedgeOptions): Promise<T> {
     const timeoutMs = options.timeoutMs === undefined ? this.#timeoutMs : checkTimeout(options.timeoutMs);
-    const { signal, hedgeMs, trace } = options;
+    const { signal, hedgeMs, trace, isImpatient } = options;
     return new Promise((resolve, reject) => {
       if (this.closed) return reject(new ClosedError());
       if (signal?.aborted === true) return reject(signal.reason);
-      const asked = { question, timeoutMs, trace };
+      const asked = { question, timeoutMs, isImpatient, trace };
       const nowMs = this.nowMs();
       if (signal === undefined && hedgeMs === undefined) this.start(asked, { resolve, reject }, NOBODY, nowMs);
       else this.#startWith(signal, hedgeMs, asked, { resolve, reject });

@@ -31,6 +31,8 @@ export interface ClientPeer {
 export interface Waiter {
   /** Time on the monotonic clock. */
   readonly expiresAtMs: number;
+  /** Whether it expires earlier if the member falls silent. */
+  readonly isImpatient: boolean;
   answered(message: Message): void;
   /**
    * The connection ended. `sent`: the request may have reached the member. `isForeign`: the process at that address speaks another
@@ -45,6 +47,13 @@ export type Ended = (greeted: boolean, waiting: boolean) => void;
 
 /** If a request times out and no byte arrived for this long, the connection is closed. */
 const SILENCE_MS = 500;
+/**
+ * A request may have to wait at its member, so only one that is answered at once tells a slow member from a machine that has died.
+ * This probe is sent when an impatient request has heard nothing for so long. After a further {@link SILENCE_MS}, the member is silent.
+ */
+const PROBE_AFTER_MS = 200;
+/** If two checks are further apart, this process was busy, and the probe's answer may be waiting to be read. */
+const CHECKS_APART_MS = 100;
 
 export class MemberConnection {
   readonly #waiters = new PendingRequests<Waiter>();
@@ -56,6 +65,9 @@ export class MemberConnection {
   readonly #dialledMs: number;
   #bytesSeen = 0;
   #quietSinceMs: number | undefined;
+  #checkedMs = 0;
+  /** For how long no byte has followed the probe; undefined without one. */
+  #probedForMs: number | undefined;
 
   constructor(
     readonly address: Address,
@@ -122,9 +134,14 @@ export class MemberConnection {
     if (!this.#greeted && nowMs - this.#dialledMs >= sharedLimits.helloTimeoutMs)
       return this.destroy("no greeting came");
     const { bytesReceived } = this.#frames.stats;
-    if (this.#quietSinceMs === undefined || bytesReceived !== this.#bytesSeen) this.#quietSinceMs = nowMs;
+    if (this.#quietSinceMs === undefined || bytesReceived !== this.#bytesSeen) {
+      this.#quietSinceMs = nowMs;
+      this.#probedForMs = undefined;
+    }
     this.#bytesSeen = bytesReceived;
-    const expired = this.#waiters.matching((waiter) => waiter.expiresAtMs <= nowMs);
+    const isSilent = nowMs - this.#quietSinceMs >= PROBE_AFTER_MS && this.#probe(nowMs) >= SILENCE_MS;
+    this.#checkedMs = nowMs;
+    const expired = this.#waiters.matching((waiter) => waiter.expiresAtMs <= nowMs || (isSilent && waiter.isImpatient));
     for (const [requestId] of expired) this.#waiters.take(requestId)?.expired();
     if (expired.length > 0 && nowMs - this.#quietSinceMs >= SILENCE_MS)
       this.destroy("requests time out and nothing comes");
@@ -134,6 +151,17 @@ export class MemberConnection {
   /** Closes the connection. Waiting requests fail with `reason`. */
   destroy(reason: string): void {
     this.#frames.destroy(reason);
+  }
+
+  /** Sends a probe if one is needed. Returns for how long it has been waited for. */
+  #probe(nowMs: number): number {
+    if (this.#probedForMs !== undefined)
+      return (this.#probedForMs += Math.min(nowMs - this.#checkedMs, CHECKS_APART_MS));
+    if (!this.greeted || this.#waiters.matching(({ isImpatient }) => isImpatient).length === 0) return 0;
+    // Nobody waits for the answer: any byte will do.
+    const probe = { requestId: this.#waiters.nextId(), deadlineMs: SILENCE_MS, message: { kind: "ring" } } as const;
+    if (this.#frames.send(this.peer.clusterId, probe) === "taken") this.#probedForMs = 0;
+    return 0;
   }
 
   #receive(frame: Frame): void {

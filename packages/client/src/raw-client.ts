@@ -148,11 +148,12 @@ export class RawClient implements Transport {
     // Checked here, because a member closes the connection of a client whose message is too large.
     const refusal = transactionRefusal(operations, this.ring.valueBytesMax);
     if (refusal?.ok === false) throw errorOf(refusal.failure);
-    const { idempotencyKey, reservation } = options;
+    const { idempotencyKey, reservation, affinity } = options;
     const message = { kind: "transact", operations, idempotencyKey, reservation, writer: this.session.writer } as const;
     const isRepeatable = idempotencyKey !== undefined || !operations.some(isWrite);
     const accept = (answer: Message): Transacted | undefined => (answer.kind === "transacted" ? answer : undefined);
-    return this.session.ask({ message, partition: ANY_PARTITION, isRepeatable, accept }, options);
+    const partition = affinity === undefined ? ANY_PARTITION : Math.floor(affinity * this.ring.partitions);
+    return this.session.ask({ message, partition, isForProposer: true, isRepeatable, accept }, options);
   }
 
   /** All watchers of this client stay with one member, where they share their reads, until a request fails. */

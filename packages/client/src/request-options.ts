@@ -13,6 +13,8 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   readonly trace?: { target: string | undefined; retries: number; hedged: boolean } | undefined;
   /** Whether the answer must contain the path of the request. */
   readonly explain?: boolean | undefined;
+  /** Whether the call times out early if its member falls silent. For a caller that then repeats it. */
+  readonly isImpatient?: boolean | undefined;
 }
 
 /** Options of reads. */
@@ -30,6 +32,8 @@ export interface TransactOptions extends CallOptions {
   /** A transaction that writes is only repeated if it has one. */
   readonly idempotencyKey?: string | undefined;
   readonly reservation?: "make" | "use" | undefined;
+  /** From 0 to below 1. Requests with the same number go to the same member, while that answers. */
+  readonly affinity?: number | undefined;
 }
 
 export interface GetOptions

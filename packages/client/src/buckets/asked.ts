@@ -19,6 +19,7 @@ export function readingOf(each: ReadOptions, bucket: BucketDefaults, consistent 
     hedgeMs: hedge ?? bucket.hedge,
     explain: explain !== false,
     consistent,
+    isImpatient: undefined,
   };
 }
 
@@ -56,5 +57,6 @@ export function writingOf(
     own: undefined,
     changes: undefined,
     group: undefined,
+    isImpatient: undefined,
   };
 }

@@ -4,6 +4,7 @@ import { isWrite, sharedLimits, shownNames, type Operation, type Transacted } fr
 import { contentionPauseMs } from "./contention.js";
 import type { ConsistentKinds } from "../consistent/kinds.js";
 import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
+import type { TransactOptions } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
 import { pause } from "../waits/aborts.js";
 import { Deadline } from "../waits/deadline.js";
@@ -38,10 +39,12 @@ export class Transactions {
     let turn: KeyTurn | undefined;
     let isWriter = false;
     const ordered = new Set<string>();
+    // Each member has to find out for itself that a proposer has died. With one coordinator, a transaction waits for that only once.
+    const affinity = Math.random();
     const sender =
       (naming: Naming, reservation?: Reservation): Send =>
       (operations) =>
-        this.#send(operations, deadline, reservation?.naming(operations) ?? naming, ordered);
+        this.#send(operations, deadline, { ...(reservation?.naming(operations) ?? naming), affinity }, ordered);
     try {
       for (let losses = 0; ; losses++) {
         const runBegunMs = performance.now();
@@ -104,13 +107,13 @@ export class Transactions {
   #send(
     operations: readonly Operation[],
     deadline: Deadline,
-    naming: Naming,
+    options: Naming & Pick<TransactOptions, "affinity">,
     ordered: ReadonlySet<string>,
   ): Promise<Transacted> {
     const writes = operations.some(isWrite);
     let send = (): Promise<Transacted> => {
       const timeoutMs = Math.min(deadline.left(writes ? "write" : "read"), this.requestTimeoutMs);
-      return this.transport.transact(operations, { timeoutMs, signal: deadline.ends.signal, ...naming });
+      return this.transport.transact(operations, { timeoutMs, signal: deadline.ends.signal, ...options });
     };
     for (const name of new Set(operations.map(({ bucket }) => bucket))) {
       const inner = send;

@@ -82,9 +82,8 @@ export class RetryingTransport extends TransportAround {
 
   /** The caller gives a transaction that writes its idempotency key. */
   override transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
-    return this.#run(operations.some(isWrite) ? "write" : "read", options, (each) =>
-      this.inner.transact(operations, each),
-    );
+    const wait = operations.some(isWrite) ? "write" : "read";
+    return this.#runWith(wait, { ...options, isImpatient: true }, (each) => this.inner.transact(operations, each));
   }
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {
@@ -143,7 +142,9 @@ export class RetryingTransport extends TransportAround {
   }
 
   #runNow<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, leftMs: number): Promise<T> {
-    (options as { timeoutMs?: number }).timeoutMs = firstAttemptMs(options, Math.max(LEFT_MIN_MS, leftMs));
+    const first: { timeoutMs?: number | undefined; isImpatient?: boolean | undefined } = options;
+    first.timeoutMs = firstAttemptMs(options, Math.max(LEFT_MIN_MS, leftMs));
+    if (options.consistent === true) first.isImpatient = true;
     return run(options).then(
       (value) => {
         this.#window.leave();
@@ -172,7 +173,9 @@ export class RetryingTransport extends TransportAround {
         // The age of an idempotency key of the caller is not known.
         const ageMs = mayHaveArrived && options.attempt === 1 ? spentMs : undefined;
         const lostForMs = options.lostForMs === undefined ? undefined : options.lostForMs + spentMs;
-        return await run({ ...options, timeoutMs: attemptMs(leftMs), attempt: counted, ageMs, lostForMs });
+        // It is patient, so that a member behind a very slow network can still answer.
+        const time = { timeoutMs: attemptMs(leftMs), isImpatient: false };
+        return await run({ ...options, ...time, attempt: counted, ageMs, lostForMs });
       } catch (again) {
         error = again;
       }
@@ -184,7 +187,7 @@ function attemptMs(leftMs: number): number {
   return Math.min(leftMs, Math.max(ATTEMPT_MIN_MS, leftMs / 2));
 }
 
-/** All writes of a register go to one owner. If that is silent, the next one must take over within two seconds. */
+/** All writes of a register go to one owner. If its disk hangs, the next one must take over within two seconds. */
 function firstAttemptMs({ consistent, lostForMs }: Asked, leftMs: number): number {
   if (consistent !== true) return attemptMs(leftMs);
   return Math.min(attemptMs(leftMs), lostForMs === undefined ? ATTEMPT_MIN_MS : TURN_WAIT_MS);

@@ -298,3 +298,15 @@ test.each([1, 2])("a function that reads more than one request holds also succee
   });
   expect([runs, await amounts()]).toEqual([losses + 1, [losses, losses]]);
 });
+
+test("I350: the requests of one transaction ask for one coordinator, and those of the next for another", async () => {
+  const kv = await openFake();
+  onTestFinished(() => kv.close());
+  const counts = kv.consistentBucket("counts", { codec: json<number>() });
+  const transact = vi.spyOn(counts.registers.transport, "transact");
+  const count = () => kv.transaction(async (tx) => tx.put(counts, "k", ((await tx.get(counts, "k")) ?? 0) + 1));
+  await count();
+  await count();
+  const [read, commit, next] = transact.mock.calls.map(([, { affinity }]) => affinity);
+  expect([commit === read, next === read]).toEqual([true, false]);
+});
