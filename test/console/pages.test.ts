@@ -334,12 +334,14 @@ test("a table appears by its name, with its definition and its items", async () 
 test("a long attribute name leaves room for the values on a phone, and a deleted table is not shown as a bucket", async () => {
   const { http } = cluster().node(0);
   const name = "shippingAddressVerificationStatusUpdatedAt";
+  const more = Array.from({ length: 11 }, (_, at) => [`a${at}`, { N: "0" }]);
   await callTable(cluster().node(0), "PutItem", {
-    Item: { artist: { S: "Can" }, track: { N: "1" }, [name]: { S: "now" } },
+    Item: { artist: { S: "Can" }, track: { N: "1" }, [name]: { S: "now" }, ...Object.fromEntries(more) },
   });
   const { buckets } = await http.json<{ buckets: { name: string; table?: string }[] }>("/v1/buckets");
   const bucket = buckets.find(({ table }) => table === "Music")?.name;
   const { page } = await openConsole(cluster().node(0), `/data/${bucket}/Can`, "phone");
+  await page.getByText("These are 12 of 14 attributes").waitFor();
   await page.getByRole("link", { name: "1", exact: true }).click();
   const value = page.locator(".attributes").getByRole("cell", { name: "now" });
   expect((await value.boundingBox())?.width).toBeGreaterThan(150);

@@ -64,10 +64,10 @@ export function withTable(name: KeyName, { name: table, key }: Table, item: Item
 }
 
 /** The key attributes, then those that most of the items have. */
-export function columnsOf({ key }: Table, items: readonly Item[], most: number): string[] {
+export function columnsOf({ key }: Table, items: readonly Item[]): string[] {
   const keys = [...key.hash, ...key.range].map(({ name }) => name);
   const counts = new Map<string, number>();
   for (const item of items) for (const name of item.keys()) counts.set(name, (counts.get(name) ?? 0) + 1);
   const others = [...counts].filter(([name]) => !keys.includes(name)).sort((a, b) => b[1] - a[1]);
-  return [...keys, ...others.map(([name]) => name)].slice(0, most);
+  return [...keys, ...others.map(([name]) => name)];
 }

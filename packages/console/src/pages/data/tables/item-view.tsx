@@ -48,7 +48,7 @@ function Attributes({ table, of: stored }: { readonly table: Table; readonly of:
           </tr>
         </thead>
         <tbody>
-          {columnsOf(table, [item], Infinity).map((name) => (
+          {columnsOf(table, [item]).map((name) => (
             <tr key={name}>
               <th scope="row" class="mono">
                 {name}

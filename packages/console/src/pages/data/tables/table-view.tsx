@@ -93,9 +93,15 @@ function indexInWords({ name, key, projection: { type, attributes }, status }: I
 function Items({ table, entries }: { readonly table: Table; readonly entries: readonly Entry[] }) {
   const { bucket, key: schema } = table;
   const items = entries.map(({ siblings }) => itemIn(siblings));
-  const columns = columnsOf(table, items, COLUMNS_MAX);
+  const all = columnsOf(table, items);
+  const columns = all.slice(0, COLUMNS_MAX);
   return (
     <div class="scroll" tabIndex={0} role="region" aria-label="Table of items">
+      {all.length > COLUMNS_MAX && (
+        <p class="dim">
+          These are {COLUMNS_MAX} of {all.length} attributes. An item's page shows all that it has.
+        </p>
+      )}
       <table class="grid items">
         <thead>
           <tr>
