@@ -135,12 +135,16 @@ export class KvorumNode {
   }
 }
 
-const PORTS_FROM = 10_240;
-/** Below the ports that the system gives to outgoing connections, so that no connection takes the port of a node while it restarts. */
-const PORTS_TO = 32_000;
+/**
+ * A port is free between its choice and its node's start, and while the node is down. So each of Vitest's three workers has ports of
+ * its own. All lie below those of the benchmarks, and those that the system gives to outgoing connections.
+ */
+const PORTS_EACH = 2_300;
+const PORTS_FROM = 10_240 + PORTS_EACH * (Number(process.env["VITEST_POOL_ID"] ?? 0) % 3);
+const PORTS_TO = PORTS_FROM + PORTS_EACH;
 const taken = new Set<number>();
 
-/** A port without a listener. Chosen at random, since tests in other processes choose ports too. */
+/** A port without a listener. Chosen at random, since another run of the tests may choose ports too. */
 export async function freePort(): Promise<number> {
   for (;;) {
     const port = PORTS_FROM + Math.floor(Math.random() * (PORTS_TO - PORTS_FROM));
