@@ -71,3 +71,14 @@ test("a member that is slow, but answers the probe, is waited for", async () => 
   await called;
   expect(first.greeted.length).toBe(1);
 });
+
+test("requests with one affinity go to one member, also while that is the busiest", async () => {
+  const { nodes, inbox, client } = await members(2);
+  const calls = [transact(client), transact(client), transact(client)];
+  for (const call of calls) {
+    const arrival = await inbox.take("transact");
+    expect(arrival.node).toBe(nodes[0]);
+    arrival.reply(TRANSACTED);
+    await call;
+  }
+});
