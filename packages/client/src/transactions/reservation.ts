@@ -4,7 +4,7 @@ import { isWrite, type Operation } from "@kvorum/core/client";
 import type { TransactOptions } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
 
-export type Naming = Pick<TransactOptions, "idempotencyKey" | "reservation">;
+export type Naming = Pick<TransactOptions, "idempotencyKey" | "reservation" | "affinity">;
 
 /** By then the reservation has lapsed. */
 const RELEASE_TIMEOUT_MS = 1_000;
@@ -14,13 +14,17 @@ export class Reservation {
   /** One of the reads, until a write takes their keys over. */
   #unused: Operation | undefined;
 
-  constructor(readonly transport: Transport) {}
+  /** `affinity` keeps its requests at one member, so that only one has to find out that a proposer has died. */
+  constructor(
+    readonly transport: Transport,
+    readonly affinity = Math.random(),
+  ) {}
 
   /** The options of a request that is about to be sent: reads make the reservation, and writes use it. */
   naming(operations: readonly Operation[]): Naming {
     const writes = operations.some(isWrite);
     this.#unused = writes ? undefined : operations[0];
-    return { idempotencyKey: this.#idempotencyKey, reservation: writes ? "use" : "make" };
+    return { idempotencyKey: this.#idempotencyKey, reservation: writes ? "use" : "make", affinity: this.affinity };
   }
 
   /**
@@ -32,6 +36,7 @@ export class Reservation {
     const options = {
       idempotencyKey: this.#idempotencyKey,
       reservation: "use",
+      affinity: this.affinity,
       timeoutMs: RELEASE_TIMEOUT_MS,
     } as const;
     this.transport.transact([{ ...this.#unused, op: "check", ifAbsent: true }], options).catch(() => {});

@@ -4,7 +4,6 @@ import { isWrite, sharedLimits, shownNames, type Operation, type Transacted } fr
 import { contentionPauseMs } from "./contention.js";
 import type { ConsistentKinds } from "../consistent/kinds.js";
 import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
-import type { TransactOptions } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
 import { pause } from "../waits/aborts.js";
 import { Deadline } from "../waits/deadline.js";
@@ -44,13 +43,14 @@ export class Transactions {
     const sender =
       (naming: Naming, reservation?: Reservation): Send =>
       (operations) =>
-        this.#send(operations, deadline, { ...(reservation?.naming(operations) ?? naming), affinity }, ordered);
+        this.#send(operations, deadline, reservation?.naming(operations) ?? { ...naming, affinity }, ordered);
     try {
       for (let losses = 0; ; losses++) {
         const runBegunMs = performance.now();
         const run = new Run({ deadline, closed, ordered, send: sender({}) });
         // Quicker writers could come between its reads and its commit for ever. A reservation makes them wait.
-        const reservation = isWriter && losses >= LOSSES_TO_RESERVE ? new Reservation(this.transport) : undefined;
+        const reservation =
+          isWriter && losses >= LOSSES_TO_RESERVE ? new Reservation(this.transport, affinity) : undefined;
         try {
           if (earlier !== undefined) await run.preload(earlier, sender({}, reservation));
           const commit = sender({ idempotencyKey: randomUUID() }, reservation);
@@ -107,7 +107,7 @@ export class Transactions {
   #send(
     operations: readonly Operation[],
     deadline: Deadline,
-    options: Naming & Pick<TransactOptions, "affinity">,
+    options: Naming,
     ordered: ReadonlySet<string>,
   ): Promise<Transacted> {
     const writes = operations.some(isWrite);

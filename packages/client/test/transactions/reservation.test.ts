@@ -25,8 +25,8 @@ test.each([
   await expect(booking).rejects.toThrow("sold out");
   const [made, used] = transact.mock.calls.slice(-2).map(([, options]) => options);
   expect([made, used]).toMatchObject([
-    { reservation: "make" },
-    { reservation: "use", idempotencyKey: made?.idempotencyKey },
+    { reservation: "make", affinity: expect.any(Number) },
+    { reservation: "use", idempotencyKey: made?.idempotencyKey, affinity: made?.affinity },
   ]);
   await seats.put("free", 9, { ifVersion: (await seats.get("free"))?.version });
 });
