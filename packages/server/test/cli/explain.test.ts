@@ -1,7 +1,7 @@
 /** The conclusions of `explain` from the replicas' answers: which replicas differ, and what a repair would do. */
 import type { Explanation, ReplicaView } from "@kvorum/core";
 import { expect, test } from "vitest";
-import { findings } from "../../src/cli/commands/explain.js";
+import { findings, versionsOf } from "../../src/cli/commands/explain.js";
 
 function replica(node: string, reply: ReplicaView["reply"], ...dots: readonly string[]): ReplicaView {
   const siblings = dots.map((dot) => ({ dot, timestamp: 0, deleted: false }));
@@ -36,4 +36,10 @@ test("if replicas differ, it names for each the versions that it lacks and which
   ]);
   const other = { ...replica("n2", "ok", "a:1"), digest: "other" };
   expect(explained(false, replica("n1", "ok", "a:1"), other)[1]).toContain("different histories");
+});
+
+test("a claim is shown also on a key that never had a value", () => {
+  const register = { version: "0", ballot: "1", voted: true, intent: true };
+  expect(versionsOf({ ...replica("n1", "ok"), register })).toBe("no value (vote, claimed by a transaction)");
+  expect(versionsOf(replica("n1", "not-found"))).toBe("-");
 });

@@ -5,8 +5,8 @@
 import { ok } from "../../base/failure.js";
 import { stampMs } from "../../base/hlc.js";
 import { isRegister } from "../../base/key-id.js";
-import { VersionTexts } from "../../consensus/ballot.js";
-import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
+import { compareBallots, NO_BALLOT, VersionTexts } from "../../consensus/ballot.js";
+import { decodeRegister, isRegisterBody, type Register } from "../../consensus/register.js";
 import { digestOf } from "../../replication/record.js";
 import { formatDot } from "../../versions/actor.js";
 import { versionsOf } from "../../versions/key-state.js";
@@ -97,20 +97,21 @@ export class Explainer {
     }
     const parsed = states.receive(reply.body);
     if (parsed === undefined) return { ...about, reply: "error", digest: null, siblings: [] };
-    const siblings = versionsOf(parsed.state).map(({ dot, stamp, deleted }) => ({
+    const register = isRegisterBody(reply.body) ? decodeRegister(environment.primitives.text, reply.body) : undefined;
+    // A claim or a refused write leaves a record also for a key that never had a value. That is no delete.
+    const isUnwritten = register !== undefined && compareBallots(register.content.version, NO_BALLOT) === 0;
+    const siblings = (isUnwritten ? [] : versionsOf(parsed.state)).map(({ dot, stamp, deleted }) => ({
       dot: formatDot(dot),
       timestamp: stampMs(stamp),
       deleted,
     }));
     const digest = digestOf(environment.primitives, keyHash, reply.body).toString(16).padStart(16, "0");
-    const register = isRegisterBody(reply.body) && { register: this.#registerOf(reply.body, reply.isVote === true) };
-    return { ...about, reply: reply.status === "state" ? "ok" : "error", digest, siblings, ...register };
+    const more = register && { register: this.#registerOf(register, reply.isVote === true) };
+    return { ...about, reply: reply.status === "state" ? "ok" : "error", digest, siblings, ...more };
   }
 
-  #registerOf(body: Uint8Array, voted: boolean): RegisterView {
-    const { primitives, identity } = this.#options.environment;
-    const { ballot, content } = decodeRegister(primitives.text, body);
-    const texts = new VersionTexts(identity.clusterId);
+  #registerOf({ ballot, content }: Register, voted: boolean): RegisterView {
+    const texts = new VersionTexts(this.#options.environment.identity.clusterId);
     return {
       version: texts.format(content.version),
       ballot: texts.format(ballot),

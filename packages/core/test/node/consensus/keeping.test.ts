@@ -47,6 +47,16 @@ test("repair brings a copy and no vote, and leaves the votes of the others", () 
   });
 });
 
+test("explain shows a delete only for a key that had a value", () => {
+  const { cluster, bucket } = clusterOf(3);
+  expect(codeOf(bucket.put("n1", "never", "x", { ifMatch: "any" }))).toBe("condition-failed");
+  valueOf(bucket.put("n1", "once", "x"));
+  valueOf(bucket.put("n1", "once", undefined));
+  cluster.timeline.run(100);
+  expect(bucket.held("never")["n1"]).toMatchObject({ register: { voted: true }, siblings: [] });
+  expect(bucket.held("once")["n1"]).toMatchObject({ siblings: [{ deleted: true }] });
+});
+
 test("a list has every acknowledged key and no deleted one, though an owner has missed both", () => {
   const { cluster, bucket } = clusterOf(3, NO_REPAIR);
   for (const key of ["kept", "deleted"]) valueOf(bucket.put("n1", key, "v"));

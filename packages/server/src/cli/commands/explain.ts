@@ -37,14 +37,19 @@ function rowsOf({ replicas }: Explanation): string[][] {
     replica.status,
     replica.reply,
     replica.digest?.slice(0, DIGEST_LETTERS) ?? "-",
-    replica.siblings.map((sibling) => versionOf(sibling, replica)).join("\n") || "-",
+    versionsOf(replica),
   ]);
 }
 
-function versionOf({ dot, timestamp, deleted }: ReplicaView["siblings"][number], { register }: ReplicaView): string {
-  const version = `${printable(register?.version ?? dot)}${deleted ? " deleted" : ""} ${formatTime(timestamp)}`;
-  if (register === undefined) return version;
-  return `${version} (${register.voted ? "vote" : "copy"}${register.intent ? ", claimed by a transaction" : ""})`;
+export function versionsOf({ siblings, register }: ReplicaView): string {
+  const versions = siblings
+    .map(
+      ({ dot, timestamp, deleted }) =>
+        `${printable(register?.version ?? dot)}${deleted ? " deleted" : ""} ${formatTime(timestamp)}`,
+    )
+    .join("\n");
+  if (register === undefined) return versions || "-";
+  return `${versions || "no value"} (${register.voted ? "vote" : "copy"}${register.intent ? ", claimed by a transaction" : ""})`;
 }
 
 /**
