@@ -4,7 +4,7 @@ import { sharedLimits } from "./limits.js";
 /** Where nodes keep what people have decided about conflicts. It is in no list of buckets, and its own siblings are merged when they are read. */
 export const SYSTEM_BUCKET = "_kvorum";
 
-const TABLE_BUCKET = /^_table\.[\w.-]{3,32}\.[0-9a-f]{12}(?:$|\.)/;
+const TABLE_BUCKET = /^_table\.[\w.-]{3,32}\.[0-9a-f]{12}(?=$|\.)/;
 
 /** The bucket of a table's items. `unique`: twelve random hex digits, so that a name used again inherits nothing. */
 export function tableBucket(table: string, unique: string): string {
@@ -14,6 +14,11 @@ export function tableBucket(table: string, unique: string): string {
 /** Whether the bucket is that of a table, or has its name and a suffix. Only DynamoDB's door writes there (I449). */
 export function isTableBucket(bucket: string): boolean {
   return bucket.startsWith("_") && TABLE_BUCKET.test(bucket);
+}
+
+/** Whether the bucket holds the items of a table. One with a suffix does not. */
+export function isItemsBucket(bucket: string): boolean {
+  return TABLE_BUCKET.exec(bucket)?.[0] === bucket;
 }
 
 const bucketPattern = /^[A-Za-z0-9._-]{1,64}$/;

@@ -1,5 +1,5 @@
 /** Buckets on the left; on the right the keys of one, a key with its value, or what "Find" has found. On a phone they take turns. */
-import { isTableBucket } from "@kvorum/core/checks";
+import { isItemsBucket } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
 import { go, link, nameIn, route } from "../../app/router.js";
@@ -115,8 +115,7 @@ function Chosen({ name, counted, changed }: ChosenProps) {
   if (table !== undefined && key !== "" && sort !== undefined)
     return <ItemView key={idOf(name)} table={table} name={name} />;
   if (table !== undefined) return <TableView table={table} counted={counted} of={key} />;
-  // A name with a suffix is not that of a table's items.
-  if (isTableBucket(bucket) && /\.[0-9a-f]{12}$/.test(bucket))
+  if (isItemsBucket(bucket))
     return <Empty title="This table does not exist any more">A new table of the same name has another address.</Empty>;
   if (key === "") return <BucketView bucket={bucket} counted={counted} config={config} changed={isChanged} />;
   const View = config.ordered === true && sort === undefined ? CollectionView : KeyView;
