@@ -3,6 +3,11 @@
 /** The errors end with advice for programs that use HTTP (`advice` in the server's problem.ts). */
 const HTTP_ADVICE = /; (If-None-Match|GET it,|it is the header|with the same Idempotency-Key).*$/;
 
+/** For a text beside a button that says so. */
+export function withoutTryAgain(detail: string): string {
+  return detail.replace(/; try again$/, "");
+}
+
 export function forPeople(detail: string): string {
   return detail.replace(HTTP_ADVICE, "");
 }

@@ -4,6 +4,7 @@
  */
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { withoutTryAgain } from "../data/for-people.js";
 import { isStale } from "../data/live.js";
 import type { Resource } from "../data/resource.js";
 import { Icon } from "./icon.js";
@@ -39,7 +40,7 @@ export function Trouble({ error, again }: { readonly error: Error; readonly agai
   return (
     <div class="trouble" role="alert">
       <Icon shape="bad" />
-      <span>{sentence(error.message)}</span>
+      <span>{sentence(again === undefined ? error.message : withoutTryAgain(error.message))}</span>
       {again !== undefined && (
         <button type="button" class="link" onClick={again}>
           Try again
