@@ -105,6 +105,7 @@ for (let turn = 0; turn < clusters; turn++) {
   }
   for (const { kv } of [base, recording]) await kv.close();
   for (const each of new Set([base.cluster, cluster])) await each.stop();
+  console.error(`cluster ${turn + 1} of ${clusters} measured`);
 }
 const rows = [...results].map(([call, all]) => ({
   call,
