@@ -6,6 +6,11 @@ import type { Primitives, TextCodec } from "@kvorum/core/client";
 /** Up to this length, a JavaScript loop over ASCII is faster than calling Node's native decoder (measured). */
 const SHORT_TEXT = 24;
 const KEYED_HASH_BYTES = 16;
+/**
+ * So much fits into the first page of the WebAssembly's memory, beside a hasher's state. A longer input would grow the memory, which
+ * detaches its buffer. V8 then throws away all compiled code of the process that uses a typed array, and compiles it with further checks.
+ */
+const PIECE_BYTES = 60 * 1024;
 /** Reused buffer for the input of a hash. Contexts and names are short. */
 const hashed = new Uint8Array(512);
 /** Names of buckets, fields and content types come again and again. Comparing bytes is cheaper than making a string. */
@@ -69,5 +74,11 @@ export function keyedHash(key: Uint8Array, bytes: Uint8Array): Uint8Array {
 /** Asynchronous because it compiles the WebAssembly; the returned functions are synchronous. */
 export async function createPrimitives(): Promise<Primitives> {
   const hashes = await xxhash();
-  return { text: nodeText, hash64: (bytes, seed = 0n) => hashes.h64Raw(bytes, seed), keyedHash };
+  const hash64 = (bytes: Uint8Array, seed = 0n): bigint => {
+    if (bytes.length <= PIECE_BYTES) return hashes.h64Raw(bytes, seed);
+    const hasher = hashes.create64(seed);
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) hasher.update(bytes.subarray(at, at + PIECE_BYTES));
+    return hasher.digest();
+  };
+  return { text: nodeText, hash64, keyedHash };
 }

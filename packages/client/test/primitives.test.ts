@@ -2,9 +2,10 @@
  * The client's primitives match their definitions: UTF-8 like the platform's codecs, XXH64 by its published vectors,
  * SHA-256.
  */
-import { createHash } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import fc from "fast-check";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import xxhash from "xxhash-wasm";
 import { createPrimitives } from "../src/primitives.js";
 
 const primitives = await createPrimitives();
@@ -53,6 +54,17 @@ describe("the hashes", () => {
     expect(primitives.hash64(new Uint8Array(0))).toBe(0xef46db3751d8e999n);
     expect(primitives.hash64(encoder.encode("abc"))).toBe(0x44bc2cf5ad770999n);
     expect(primitives.hash64(encoder.encode("abc"), 1n)).not.toBe(primitives.hash64(encoder.encode("abc")));
+  });
+
+  test("a long input has the hash that it has in one piece, and does not grow the WebAssembly's memory", async () => {
+    const whole = await xxhash();
+    const inputs = [61_440, 61_441, 65_537, 122_880, 1_000_003].map((length) => randomBytes(length));
+    const expected = inputs.map((bytes) => [whole.h64Raw(bytes), whole.h64Raw(bytes, 2n ** 64n - 1n)]);
+    const grow = vi.spyOn(WebAssembly.Memory.prototype, "grow");
+    onTestFinished(() => grow.mockRestore());
+    const hashes = inputs.map((bytes) => [primitives.hash64(bytes), primitives.hash64(bytes, 2n ** 64n - 1n)]);
+    expect(hashes).toEqual(expected);
+    expect(grow).not.toHaveBeenCalled();
   });
 
   test("the keyed hash is the first 16 bytes of SHA-256 over key, bytes and key, in a new array", () => {
