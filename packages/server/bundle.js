@@ -36,7 +36,7 @@ const withoutFolder = {
     // Native code, which must be installed for the machine.
     const refusal = "this file has no engine lmdb: install the package kvorum for it";
     onLoad({ filter: /lmdb-storage\.js$/ }, () => ({
-      contents: `export const openLmdb = async () => { throw new Error(${JSON.stringify(refusal)}); };`,
+      contents: `export const loadLmdb = async () => { throw new Error(${JSON.stringify(refusal)}); }, openLmdb = loadLmdb;`,
     }));
     onLoad({ filter: /console\/folder\.js$/ }, async ({ path }) => {
       const { readConsole } = await import(path);
@@ -54,6 +54,29 @@ const withoutFolder = {
   },
 };
 
+/**
+ * The node gets a file of its own, in which all its modules are one function. V8 compiles the variables of a function as constants. Those of a
+ * module, and imports, it loads and checks at each use, which a request pays for hundreds of times. The node must import its own modules
+ * statically, because esbuild assigns the variables of the others later.
+ */
+const asOneFunction = {
+  format: "cjs",
+  define: { "import.meta.url": "moduleUrl" },
+  banner: {
+    // The command has imported zod already, and `require` would load a second copy.
+    js: `import { createRequire } from "node:module"; import * as zod from "zod";
+const moduleUrl = import.meta.url, module = {}, load = createRequire(moduleUrl), require = (name) => (name === "zod" ? zod : load(name));
+(function () {`,
+  },
+  footer: { js: "})();\nexport const { runNode } = module.exports;" },
+};
+const nodeApart = {
+  name: "node-apart",
+  setup({ onResolve }) {
+    onResolve({ filter: /\/run-node\.js$/ }, () => ({ path: "./node.js", external: true }));
+  },
+};
+
 if (process.argv.includes("--one-file")) {
   const contents = 'import { main } from "./dist/cli/main.js"; await main(process.argv);';
   await build({
@@ -66,12 +89,21 @@ if (process.argv.includes("--one-file")) {
   });
 } else {
   rmSync(pathOf("dist/bundle"), { recursive: true, force: true });
+  const external = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies }).filter(isOutside);
+  await build({
+    ...common,
+    ...asOneFunction,
+    entryPoints: [pathOf("dist/runtime/run-node.js")],
+    outfile: pathOf("dist/bundle/node.js"),
+    external,
+  });
   await build({
     ...common,
     entryPoints: [pathOf("dist/cli/main.js")],
     banner: { js: require },
     outdir: pathOf("dist/bundle"),
     splitting: true,
-    external: Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies }).filter(isOutside),
+    external,
+    plugins: [nodeApart],
   });
 }

@@ -182,6 +182,12 @@ it("npx kvorum in the checkout builds nothing", async () => {
   expect(built()).toBe(before);
 });
 
+it("the node's bundle has no module that is loaded late, whose variables V8 could not take for constants", () => {
+  const bundle = readFileSync(join(root, "packages/server/dist/bundle/node.js"), "utf8");
+  expect(bundle).toContain("function runNode(");
+  expect(bundle.match(/^var init_\w+ = __esm/gm)).toBeNull();
+});
+
 it("the client stays within its size limit", async () => {
   const sizes = JSON.parse(await run(root, tool("size-limit"), "--json")) as { name: string; size: number }[];
   expect(sizes).toHaveLength(2);

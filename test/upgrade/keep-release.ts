@@ -25,7 +25,7 @@ const withoutFolder: Plugin = {
     const replace = (filter: RegExp, contents: string): void => bundler.onLoad({ filter }, () => ({ contents }));
     replace(/server[\\/]dist[\\/]version\.js$/, `export const version = "${version}";`);
     replace(/package-folder\.js$/, `export const packageFolder = new URL("./", import.meta.url);`);
-    replace(/lmdb-storage\.js$/, "export const openLmdb = undefined;");
+    replace(/lmdb-storage\.js$/, "export const loadLmdb = undefined, openLmdb = undefined;");
     replace(/console-folder\.js$/, "export const readConsole = () => [];");
   },
 };

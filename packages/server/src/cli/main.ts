@@ -3,9 +3,6 @@
  * problem document on stdout.
  */
 import { CommanderError, type Command } from "commander";
-import { ConfigError } from "../config/config-error.js";
-import { DataFolderError } from "../data-folder/errors.js";
-import { StorageError } from "../runtime/storage-error.js";
 import { Cli, type Services } from "./cli.js";
 import { CliError, exitCodes, messageOf, problemLine, type ExitCode, type Problem } from "./exit.js";
 import { asTyped } from "./examples.js";
@@ -84,11 +81,13 @@ function endOf(error: unknown, program: Command, args: readonly string[]): End {
   return { exit, line: `${prefix}: ${detail}`, problem: { type, title, detail } };
 }
 
+/** Goes by names, because the bundle of the node has copies of these classes (bundle.js). */
 function foreignEnd(error: unknown): { readonly exit: ExitCode; readonly type: string; readonly title: string } {
-  if (error instanceof ConfigError && !isLateAddress(error.cause)) {
+  const { name, cause } = error instanceof Error ? error : new Error();
+  if (name === "ConfigError" && !isLateAddress(cause)) {
     return { exit: exitCodes.usage, type: "urn:kvorum:configuration", title: "Wrong configuration" };
   }
-  if (error instanceof DataFolderError || error instanceof StorageError) {
+  if (name === "DataFolderError" || name === "StorageError") {
     return { exit: exitCodes.storage, type: "urn:kvorum:storage-fault", title: "Storage fault" };
   }
   return { exit: exitCodes.failed, type: "urn:kvorum:failed", title: "Failed" };

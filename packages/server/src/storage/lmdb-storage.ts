@@ -18,7 +18,7 @@ import {
   type StorageError,
   type StoredRecord,
 } from "@kvorum/core";
-import { open, type RootDatabase } from "lmdb";
+import type { RootDatabase } from "lmdb";
 import { Group, type KeyedWrite, PAGE_BYTES, writesBetween } from "./group.js";
 import { hasMoved, pin, type Pinned } from "../data-folder/pinned.js";
 import { PRIVATE_FOLDER } from "../data-folder/private.js";
@@ -47,10 +47,14 @@ const DATA_FILE = "data.mdb";
 const ABSENT: ReadOutcome = { kind: "absent" };
 const DAMAGED: ReadOutcome = { kind: "damaged" };
 
+/** The package is optional, because it contains native code. */
+export const loadLmdb = (): Promise<typeof import("lmdb")> => import("lmdb");
+
 /**
  * Opens the store in a folder. Rejects with LMDB's error if its files cannot be opened or belong to another program.
  */
 export async function openLmdb(options: LmdbOptions): Promise<Storage> {
+  const { open } = await loadLmdb();
   const path = resolve(options.path);
   await mkdir(path, { recursive: true, ...PRIVATE_FOLDER });
   const db = open<Uint8Array, Buffer>({

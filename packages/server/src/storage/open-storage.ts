@@ -3,6 +3,7 @@ import type { Primitives, Storage } from "@kvorum/core";
 import type { LogStats } from "@kvorum/store";
 import { ConfigError } from "../config/config-error.js";
 import type { Engine } from "../config/engine.js";
+import { loadLmdb, openLmdb } from "./lmdb-storage.js";
 import { openLogStorage } from "./open-log-storage.js";
 
 export interface OpenedStorage {
@@ -24,11 +25,9 @@ export async function loadEngine(engine: Engine): Promise<OpenStorage> {
         const storage = await openLogStorage({ path, primitives });
         return { storage, stats: () => storage.stats() };
       };
-    case "lmdb": {
-      // Its package is optional, because it contains native code.
-      const { openLmdb } = await import("./lmdb-storage.js").catch(notInstalled);
+    case "lmdb":
+      await loadLmdb().catch(notInstalled);
       return async (path) => ({ storage: await openLmdb({ path }) });
-    }
   }
 }
 
