@@ -37,6 +37,7 @@ const CONSISTENT = 2;
 const KEY_END = 0xff;
 /** The bits of an item's hash that depend on its sort key. The other 16 suffice for the largest number of partitions. */
 const ITEM_BITS = (1n << 48n) - 1n;
+const KEY_BITS = ~ITEM_BITS;
 /** Reused by every call: allocating an array for each key would cost more than hashing it. */
 const scratch = new Uint8Array(4096);
 
@@ -143,12 +144,15 @@ export function hashOfId(primitives: Pick<Primitives, "hash64">, id: Uint8Array)
   const hash = primitives.hash64(id);
   const sortStart = sortStartOf(id);
   if (sortStart === 0) return hash;
-  return (primitives.hash64(id.subarray(0, sortStart)) & ~ITEM_BITS) | (hash & ITEM_BITS);
+  // A view of a short id would make V8 move it out of the heap.
+  const isCopied = id.length <= scratch.length;
+  if (isCopied) scratch.set(id);
+  return (primitives.hash64((isCopied ? scratch : id).subarray(0, sortStart)) & KEY_BITS) | (hash & ITEM_BITS);
 }
 
 /** Given an item's hash: the range in which those of all items of its key lie, `to` included. Other keys have hashes there too. */
 export function hashesBeside(hash: bigint): { from: bigint; to: bigint } {
-  return { from: hash & ~ITEM_BITS, to: hash | ITEM_BITS };
+  return { from: hash & KEY_BITS, to: hash | ITEM_BITS };
 }
 
 export function keyIdOfBytes(primitives: Primitives, partitions: number, id: Uint8Array): KeyId {

@@ -53,7 +53,7 @@ const PROGRAM = `
   parentPort.postMessage("${READY}");
   for (let ended = 0; ; ended = (ended + 1) | 0) {
     while (Atomics.load(begun, 0) === ended) Atomics.wait(begun, 0, ended);
-    parentPort.postMessage(commit(...fields));
+    parentPort.postMessage(commit(fields[0], fields[1], fields[2], fields[3]));
   }
 `;
 

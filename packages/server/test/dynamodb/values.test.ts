@@ -15,6 +15,10 @@ describe("I457: numbers are exact decimals", () => {
     ["0042.10", "42.1"],
     ["1.5E2", "150"],
     ["-0", "0"],
+    ["-0.0", "0"],
+    ["-0.05", "-0.05"],
+    ["1.50", "1.5"],
+    ["01.5", "1.5"],
     ["0e125", "0"],
     ["+5", "5"],
     [".5", "0.5"],
@@ -33,6 +37,7 @@ describe("I457: numbers are exact decimals", () => {
     expect(refusal(() => readNumber(`1e${"9".repeat(18)}`))).toContain("overflow");
     expect(refusal(() => readNumber("0.9e-130"))).toContain("underflow");
     expect(refusal(() => readNumber("1".repeat(39)))).toContain("38 significant digits");
+    expect(refusal(() => readNumber(`1.${"1".repeat(38)}`))).toContain("38 significant digits");
     expect(refusal(() => sum(readNumber("1e38"), "1"))).toContain("Number overflow");
     expect(refusal(() => readNumber("0e-131"))).toContain("Number underflow");
     expect(refusal(() => readNumber(`1e${"9".repeat(19)}`))).toContain("cannot be converted");

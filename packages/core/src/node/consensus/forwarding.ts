@@ -1,5 +1,5 @@
 /** Carries an operation to the proposer on another node, and its answer back. */
-import { MalformedError, Reader, Writer } from "../../base/bytes.js";
+import { CopyPool, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { fail } from "../../base/failure.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import type { Answer, RegisterFunction, Seen } from "../../consensus/operation.js";
@@ -42,9 +42,12 @@ export class Forwarding {
   readonly #options: ForwardingOptions;
   readonly #functions = new Map<string, RegisterFunction<unknown>>();
   readonly #heardAtMs = new Map<string, number>();
+  readonly #writer: Writer;
+  readonly #copies = new CopyPool();
 
   constructor(options: ForwardingOptions) {
     this.#options = options;
+    this.#writer = new Writer(options.environment.primitives.text);
   }
 
   define(registerFunction: RegisterFunction<unknown>): void {
@@ -64,18 +67,16 @@ export class Forwarding {
     done: (result: Forwarded) => void,
   ): void {
     const { environment, deadlines, peers, fence, proposers, pace } = this.#options;
-    const { clock, primitives } = environment;
+    const { clock } = environment;
     const { operation, isRetry } = attempt;
     const { insists, deadlineAtMs } = how;
     const sentAtMs = clock.monotonicMs();
-    const writer = new Writer(primitives.text);
-    operation.function.write(writer, operation.argument);
     const ageMs = Math.ceil(sentAtMs - attempt.beganAtMs);
     const message: Propose = {
       kind: "propose",
       id,
       function: operation.function.name,
-      argument: writer.view(),
+      argument: this.#encoded((writer) => operation.function.write(writer, operation.argument)),
       name: operation.name,
       isRetry,
       ageMs,
@@ -151,9 +152,15 @@ export class Forwarding {
         failure: { ...result.failure, effect: isProposed ? "unknown" : "none" },
       };
     if (result.kind === "refused") return result;
-    const writer = result.seen && new Writer(this.#options.environment.primitives.text);
-    if (writer !== undefined) encodeRegister(writer, { ...NO_REGISTER, ...result.seen });
-    return { ...result, seen: writer?.view() ?? NOT_SEEN };
+    const seen = result.seen && this.#encoded((writer) => encodeRegister(writer, { ...NO_REGISTER, ...result.seen }));
+    return { ...result, seen: seen ?? NOT_SEEN };
+  }
+
+  /** A buffer for each message would cost more than the copy. */
+  #encoded(write: (writer: Writer) => void): Uint8Array {
+    this.#writer.reset();
+    write(this.#writer);
+    return this.#copies.copy(this.#writer.view());
   }
 
   #resultOf(member: string, reply: Message | NoReply): Forwarded {

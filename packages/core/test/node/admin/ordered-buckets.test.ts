@@ -59,6 +59,11 @@ describe.each(["ordered", "ordered-consistent"] as const)("an id of the kind %s"
     expect(new Set(items.map(({ partition }) => partition)).size).toBe(1);
     expect(new Set(items.map(({ hash }) => hash)).size).toBe(4);
   });
+
+  test("is there also if its id is very long", () => {
+    const itemOf = (sort: string) => keyIdOf(testPrimitives, 65_536, "b", "k".repeat(4_000), kind, sort);
+    expect(itemOf("s".repeat(1_000)).partition).toBe(itemOf("s").partition);
+  });
 });
 
 test("only an empty bucket becomes ordered, and no other takes a sort key", () => {

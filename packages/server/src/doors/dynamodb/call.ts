@@ -63,6 +63,7 @@ export function contextOf(
     hotKeys: metrics.hotKeys,
     host: headers.host ?? "",
     invocationId: headers["amz-sdk-invocation-id"] as string | undefined,
+    invocation: undefined,
     attempt: attempt === undefined ? undefined : Number(attempt),
   };
 }

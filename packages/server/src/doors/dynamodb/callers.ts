@@ -17,7 +17,10 @@ export interface Sender {
  */
 export function authenticate(access: AccessControl, request: IncomingMessage): (body: Uint8Array) => Sender {
   const { authorization } = request.headers;
-  if (!access.isRequired) return () => ({ caller: everyone, ...signerOf(authorization) });
+  if (!access.isRequired) {
+    const { accessKeyId, region } = signerOf(authorization);
+    return () => ({ caller: everyone, accessKeyId, region });
+  }
   const { memberKey } = access;
   const audited = <T>(check: () => T): T => {
     try {

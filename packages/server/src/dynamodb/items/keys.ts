@@ -8,7 +8,7 @@ import { attributeOf, type AttributeValue, type Item, setAttribute, typeOf } fro
 export const keyMismatch = (): SchemaMismatch =>
   new SchemaMismatch("The provided key element does not match the schema");
 
-export const attributesOf = ({ hash, range }: KeySchema): readonly KeyAttribute[] => hash.concat(range);
+export const attributesOf = ({ hash, range }: KeySchema): readonly KeyAttribute[] => [...hash, ...range];
 
 /** Throws unless `key` has exactly the schema's attributes, with values that a key may have. */
 export function checkKey(schema: KeySchema, key: Item): void {

@@ -90,7 +90,7 @@ function storable(item: Item): Uint8Array {
 /** Throws the errors that do not depend on the stored item. */
 export function planWrite(table: Table, request: WriteRequest): PlannedWrite {
   const { action, condition, update, returns, showsFailed, isMetered } = request;
-  const indexes = table.localIndexes.concat(table.globalIndexes);
+  const indexes = [...table.localIndexes, ...table.globalIndexes];
   const given = request.action === "put" ? request.item : request.key;
   const encoded = storable(given);
   if (action === "put") {

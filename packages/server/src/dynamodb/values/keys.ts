@@ -32,8 +32,9 @@ export function keyValueOf(text: string, type: KeyType): KeyValue {
 
 export const KEY_BYTES_MAX = { hash: PARTITION_KEY_BYTES_MAX, range: SORT_KEY_BYTES_MAX };
 
+const LONE_SURROGATE = /\p{Surrogate}/u;
 /** UTF-8 cannot tell lone surrogates apart, so two such keys would name one item. */
-const hasLoneSurrogate = ({ S }: KeyValue): boolean => S !== undefined && /\p{Surrogate}/u.test(S);
+const hasLoneSurrogate = ({ S }: KeyValue): boolean => S !== undefined && LONE_SURROGATE.test(S);
 
 /** Whether {@link checkKeyValue} accepts the value. */
 export function isKeyValue(value: KeyValue, role: keyof KeySchema): boolean {

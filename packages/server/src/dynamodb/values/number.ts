@@ -3,7 +3,7 @@ import Big from "big.js";
 import { echo, invalid } from "../errors.js";
 import { NUMBER_DIGITS_MAX, NUMBER_EXPONENT_MAX, NUMBER_EXPONENT_MIN } from "../limits.js";
 
-const CANONICAL_INTEGER = /^(?:0|-?[1-9]\d{0,37})$/;
+const CANONICAL = /^(?:0|-?[1-9]\d*|-?(?:0|[1-9]\d*)\.\d*[1-9])$/;
 const DECIMAL = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
 const ZERO = 48;
 const OVERFLOW = "Number overflow. Attempting to store a number with magnitude larger than supported range";
@@ -11,7 +11,7 @@ const UNDERFLOW = "Number underflow. Attempting to store a number with magnitude
 
 /** The canonical text of a number. Throws if the text is no number, or cannot be stored exactly. */
 export function readNumber(text: string): string {
-  if (CANONICAL_INTEGER.test(text)) return text;
+  if (text.length <= NUMBER_DIGITS_MAX && CANONICAL.test(text)) return text;
   const [, sign, whole = "", fraction = "", exponent = "0"] = DECIMAL.exec(text) ?? [];
   if (sign === undefined || Math.abs(Number(exponent)) >= 2 ** 63) {
     throw invalid(`The parameter cannot be converted to a numeric value${text === "" ? "" : `: ${echo(text)}`}`);

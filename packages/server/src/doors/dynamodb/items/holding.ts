@@ -20,6 +20,7 @@ export type Calling = Pick<
   | "options"
   | "accessKeyId"
   | "invocationId"
+  | "invocation"
   | "attempt"
   | "operation"
   | "body"

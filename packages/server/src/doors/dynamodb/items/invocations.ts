@@ -10,17 +10,12 @@ import type { Calling } from "./holding.js";
  */
 const ATTEMPT_MS = 65_000;
 
-const names = new WeakMap<Calling, bigint>();
-
 /** The same for all attempts of a call. A call without an invocation id gets a new one, for the door's own retries. */
 export function invocationOf(context: Calling): bigint {
-  let name = names.get(context);
-  if (name === undefined) {
-    const { primitives, accessKeyId, invocationId = randomUUID(), operation, body } = context;
-    name = primitives.hash64(body, primitives.hash64(Buffer.from(`${accessKeyId} ${invocationId} ${operation}`)));
-    names.set(context, name);
-  }
-  return name;
+  if (context.invocation !== undefined) return context.invocation;
+  const { primitives, accessKeyId, invocationId = randomUUID(), operation, body } = context;
+  const seed = primitives.hash64(Buffer.from(`${accessKeyId} ${invocationId} ${operation}`));
+  return (context.invocation = primitives.hash64(body, seed));
 }
 
 /** `step` tells the writes of one request apart, which may be of the same item. */
