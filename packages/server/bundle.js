@@ -15,6 +15,7 @@ const { dependencies, optionalDependencies, peerDependencies, version } = manife
 /** Small packages of the command line: finding them would take longer than most commands run. */
 const inside = ["commander", "picocolors", "cli-table3"];
 const isOutside = (name) => !name.startsWith("@kvorum/") && !inside.includes(name);
+const external = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies }).filter(isOutside);
 
 const common = {
   bundle: true,
@@ -55,27 +56,23 @@ const withoutFolder = {
 };
 
 /**
- * The node gets a file of its own, in which all its modules are one function. V8 compiles the variables of a function as constants. Those of a
- * module, and imports, it loads and checks at each use, which a request pays for hundreds of times. The node must import its own modules
- * statically, because esbuild assigns the variables of the others later.
+ * Makes all modules of the node one function. V8 compiles the variables of a function as constants. Those of a module, and imports, it loads and
+ * checks at each use. The node must import its own modules statically, because esbuild assigns the variables of the others later.
  */
-const asOneFunction = {
-  format: "cjs",
-  define: { "import.meta.url": "moduleUrl" },
-  banner: {
-    // The command has imported zod already, and `require` would load a second copy.
-    js: `import { createRequire } from "node:module"; import * as zod from "zod";
-const moduleUrl = import.meta.url, module = {}, load = createRequire(moduleUrl), require = (name) => (name === "zod" ? zod : load(name));
-(function () {`,
+const nodeAsOneFunction = (plugins = []) => ({
+  name: "node-as-one-function",
+  setup({ onLoad }) {
+    onLoad({ filter: /runtime[\\/]run-node\.js$/ }, async ({ path }) => {
+      const define = { "import.meta.url": "moduleUrl" };
+      const options = { ...common, entryPoints: [path], format: "cjs", external, define, plugins, write: false };
+      const [{ text }] = (await build(options)).outputFiles;
+      // The command imports zod too, and `require` would load a second copy.
+      const body = text.replaceAll('require("zod")', "zod");
+      const head = 'import * as zod from "zod"; const module = {}, moduleUrl = import.meta.url;';
+      return { contents: `${head} (function () {\n${body}})(); export const { runNode } = module.exports;` };
+    });
   },
-  footer: { js: "})();\nexport const { runNode } = module.exports;" },
-};
-const nodeApart = {
-  name: "node-apart",
-  setup({ onResolve }) {
-    onResolve({ filter: /\/run-node\.js$/ }, () => ({ path: "./node.js", external: true }));
-  },
-};
+});
 
 if (process.argv.includes("--one-file")) {
   const contents = 'import { main } from "./dist/cli/main.js"; await main(process.argv);';
@@ -85,18 +82,10 @@ if (process.argv.includes("--one-file")) {
     banner: { js: `#!/usr/bin/env node\n${require}` },
     outfile: pathOf("dist/kvorum.mjs"),
     minify: true,
-    plugins: [withoutFolder],
+    plugins: [withoutFolder, nodeAsOneFunction([withoutFolder])],
   });
 } else {
   rmSync(pathOf("dist/bundle"), { recursive: true, force: true });
-  const external = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies }).filter(isOutside);
-  await build({
-    ...common,
-    ...asOneFunction,
-    entryPoints: [pathOf("dist/runtime/run-node.js")],
-    outfile: pathOf("dist/bundle/node.js"),
-    external,
-  });
   await build({
     ...common,
     entryPoints: [pathOf("dist/cli/main.js")],
@@ -104,6 +93,6 @@ if (process.argv.includes("--one-file")) {
     outdir: pathOf("dist/bundle"),
     splitting: true,
     external,
-    plugins: [nodeApart],
+    plugins: [nodeAsOneFunction()],
   });
 }

@@ -4,7 +4,16 @@
  */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -183,9 +192,11 @@ it("npx kvorum in the checkout builds nothing", async () => {
 });
 
 it("the node's bundle has no module that is loaded late, whose variables V8 could not take for constants", () => {
-  const bundle = readFileSync(join(root, "packages/server/dist/bundle/node.js"), "utf8");
-  expect(bundle).toContain("function runNode(");
-  expect(bundle.match(/^var init_\w+ = __esm/gm)).toBeNull();
+  const folder = join(root, "packages/server/dist/bundle");
+  const name = readdirSync(folder).find((each) => each.startsWith("run-node-"));
+  const bundle = readFileSync(join(folder, String(name)), "utf8");
+  expect(bundle.match(/^ +async function runNode\d*\(/gm)).toHaveLength(1);
+  expect(bundle.match(/var init_\w+ = __esm/g)).toBeNull();
 });
 
 it("the client stays within its size limit", async () => {
