@@ -81,7 +81,7 @@ function endOf(error: unknown, program: Command, args: readonly string[]): End {
   return { exit, line: `${prefix}: ${detail}`, problem: { type, title, detail } };
 }
 
-/** Goes by names, because the bundle of the node has copies of these classes (bundle.js). */
+/** Compares the names of errors. `instanceof` would fail, because the bundled node has its own copies of their classes. */
 function foreignEnd(error: unknown): { readonly exit: ExitCode; readonly type: string; readonly title: string } {
   const { name, cause } = error instanceof Error ? error : new Error();
   if (name === "ConfigError" && !isLateAddress(cause)) {
