@@ -79,6 +79,23 @@ export const acknowledgements: readonly Scenario[] = [
     },
   },
   {
+    name: "an owner replaces a write of which it holds neither dot: the second does not come back after a restart",
+    finds: ["unheld-not-named"],
+    shape: { healers: { hints: false, readRepair: false, antiEntropy: false } },
+    play: (scene) => {
+      const { world } = scene;
+      const kinds = ["store", "stores"] as const;
+      const holds = ["n1", "n2"].flatMap((from) => kinds.map((kind) => scene.hold({ from, kind })));
+      world.partition(["n1"], ["n2"], "both");
+      scene.put("n1", "k", { quorum: "one", attempts: 2, again: true });
+      world.crash("n2", "power");
+      scene.get("n3", "k", { by: "c2" });
+      scene.put("n3", "k", { by: "c2", context: "last" });
+      for (const hold of holds) hold.drop();
+      scene.restart("n1");
+    },
+  },
+  {
     name: "read repair merges with what was written while it was on its way",
     finds: ["repair-copies"],
     shape: {

@@ -91,8 +91,8 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly putting: PutParts;
   /** Undefined if the fast path is off. */
   readonly fastWrites: FastWrites | undefined;
-  readonly peers: Pick<Peers, "gather">;
-  readonly membership: Pick<Membership, "stamp" | "clockOffMs" | "clockDoubt" | "memberTable">;
+  readonly peers: Pick<Peers, "gather" | "askWithin">;
+  readonly membership: Pick<Membership, "stamp" | "clockOffMs" | "clockDoubt" | "memberTable" | "seemsAlive">;
   readonly placements: Pick<Placements, "isOwner">;
   readonly buckets: Pick<Buckets, "modeOf" | "floorOf" | "configOf">;
   readonly stateFormat: StateFormat;

@@ -33,6 +33,7 @@ import { recallFromOwners } from "./first-attempt.js";
 import type { ReadDone, ReadOrder, ReadResult } from "./get-driver.js";
 import { PutDriver, type PutOrder } from "./put-driver.js";
 import { siblingProblem } from "./sibling-bounds.js";
+import { findUnheld } from "./unheld-versions.js";
 import { recordOf, type Change, type Held } from "../replica/held.js";
 import type { Copy, Parsed } from "../replica/states.js";
 import type { FastWrite } from "../fast-path/fast-writes.js";
@@ -153,11 +154,21 @@ export class Writes {
    */
   #write(order: WriteOrder, earlier: Copy | undefined, reply: Reply<PutDone>): void {
     const fast = earlier === undefined ? this.#fast(order) : undefined;
+    if (fast === undefined && earlier === undefined && this.#mayReplaceUnheld(order)) {
+      const goOn = (found: readonly PastOperation[]): void => this.#write({ ...order, found }, undefined, reply);
+      return findUnheld(this.node, order.request, order.context.vector, goOn);
+    }
     const driver = new PutDriver<Written>(this.node.putting, this.#putOrder(order), (outcome) => {
       reply(outcome.ok ? ok(doneOf(outcome.value.value, outcome.value)) : outcome);
     });
     if (fast === undefined) driver.start((held) => this.#decide(order, earlier, held));
     else driver.startWith(fast.write, { context: fast.write.context, siblings: fast.isLive ? 1 : 0 });
+  }
+
+  /** A fallback does not ask: it coordinates because the owners are silent. Last-write-wins has no use for the answer. */
+  #mayReplaceUnheld({ found, context, plan, request }: WriteOrder): boolean {
+    if (found !== undefined || context.vector.isEmpty || plan.mode === "lww") return false;
+    return this.node.placements.isOwner(request.key.partition) && !this.node.injectedBugs.has("unheld-not-named");
   }
 
   /** The new state, if the fast path can compute it. A write that must be refused is left to the general one. */
