@@ -166,6 +166,23 @@ const voting: readonly Scenario[] = [
       }
     },
   },
+  {
+    name: "a member that has just been paused itself replaces a silent proposer as quickly",
+    finds: [],
+    shape: { gossipIntervalMs: 1_000 },
+    play: (scene) => {
+      const { world, registers } = scene;
+      const [a, b] = ownersOf(scene);
+      registers.put(a, "k");
+      scene.at("flushing", b, () => world.pause(b, 4_000));
+      registers.put(a, "k");
+      world.run(7_000);
+      registers.put(a, "k");
+      world.pause(a, 10_000);
+      const call = registers.put(b, "k", { timeoutMs: TAKEOVER_MS });
+      if (call.outcome !== "done") scene.report("a-takeover-is-quick", described(call));
+    },
+  },
 ];
 
 const moving: readonly Scenario[] = [

@@ -17,6 +17,7 @@ import type { KnownProposers } from "./known-proposers.js";
 import type { Pace } from "./pace.js";
 import type { Job, Proposer } from "./proposer.js";
 import { ownSetback, TOO_LATE, type Setback } from "./setback.js";
+import type { Stalls } from "./stalls.js";
 
 export interface ForwardingOptions {
   readonly environment: Environment;
@@ -27,8 +28,7 @@ export interface ForwardingOptions {
   readonly proposers: KnownProposers;
   readonly proposer: Proposer;
   readonly pace: Pace;
-  /** For how long this process may just have been stalled, in milliseconds. */
-  readonly stalledMs: () => number;
+  readonly stalls: Stalls;
 }
 
 /** `elsewhere`: the member has done nothing, because it takes `proposer` for the proposer. */
@@ -107,7 +107,7 @@ export class Forwarding {
   /** @throws MalformedError */
   serve(message: Propose, from: string, leftMs: number, reply: (message: Message) => void): void {
     const answer = (ending: Ending): void => reply({ kind: "proposed", ending });
-    const { environment, deadlines, placements, fence, proposers, proposer, stalledMs } = this.#options;
+    const { environment, deadlines, placements, fence, proposers, proposer, stalls } = this.#options;
     const { self, clock, primitives } = environment;
     if (!isRegister(message.id)) throw new MalformedError("invalid propose: not the id of a register");
     const known = this.#functions.get(message.function);
@@ -130,7 +130,7 @@ export class Forwarding {
     const job: Job & { isGivenUp: boolean } = {
       operation,
       isRetry: message.isRetry,
-      beganAtMs: nowMs - message.ageMs - stalledMs(),
+      beganAtMs: nowMs - message.ageMs - stalls.stalledMs(nowMs),
       isGivenUp: false,
       isProposed: false,
       calls: undefined,

@@ -4,6 +4,7 @@
  * owners would displace each other for as long as the load lasts. So the limit follows the time that rounds have needed.
  */
 import type { Clock } from "../../ports/clock.js";
+import type { Stalls } from "./stalls.js";
 
 /** An operation may wait for a running round, a read round and its own. */
 const ROUNDS = 3;
@@ -15,7 +16,10 @@ export class Pace {
   #raisedMs = 0;
   #raisedAtMs = 0;
 
-  constructor(private readonly clock: Pick<Clock, "monotonicMs">) {}
+  constructor(
+    private readonly clock: Pick<Clock, "monotonicMs">,
+    private readonly stalls: Stalls,
+  ) {}
 
   get patienceMs(): number {
     if (this.#raisedMs === 0) return PATIENCE_MS.min;
@@ -28,6 +32,8 @@ export class Pace {
     const nowMs = this.clock.monotonicMs();
     const neededMs = Math.min(PATIENCE_MS.max, ROUNDS * (nowMs - sinceMs));
     if (neededMs <= PATIENCE_MS.min || neededMs <= this.patienceMs) return;
+    // The work has waited for this process, which says nothing about the owners.
+    if (this.stalls.stalledMs(nowMs) > 0) return;
     this.#raisedMs = neededMs;
     this.#raisedAtMs = nowMs;
   }

@@ -25,6 +25,7 @@ import { Pace } from "./pace.js";
 import { Phases, type PhasesOptions } from "./phases.js";
 import { Proposer, type ProposerOptions } from "./proposer.js";
 import { Reader } from "./reader.js";
+import { Stalls } from "./stalls.js";
 import { Terms, type TermsOptions } from "./terms.js";
 
 type Own =
@@ -44,9 +45,6 @@ export type RegistersOptions = Omit<
 > & {
   readonly placements: Placements;
 };
-
-/** For how long after a stall the requests that arrive may have waited through it. */
-const AFTER_STALL_MS = 1_000;
 
 export class Registers implements RegisterAccess {
   readonly versions: VersionTexts;
@@ -71,14 +69,14 @@ export class Registers implements RegisterAccess {
   readonly #archives: Archives;
   readonly #terms: Terms;
   readonly #parts: ErrandParts;
-  #roundAtMs: number;
-  #stall = { ms: 0, untilMs: 0 };
+  readonly #stalls: Stalls;
 
   constructor(options: RegistersOptions) {
     const { stats } = this;
-    const { identity, clock } = options.environment;
+    const { identity, clock, settings } = options.environment;
     const proposers = new KnownProposers(options);
-    const pace = new Pace(clock);
+    const stalls = new Stalls(clock, settings.gossipIntervalMs);
+    const pace = new Pace(clock, stalls);
     const archives = new Archives(options);
     this.longResults = new LongResults(options);
     const acceptor = new Acceptor({ ...options, proposers, archives, longResults: this.longResults });
@@ -92,20 +90,14 @@ export class Registers implements RegisterAccess {
       archives,
       stats,
     });
-    const forwarding = new Forwarding({
-      ...options,
-      proposers,
-      proposer,
-      pace,
-      stalledMs: () => this.#stalledMs(clock.monotonicMs()),
-    });
+    const forwarding = new Forwarding({ ...options, proposers, proposer, pace, stalls });
     const { environment, deadlines, placements } = options;
     this.#options = options;
     this.#acceptor = acceptor;
     this.#archives = archives;
     this.#terms = terms;
     this.#parts = { environment, deadlines, placements, proposers, proposer, forwarding, owners, pace };
-    this.#roundAtMs = clock.monotonicMs();
+    this.#stalls = stalls;
     this.versions = new VersionTexts(identity.clusterId);
     for (const each of clientFunctions) this.define(each);
   }
@@ -135,7 +127,7 @@ export class Registers implements RegisterAccess {
       key,
       operation,
       ageMs !== undefined,
-      nowMs - (ageMs ?? 0) - this.#stalledMs(nowMs),
+      nowMs - (ageMs ?? 0) - this.#stalls.stalledMs(nowMs),
       deadlineAtMs,
     );
   }
@@ -203,23 +195,13 @@ export class Registers implements RegisterAccess {
     return this.#acceptor.isFlushed(key);
   }
 
-  /** Must be called at each round of gossip. A gap between two shows that the process was stalled. */
+  /** Must be called at each round of gossip. */
   tick(): void {
-    const nowMs = this.#options.environment.clock.monotonicMs();
-    this.#stalledMs(nowMs);
-    this.#roundAtMs = nowMs;
+    this.#stalls.tick();
   }
 
   stop(): void {
     this.#terms.stop();
-  }
-
-  /** A request that is read after a stall may be that much older than it says. */
-  #stalledMs(nowMs: number): number {
-    const gapMs = nowMs - this.#roundAtMs;
-    if (gapMs > 2 * this.#options.environment.settings.gossipIntervalMs)
-      this.#stall = { ms: gapMs, untilMs: nowMs + AFTER_STALL_MS };
-    return nowMs < this.#stall.untilMs ? this.#stall.ms : 0;
   }
 
   /** Undefined if the value may have expired. No reader is told that before a round has deleted it: clocks differ. */
