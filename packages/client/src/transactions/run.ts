@@ -55,6 +55,8 @@ export class Run implements Transaction {
   readonly #options: RunOptions;
   /** Each key that the function has named. */
   readonly named = new Map<string, Names>();
+  /** The items with the empty sort key that the function has also named by their key alone. Both share one entry. */
+  readonly #twiceNamed = new Map<string, Names>();
   readonly #reads = new Map<string, Found>();
   readonly #writes = new Map<string, Promise<Operation>>();
   /** What the last write of each key has given it; undefined after a delete. */
@@ -142,10 +144,13 @@ export class Run implements Transaction {
   /** Ends a run whose function has returned. Writes that follow a read which it has not awaited would be missing from the commit, so they fail the run. */
   async finish(): Promise<void> {
     this.end();
-    if (this.#getting.size === 0) return;
-    await Promise.all(this.#getting);
-    await nextTurn();
-    if (this.#isUsedLate) refuse(ENDED);
+    if (this.#getting.size > 0) {
+      await Promise.all(this.#getting);
+      await nextTurn();
+      if (this.#isUsedLate) refuse(ENDED);
+    }
+    // Their sort key may be in no other request, and a bucket that is not ordered must refuse it (SPEC, I436).
+    if (this.#twiceNamed.size > 0) await this.#options.send([...this.#twiceNamed.values()].map(checkOf));
   }
 
   /** The commit: the writes, on the condition that all keys that were read are unchanged. Empty if there are no writes. */
@@ -176,6 +181,8 @@ export class Run implements Transaction {
     const { transactionKeysMax } = sharedLimits;
     if (this.named.size === transactionKeysMax && !this.named.has(nameOf(names)))
       refuse(`a transaction has at most ${transactionKeysMax} keys, and ${shownKey(names.bucket, item)} is one more`);
+    if ((this.named.get(nameOf(names)) ?? names).sort !== names.sort)
+      this.#twiceNamed.set(nameOf(names), { ...names, sort: "" });
     this.named.set(nameOf(names), names);
     return { registers, names };
   }

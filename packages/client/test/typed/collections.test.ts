@@ -1,6 +1,6 @@
 /** Collections, ranges, entries and batches, in both kinds of bucket, on a real node in memory. */
 import { expect, expectTypeOf, test } from "vitest";
-import { json, resolvers, text, union } from "@kvorum/client";
+import { json, resolvers, text, union, type Transaction } from "@kvorum/client";
 import { collect, fake, rejection } from "./support.js";
 
 const sortsOf = async (items: AsyncIterable<{ sort: string }>): Promise<string[]> =>
@@ -131,6 +131,28 @@ test("a sort key is never ignored (I436)", async () => {
   expect(String(await rejection(items.put(7 as never, 1)))).toContain("a sort key is a string");
   expect(String(await rejection(items.put("x".repeat(2049), 1)))).toContain("the limit is 2048");
   expect(await collect(available.entries())).toEqual([]);
+});
+
+test("a transaction takes a key for its empty sort key only in an ordered bucket (I435, I436)", async () => {
+  const { kv, consistent } = await both();
+  const plain = kv.consistentBucket("plain", { codec: json<number>() });
+  const item = { key: "k", sort: "" };
+  await Promise.all([plain.put("k", 1), consistent.put(item, 1)]);
+  const uses: ((tx: Transaction, bucket: typeof plain) => Promise<number | undefined>)[] = [
+    async (tx, bucket) => (await tx.get(bucket, "k")) && tx.get(bucket, item),
+    async (tx, bucket) => (await Promise.all([tx.get(bucket, item), tx.get(bucket, "k")]))[0],
+    async (tx, bucket) => (tx.put(bucket, item, 3), tx.put(bucket, "k", 4), tx.get(bucket, item)),
+    async (tx, bucket) => (tx.put(bucket, "k", 5), tx.get(bucket, item)),
+  ];
+  const found = [];
+  for (const use of uses) {
+    found.push(await kv.transaction((tx) => use(tx, consistent)));
+    await expect(kv.transaction((tx) => use(tx, plain))).rejects.toThrow(
+      'plain/k at "": the bucket plain is not ordered',
+    );
+  }
+  expect(found).toEqual([1, 1, 4, 5]);
+  expect([await consistent.get(item), await plain.get("k")]).toMatchObject([{ value: 5 }, { value: 1 }]);
 });
 
 test("lists refuse the other kind of bucket (I383), and a huge prefix", async () => {

@@ -69,7 +69,8 @@ export function transactionRefusal(
         `the value is ${value.length} bytes, and the limit is ${valueBytesMax}`,
         "too-large",
       );
-    const name = JSON.stringify([bucket, key, sort]);
+    // Only in an ordered bucket does a key alone mean the empty sort key. Any other refuses the sort key itself.
+    const name = JSON.stringify([bucket, key, isOrdered?.(bucket) === false ? operation.sort : sort]);
     const earlier = named.get(name);
     if (earlier !== undefined)
       return operationFailure(index, `operation ${earlier} has the same key; a transaction names each key once`);

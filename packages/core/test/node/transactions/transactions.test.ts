@@ -103,6 +103,7 @@ describe("on a healthy cluster", () => {
     expect(refusal()).toBe("bad-parameter: a transaction has 1-100 operations, not 0");
     expect(refusal(...keys(101).map(get))).toBe("bad-parameter: a transaction has 1-100 operations, not 101");
     expect(refusal(get("x"), put("x", 1))).toMatch(/^bad-parameter: operation 1: operation 0 has the same key/);
+    expect(refusal(get("x"), put("x", 1, { sort: "" }))).toMatch(/operation 1: the bucket \S+ is not ordered/);
     expect(refusal(get("x"), get(""))).toMatch(/^bad-parameter: operation 1: the key is empty/);
     expect(refusal({ ...get("x"), op: "check" })).toMatch(/operation 0: a check needs a condition/);
     expect(refusal({ ...get("x"), op: "put" })).toMatch(/operation 0: a put needs a value/);
