@@ -71,13 +71,10 @@ describe("reading a folder", () => {
   test("reports files whose path cannot be a key", async () => {
     const badName = Buffer.concat([Buffer.from(`${folder}/`), Buffer.from([0x66, 0xff])]);
     writeFileSync(badName, "x");
-    const long = Array.from({ length: 5 }, () => "d".repeat(250)).join("/");
-    mkdirSync(join(folder, long), { recursive: true });
-    writeFileSync(join(folder, long, "f"), "x");
     const failed = (await collect(walk(folder))).flatMap(({ rejected }) =>
       rejected === undefined ? [] : [rejected.reason],
     );
-    expect(failed).toEqual(["its path has 1256 bytes, a key at most 1024", "its name is not UTF-8, which keys are"]);
+    expect(failed).toEqual(["its name is not UTF-8, which keys are"]);
   });
 
   test("fails at once if the folder does not exist", async () => {

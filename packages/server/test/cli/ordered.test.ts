@@ -1,5 +1,8 @@
 /** Sort keys at the command line, in imports and in exports, on a real node in memory. */
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
 import { openDoor, type Harness } from "../http/harness.js";
 import { runCli, type CliRun } from "./run-cli.js";
@@ -80,6 +83,24 @@ test("an import says that numbers are ordered as text", async () => {
   await kvorum("bucket numbered --ordered");
   const { err } = await kvorum("import numbered - --key k --sort n", '{"k":"a","n":9}\n{"k":"a","n":10}\n');
   expect(err).toContain('has the sort keys "9" and "10", which are ordered as text');
+});
+
+test("an imported folder's paths may be as long as the keys of its bucket", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "kvorum-paths-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const long = Array.from({ length: 5 }, () => "d".repeat(250)).join("/");
+  mkdirSync(join(folder, long), { recursive: true });
+  for (const path of [`${long}/f`, "short"]) writeFileSync(join(folder, path), "x");
+  await kvorum("bucket paths --ordered");
+  expect((await kvorum(`import paths --dir ${folder}`)).exit).toBe(0);
+  expect((await kvorum(`get paths ${long}/f`)).out).toBe("x");
+  expect(await kvorum(`import plain-paths --dir ${folder} --json`)).toMatchObject({
+    exit: 1,
+    json: {
+      stored: 1,
+      failed: [{ where: `${long}/f`, reason: expect.stringContaining("1256 bytes of UTF-8, and the limit is 1024") }],
+    },
+  });
 });
 
 test("resolve does not ask for a context in a consistent bucket, which has none", async () => {

@@ -6,7 +6,6 @@ import { isUtf8 } from "node:buffer";
 import { constants, type Dirent } from "node:fs";
 import { lstat, open, readdir, type FileHandle } from "node:fs/promises";
 import { Readable } from "node:stream";
-import { limits, utf8Length } from "@kvorum/core/checks";
 import { messageOf } from "../exit.js";
 import type { LazyBody } from "../http/messages.js";
 import { contentTypeOf } from "./content-types.js";
@@ -48,9 +47,6 @@ async function* walkFolder(root: Buffer, below: Buffer): AsyncGenerator<SourceIt
 async function fileItem(file: Buffer, path: Buffer): Promise<SourceItem> {
   const key = path.toString("utf8");
   if (!isUtf8(path)) return rejected(path, "its name is not UTF-8, which keys are", "failed");
-  if (utf8Length(key) > limits.keyBytesMax) {
-    return rejected(path, `its path has ${path.length} bytes, a key at most ${limits.keyBytesMax}`, "failed");
-  }
   try {
     const { size } = await lstat(file);
     return { entry: fileEntry(file, key, size), progress: 1 };
