@@ -22,7 +22,7 @@ export interface Moves extends PartitionWeight {
   /** Copies of partitions that would be transferred. */
   readonly replicas: number;
   readonly arrivals: readonly Arrival[];
-  /** The smallest number of replicas that any partition would have while the change runs. */
+  /** The smallest number of replicas that any partition would have while the change runs, on members that answer. */
   readonly fewestReplicas: number;
   /** The smallest number of replicas that any partition would have afterwards: below N when too few members remain. */
   readonly fewestAfter: number;
@@ -32,13 +32,14 @@ const NOTHING: PartitionWeight = { keys: 0, bytes: 0 };
 
 /**
  * `before`: the current owners of a partition. `lost`: a member whose replicas are gone from the start. (One that
- * leaves as planned keeps its replicas until the new owners have them.)
+ * leaves as planned keeps its replicas until the new owners have them.) `silent`: members whose replicas do not count, because they do not answer.
  */
 export function movesTo(
   after: Ring,
   before: (partition: number) => readonly string[],
   weights: ReadonlyMap<number, PartitionWeight>,
-  lost?: string,
+  lost: string | undefined,
+  silent: readonly string[],
 ): Moves {
   const arrivals = new Map<string, Arrival>();
   let partitions = 0;
@@ -47,7 +48,7 @@ export function movesTo(
   let fewestAfter = Infinity;
   for (let partition = 0; partition < after.partitions; partition++) {
     const holders = before(partition).filter((name) => name !== lost);
-    fewestReplicas = Math.min(fewestReplicas, holders.length);
+    fewestReplicas = Math.min(fewestReplicas, holders.filter((name) => !silent.includes(name)).length);
     const target = after.owners(partition);
     fewestAfter = Math.min(fewestAfter, target.length);
     const arriving = target.filter((name) => !holders.includes(name));

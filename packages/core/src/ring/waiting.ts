@@ -8,13 +8,21 @@ export interface Awaited {
   readonly partitions: number;
 }
 
-/** Sentences without the last full stop, because a command may end them. Undefined if no member is awaited. */
-export function waitingText(awaited: readonly Awaited[], members: readonly Member[] = []): string | undefined {
+/**
+ * Sentences without the last full stop, because a command may end them. Undefined if no member is awaited.
+ * `areDown`: false if some have only missed an answer. They may be alive, and their removal would be refused.
+ */
+export function waitingText(
+  awaited: readonly Awaited[],
+  members: readonly Member[] = [],
+  areDown = true,
+): string | undefined {
   const [first] = awaited;
   if (first === undefined) return undefined;
   const who = awaited.map(({ name, partitions }) => `${name} (${partitions} partition${partitions === 1 ? "" : "s"})`);
-  const cause =
-    awaited.length === 1
+  const cause = !areDown
+    ? "which did not answer"
+    : awaited.length === 1
       ? `which is down. Start it again, or if it is lost: kvorum remove ${operands(first.name)}`
       : "which are down. Start them again, or for one that is lost: kvorum remove NAME";
   const leaver = members.find(({ leaving }) => leaving);

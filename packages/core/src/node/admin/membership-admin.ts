@@ -165,10 +165,10 @@ export class MembershipAdmin {
   }
 
   #view(change: MemberChange, weights: Weights, unknown: readonly string[]): ChangeView {
-    const { placements, rebalancing } = this.#options;
+    const { membership, placements, rebalancing } = this.#options;
     const lost = change.change === "remove" ? change.name : undefined;
     const after = this.#ringAfter(change);
-    const moves = movesTo(after, (partition) => placements.of(partition).reads, weights, lost);
+    const moves = movesTo(after, (partition) => placements.of(partition).reads, weights, lost, unknown);
     const most = Math.max(0, ...moves.arrivals.map(({ bytes }) => bytes));
     const expectedMs = PHASES_MS + Math.ceil((most / limits.backgroundBytesPerSecondMax) * 1_000);
     // A member that has just died does not seem down yet.
@@ -180,7 +180,8 @@ export class MembershipAdmin {
       warnings.unshift(
         `If ${unknown.join(" and ")} ${unknown.length === 1 ? "does" : "do"} not come back either, consistent buckets may lose acknowledged writes that the disk of ${lost} still has.`,
       );
-    const waiting = waitingText(awaited);
+    const areDown = awaited.every(({ name }) => membership.seemsOf(name) === "down");
+    const waiting = waitingText(awaited, [], areDown);
     if (waiting !== undefined) warnings.push(waiting.replace(/^the/, "The"));
     return {
       ...change,

@@ -236,6 +236,22 @@ describe("planning a membership change", () => {
     expect(plan("remove")).toMatchObject({ value: { warnings: [expect.stringContaining("only 2 of 3 copies")] } });
   });
 
+  it("counts no replica on a member that does not answer, and advises its removal only when that would be taken", () => {
+    const cluster = TestCluster.of(4);
+    for (const name of ["n3", "n4"]) cluster.kill(name);
+    const plan = () => cluster.wait((done) => cluster.node("n1").planChange({ change: "remove", name: "n4" }, done));
+    const view = (waiting: RegExp) => ({
+      value: {
+        fewestReplicas: 1,
+        waitingFor: ["n3"],
+        warnings: [expect.stringContaining("only 1 of 3 copies"), expect.stringMatching(waiting)],
+      },
+    });
+    expect(plan()).toMatchObject(view(/waits for n3 .*, which did not answer$/));
+    cluster.timeline.run(20_000);
+    expect(plan()).toMatchObject(view(/which is down.*kvorum remove n3$/));
+  });
+
   it("says how much data a join, leave or removal would move, and changes nothing", () => {
     const cluster = TestCluster.of(4);
     putAll(cluster);
