@@ -49,15 +49,13 @@ export const sharedLimits = {
    * nothing else waits.
    */
   peerQueueBytesMax: 64 * 1024 * 1024,
-  /**
-   * Frames that arrive before the greeting was accepted, and frames from clients. The low limits keep either from
-   * filling a node's memory.
-   */
+  /** Frames that arrive before the greeting was accepted. The low limit keeps them from filling a node's memory. */
   helloBytesMax: 4 * 1024,
   /** Frames between members that carry no list and no value, and those that carry a list of keys or partitions. */
   smallFrameBytesMax: 32 * 1024,
   listFrameBytesMax: 4 * 1024 * 1024,
-  clientFrameBytesMax: (4 * 1024 + 256) * 1024,
+  /** A frame from a client. It holds the values of the largest transaction, and its keys at their longest. */
+  clientFrameBytesMax: (4 * 1024 + 768) * 1024,
   /**
    * How many items a list in a message has at most: one for each partition of the largest ring. Then, how many buckets a member names at once, how many values a
    * client writes with one message, and how many writers of a key in conflict are named.

@@ -1,6 +1,6 @@
 /** All entrances have the same limit for a key without a sort key: that of its bucket (I435). */
 import { expect, onTestFinished, test } from "vitest";
-import { connect, json, resolvers } from "kvorum";
+import { connect, json, resolvers, text } from "kvorum";
 import { limits } from "@kvorum/core";
 import { openFake } from "@kvorum/client/testing";
 import { keyPath } from "../../src/cli/http/paths.js";
@@ -40,6 +40,16 @@ test.each(["network", "embedded"])(
     expect(await kv.bucket("ordered", { codec }).putMany(entries)).toMatchObject(entries.map(() => ({ ok: true })));
   },
 );
+
+test("the largest transaction fits into a client's frame", async () => {
+  await using kv = await connect([doors.nodes[0]!.peerAddress]);
+  const longType = { ...text(), contentType: "text/".padEnd(limits.contentTypeBytesMax, "t") };
+  const items = kv.consistentBucket("b".repeat(limits.bucketBytesMax), { codec: longType }).collection(LONGEST);
+  const value = "v".repeat(limits.transactionBytesMax / limits.transactionKeysMax);
+  const sorts = Array.from({ length: limits.transactionKeysMax }, (_, at) => `${at}`.padEnd(limits.sortKeyBytesMax));
+  await kv.transaction((tx) => sorts.forEach((sort) => tx.put(items, sort, value)), { timeout: 10_000 });
+  expect((await items.get(sorts[0]!))?.value).toBe(value);
+}, 20_000);
 
 test.each([
   [true, LONGEST, true],
