@@ -2,8 +2,9 @@
  * How large the tables and their indexes are. The members count a table's items, and the rest is estimated from the
  * first page of a scan. Clients poll DescribeTable, so both are kept for a moment.
  */
-import type { BucketCount, Clock, ItemPage, Node } from "@kvorum/core";
+import type { BucketCount, Clock, Hashing, ItemPage, Node } from "@kvorum/core";
 import { entryOf, isIndexed } from "../dynamodb/items/entries.js";
+import { itemBytesIn } from "../dynamodb/items/merging.js";
 import { decodeItem } from "../dynamodb/items/stored.js";
 import type { Table } from "../dynamodb/table.js";
 import type { Size, TableSize } from "../dynamodb/tables/describe.js";
@@ -30,6 +31,7 @@ export class TableSizes {
   constructor(
     readonly node: Pick<Node, "listBuckets" | "ranges">,
     readonly clock: Clock,
+    readonly hashing: Hashing,
   ) {}
 
   of(table: Table): Promise<TableSize> {
@@ -49,8 +51,10 @@ export class TableSizes {
     // A page that ran out of time may be empty, and tells nothing then.
     if (page === undefined || (page.items.length === 0 && page.cursor !== null))
       return { ...(await (last?.size ?? sizeOf(table, [], 0))), count };
-    const sample = page.items.flatMap(({ value }) => (value === undefined ? [] : [decodeItem(value)]));
-    return sizeOf(table, sample, page.cursor === null ? page.items.length : count);
+    const sample = page.items
+      .map((item) => item.value ?? itemBytesIn(this.hashing, item.got))
+      .flatMap((stored) => (stored === undefined ? [] : [decodeItem(stored)]));
+    return sizeOf(table, sample, page.cursor === null ? sample.length : count);
   }
 
   /** One question counts all tables. */

@@ -12,7 +12,7 @@ import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
 import { Registry, type Named } from "../../src/tables/registry.js";
 import { TableSizes } from "../../src/tables/sizes.js";
 import { tableInput } from "./door.js";
-import { type Answer, S, VirtualTables } from "./virtual-tables.js";
+import { adding, type Answer, S, VirtualTables } from "./virtual-tables.js";
 
 const MEMBERS = ["n1", "n2", "n3"];
 const ITEM = { pk: S("a"), sk: S("b") };
@@ -230,7 +230,7 @@ test("sizes are exact for a small table, estimated for a larger one, and stay wh
     globalIndexes: [{ name: "some", id: "g0", status: "ACTIVE", key, projection, capacity: {} }],
   });
   const table = world.catalogue.find("sized") as Table;
-  const sizes = new TableSizes(world.cluster.node("n1"), world.clock);
+  const sizes = new TableSizes(world.cluster.node("n1"), world.clock, primitives);
   const sizeAfter = async (from: number, to: number) => {
     for (let at = from; at < to; at++) {
       const Item = { pk: S(`${10 + at}`), text: S("x".repeat(40_000)), ...(at % 2 === 0 && { g: S("g") }) };
@@ -248,6 +248,24 @@ test("sizes are exact for a small table, estimated for a larger one, and stay wh
   expect([larger.count, Math.floor(larger.bytes / 40_008)]).toEqual([30, 30]);
   for (const member of ["n2", "n3"]) world.cluster.kill(member);
   expect(await sizeAfter(0, 0)).toEqual(larger);
+});
+
+test("the sizes of an available table are those of its merged items", async () => {
+  const world = new VirtualTables();
+  const key = { hash: [{ name: "n", type: "N" }], range: [] } as const;
+  const projection = { type: "ALL", attributes: [] } as const;
+  world.define("merged", {
+    isAvailable: true,
+    globalIndexes: [{ name: "byN", id: "g0", status: "ACTIVE", key, projection, capacity: {} }],
+  });
+  await world.wait(Promise.all(MEMBERS.map((at) => world.begin("UpdateItem", adding("merged", "a"), { at }))));
+  await world.pass(2_000);
+  const sizes = new TableSizes(world.cluster.node("n1"), world.clock, primitives);
+  const size = { count: 1, bytes: 6 };
+  expect(await world.wait(sizes.of(world.catalogue.find("merged") as Table))).toEqual({
+    ...size,
+    indexes: new Map([["byN", size]]),
+  });
 });
 
 test.each(["dead", "cut off"])("creating and dropping takes well under a second while a member is %s", async (how) => {

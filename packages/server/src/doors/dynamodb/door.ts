@@ -46,8 +46,8 @@ const targets = new Map<unknown, Target>(
 );
 
 export function servedOf(options: Omit<Served, "account" | "sizes">, clock: Clock): Served {
-  const { node } = options;
-  return { ...options, account: accountOf(node.cluster().cluster), sizes: new TableSizes(node, clock) };
+  const { node, primitives } = options;
+  return { ...options, account: accountOf(node.cluster().cluster), sizes: new TableSizes(node, clock, primitives) };
 }
 
 export function createDynamoDoor(http: HttpContext, served: Served): HttpDoor {
