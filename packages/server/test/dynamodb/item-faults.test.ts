@@ -321,4 +321,17 @@ describe("I472: expiry", () => {
       expect(await left()).toEqual(["ancient", "text", "off"]);
     },
   );
+
+  it("waits on the smaller side of a split, also in an available table", async () => {
+    tables.define("split", { isAvailable: true, ttlAttribute: "ends" });
+    await tables.pass(2_000);
+    for (const other of ["n2", "n3"]) cluster.cut("n1", other);
+    const Item = { pk: S("a"), ends: N(Math.floor(clock.wallMs() / 1000)) };
+    await tables.call("PutItem", { TableName: "split", Item });
+    await tables.pass(20_000);
+    expect(await tables.call("GetItem", at("split", "a"))).toEqual({ Item });
+    for (const other of ["n2", "n3"]) cluster.heal("n1", other);
+    await tables.pass(20_000);
+    expect(await tables.call("GetItem", at("split", "a"))).toEqual({});
+  });
 });
