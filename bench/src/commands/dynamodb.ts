@@ -30,42 +30,45 @@ const rounds = whole("--rounds", flags.rounds);
 const roundMs = 1_000 * positive("--seconds", flags.seconds);
 /** Three processes on few cores take this long to compile the path of a request. */
 const warmupMs = 1_000 * positive("--warmup", flags.warmup);
-const note = { S: "x".repeat(whole("--value-size", flags["value-size"])) };
+const note = "x".repeat(whole("--value-size", flags["value-size"]));
 
 const ITEMS = 10_000;
 const PAGE = 100;
 const TableName = "orders";
 /** Both systems want a signature to be there, and neither checks it. */
-const HEADERS = {
-  "content-type": "application/x-amz-json-1.0",
-  authorization:
-    "AWS4-HMAC-SHA256 Credential=bench/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0",
-  "x-amz-date": "20260101T000000Z",
-};
+const HEADERS = [
+  "content-type: application/x-amz-json-1.0",
+  "authorization: AWS4-HMAC-SHA256 Credential=bench/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0",
+  "x-amz-date: 20260101T000000Z",
+  "amz-sdk-request: attempt=1; max=3",
+]
+  .map((line) => `${line}\r\n`)
+  .join("");
 
-const keyOf = (n: number) => ({
-  user: { S: `user ${n % (ITEMS / PAGE)}` },
-  at: { N: `${Math.floor(n / (ITEMS / PAGE))}` },
-});
-/** The request for the item with a number, and what its answer must contain. */
+const bodyOf = (members: object): string => JSON.stringify({ TableName, ...members });
+const userOf = (n: number): string => `{"S":"user ${n % (ITEMS / PAGE)}"}`;
+const keyOf = (n: number): string => `"user":${userOf(n)},"at":{"N":"${Math.floor(n / (ITEMS / PAGE))}"}`;
+const TABLE = `"TableName":"${TableName}"`;
+/**
+ * The request for the item with a number, and what its answer must contain. The bodies are joined from texts, because `JSON.stringify` would take
+ * the servers' processor time.
+ */
 const calls = {
-  PutItem: { body: (n: number) => ({ Item: { ...keyOf(n), write: { N: `${Math.random()}` }, note } }), expects: "{" },
-  GetItem: { body: (n: number) => ({ Key: keyOf(n) }), expects: '"note"' },
+  PutItem: {
+    body: (n: number) => `{${TABLE},"Item":{${keyOf(n)},"write":{"N":"${Math.random()}"},"note":{"S":"${note}"}}}`,
+    expects: "{",
+  },
+  GetItem: { body: (n: number) => `{${TABLE},"Key":{${keyOf(n)}}}`, expects: '"note"' },
   UpdateItem: {
-    body: (n: number) => ({
-      Key: keyOf(n),
-      UpdateExpression: "ADD visits :one",
-      ConditionExpression: "attribute_exists(note)",
-      ExpressionAttributeValues: { ":one": { N: "1" } },
-    }),
+    body: (n: number) =>
+      `{${TABLE},"Key":{${keyOf(n)}},"UpdateExpression":"ADD visits :one","ConditionExpression":"attribute_exists(note)",` +
+      `"ExpressionAttributeValues":{":one":{"N":"1"}}}`,
     expects: "{",
   },
   Query: {
-    body: (n: number) => ({
-      KeyConditionExpression: "#user = :user",
-      ExpressionAttributeNames: { "#user": "user" },
-      ExpressionAttributeValues: { ":user": keyOf(n).user },
-    }),
+    body: (n: number) =>
+      `{${TABLE},"KeyConditionExpression":"#user = :user","ExpressionAttributeNames":{"#user":"user"},` +
+      `"ExpressionAttributeValues":{":user":${userOf(n)}}}`,
     expects: `"Count":${PAGE}`,
   },
 };
@@ -88,32 +91,31 @@ class System {
   }
 
   /** With the headers by which an SDK names a request and its attempt. */
-  async send(operation: string, members: object): Promise<Buffer> {
-    const headers = {
-      "x-amz-target": `DynamoDB_20120810.${operation}`,
-      "amz-sdk-invocation-id": randomUUID(),
-      "amz-sdk-request": "attempt=1; max=3",
-    };
+  async send(operation: string, request: string): Promise<Buffer> {
+    const headers = `x-amz-target: DynamoDB_20120810.${operation}\r\namz-sdk-invocation-id: ${randomUUID()}\r\n`;
     const client = this.#clients[this.#turn++ % this.#clients.length] as BareClient;
-    const { status, body } = await client.post(headers, JSON.stringify({ TableName, ...members }));
+    const { status, body } = await client.post(headers, request);
     if (status !== 200) throw new Error(`${operation} answered ${status}: ${body.toString()}`);
     return body;
   }
 
   async fill(): Promise<void> {
-    await until("the door answers", () => this.send("ListTables", {}).then(Boolean));
-    await this.send("CreateTable", {
-      BillingMode: "PAY_PER_REQUEST",
-      AttributeDefinitions: [
-        { AttributeName: "user", AttributeType: "S" },
-        { AttributeName: "at", AttributeType: "N" },
-      ],
-      KeySchema: [
-        { AttributeName: "user", KeyType: "HASH" },
-        { AttributeName: "at", KeyType: "RANGE" },
-      ],
-    });
-    await until("the table is active", async () => (await this.send("DescribeTable", {})).includes('"ACTIVE"'));
+    await until("the door answers", () => this.send("ListTables", "{}").then(Boolean));
+    await this.send(
+      "CreateTable",
+      bodyOf({
+        BillingMode: "PAY_PER_REQUEST",
+        AttributeDefinitions: [
+          { AttributeName: "user", AttributeType: "S" },
+          { AttributeName: "at", AttributeType: "N" },
+        ],
+        KeySchema: [
+          { AttributeName: "user", KeyType: "HASH" },
+          { AttributeName: "at", KeyType: "RANGE" },
+        ],
+      }),
+    );
+    await until("the table is active", async () => (await this.send("DescribeTable", bodyOf({}))).includes('"ACTIVE"'));
     await repeat(ITEMS, (n) => this.send("PutItem", calls.PutItem.body(n)));
   }
 
@@ -165,7 +167,7 @@ for (const call of Object.keys(calls) as Call[]) {
     goals.push({ what: `${call}, as a multiple of dynalite's`, wanted: 1, reached: multiple, met: multiple >= 1 });
   }
 }
-const method = `${ITEMS.toLocaleString("en")} items with a text of ${note.S.length.toLocaleString("en")} bytes, ${IN_FLIGHT} in flight`;
+const method = `${ITEMS.toLocaleString("en")} items with a text of ${note.length.toLocaleString("en")} bytes, ${IN_FLIGHT} in flight`;
 console.log(
   `${method}, medians of ${rounds} rounds of ${roundMs / 1_000} s. ${machine.model}, ${machine.cpus} cores, Node ${machine.node}.\n`,
 );

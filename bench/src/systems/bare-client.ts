@@ -6,28 +6,29 @@ import { connect, type Socket } from "node:net";
 
 export interface Answer {
   readonly status: number;
+  /** Valid until the next request. */
   readonly body: Buffer;
 }
 
 /** Shorter than the time after which a server closes an idle connection, so that no request begins on one that is being closed. */
 const IDLE_MS = 2_000;
+const ANSWER_BYTES_FIRST = 16 * 1024;
 
 export class BareClient {
   readonly #idle: Connection[] = [];
+  readonly #head: string;
 
-  /** `fixed`: the headers that every request has. */
+  /** `fixed`: the header lines that every request has. */
   constructor(
     private readonly port: number,
-    private readonly fixed: Readonly<Record<string, string>>,
-  ) {}
+    fixed: string,
+  ) {
+    this.#head = `POST / HTTP/1.1\r\nhost: 127.0.0.1:${port}\r\n${fixed}`;
+  }
 
-  async post(headers: Readonly<Record<string, string>>, body: string): Promise<Answer> {
-    let text = `POST / HTTP/1.1\r\nhost: 127.0.0.1:${this.port}\r\ncontent-length: ${Buffer.byteLength(body)}\r\n`;
-    for (const some of [this.fixed, headers]) for (const name in some) text += `${name}: ${some[name]}\r\n`;
-    const connection = this.#take();
-    const answer = await connection.ask(`${text}\r\n${body}`);
-    this.#idle.push(connection);
-    return answer;
+  /** `headers`: lines that end in CRLF. They and the body are ASCII. */
+  post(headers: string, body: string): Promise<Answer> {
+    return this.#take().ask(`${this.#head}${headers}content-length: ${body.length}\r\n\r\n${body}`);
   }
 
   #take(): Connection {
@@ -35,54 +36,58 @@ export class BareClient {
       if (connection.socket.writable && performance.now() - connection.usedAtMs < IDLE_MS) return connection;
       connection.socket.destroy();
     }
-    return new Connection(connect({ host: "127.0.0.1", port: this.port, noDelay: true }));
+    return new Connection(this.port, this.#idle);
   }
 }
 
+/** The socket reads into the connection's own buffer, so that an answer costs no stream and no copy. */
 class Connection {
+  readonly socket: Socket;
   usedAtMs = 0;
-  #parts: Buffer[] = [];
-  #missing = 0;
-  #status = 0;
+  #bytes = Buffer.allocUnsafe(ANSWER_BYTES_FIRST);
+  #length = 0;
+  #head: { readonly status: number; readonly bodyAt: number; readonly end: number } | undefined;
   #waiting: { resolve(answer: Answer): void; reject(error: Error): void } | undefined;
 
-  constructor(readonly socket: Socket) {
-    socket.on("data", (part: Buffer) => this.#receive(part));
-    socket.on("error", (error) => this.#waiting?.reject(error));
-    socket.on("close", () => this.#waiting?.reject(new Error("the server has closed the connection")));
+  /** After each answer, it joins `idle`. */
+  constructor(
+    port: number,
+    private readonly idle: Connection[],
+  ) {
+    const onread = { buffer: () => this.#room(), callback: (length: number) => (this.#receive(length), true) };
+    this.socket = connect({ host: "127.0.0.1", port, noDelay: true, onread });
+    this.socket.on("error", (error) => this.#waiting?.reject(error));
+    this.socket.on("close", () => this.#waiting?.reject(new Error("the server has closed the connection")));
   }
 
   ask(request: string): Promise<Answer> {
-    this.socket.write(request);
+    this.socket.write(request, "latin1");
     return new Promise((resolve, reject) => (this.#waiting = { resolve, reject }));
   }
 
-  #receive(part: Buffer): void {
-    this.#parts.push(part);
-    if (this.#status !== 0) this.#missing -= part.length;
-    else if (!this.#readHead()) return;
-    if (this.#missing > 0) return;
-    this.#waiting?.resolve({ status: this.#status, body: this.#joined() });
-    [this.#parts, this.#status, this.usedAtMs] = [[], 0, performance.now()];
+  #room(): Buffer {
+    if (this.#length === this.#bytes.length) this.#bytes = Buffer.concat([this.#bytes], 2 * this.#length);
+    return this.#length === 0 ? this.#bytes : this.#bytes.subarray(this.#length);
   }
 
-  /** False while the head is not complete. */
-  #readHead(): boolean {
-    const bytes = this.#joined();
-    const end = bytes.indexOf("\r\n\r\n");
-    if (end < 0) return false;
-    const head = bytes.toString("latin1", 0, end);
+  #receive(length: number): void {
+    this.#length += length;
+    if (this.#head === undefined) this.#readHead();
+    if (this.#head === undefined || this.#length < this.#head.end) return;
+    const { status, bodyAt, end } = this.#head;
+    this.#waiting?.resolve({ status, body: this.#bytes.subarray(bodyAt, end) });
+    this.#head = undefined;
+    this.#length = 0;
+    this.usedAtMs = performance.now();
+    this.idle.push(this);
+  }
+
+  #readHead(): void {
+    const end = this.#bytes.subarray(0, this.#length).indexOf("\r\n\r\n", 0, "latin1");
+    if (end < 0) return;
+    const head = this.#bytes.toString("latin1", 0, end);
     const length = /\r\ncontent-length: *(\d+)/i.exec(head)?.[1];
-    if (length === undefined) {
-      this.socket.destroy(new Error(`an answer without a length: ${head}`));
-      return false;
-    }
-    const body = bytes.subarray(end + 4);
-    [this.#parts, this.#status, this.#missing] = [[body], Number(head.slice(9, 12)), Number(length) - body.length];
-    return true;
-  }
-
-  #joined(): Buffer {
-    return this.#parts.length === 1 ? (this.#parts[0] as Buffer) : Buffer.concat(this.#parts);
+    if (length === undefined) this.socket.destroy(new Error(`an answer without a length: ${head}`));
+    else this.#head = { status: Number(head.slice(9, 12)), bodyAt: end + 4, end: end + 4 + Number(length) };
   }
 }
