@@ -60,8 +60,9 @@ export interface Failure {
  * `request-failed`: the node could not answer a request because of a mistake in Kvorum or because of its storage.
  * `message-failed`: the same for a message on the peer port. `disk-full`: the disk refused a write for lack of space.
  * `fact-skipped`: a fact of the cluster in the data folder is invalid and has no effect.
+ * `majority-lost`: most owners of a partition have lost their copies, so its registers may lack writes.
  */
-export const faultKinds = ["request-failed", "message-failed", "disk-full", "fact-skipped"] as const;
+export const faultKinds = ["request-failed", "message-failed", "disk-full", "fact-skipped", "majority-lost"] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
 /** Faults of one kind on one node. */

@@ -317,6 +317,8 @@ function faultText({ kind, count, agoMs, id, isLasting, on }: Fault & { readonly
       return `${on} could not handle ${counted(count, "message", "messages")}, ${last}`;
     case "fact-skipped":
       return `${on} has facts about the cluster that it can't read, and goes on without them (${id} in its log)`;
+    case "majority-lost":
+      return `consistent buckets and tables may have lost acknowledged writes: ${on} has refilled ${counted(count, "partition", "partitions")} of which most owners had lost their data, ${last}`;
   }
 }
 

@@ -1,4 +1,5 @@
 /** Messages by which an owner that has lost votes ends the terms in which it may have given them. */
+import { readFlags, writeFlags } from "./codec-parts.js";
 import { reply, request } from "./descriptor.js";
 
 /** A term, as in consensus/ballot.ts. */
@@ -16,6 +17,8 @@ export interface Outbid extends Term {
 /** The owner's promise, which is on its disk. */
 export interface OutbidSaid extends Term {
   readonly kind: "outbid-said";
+  /** Whether it has lost its copy of the partition, and is not filled yet. */
+  readonly isEmptied: boolean;
 }
 
 export const outbidMessages = {
@@ -37,7 +40,13 @@ export const outbidMessages = {
     write(writer, message) {
       writer.u32(message.epoch);
       writer.u32(message.round);
+      writeFlags(writer, message.isEmptied);
     },
-    read: (reader) => ({ kind: "outbid-said", epoch: reader.u32(), round: reader.u32() }),
+    read: (reader) => ({
+      kind: "outbid-said",
+      epoch: reader.u32(),
+      round: reader.u32(),
+      isEmptied: readFlags(reader, 1)(0),
+    }),
   }),
 };

@@ -37,7 +37,7 @@ import { refusals } from "../membership/refusals.js";
 import type { Checkpoints } from "../rebalancing/checkpoints.js";
 import { Departure } from "../rebalancing/departure.js";
 import { Rebalancing } from "../rebalancing/rebalancing.js";
-import { Actors, type BootRecord } from "../replica/actors.js";
+import { Actors, isFromCopy, type BootRecord } from "../replica/actors.js";
 import type { BucketTags } from "../replica/bucket-tags.js";
 import { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { KeyCount } from "../replica/key-count.js";
@@ -260,6 +260,8 @@ export class NodeParts {
       buckets: this.buckets,
       fence: this.fence,
       promises,
+      // A restored folder is merged from the others too, but has its votes.
+      isEmptied: (partition) => !options.synced.has(partition) && !isFromCopy(options.boot),
     });
 
     // boot, handoff, tombstones

@@ -6,6 +6,7 @@
  */
 import { fail } from "../../base/failure.js";
 import { compareTerms, NO_BALLOT, termAfter, type Term } from "../../consensus/ballot.js";
+import { majorityOf } from "../../consensus/majorities.js";
 import type { Message } from "../../wire/messages.js";
 import type { Outbid } from "../../wire/outbid-messages.js";
 import type { Environment } from "../environment.js";
@@ -28,11 +29,13 @@ export interface OutbiddingOptions {
   readonly environment: Environment;
   readonly peers: Peers;
   readonly facts: Pick<FactStore, "isEarlier">;
-  readonly memberTable: Pick<MemberTable, "instanceOf" | "nameOf">;
+  readonly memberTable: Pick<MemberTable, "instanceOf" | "nameOf" | "isCounted">;
   readonly placements: Pick<Placements, "of">;
   readonly buckets: Pick<Buckets, "hasConsistent">;
   readonly fence: Fence;
   readonly promises: Promises;
+  /** Whether this node has lost its copy of the partition, and is not filled yet. */
+  readonly isEmptied: (partition: number) => boolean;
 }
 
 const ANSWER_TIMEOUT_MS = 2_000;
@@ -59,7 +62,7 @@ export class Outbidding {
     if (environment.injectedBugs.has("index-without-epoch")) return done("needless");
     const { epoch } = placements.of(partition);
     const owners = [...others, environment.self];
-    this.#askAll(owners, { kind: "outbid", partition, epoch, round: 0 }, (highest) => {
+    this.#askAll(owners, { kind: "outbid", partition, epoch, round: 0 }, (highest, emptied) => {
       if (highest === undefined || highest.epoch > epoch) return done("failed");
       const result = compareTerms(highest, NO_BALLOT) === 0 ? "needless" : "outbid";
       if (result === "needless" && !buckets.hasConsistent) return done(result);
@@ -68,25 +71,43 @@ export class Outbidding {
       // If most owners have lost their disks, none knows the last term. Versions and lock tokens should rise all the same.
       const round = Math.max(termAfter(highest, epoch).round, roundAt(environment.clock.wallMs()));
       const raise: Outbid = { kind: "outbid", partition, epoch, round };
-      this.#askAll(owners, raise, (raised) => done(raised === undefined ? "failed" : result));
+      this.#askAll(owners, raise, (raised) => {
+        if (raised === undefined) return done("failed");
+        this.#reportLoss(partition, emptied);
+        done(result);
+      });
     });
+  }
+
+  /** A start with an empty folder asks for no consent. So the operator is told afterwards what it may have cost (I485). */
+  #reportLoss(partition: number, emptied: readonly string[]): void {
+    const { environment, memberTable, placements, buckets } = this.#options;
+    const owners = placements.of(partition).named.reads;
+    const lost = owners.filter((name) => emptied.includes(name) || !memberTable.isCounted(name));
+    if (!buckets.hasConsistent || !lost.includes(environment.self) || lost.length < majorityOf(owners)) return;
+    const event = "most owners of a partition have lost their data; its consistent keys may lack acknowledged writes";
+    environment.faults.report("majority-lost", event, { partition, owners: lost });
   }
 
   /** Answers an owner. `instance`: the asking one. An owner that knows it as a member refuses the instance that it has replaced. */
   handle({ partition, epoch, round }: Outbid, instance: number, answer: (message: Message) => void): void {
-    const { memberTable, fence, promises } = this.#options;
+    const { memberTable, fence, promises, isEmptied } = this.#options;
     const refuse = (detail: string): void => answer({ kind: "failed", failure: fail("overloaded", detail).failure });
     if (memberTable.nameOf(instance) === undefined) return refuse("this member has not heard of that instance yet");
     if (!fence.serves(partition, { epoch })) return answer(fence.refusal(partition));
     promises.raise(partition, round === 0 ? NO_BALLOT : { epoch, round }, (error) => {
       if (error !== undefined) return refuse("this member could not write its promise");
       const promise = promises.of(partition);
-      answer({ kind: "outbid-said", epoch: promise.epoch, round: promise.round });
+      answer({ kind: "outbid-said", epoch: promise.epoch, round: promise.round, isEmptied: isEmptied(partition) });
     });
   }
 
-  /** `done` gets the highest of their promises; undefined unless all have told theirs. */
-  #askAll(owners: readonly string[], message: Outbid, done: (highest: Term | undefined) => void): void {
+  /** `done` gets the highest of their promises, or undefined unless all have told theirs; and the owners that are emptied. */
+  #askAll(
+    owners: readonly string[],
+    message: Outbid,
+    done: (highest: Term | undefined, emptied: readonly string[]) => void,
+  ): void {
     const { environment, peers, fence } = this.#options;
     const { clock, identity, self } = environment;
     const answerSelf = (answer: (reply: Message) => void): void => this.handle(message, identity.instance, answer);
@@ -94,7 +115,10 @@ export class Outbidding {
       for (const [name, reply] of replies)
         if (reply.kind === "fenced" && name !== self) fence.reconcile(name, message.partition, reply, () => {});
       const told = [...replies.values()].filter((reply) => reply.kind === "outbid-said");
-      done(told.length === owners.length ? told.sort(compareTerms).at(-1) : undefined);
+      const emptied = [...replies].flatMap(([name, reply]) =>
+        reply.kind === "outbid-said" && reply.isEmptied ? [name] : [],
+      );
+      done(told.length === owners.length ? told.sort(compareTerms).at(-1) : undefined, emptied);
     });
   }
 }

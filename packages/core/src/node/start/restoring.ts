@@ -8,10 +8,7 @@ import type { Storage, StorageError } from "../../ports/storage.js";
 import { clusterIdText, decodeIdentity, encodeIdentity, encodeJoining, type Identity } from "../api/identity.js";
 import { Checkpoints } from "../rebalancing/checkpoints.js";
 import { encodeSynced } from "../rebalancing/synced-partitions.js";
-import { bootMetaName, decodeBoot, encodeBoot } from "../replica/actors.js";
-
-/** More than a member can be started between its own backup and the last backup of the others. */
-const BOOTS_BETWEEN = 1_000_000;
+import { bootMetaName, BOOTS_BETWEEN, decodeBoot, encodeBoot } from "../replica/actors.js";
 
 /** The member from which a copy was made. */
 export interface CopyOf {

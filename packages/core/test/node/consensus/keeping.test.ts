@@ -5,6 +5,7 @@ import { limits } from "../../../src/base/limits.js";
 import type { ChangeView, RemovalView } from "../../../src/node/api/api.js";
 import type { NodeSettings } from "../../../src/node/api/settings.js";
 import { beginNewCluster } from "../../../src/node/start/restoring.js";
+import type { RiskView } from "../../../src/replication/risk.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
 import { ConsistentBucket } from "./consistent-bucket.js";
@@ -15,6 +16,12 @@ const NO_REPAIR = { antiEntropy: false };
 function clusterOf(count: number, settings: Partial<NodeSettings> = {}) {
   const cluster = TestCluster.of(count, 1, settings);
   return { cluster, bucket: ConsistentBucket.in(cluster) };
+}
+
+/** What the risk report says about writes that may be lost. */
+function losses(cluster: TestCluster): string[] {
+  const { lines } = valueOf(cluster.wait<Outcome<RiskView>>((done) => cluster.node("n1").risk(2_000, done)));
+  return lines.filter((line) => line.includes("may have lost acknowledged writes"));
 }
 
 function repair(cluster: TestCluster, bucket: ConsistentBucket, key: string): void {
@@ -116,6 +123,7 @@ test("a restored cluster has the registers, and matches no version of the old on
     cluster.wait((done) => beginNewCluster(testPrimitives, storage, "restored", done));
   for (const name of ["n1", "n2", "n3"]) cluster.restart(name);
   cluster.settle();
+  expect(losses(cluster)).toEqual([]);
   cluster.kill("n2");
   expect(bucket.get("n3", "k")).toBe("v");
   expect(codeOf(bucket.put("n3", "k", "next", { ifMatch: [version] }))).toBe("condition-failed");
@@ -179,6 +187,44 @@ test("versions rise although most owners have started with empty folders", () =>
   cluster.timeline.run(100);
   const voted = { register: { version: versions.at(-1), voted: true } };
   expect(bucket.held("k")).toMatchObject({ n1: voted, n2: voted, n3: voted });
+});
+
+test.each([
+  { members: 3, emptied: ["n3"], isTold: false },
+  { members: 3, emptied: ["n2", "n3"], isTold: true },
+  { members: 4, emptied: ["n2", "n4"], isTold: true },
+  { members: 2, emptied: ["n2"], isTold: false },
+])("the risk report tells of lost writes if most owners start empty: %o", ({ members, emptied, isTold }) => {
+  const { cluster, bucket } = clusterOf(members);
+  valueOf(bucket.put("n1", "k", "v"));
+  for (const name of emptied) cluster.kill(name);
+  cluster.timeline.run(30_000);
+  for (const name of emptied) cluster.start(name, cluster.emptyStorage());
+  cluster.settle();
+  expect(losses(cluster).length > 0).toBe(isTold);
+});
+
+test("the risk report tells of no lost writes if owners start empty one after the other", () => {
+  const { cluster, bucket } = clusterOf(3);
+  valueOf(bucket.put("n1", "k", "v"));
+  for (const name of ["n2", "n3"]) {
+    cluster.kill(name);
+    cluster.timeline.run(30_000);
+    cluster.start(name, cluster.emptyStorage());
+    cluster.settle();
+  }
+  expect(losses(cluster)).toEqual([]);
+});
+
+test("the risk report tells of lost writes if an owner starts empty before a removed one is replaced", () => {
+  const { cluster, bucket } = clusterOf(3);
+  valueOf(bucket.put("n1", "k", "v"));
+  for (const name of ["n2", "n3"]) cluster.kill(name);
+  cluster.timeline.run(30_000);
+  valueOf(cluster.remove("n2"));
+  cluster.start("n3", cluster.emptyStorage());
+  cluster.settle();
+  expect(losses(cluster)).not.toEqual([]);
 });
 
 test("an owner that has only restarted does not count as lost for a removal", () => {

@@ -46,5 +46,5 @@ export const registerMessages = {
   append: fc.record({ kind: kind("append"), shard: text, floor: natural, entries: bytes() }),
   appended: fc.record({ kind: kind("appended"), isDone: fc.boolean(), length: natural }),
   outbid: fc.record({ kind: kind("outbid"), partition: u16, epoch: u16, round: u16 }),
-  "outbid-said": fc.record({ kind: kind("outbid-said"), epoch: u16, round: u16 }),
+  "outbid-said": fc.record({ kind: kind("outbid-said"), epoch: u16, round: u16, isEmptied: fc.boolean() }),
 } satisfies Partial<ByKind>;
