@@ -129,7 +129,7 @@ function operationOf(
 }
 
 /** @throws ValidationError for a key that nodes would refuse. */
-function checkIdempotencyKey(idempotencyKey: string): void {
+export function checkIdempotencyKey(idempotencyKey: string): void {
   const bytes = utf8Length(idempotencyKey);
   if (bytes > 0 && bytes <= sharedLimits.idempotencyKeyBytesMax) return;
   const detail = `an idempotency key is 1-${sharedLimits.idempotencyKeyBytesMax} bytes of UTF-8, not ${bytes}`;

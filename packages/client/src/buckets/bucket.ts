@@ -15,7 +15,7 @@ import { tell, writtenOf, type Resolved, type Siblings, type Written } from "./f
 import { keeping } from "./kept.js";
 import { taken } from "./known-options.js";
 import { conflictsOf, keysOf, type Conflict } from "./lists.js";
-import { forEachInOrder, forEachKey, optionsOfEntry, unknownOperation } from "./many.js";
+import { forEachInOrder, forEachKey, keyedByEntry, optionsOfEntry, unknownOperation } from "./many.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "./many.js";
 import { checkOptions } from "./option-check.js";
 import type {
@@ -136,12 +136,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   /**
    * Writes many keys. The result has one entry for each, in the order of `entries`; an entry that fails does not reject the whole call.
    * Paced like {@link getMany}. Small values of new keys share their messages and flushes. Entries of a long list begin when there is room: await the
-   * result before you write their keys again.
+   * result before you write their keys again. Under one `idempotencyKey`, each entry takes effect once.
    */
-  putMany(
-    entries: Iterable<Entry<T>>,
-    options: Omit<PutOptions, "context" | "idempotencyKey"> = {},
-  ): Promise<PutOutcome[]> {
+  putMany(entries: Iterable<Entry<T>>, options: Omit<PutOptions, "context"> = {}): Promise<PutOutcome[]> {
     const all = [...entries];
     // Two writes of one key must keep their order, which only single puts do.
     const paced = this.#paced({
@@ -149,10 +146,11 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
         all.length >= GROUP_MIN &&
         new Set(all.map((entry) => (entry.sort === undefined ? entry.key : nameOf("", entry)))).size === all.length,
     });
+    const optionsOf = keyedByEntry(this.name, options);
     return forEachKey(all, (entry) => {
       const { key, sort, value, context, ttl, expires } = entry;
       return paced.put(sort === undefined ? key : { key, sort }, value, {
-        ...options,
+        ...optionsOf(entry),
         context,
         // So that `put` refuses it.
         ...("ifVersion" in entry && { ifVersion: entry.ifVersion }),

@@ -1,5 +1,7 @@
 /** Calls for many keys. Each key has a result of its own, and one that fails does not reject the whole call. */
+import { createHash } from "node:crypto";
 import { sharedLimits } from "@kvorum/core/client";
+import { checkIdempotencyKey } from "../commands.js";
 import { ValidationError } from "../errors.js";
 import { itemKeyOf, nameOf, type ItemKey, type Key } from "../key.js";
 import type { Written } from "./found.js";
@@ -77,6 +79,27 @@ export function optionsOfEntry<O extends object, E extends ItemKey>(
   const { op: _op, key: _key, sort: _sort, value: _value, ...own } = entry;
   const hasExpiry = (entry.ttl ?? entry.expires) !== undefined;
   return { ...options, ...(hasExpiry && { ttl: undefined, expires: undefined }), ...own };
+}
+
+/**
+ * Returns a function that gives each entry of a `putMany` the call's options with an idempotency key of its own: a node refuses one key for two writes
+ * (SPEC, I437). The key does not depend on the other keys of the list, so a program may repeat only those that failed.
+ */
+export function keyedByEntry<O extends { readonly idempotencyKey?: string | undefined }>(
+  bucket: string,
+  options: O,
+): (entry: ItemKey) => O {
+  const { idempotencyKey } = options;
+  if (typeof idempotencyKey !== "string") return () => options;
+  const mentions = new Map<string, number>();
+  return (entry) => {
+    checkIdempotencyKey(idempotencyKey);
+    const name = nameOf(bucket, entry);
+    const mention = (mentions.get(name) ?? 0) + 1;
+    mentions.set(name, mention);
+    const hash = createHash("sha256").update(JSON.stringify([idempotencyKey, name, mention]));
+    return { ...options, idempotencyKey: hash.digest("base64url") };
+  };
 }
 
 export function unknownOperation({ op }: { readonly op: unknown }): ValidationError {

@@ -4,7 +4,7 @@ import { errorAt } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
 import { taken } from "../buckets/known-options.js";
 import { keysOf } from "../buckets/lists.js";
-import { forEachInOrder, forEachKey, optionsOfEntry, unknownOperation } from "../buckets/many.js";
+import { forEachInOrder, forEachKey, keyedByEntry, optionsOfEntry, unknownOperation } from "../buckets/many.js";
 import type { BatchOutcomes, GetOutcome } from "../buckets/many.js";
 import { checkOptions } from "../buckets/option-check.js";
 import type { CallOptions, KeysOptions } from "../buckets/options.js";
@@ -85,14 +85,17 @@ export class ConsistentBucket<T> {
 
   /**
    * Writes many keys, each on its own: for all or nothing, use a transaction. The result has one entry for each, in the order of `entries`; an entry that
-   * fails does not reject the whole call. Entries of one key are written in their order.
+   * fails does not reject the whole call. Entries of one key are written in their order. Under one `idempotencyKey`, each entry takes effect once.
    */
   putMany(
     entries: Iterable<ConsistentEntry<T>>,
-    options: Omit<ConsistentPutOptions, "ifVersion" | "idempotencyKey"> = NO_OPTIONS,
+    options: Omit<ConsistentPutOptions, "ifVersion"> = NO_OPTIONS,
   ): Promise<ConsistentPutOutcome[]> {
     const paced = this.#paced();
-    return forEachInOrder([...entries], (entry) => paced.put(entry, entry.value, optionsOfEntry(options, entry)));
+    const optionsOf = keyedByEntry(this.name, options);
+    return forEachInOrder([...entries], (entry) =>
+      paced.put(entry, entry.value, optionsOfEntry(optionsOf(entry), entry)),
+    );
   }
 
   /**

@@ -31,6 +31,30 @@ describe("calls for many keys", () => {
     ]);
   });
 
+  test.each(["bucket", "consistentBucket"] as const)(
+    "of a %s write each entry once under one idempotency key",
+    async (kind) => {
+      const kv = await fake();
+      const options = { codec: text() };
+      const texts =
+        kind === "bucket"
+          ? kv.bucket("texts", { ...options, resolve: resolvers.lww() })
+          : kv.consistentBucket("texts", options);
+      const entries = ["a", "b", "c", "c"].map((key, at) => ({ key, value: `${key}${at}` }));
+      const codes = async (some: typeof entries, idempotencyKey = "k".repeat(255)): Promise<string[]> =>
+        (await texts.putMany(some, { idempotencyKey })).map((each) =>
+          each.ok ? "ok" : (each.error as KvorumError).code,
+        );
+      expect(await codes(entries)).toEqual(["ok", "ok", "ok", "ok"]);
+
+      await texts.update("b", () => "later");
+      expect(await codes(entries.slice(1))).toEqual(["ok", "ok", "ok"]);
+      expect((await texts.get("b"))?.value).toBe("later");
+      expect(await codes([{ key: "a", value: "other" }])).toEqual(["idempotency-mismatch"]);
+      expect(await codes(entries.slice(0, 1), "")).toEqual(["bad-parameter"]);
+    },
+  );
+
   test("are not refused if they have more items than a node accepts at once", async () => {
     const numbers = (await fake()).bucket("numbers", { codec: json<number>(), resolve: resolvers.max() });
     const entries = Array.from({ length: 6_000 }, (_, i) => ({ key: `k${i}`, value: i }));
