@@ -60,12 +60,17 @@ async function follow(
 ): Promise<void> {
   let { cursor, limit: left = Infinity } = options;
   let connections = 0;
+  let findOther: KvorumApi["http"]["findOther"];
   for (;;) {
-    // A client looks for another member only once, and a watch may outlive several.
-    const { http } = cli.apiOf(options, 1);
+    const api = cli.apiOf(options, 1);
+    const { http } = api;
+    http.findOther = findOther ?? http.findOther;
     const close = (): void => http.close();
     signal.addEventListener("abort", close);
     try {
+      // At each connection, because a watch may outlive all the members that it began with.
+      await cli.keepToCluster(api);
+      findOther = http.findOther;
       for await (const { event, id, data = "{}" } of blocksOf(await open(http, pathAt(cursor)))) {
         cursor = id ?? cursor;
         if (event === "ready" && connections++ > 0) cli.say("connected again");
@@ -84,8 +89,6 @@ async function follow(
 }
 
 async function open(http: KvorumApi["http"], path: string): Promise<Readable> {
-  // This goes over to another member if the node is gone.
-  await http.send({ method: "HEAD", path: "/health/live" });
   const reply = await http.download({ method: "GET", path });
   if (reply.status !== 200) expect({ ...reply, body: await readAll(reply.body) }, 200);
   return reply.body;
