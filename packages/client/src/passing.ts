@@ -1,5 +1,5 @@
 /** Tells temporary errors, for which a retry may succeed, from permanent ones. */
-import { KvorumError, type KvorumErrorCode } from "./errors.js";
+import { KvorumError, type KvorumErrorCode, type KvorumErrorDetails } from "./errors.js";
 import { pause, type CallEnds } from "./waits/aborts.js";
 
 const PAUSE_FIRST_MS = 10;
@@ -23,8 +23,15 @@ interface Said {
   readonly members?: number | undefined;
 }
 
-export function isPassing({ code, members }: Said): boolean {
-  return passing.has(code) && members === undefined;
+/** The node in the program's own process has left its cluster or failed. No other node can be asked, so a retry cannot succeed. */
+export class NodeEndedError extends KvorumError {
+  constructor(why: string, details: KvorumErrorDetails = {}) {
+    super("stopping", why, details);
+  }
+}
+
+export function isPassing(said: Said): boolean {
+  return passing.has(said.code) && said.members === undefined && !(said instanceof NodeEndedError);
 }
 
 /** Repeats `ask` for as long as its errors are temporary. */

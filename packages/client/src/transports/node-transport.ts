@@ -6,6 +6,7 @@ import {
   type BucketChange,
   type BucketConfig,
   type ConflictPage,
+  type Failure,
   type Got,
   type KeyPage,
   type NodeApi,
@@ -33,6 +34,7 @@ import {
 } from "../commands.js";
 import { ClosedError, errorOf, ValidationError } from "../errors.js";
 import type { Key } from "../key.js";
+import { NodeEndedError } from "../passing.js";
 import type {
   CallOptions,
   DeleteOptions,
@@ -75,6 +77,8 @@ export interface NodeTransportOptions {
   readonly timeoutMs: number;
   /** The node's setting, if it is not the default. */
   readonly valueBytesMax?: number;
+  /** Resolves with the reason if the node leaves its cluster or fails. */
+  readonly ended?: Promise<string>;
   /** Stops the node. */
   readonly close: () => Promise<void>;
 }
@@ -84,10 +88,17 @@ export class NodeTransport implements Transport {
   readonly #waiting = new Set<(reason: unknown) => void>();
   readonly #keepAlive = new KeepAlive(() => this.#waiting.size > 0);
   readonly #end = new AbortController();
+  /** Those of the watches that wait for a page. */
+  readonly #hangups = new Set<Hangup>();
+  #whyEnded: string | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(options: NodeTransportOptions) {
     this.#options = options;
+    void options.ended?.then((why) => {
+      this.#whyEnded = why;
+      for (const hangup of this.#hangups) hangup.happen();
+    });
   }
 
   get cluster(): string {
@@ -133,8 +144,16 @@ export class NodeTransport implements Transport {
   async watch(query: WatchQuery, options: CallOptions): Promise<ChangePage> {
     const { api, primitives } = this.#options;
     const hangup = new Hangup();
-    const page = this.#ask<ClientWatched>(options, (_, reply) => api.watches.watch(query, reply, hangup));
-    return changePageOf(primitives.text, await page.finally(() => hangup.happen()));
+    // A node that has left hears of no changes, so its watches would look like those of a quiet bucket.
+    if (this.#whyEnded !== undefined) hangup.happen();
+    this.#hangups.add(hangup);
+    try {
+      const page = await this.#ask<ClientWatched>(options, (_, reply) => api.watches.watch(query, reply, hangup));
+      return changePageOf(primitives.text, page);
+    } finally {
+      this.#hangups.delete(hangup);
+      hangup.happen();
+    }
   }
 
   async listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {
@@ -247,9 +266,15 @@ export class NodeTransport implements Transport {
       run(leftMs, (outcome) => {
         settle();
         if (outcome.ok) resolve(outcome.value);
-        else reject(errorOf(outcome.failure));
+        else reject(this.#errorOf(outcome.failure));
       });
     });
+  }
+
+  #errorOf(failure: Failure): Error {
+    const error = errorOf(failure);
+    const why = this.#whyEnded;
+    return why !== undefined && error.code === "stopping" ? new NodeEndedError(why, error) : error;
   }
 
   #idOf(bucket: string, named: Key, options: KindOptions): Uint8Array {

@@ -39,7 +39,14 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
     let onClosed = (): void => {};
     const closed = new Promise<undefined>((resolve) => (onClosed = () => resolve(undefined)));
     const close = (): Promise<void> => node.stop().finally(onClosed);
-    super(stackOver(new NodeTransport({ api, primitives, valueBytesMax, timeoutMs, close }), timeoutMs), defaults);
+    const ended = Promise.race([
+      node.departed.then(() => "this node has left the cluster; close it, and connect to a member"),
+      node.failed.then(({ message }) => `this node has ended: ${message}`),
+    ]);
+    super(
+      stackOver(new NodeTransport({ api, primitives, valueBytesMax, timeoutMs, ended, close }), timeoutMs),
+      defaults,
+    );
     this.#failed = Promise.race([node.failed, node.departed.then(() => undefined), closed]);
     this.#departed = Promise.race([node.departed, node.failed.then(() => undefined), closed]);
     this.address = node.peerAddress === "" ? undefined : node.peerAddress;
