@@ -150,7 +150,7 @@ export class MembershipAdmin {
       const view = this.#removal(name, survey);
       if (view.losesWrites === true && !loseWrites) {
         const advice = `Start ${name} again, or accept that with --lose-writes (loseWrites=true).`;
-        return reply(fail("majority-lost", `${lossText(name)} ${advice}`));
+        return reply(fail("majority-lost", `${this.#lossText(name)} ${advice}`));
       }
       const instance = membership.memberTable.instanceOf(name) ?? 0;
       this.#record({ kind: "removed", name, instance }, (kept) => reply(kept.ok ? ok(view) : kept));
@@ -185,7 +185,7 @@ export class MembershipAdmin {
     const awaited = rebalancing.waitingFor(after, unknown).filter(({ name }) => name !== lost);
     const losesWrites = lost !== undefined && this.#losesWrites(lost, [], filling);
     const warnings = this.#warnings(change, moves);
-    if (losesWrites) warnings.unshift(lossText(lost));
+    if (losesWrites) warnings.unshift(this.#lossText(lost));
     else if (lost !== undefined && this.#losesWrites(lost, unknown, filling))
       warnings.unshift(
         `If ${unknown.join(" and ")} ${unknown.length === 1 ? "does" : "do"} not come back either, consistent buckets may lose acknowledged writes that the disk of ${lost} still has.`,
@@ -216,6 +216,13 @@ export class MembershipAdmin {
       if (owners.includes(name) && lost.length >= majority(owners.length)) return true;
     }
     return false;
+  }
+
+  /** If all other members are up, an operator cannot see which owners are meant. */
+  #lossText(name: string): string {
+    const loss = `Without ${name}, most owners of some partitions are gone, and consistent buckets may lose acknowledged writes.`;
+    if (this.#losesWrites(name, [], new Map())) return loss;
+    return `${loss} A member that was restored or has an empty folder counts as gone until it has caught up with ${name}; see docs/guide/backups.md after a restore.`;
   }
 
   #warnings({ change }: MemberChange, { fewestReplicas, fewestAfter }: Moves): string[] {
@@ -318,10 +325,6 @@ export class MembershipAdmin {
       done(weights, unreached);
     });
   }
-}
-
-function lossText(name: string): string {
-  return `Without ${name}, most owners of some partitions are gone, and consistent buckets may lose acknowledged writes.`;
 }
 
 function hasLeft(name: string): Outcome<never> {

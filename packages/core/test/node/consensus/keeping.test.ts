@@ -129,6 +129,23 @@ test("a restored cluster has the registers, and matches no version of the old on
   expect(codeOf(bucket.put("n3", "k", "next", { ifMatch: [version] }))).toBe("condition-failed");
 });
 
+test("the removal of a member that a restored cluster lacks says why it needs the flag, and loses nothing", () => {
+  const { cluster, bucket } = clusterOf(3, NO_REPAIR);
+  without(cluster, "n1", () => valueOf(bucket.put("n2", "k", "v")));
+  for (const name of cluster.members.keys()) cluster.kill(name);
+  for (const { storage } of cluster.members.values())
+    cluster.wait((done) => beginNewCluster(testPrimitives, storage, "restored", done));
+  for (const name of ["n1", "n2"]) cluster.restart(name);
+  cluster.timeline.run(30_000);
+  expect(cluster.remove("n3", "n1")).toMatchObject({
+    failure: { code: "majority-lost", detail: expect.stringContaining("A member that was restored") },
+  });
+  valueOf(cluster.wait<Outcome<RemovalView>>((done) => cluster.node("n1").remove("n3", { loseWrites: true }, done)));
+  cluster.members.delete("n3");
+  cluster.settle();
+  expect(bucket.get("n1", "k")).toBe("v");
+});
+
 test("the removal of a majority of owners needs a flag, and afterwards the rest goes on", () => {
   const { cluster, bucket } = clusterOf(3);
   valueOf(bucket.put("n1", "k", "v"));
