@@ -59,7 +59,7 @@ export function putCommandOf(
 ): PutCommand {
   const { w, sloppy = true, ifAbsent = false, ifVersion, explain, own, changes, touch, patch, keepsValue } = options;
   const { value, contentType, ttlSeconds, expiresAtMs, context } = write;
-  const ifMatch: PutCommand["ifMatch"] = ifVersion === undefined ? undefined : ifVersion === "*" ? "any" : [ifVersion];
+  const ifMatch = ifVersion === undefined ? undefined : ifMatchOf(ifVersion);
   const named = { id, value, contentType, ttlSeconds, expiresAtMs, context, ifMatch, keepsValue };
   return {
     kind: "put",
@@ -83,6 +83,11 @@ export function putCommandOf(
     hops: 0,
     explain,
   };
+}
+
+/** A program may have its version from an `ETag`, in quotes. */
+function ifMatchOf(version: string): PutCommand["ifMatch"] {
+  return version === "*" ? "any" : [version.replace(/^"(.+)"$/, "$1")];
 }
 
 function aged(operation: OperationTag | undefined, { ageMs }: DeleteOptions): OperationTag | undefined {

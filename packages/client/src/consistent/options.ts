@@ -38,7 +38,7 @@ export interface ConsistentReadOptions extends Omit<ReadOptions, "r" | "sloppy">
 
 export interface ConsistentDeleteOptions extends Pick<PutOptions, "signal" | "timeout" | "explain" | "idempotencyKey"> {
   /**
-   * Only if the key's value has this version, or with `*` any; otherwise the call rejects with a ConditionFailedError. Undefined is no condition, so
+   * Only if the key's value has this version (an `ETag` may keep its quotes), or with `*` any; otherwise the call rejects with a ConditionFailedError. Undefined is no condition, so
    * `ifVersion: found?.version` does not protect a key that had no value: use `ifAbsent` for that.
    */
   readonly ifVersion?: string | undefined;

@@ -105,3 +105,10 @@ test("a condition that a call cannot honour is refused (I382)", async () => {
   expect(await plain.putMany([{ key: "k", value: "v", ifVersion: "1" } as never])).toMatchObject([{ ok: false }]);
   expect([await plain.get("k"), await names.get("k")]).toEqual([undefined, undefined]);
 });
+
+test("ifVersion takes an ETag with its quotes, as HTTP and the command line do", async () => {
+  const texts = (await fake()).consistentBucket("texts", { codec: text() });
+  const etag = `"${(await texts.put("k", "a")).version}"`;
+  await texts.put("k", "b", { ifVersion: etag });
+  await expect(texts.put("k", "c", { ifVersion: etag })).rejects.toMatchObject({ code: "condition-failed" });
+});
