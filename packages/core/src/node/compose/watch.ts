@@ -3,6 +3,7 @@ import type { Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { majority, neededReplies } from "../../quorum/needed.js";
 import type { WatchStats } from "../api/watch.js";
+import { HAS_LEFT } from "../membership/refusals.js";
 import { KeyReader, type KeyReaderOptions } from "../watch/key-reader.js";
 import { Moments, type MirrorOptions } from "../watch/mirror.js";
 import { LogMemory } from "../watch/notice-log.js";
@@ -45,7 +46,9 @@ export function composeWatch(
     membership.memberTable.members().some(({ instance }) => parts.facts.isEarlier(instance));
   const watches = new Watches({
     ...{ environment, membership, buckets, catchUp, stateFormat, moments, memory, reads, stats },
-    ...{ ask, copiesOf, isStray, hasEarlierMember, refusal },
+    ...{ ask, copiesOf, isStray, hasEarlierMember },
+    // The others refuse a member that has left, so its watches would look like those of a quiet bucket.
+    refusal: () => refusal() ?? (parts.departure.isRemoved ? HAS_LEFT : undefined),
   });
   return {
     watches,

@@ -283,6 +283,16 @@ test("a node that stops, or is cut off, sends its waiting watchers away", () => 
   expect(codes).toEqual(["stopping", "quorum-not-met"]);
 });
 
+test("a member that has left sends watchers away", () => {
+  const { cluster } = clusterWith({}, 4);
+  const follower = new Follower(cluster, "n4");
+  valueOf(cluster.wait<Outcome<unknown>>((done) => cluster.node("n1").leave("n4", done)));
+  cluster.timeline.until(() => cluster.member("n4").departed === true, 60_000, "n4 has left", 10);
+  expect(cluster.wait((done) => follower.ask(1_000, done))).toMatchObject({
+    failure: { code: "stopping", detail: expect.stringContaining("has left") },
+  });
+});
+
 test("I445: a member that was paused while a bucket became ordered begins a watch of sort keys", () => {
   const { cluster } = clusterWith();
   for (const other of ["n1", "n2"]) cluster.cut("n3", other);
