@@ -12,6 +12,7 @@ const credentials = { accessKeyId: "dummy", secretAccessKey: "dummy" };
 const TableName = "ledger";
 const KILLS = count(2, 30);
 const CALLS_BETWEEN_FAULTS = count(100, 1_000);
+const STEP_CALLS = 100;
 const HOT_WRITERS = count(12, 48);
 const ACCOUNTS = ["a", "b", "c", "d"];
 
@@ -87,9 +88,12 @@ test("I465, I473: nothing is lost or applied twice, and no write fails because o
   const running = kinds.map(async (work) => {
     for (; !isOver && errors.length === 0; calls++) await work().catch((error: unknown) => errors.push(error));
   });
-  const goOn = (): Promise<unknown> => {
-    const [enough, before] = [calls + CALLS_BETWEEN_FAULTS, transfers];
-    return until("the clients go on", () => errors.length > 0 || (calls >= enough && transfers > before + 2));
+  // In steps, so that the deadline finds a stall and does not ask for a speed.
+  const goOn = async (): Promise<void> => {
+    const [callsBefore, transfersBefore] = [calls, transfers];
+    for (let more = STEP_CALLS; more <= CALLS_BETWEEN_FAULTS; more += STEP_CALLS)
+      await until("the clients go on", () => errors.length > 0 || calls >= callsBefore + more);
+    await until("the transfers go on", () => errors.length > 0 || transfers > transfersBefore + 2);
   };
   try {
     for (let kill = 0; kill < KILLS && errors.length === 0; kill++) {
