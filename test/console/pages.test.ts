@@ -279,6 +279,22 @@ test("a consistent bucket is made, and an edit there replaces only a version tha
   await page.context().close();
 });
 
+test("an edit that replaces a newer value keeps the expiry of that one", async () => {
+  const { http } = cluster().node(1);
+  const hold = (seconds: number) => http.put("/v1/kv/seats/14c", "held", { "kvorum-ttl": `${seconds}` });
+  const expiry = async () => (await http.get("/v1/kv/seats/14c")).headers["kvorum-expires"];
+  await hold(600);
+  const { page } = await openConsole(cluster().node(0), "/data/seats/14c");
+  await page.getByRole("textbox", { name: "Value" }).fill("mine");
+  await hold(86_400);
+  const renewed = await expiry();
+  await page.keyboard.press("Control+Enter");
+  await page.getByRole("button", { name: "Replace it with mine" }).click();
+  await page.getByText("Saved seats/14c.").waitFor();
+  expect(await expiry()).toBe(renewed);
+  await page.context().close();
+});
+
 test("the items of a key are shown in order, and are created, changed and resolved one by one", async () => {
   const { http } = cluster().node(0);
   const opened = await openConsole(cluster().node(1), "/data/orders");

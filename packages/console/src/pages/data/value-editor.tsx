@@ -44,7 +44,7 @@ export function ValueEditor({ shown, newest, hold, look, changed }: EditorProps)
   const hasNews = dotsOf(newest) !== dotsOf(shown);
   const shownType = version?.contentType ?? "text/plain; charset=utf-8";
 
-  const valueOf = async (form: FormData): Promise<WrittenValue> => {
+  const valueOf = async (form: FormData, replaced: StoredKey): Promise<WrittenValue> => {
     const file = form.get("file");
     const isFile = file instanceof File && file.name !== "";
     const bytes = isFile ? ({ value: await base64Of(file), encoding: "base64" } as const) : version;
@@ -53,9 +53,12 @@ export function ValueEditor({ shown, newest, hold, look, changed }: EditorProps)
     const kept = writeBack(shown.siblings, isTyped ? edit : { ...bytes, kind: "value" });
     const type = typed(form, "type");
     if (isTyped && isJsonType(type) && !isJson(text)) throw new Error("this is not JSON, as its type says");
-    // The field has no seconds: while it is not changed, the value's own end stays.
+    // The field has no seconds: while it is not changed, the end of the replaced value stays.
     const end = typed(form, "expires");
-    const expiry = end === localTime(version?.expires) ? {} : { expires: end === "" ? null : new Date(end).getTime() };
+    const [last] = replaced.siblings;
+    const lasting = last && { expires: last.expires ?? null };
+    const expiry =
+      end === localTime(version?.expires) ? lasting : { expires: end === "" ? null : new Date(end).getTime() };
     return {
       ...kept,
       contentType: type === shownType.trim() ? shownType : type || "application/octet-stream",
@@ -68,7 +71,7 @@ export function ValueEditor({ shown, newest, hold, look, changed }: EditorProps)
     setSaving(true);
     setError(undefined);
     try {
-      await writeKey(replaced, await valueOf(form));
+      await writeKey(replaced, await valueOf(form, replaced));
       await changed();
     } catch (failure) {
       if (isOvertaken(failure)) await look();
@@ -173,6 +176,9 @@ function Overtaken({ newest, isSaving, replace, drop }: OvertakenProps) {
           : `This was saved meanwhile by ${who}, ${clockTime(winner.timestamp)}:`}
       </p>
       {winner !== undefined && <Content of={winner} name={newest.key} key={newest.version} />}
+      {winner?.expires !== undefined && (
+        <p>It expires {clockTime(winner.expires)}. So will yours, unless you change the date.</p>
+      )}
       <div class="save">
         <button type="button" class="btn" disabled={isSaving} onClick={replace}>
           {winner === undefined ? "Save mine anyway" : "Replace it with mine"}
