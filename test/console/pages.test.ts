@@ -295,6 +295,25 @@ test("an edit that replaces a newer value keeps the expiry of that one", async (
   await page.context().close();
 });
 
+test("a double click deletes once, and a refused delete is forgotten after the next change", async () => {
+  const { http } = cluster().node(1);
+  await http.put("/v1/kv/seats/15d", "first");
+  const { page } = await openConsole(cluster().node(0), "/data/seats/15d");
+  const remove = page.getByRole("button", { name: "Delete", exact: true });
+  let deletes = 0;
+  page.on("request", (request) => void (request.method() === "DELETE" && deletes++));
+  await page.getByRole("textbox", { name: "Value" }).fill("mine");
+  await http.put("/v1/kv/seats/15d", "second");
+  await remove.click();
+  await page.getByText("Nothing was deleted").waitFor();
+  await page.getByRole("button", { name: "Drop my change" }).click();
+  await page.getByText("Nothing was deleted").waitFor({ state: "detached" });
+  await remove.dblclick();
+  await page.getByText("This key has no value.").waitFor();
+  expect(deletes).toBe(2);
+  await page.context().close();
+});
+
 test("the items of a key are shown in order, and are created, changed and resolved one by one", async () => {
   const { http } = cluster().node(0);
   const opened = await openConsole(cluster().node(1), "/data/orders");

@@ -28,6 +28,7 @@ export function KeyView({ name }: { readonly name: KeyName }) {
     now,
   });
   const [error, setError] = useState<Error>();
+  const [isDeleting, setDeleting] = useState(false);
   // What was shown first stays while the person changes it, also if another client writes the key.
   const [held, setHeld] = useState<StoredKey>();
   const shown = held ?? stored.value;
@@ -37,10 +38,12 @@ export function KeyView({ name }: { readonly name: KeyName }) {
     // The next change must begin with the result of this one.
     await look();
     setHeld(undefined);
+    setError(undefined);
     stored.again();
   };
   const remove = async (key: StoredKey): Promise<void> => {
     setError(undefined);
+    setDeleting(true);
     try {
       await deleteKey(key);
       await changed();
@@ -48,6 +51,8 @@ export function KeyView({ name }: { readonly name: KeyName }) {
       if (!isOvertaken(failure)) return setError(withEffect(failure));
       setError(new Error("nothing was deleted: the key has changed since it was shown"));
       await look();
+    } finally {
+      setDeleting(false);
     }
   };
   return (
@@ -56,7 +61,7 @@ export function KeyView({ name }: { readonly name: KeyName }) {
         <KeyTitle of={name} />
         {shown !== undefined && shown.siblings.length > 0 && (
           <div class="acts">
-            <button type="button" class="btn" onClick={() => void remove(shown)}>
+            <button type="button" class="btn" disabled={isDeleting} onClick={() => void remove(shown)}>
               Delete
             </button>
           </div>
