@@ -342,6 +342,10 @@ test("the items of a key are shown in order, and are created, changed and resolv
   await page.getByRole("heading").getByRole("link", { name: "mara" }).click();
   await page.getByRole("link", { name: "2 versions" }).click();
   await page.getByText("1 question for you").waitFor();
+  await page.getByRole("button", { name: "Postpone" }).click();
+  await page.getByText('Postponed orders/mara at "2026-11-30#2210" until tomorrow.').waitFor();
+  await page.goto(page.url().replace(/#.*/, "#/conflicts/orders/mara?sort=2026-11-30%232210"));
+  await page.getByRole("heading", { name: "orders/mara › 2026-11-30#2210" }).waitFor();
   await page.getByRole("radio", { name: /cancelled/ }).check();
   await page.getByRole("button", { name: /^Save result/ }).click();
   await until("the item has one version", async () => (await read("2026-11-30#2210")).status === 200);

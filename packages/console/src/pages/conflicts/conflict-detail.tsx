@@ -3,7 +3,7 @@ import { type Choice, letterOf } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
 import { linkTo } from "../../app/router.js";
-import { idOf } from "../../data/names.js";
+import { idOf, titleOf } from "../../data/names.js";
 import { Icon } from "../../parts/icon.js";
 import { KeyTitle } from "../../parts/key-name.js";
 import { Empty, Trouble } from "../../parts/states.js";
@@ -60,7 +60,7 @@ export function ConflictDetail({ newest, changed, done }: Props) {
   };
   const postpone = (): void => {
     const note = { postponed: Date.now() + DAY_MS, assigned: newest.assigned };
-    void setNote(newest, note, `Postponed ${id} until tomorrow.`).then(done, setError);
+    void setNote(newest, note, `Postponed ${titleOf(newest)} until tomorrow.`).then(done, setError);
   };
   useKeys(isOver ? [] : [{ keys: "p", label: "postpone", run: postpone }]);
   const notes = (
