@@ -34,6 +34,25 @@ test("over HTTP, a table and the items in its conflicts have their own names, an
   expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, a: N(1), b: N(2) });
 });
 
+/** Makes an available table. `decide` adds a version to its only item, unless it gets a context. */
+async function inboxOf(more: object = {}) {
+  const TableName = await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }], ...more });
+  const { bucket } = (await (await doors.rest("GET", `/v1/tables/${TableName}`)).json()) as { bucket: string };
+  const Key = { pk: S("ada"), sk: S("1") };
+  const decide = (attributes: object, context: string | null = null) => {
+    const value = JSON.stringify({ ...Key, ...attributes });
+    return doors.rest("POST", `/v1/conflicts/${bucket}/ada/resolve?sort=1`, { context, value });
+  };
+  return { TableName, bucket, Key, decide };
+}
+
+test("a decision that removes the value of an attribute removes the attribute", async () => {
+  const { TableName, Key, decide } = await inboxOf();
+  for (const state of [5, [], ""]) expect((await decide({ state })).status).toBe(400);
+  expect((await decide({ state: {}, address: { M: { city: {} } } })).status).toBe(200);
+  expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, address: { M: {} } });
+});
+
 test("the preview of a rule fails for a merge that is too large for an item, as the rule does", async () => {
   const TableName = await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
   const { bucket } = (await (await doors.rest("GET", `/v1/tables/${TableName}`)).json()) as { bucket: string };

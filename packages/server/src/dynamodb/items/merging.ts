@@ -63,7 +63,7 @@ export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[
     return choose(path);
   };
   const { bytes = newest.value } = mergeVersions(siblings, ITEM_RULES, { text, keyedHash, decide });
-  const attributes = Object.entries(withoutEmptySets(decodeItem(bytes))).flatMap(([name, value]) => {
+  const attributes = Object.entries(withoutEmptied(decodeItem(bytes))).flatMap(([name, value]) => {
     try {
       return Object.entries(readItem({ [name]: value }));
     } catch {
@@ -121,12 +121,17 @@ function emptiedSet({ ancestor, candidates }: OpenPath): { readonly value: Json 
 
 /** A merged or decided item as it must be stored: a merged set may be unsorted, or empty. Throws if it is no item. */
 export function canonicalItemBytes(bytes: Uint8Array): Uint8Array {
-  return encodeItem(readItem(withoutEmptySets(decodeItem(bytes))));
+  return encodeItem(readItem(withoutEmptied(decodeItem(bytes))));
 }
 
-function withoutEmptySets(item: Item): Item {
-  const kept = Object.entries(item).filter(([, value]) => membersOf(value)?.length !== 0);
-  return Object.fromEntries(kept.map(([name, value]) => [name, value.M ? { M: withoutEmptySets(value.M) } : value]));
+/** A set may have lost its members. And the inbox shows `S` in `{"S":"a"}` as a field, which a person may remove. */
+function isEmptied(value: AttributeValue): boolean {
+  return membersOf(value)?.length === 0 || (Object.keys(value).length === 0 && JSON.stringify(value) === "{}");
+}
+
+function withoutEmptied(item: Item): Item {
+  const kept = Object.entries(item).filter(([, value]) => !isEmptied(value));
+  return Object.fromEntries(kept.map(([name, value]) => [name, value.M ? { M: withoutEmptied(value.M) } : value]));
 }
 
 /**
