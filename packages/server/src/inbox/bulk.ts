@@ -107,7 +107,7 @@ async function one(
       // A merge may be too large for an item. The preview must fail where the run would.
       const table = keys.tableOf(bucket);
       if (table !== undefined && "value" in decided)
-        asItemWrite(table, name, { value: Buffer.from(decided.value, decided.encoding), context });
+        asItemWrite(table, name, { value: Buffer.from(decided.value, decided.encoding), context }, versions);
       return { ...result, outcome: "resolved", decided, seen };
     }
     const { resolution } = await resolve(keys, name, { context, result: decided, how: `rule "${rule}"`, by, batch });

@@ -63,7 +63,7 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   const chosen = "merge" in result ? await merged(keys, name, result.merge, shown) : result;
   const asked = { ...writeOf(keys, chosen, seen, shown), context: seen };
   const table = keys.tableOf(name.bucket);
-  const write = table === undefined ? asked : asItemWrite(table, name, asked);
+  const write = table === undefined ? asked : asItemWrite(table, name, asked, shown);
   const changes = changesOf(keys, name.bucket, found.state, write);
   const replacedAll = keys.keepsLastWrite(name.bucket);
   const unseen = live(found.state, keys.nowMs()).filter((version) => !shown.includes(version)).length;

@@ -1,11 +1,15 @@
 /** What the inbox must know of the items of DynamoDB's tables: how people name them, and which values they can have. */
+import type { Sibling } from "@kvorum/core";
 import { DynamoError } from "../dynamodb/errors.js";
+import { checkIndexKeys } from "../dynamodb/items/entries.js";
 import { attributesOf, checkKeyIn, keyOfNames, namesOfKey } from "../dynamodb/items/keys.js";
 import { canonicalItemBytes } from "../dynamodb/items/merging.js";
 import { decodeItem, ITEM_TYPE } from "../dynamodb/items/stored.js";
 import { ITEM_BYTES_MAX } from "../dynamodb/limits.js";
 import type { Table } from "../dynamodb/table.js";
+import { equalValues } from "../dynamodb/values/compare.js";
 import { itemSize } from "../dynamodb/values/size.js";
+import { attributeOf, type Item } from "../dynamodb/values/value.js";
 import { type KeyWrite, type Name } from "./node-keys.js";
 import { NodeFailure } from "../node-failure.js";
 
@@ -30,7 +34,7 @@ export function tableNameOf(table: Table | undefined, { key, sort = "" }: Omit<N
 }
 
 /** The write as the table stores it (I407). @throws NodeFailure if SDKs could not read the result */
-export function asItemWrite(table: Table, name: Name, write: KeyWrite): KeyWrite {
+export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: readonly Sibling[]): KeyWrite {
   if (write.value === undefined) return { ...write, isOfTable: true };
   const refusal = (why: string): NodeFailure =>
     new NodeFailure({
@@ -42,6 +46,7 @@ export function asItemWrite(table: Table, name: Name, write: KeyWrite): KeyWrite
   try {
     value = canonicalItemBytes(write.value);
     checkKeyIn(table.key, decodeItem(value));
+    checkIndexKeys([...table.localIndexes, ...table.globalIndexes], newIn(decodeItem(value), shown), "put");
   } catch (error) {
     throw refusal(error instanceof DynamoError ? error.message : 'items are JSON such as {"name":{"S":"Ada"}}');
   }
@@ -51,4 +56,11 @@ export function asItemWrite(table: Table, name: Name, write: KeyWrite): KeyWrite
   if (itemSize(item) > ITEM_BYTES_MAX) throw refusal(`an item has at most ${ITEM_BYTES_MAX} bytes`);
   // An item expires by its table's attribute only.
   return { value, contentType: ITEM_TYPE, context: write.context, ttlSeconds: 0, isOfTable: true };
+}
+
+/** The attributes whose values no version has. The others may be older than an index that they do not fit. */
+function newIn(item: Item, versions: readonly Sibling[]): Item {
+  const known = versions.filter(({ deleted }) => !deleted).map(({ value }) => decodeItem(value));
+  const isNew = (name: string): boolean => !known.some((each) => equalValues(attributeOf(each, name), item[name]));
+  return Object.fromEntries(Object.entries(item).filter(([name]) => isNew(name)));
 }

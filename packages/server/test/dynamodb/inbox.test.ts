@@ -53,6 +53,21 @@ test("a decision that removes the value of an attribute removes the attribute", 
   expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, address: { M: {} } });
 });
 
+test("a decision can't bring in a value that an index refuses, but may keep one that is older than the index", async () => {
+  const { TableName, decide } = await inboxOf();
+  const { context } = (await (await decide({ state: N(1) })).json()) as { context: string };
+  const KeySchema = [{ AttributeName: "state", KeyType: "HASH" as const }];
+  await doors.client().updateTable({
+    TableName,
+    AttributeDefinitions: [{ AttributeName: "state", AttributeType: "S" }],
+    GlobalSecondaryIndexUpdates: [
+      { Create: { IndexName: "byState", KeySchema, Projection: { ProjectionType: "ALL" } } },
+    ],
+  });
+  for (const state of [N(2), S("")]) expect(await (await decide({ state }, context)).text()).toContain("byState");
+  expect((await decide({ state: N(1), more: N(1) }, context)).status).toBe(200);
+});
+
 test("the preview of a rule fails for a merge that is too large for an item, as the rule does", async () => {
   const TableName = await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
   const { bucket } = (await (await doors.rest("GET", `/v1/tables/${TableName}`)).json()) as { bucket: string };
