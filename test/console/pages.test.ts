@@ -370,6 +370,40 @@ test("a table appears by its name, with its definition and its items", async () 
   await page.context().close();
 });
 
+test("the items of an available table are shown as SDKs see them", async () => {
+  const node = cluster().node(0);
+  await callTable(node, "CreateTable", {
+    TableName: "Carts",
+    BillingMode: "PAY_PER_REQUEST",
+    AttributeDefinitions: [{ AttributeName: "id", AttributeType: "S" }],
+    KeySchema: [{ AttributeName: "id", KeyType: "HASH" }],
+    Tags: [{ Key: "kvorum:writes", Value: "available" }],
+  });
+  const { bucket } = await node.http.json<{ bucket: string }>("/v1/tables/Carts");
+  const decide = async (id: string, context: string | null, more?: object): Promise<string> => {
+    const result = more ? { value: JSON.stringify({ id: { S: id }, ...more }) } : { delete: true };
+    const answer = await fetch(`${node.http.url}/v1/conflicts/${bucket}/${id}/resolve`, {
+      method: "POST",
+      body: JSON.stringify({ context, ...result }),
+    });
+    return ((await answer.json()) as { context: string }).context;
+  };
+  for (const [id, last] of Object.entries({ both: { pen: { N: "2" } }, gone: undefined })) {
+    const read = await decide(id, null, {});
+    await decide(id, read, { ink: { N: "1" } });
+    await decide(id, read, last);
+  }
+  const opened = await openConsole(node, `/data/${bucket}`);
+  const { page } = opened;
+  await page.getByRole("row", { name: /^both ?2 versions (1 2|2 1)$/ }).waitFor();
+  await page.getByRole("row", { name: /^gone ?changed and deleted$/ }).waitFor();
+  await opened.check();
+  await page.getByRole("link", { name: "gone" }).click();
+  await page.getByText("This item has 2 versions.").waitFor();
+  await callTable(node, "DeleteTable", { TableName: "Carts" });
+  await page.context().close();
+});
+
 test("a long attribute name leaves room for the values on a phone, and a deleted table is not shown as a bucket", async () => {
   const { http } = cluster().node(0);
   const name = "shippingAddressVerificationStatusUpdatedAt";

@@ -2,7 +2,7 @@
 import type { WrittenValue } from "@kvorum/core/checks";
 import { tellDecided } from "../../app/undo.js";
 import { ask, get, keyPath, path, send, type Ask } from "../../data/api.js";
-import { decide, post, type Resolved } from "../../data/decisions.js";
+import { conflictPath, decide, post, type Resolved } from "../../data/decisions.js";
 import { titleOf, type KeyName } from "../../data/names.js";
 import { writeRegister } from "./register-writes.js";
 import type { BucketChange, BucketConfig, Entry, KeyPage, Page, Preview, StoredKey, Version } from "./types.js";
@@ -16,6 +16,12 @@ const LIST_WITHIN_MS = 100;
 export async function readKey(name: KeyName, signal?: AbortSignal): Promise<StoredKey> {
   const options = { headers: { Accept: ENVELOPE }, signal, statuses: [404] };
   return (await (await send("GET", keyPath("kv", name), options)).json()) as StoredKey;
+}
+
+/** The same with the deletes that have raced a value. */
+export async function readVersions(name: KeyName, signal: AbortSignal): Promise<StoredKey> {
+  const stored = await get<StoredKey>(conflictPath(name), { signal });
+  return stored.siblings.every(({ deleted }) => deleted) ? { ...stored, siblings: [] } : stored;
 }
 
 export function readConfig(bucket: string, signal?: AbortSignal): Promise<BucketConfig> {

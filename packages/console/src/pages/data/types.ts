@@ -20,6 +20,8 @@ export interface Entry {
   readonly key: string;
   readonly sort: string;
   readonly siblings: readonly Version[];
+  /** Of several versions in an available table: the item that SDKs see, or null if they see none. */
+  readonly merged?: object | null;
 }
 
 export interface Page<T> {
@@ -51,6 +53,8 @@ export interface Version {
   readonly encoding: "utf8" | "base64";
   readonly contentType: string;
   readonly dot: string;
+  /** Only the inbox lists such versions. */
+  readonly deleted?: boolean;
   readonly timestamp: number;
   /** Milliseconds since the epoch; undefined for a value that stays. */
   readonly expires?: number;

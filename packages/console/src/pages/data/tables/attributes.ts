@@ -1,6 +1,6 @@
 /** The attributes of a table's items, which are stored as DynamoDB's JSON, as text for people. */
 import type { KeyName } from "../../../data/names.js";
-import type { Version } from "../types.js";
+import type { Entry, Version } from "../types.js";
 import type { KeyAttribute, Table } from "./types.js";
 
 /** One member, whose name is the type: `{ "N": "4.5" }`. */
@@ -11,8 +11,20 @@ const PLAIN_NAME = /^[\p{L}\p{N}_.-]+$/u;
 
 /** The item in the newest version; empty if the key has no version. */
 export function itemIn(siblings: readonly Version[]): Item {
-  const newest = siblings.toSorted((a, b) => a.timestamp - b.timestamp).at(-1);
+  const newest = siblings
+    .filter(({ deleted }) => deleted !== true)
+    .toSorted((a, b) => a.timestamp - b.timestamp)
+    .at(-1);
   return new Map(Object.entries(JSON.parse(newest?.value ?? "{}") as Record<string, AttributeValue>));
+}
+
+/** The item as SDKs see it. Of one that is deleted for them, only its key. */
+export function listedItem({ key }: Table, { siblings, merged }: Entry): Item {
+  if (merged === undefined) return itemIn(siblings);
+  if (merged !== null) return new Map(Object.entries(merged));
+  return new Map(
+    [...itemIn(siblings)].filter(([name]) => [...key.hash, ...key.range].some((each) => each.name === name)),
+  );
 }
 
 export function typeOf(value: AttributeValue): string {

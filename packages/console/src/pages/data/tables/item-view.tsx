@@ -4,7 +4,7 @@ import { useResource } from "../../../data/resource.js";
 import { KeyTitle } from "../../../parts/key-name.js";
 import { Loaded } from "../../../parts/states.js";
 import { clockTime } from "../../../parts/time.js";
-import { readKey } from "../actions.js";
+import { readKey, readVersions } from "../actions.js";
 import { SeveralVersions } from "../key-view.js";
 import { Replicas } from "../replicas.js";
 import { TracedRead } from "../traced-read.js";
@@ -15,7 +15,8 @@ import type { Table } from "./types.js";
 const EVERY_MS = 5_000;
 
 export function ItemView({ table, name }: { readonly table: Table; readonly name: KeyName }) {
-  const stored = useResource((signal) => readKey(name, signal), [idOf(name)], { everyMs: EVERY_MS });
+  const read = table.isAvailable ? readVersions : readKey;
+  const stored = useResource((signal) => read(name, signal), [idOf(name)], { everyMs: EVERY_MS });
   const siblings = stored.value?.siblings ?? [];
   return (
     <article class="key">

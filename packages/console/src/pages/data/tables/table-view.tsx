@@ -5,7 +5,7 @@ import { readEntries, readRange } from "../actions.js";
 import { keysIn } from "../bucket-view.js";
 import { PAGE_ROWS, Pages, QueryField, ReverseField } from "../paging.js";
 import type { Bucket, Entry } from "../types.js";
-import { columnsOf, itemIn, textOf } from "./attributes.js";
+import { columnsOf, listedItem, textOf } from "./attributes.js";
 import type { Index, KeySchema, Table } from "./types.js";
 
 const COLUMNS_MAX = 12;
@@ -92,7 +92,7 @@ function indexInWords({ name, key, projection: { type, attributes }, status }: I
 
 function Items({ table, entries }: { readonly table: Table; readonly entries: readonly Entry[] }) {
   const { bucket, key: schema } = table;
-  const items = entries.map(({ siblings }) => itemIn(siblings));
+  const items = entries.map((entry) => listedItem(table, entry));
   const all = columnsOf(table, items);
   const columns = all.slice(0, COLUMNS_MAX);
   return (
@@ -111,7 +111,7 @@ function Items({ table, entries }: { readonly table: Table; readonly entries: re
           </tr>
         </thead>
         <tbody>
-          {entries.map(({ key, sort, siblings }, row) => (
+          {entries.map(({ key, sort, siblings, merged }, row) => (
             <tr key={JSON.stringify([key, sort])}>
               {columns.map((name, at) => {
                 const text = textOf(items[row]?.get(name)).slice(0, 200);
@@ -121,9 +121,10 @@ function Items({ table, entries }: { readonly table: Table; readonly entries: re
                 return (
                   <td key={name} class="mono" title={text}>
                     {at <= schema.range.length ? <a href={to}>{text}</a> : text}
-                    {isItem && siblings.length > 1 && (
+                    {isItem && merged !== undefined && (
                       <a class="versions" href={linkTo("conflicts", { bucket, key, sort })}>
-                        <Icon shape="open" /> {siblings.length} versions
+                        <Icon shape="open" />{" "}
+                        {merged !== null && siblings.length > 1 ? `${siblings.length} versions` : "changed and deleted"}
                       </a>
                     )}
                   </td>

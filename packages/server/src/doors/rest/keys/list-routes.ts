@@ -48,7 +48,7 @@ function entries(exchange: Exchange, bucket: string, query: Query): void {
   const page = { bucket, prefix: prefixOf(door, bucket, query), r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.scan(page, optionsOf(exchange, timeoutMs), reply),
-    (listed) => exchange.jsonText(200, pageJson(door.primitives, "entries", listed)),
+    (listed) => exchange.jsonText(200, pageJson(door.primitives, "entries", listed, isMerged(door, bucket))),
   );
 }
 
@@ -66,8 +66,12 @@ function range(exchange: Exchange, target: Target): void {
   const page = { bucket, key, prefix, start, end, reverse, r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.range(page, optionsOf(exchange, timeoutMs), reply),
-    (listed) => exchange.jsonText(200, pageJson(door.primitives, "items", listed)),
+    (listed) => exchange.jsonText(200, pageJson(door.primitives, "items", listed, isMerged(door, bucket))),
   );
+}
+
+function isMerged({ tables }: DoorContext, bucket: string): boolean {
+  return tables?.catalogue.ofBucket(bucket)?.isAvailable === true;
 }
 
 function optionsOf({ id, caller, connection }: Exchange, timeoutMs: number): RequestOptions {

@@ -6,6 +6,8 @@ import {
   formatActor,
   formatDot,
   stampMs,
+  versionsOf,
+  type Got,
   type ItemPage,
   type PageItem,
   type Primitives,
@@ -13,14 +15,29 @@ import {
 } from "@kvorum/core";
 import { entityTag } from "./conditions.js";
 import { contextText, siblingsOf } from "./envelope.js";
+import { merged, stateIn } from "../../../dynamodb/items/merging.js";
 import { valueDocument } from "../../../value-document.js";
 
-/** Only `entries` name their keys. */
-export function pageJson(primitives: Primitives, name: "items" | "entries", { items, cursor }: ItemPage): string {
-  const listed = items.map(
-    (item) => `{${name === "entries" ? field("key", item.key) : ""}${itemFields(primitives, item)}}`,
-  );
+/** Only `entries` name their keys. `isMerged`: they are the items of an available table. */
+export function pageJson(
+  primitives: Primitives,
+  name: "items" | "entries",
+  { items, cursor }: ItemPage,
+  isMerged = false,
+): string {
+  const listed = items.map((item) => {
+    const key = name === "entries" ? field("key", item.key) : "";
+    return `{${key}${isMerged ? mergedField(primitives, item.got) : ""}${itemFields(primitives, item)}}`;
+  });
   return `{"${name}":[${listed.join()}],"cursor":${JSON.stringify(cursor)}}`;
+}
+
+/** What SDKs see of several versions. The siblings do not tell: they lack deletes and change records. */
+function mergedField(primitives: Primitives, got: Got): string {
+  const versions = versionsOf(stateIn(primitives, got));
+  if (versions.length < 2) return "";
+  const { bytes } = merged(primitives, versions);
+  return `"merged":${bytes === undefined ? "null" : valueDocument(bytes).value},`;
 }
 
 function itemFields(primitives: Primitives, { sort, got }: PageItem): string {

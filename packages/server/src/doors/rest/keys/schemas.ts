@@ -87,8 +87,14 @@ export const item = z.object({
   siblings: z.array(sibling),
 }) satisfies z.ZodType<ItemDocument>;
 
-export const entryPage = z.object({ entries: z.array(z.object({ key: z.string(), sort, ...item.shape })), cursor });
-export const rangePage = z.object({ items: z.array(z.object({ sort: z.string(), ...item.shape })), cursor });
+const listed = item.extend({
+  merged: z.unknown().optional().meta({
+    description: "If an item of an available table has several versions: what SDKs see; null if a delete is the newest",
+  }),
+});
+
+export const entryPage = z.object({ entries: z.array(z.object({ key: z.string(), sort, ...listed.shape })), cursor });
+export const rangePage = z.object({ items: z.array(z.object({ sort: z.string(), ...listed.shape })), cursor });
 
 export const envelope = z.object({
   bucket: name,
