@@ -370,6 +370,21 @@ test("a table appears by its name, with its definition and its items", async () 
   await page.context().close();
 });
 
+test("Find takes the name of a table, and shows sort keys that are numbers as numbers", async () => {
+  await cluster().node(2).http.put("/v1/kv/seats/Miles%20Davis", "1a");
+  const { page } = await openConsole(cluster().node(2), "/data?find=Miles Davis");
+  const find = (text: string) => page.goto(page.url().replace(/#.*/, `#/data?find=${text}`));
+  await expect.poll(() => page.locator(".sorts a").allTextContents(), { timeout: 20_000 }).toEqual(["1", "3", "10"]);
+  await find("Music/Miles Davis");
+  await page.getByText("Blue in Green").waitFor();
+  // Listing every bucket takes long on a busy machine.
+  await page.route(/v1\/kv\/.*within=/, (route) => route.fulfill({ json: { keys: [], cursor: null } }));
+  await find("Music/Nobody");
+  await page.getByText("has this name").waitFor();
+  expect(await page.getByText("Write the first value").count()).toBe(0);
+  await page.context().close();
+});
+
 test("the items of an available table are shown as SDKs see them", async () => {
   const node = cluster().node(0);
   await callTable(node, "CreateTable", {

@@ -1,4 +1,5 @@
 /** What "Find" has found. A name that only one key or bucket has is opened at once. */
+import { isItemsBucket } from "@kvorum/core/checks";
 import { useEffect, useState } from "preact/hooks";
 import { go, link } from "../../app/router.js";
 import { idOf } from "../../data/names.js";
@@ -32,7 +33,7 @@ export function FindView({ text, buckets }: { readonly text: string; readonly bu
     search().then(() => setEnd(true), setEnd);
     return () => stop.abort();
   }, []);
-  const whole = asWholeName(text);
+  const whole = asWholeName(text, buckets);
   const hasLarge = buckets.some(({ total }) => total > SMALL_BUCKET_KEYS);
   return (
     <article>
@@ -56,7 +57,9 @@ export function FindView({ text, buckets }: { readonly text: string; readonly bu
       {names.length > 0 && <KeyTable names={names} buckets={buckets} />}
       {names.length === 0 && end === true && (
         <Empty title={`No key in ${count(buckets.length, "bucket")} has this name`}>
-          {whole !== undefined && <a href={link("data", [whole.bucket, whole.key])}>Write the first value of {text}</a>}
+          {whole !== undefined && !isItemsBucket(whole.bucket) && (
+            <a href={link("data", [whole.bucket, whole.key])}>Write the first value of {text}</a>
+          )}
         </Empty>
       )}
     </article>

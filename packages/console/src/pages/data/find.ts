@@ -21,7 +21,7 @@ export async function keysNamed(text: string, buckets: readonly Bucket[], signal
     const [preview] = await readPreviews(name.bucket, [name], signal).catch(() => []);
     return preview?.newest !== undefined;
   };
-  const named = asWholeName(text);
+  const named = asWholeName(text, buckets);
   const whole = named && { ...named, isCollection: buckets.find(({ name }) => name === named.bucket)?.ordered };
   if (whole !== undefined && (await exists(whole))) return [whole];
   const found: Listed[] = [];
@@ -41,7 +41,7 @@ export async function* keysLike(
   buckets: readonly Bucket[],
   signal: AbortSignal,
 ): AsyncGenerator<Listed[]> {
-  const whole = asWholeName(text);
+  const whole = asWholeName(text, buckets);
   for (const { name: bucket, total, ordered } of buckets.toSorted((a, b) => a.total - b.total)) {
     const part = whole?.bucket === bucket ? whole.key : text;
     if (total === 0 || keyProblem(part) !== undefined) continue;
@@ -56,7 +56,10 @@ export async function* keysLike(
   }
 }
 
-export function asWholeName(text: string): KeyName | undefined {
+/** `bucket/key`, or `table/key` if no bucket has the table's name. */
+export function asWholeName(text: string, buckets: readonly Bucket[]): KeyName | undefined {
   const [bucket = "", key = ""] = text.split(/\/(.*)/s);
+  const found = buckets.find(({ name }) => name === bucket) ?? buckets.find(({ table }) => table === bucket);
+  if (found?.table !== undefined) return keyProblem(key, true) === undefined ? { bucket: found.name, key } : undefined;
   return (bucketProblem(bucket) ?? keyProblem(key)) === undefined ? { bucket, key } : undefined;
 }

@@ -1,7 +1,7 @@
 /** Keys as a table: the beginning of each value, its size, its age, and when it expires. */
 import { useRef } from "preact/hooks";
 import { linkTo } from "../../app/router.js";
-import { idOf, type KeyName } from "../../data/names.js";
+import { idOf, readableName, type KeyName } from "../../data/names.js";
 import { Icon } from "../../parts/icon.js";
 import { SortKey } from "../../parts/key-name.js";
 import { sentence } from "../../parts/states.js";
@@ -59,15 +59,15 @@ export function KeyTable({
 
 function Cells({ name, preview }: { readonly name: KeyName; readonly preview: Preview | undefined }) {
   if (preview?.items !== undefined) {
-    const { sorts, hasMore } = preview.items;
+    const { names, hasMore } = preview.items;
     return (
       <td colSpan={4} class="dim sorts">
-        {sorts.map((sort) => (
-          <a key={sort} class="mono" href={linkTo("data", { ...name, sort })}>
-            <SortKey of={sort} />
+        {names.map((item) => (
+          <a key={item.sort} class="mono" href={linkTo("data", item)}>
+            <SortKey of={readableName(item).sort ?? ""} />
           </a>
         ))}
-        {hasMore ? "…" : sorts.length === 0 && "It has no items any more."}
+        {hasMore ? "…" : names.length === 0 && "It has no items any more."}
       </td>
     );
   }

@@ -1,7 +1,9 @@
 /** Previews for the rows of a table. Each is a read in the cluster, so only rows that come near the screen get one. */
+import { isItemsBucket } from "@kvorum/core/checks";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { idOf, type KeyName } from "../../data/names.js";
-import { readPreviews, readRange } from "./actions.js";
+import { readConfig, readPreviews, readRange } from "./actions.js";
+import { itemIn, withTable } from "./tables/attributes.js";
 import type { Listed, Preview } from "./types.js";
 
 /** So many of the longest names fit into one request. */
@@ -44,6 +46,9 @@ export function usePreviews(names: readonly Listed[], rows: { readonly current: 
 
 async function previewItems(name: KeyName): Promise<Preview[]> {
   const { rows, cursor } = await readRange(name, { limit: SORTS_SHOWN + 1 });
-  const sorts = rows.slice(0, SORTS_SHOWN).map(({ sort }) => sort);
-  return [{ siblings: 0, items: { sorts, hasMore: rows.length > SORTS_SHOWN || cursor !== null } }];
+  const table = isItemsBucket(name.bucket) ? (await readConfig(name.bucket)).table : undefined;
+  const names = rows
+    .slice(0, SORTS_SHOWN)
+    .map(({ sort, siblings }) => (table ? withTable({ ...name, sort }, table, itemIn(siblings)) : { ...name, sort }));
+  return [{ siblings: 0, items: { names, hasMore: rows.length > SORTS_SHOWN || cursor !== null } }];
 }

@@ -37,8 +37,8 @@ export interface KeyPage {
 export interface Preview {
   /** Versions with a value. */
   readonly siblings: number;
-  /** Of a collection: its first sort keys, and whether there are more. */
-  readonly items?: { readonly sorts: readonly string[]; readonly hasMore: boolean };
+  /** Of a collection: its first items, and whether there are more. */
+  readonly items?: { readonly names: readonly KeyName[]; readonly hasMore: boolean };
   readonly newest?: Pick<Version, "contentType" | "timestamp" | "expires"> & {
     readonly kind: ContentKind;
     readonly text: string;
