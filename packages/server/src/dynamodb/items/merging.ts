@@ -1,4 +1,5 @@
 /** The item that SDKs see of concurrent versions in an available table: merged by attribute, and the newest where they conflict. */
+import { isDeepStrictEqual } from "node:util";
 import {
   compareAge,
   decodeState,
@@ -126,7 +127,7 @@ export function canonicalItemBytes(bytes: Uint8Array): Uint8Array {
 
 /** A set may have lost its members. And the inbox shows `S` in `{"S":"a"}` as a field, which a person may remove. */
 function isEmptied(value: AttributeValue): boolean {
-  return membersOf(value)?.length === 0 || (Object.keys(value).length === 0 && JSON.stringify(value) === "{}");
+  return membersOf(value)?.length === 0 || isDeepStrictEqual(value, {});
 }
 
 function withoutEmptied(item: Item): Item {
