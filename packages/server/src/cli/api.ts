@@ -134,7 +134,12 @@ export class KvorumApi {
     return this.json(`/v1/ranges/${namesPath(bucket, { key, sort: "" })}${query(page)}`);
   }
 
-  conflicts(page: { bucket?: string | undefined; limit?: number; cursor?: string | null }): Promise<ConflictPage> {
+  conflicts(page: {
+    bucket?: string | undefined;
+    deletes?: boolean;
+    limit?: number;
+    cursor?: string | null;
+  }): Promise<ConflictPage> {
     if (page.bucket !== undefined) bucketSegment(page.bucket);
     return this.json(`/v1/conflicts${query({ ...page, cursor: page.cursor ?? undefined })}`);
   }

@@ -46,6 +46,25 @@ async function inboxOf(more: object = {}) {
   return { TableName, bucket, Key, decide };
 }
 
+test("kvorum conflicts takes a table's name, and tells of items that were changed and deleted", async () => {
+  const [{ TableName, bucket, decide }, other] = [await inboxOf(), await inboxOf()];
+  const conflicts = () =>
+    runCli(["conflicts", TableName], { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` } });
+  const { context } = (await (await decide({})).json()) as { context: string };
+  await decide({ a: N(1) }, context);
+  await doors.rest("POST", `/v1/conflicts/${bucket}/ada/resolve?sort=1`, { context, delete: true });
+  expect(await conflicts()).toMatchObject({
+    exit: 0,
+    out: "",
+    err: expect.stringContaining("1 key with a change that raced a delete"),
+  });
+  for (const each of [decide, other.decide, other.decide]) await each({ b: N(2) });
+  const { out, err } = await conflicts();
+  expect(out).toMatch(new RegExp(`${TableName} +ada +1 +2`));
+  expect(err).toMatch(/^1 key with siblings[^\n]*\n$/);
+  for (const each of [TableName, other.TableName]) await doors.client().deleteTable({ TableName: each });
+});
+
 test("a decision that removes the value of an attribute removes the attribute", async () => {
   const { TableName, Key, decide } = await inboxOf();
   for (const state of [5, [], ""]) expect((await decide({ state })).status).toBe(400);

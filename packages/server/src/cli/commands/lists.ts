@@ -12,7 +12,7 @@ import type { Name } from "../inbox/inbox-api.js";
 import { formatTime, keyLine, plural, printable } from "../output.js";
 import { columns } from "../table.js";
 import { resolveCommand } from "../resolve-command.js";
-import { readableName, refuseTable } from "../table-names.js";
+import { bucketMeant, readableName, refuseTable } from "../table-names.js";
 
 const CONTEXTS_AT_ONCE = 8;
 
@@ -64,10 +64,10 @@ async function listKeys(cli: Cli, api: KvorumApi, bucket: string, options: KeysO
 async function listConflicts(
   cli: Cli,
   api: KvorumApi,
-  bucket: string | undefined,
+  named: string | undefined,
   options: ClientOptions,
 ): Promise<void> {
-  if (bucket !== undefined) await refuseTable(api, bucket);
+  const bucket = named === undefined ? undefined : await bucketMeant(api, named);
   const { json } = options;
   const found: (ConflictPage["conflicts"][number] & Name)[] = [];
   let total: number;
@@ -77,7 +77,10 @@ async function listConflicts(
     found.push(...page.conflicts);
     ({ total, cursor } = page);
   } while (cursor !== null);
-  if (found.length === 0 && json !== true) return cli.say("no key has siblings");
+  if (found.length === 0 && json !== true) {
+    cli.say("no key has siblings");
+    return await tellOfDeletes(cli, api, bucket);
+  }
   const contexts = new Map<object, string | null>();
   await eachAtOnce(found, CONTEXTS_AT_ONCE, async (each) => {
     contexts.set(each, (await api.context(each.bucket, each)) ?? null);
@@ -108,4 +111,17 @@ async function listConflicts(
   ];
   await cli.print(columns(cli.colours, head, rows));
   cli.say(`${plural(found.length, "key")} with siblings; ${cli.command("resolve")} goes through them`);
+  await tellOfDeletes(cli, api, bucket);
+}
+
+/** A value that has raced a delete has no sibling, and waits in the inbox all the same. */
+async function tellOfDeletes(cli: Cli, api: KvorumApi, bucket: string | undefined): Promise<void> {
+  const counted = async (deletes: boolean): Promise<number> =>
+    (await api.conflicts({ bucket, deletes, limit: 1 })).total;
+  const [all, withSiblings] = await Promise.all([counted(true), counted(false)]);
+  const raced = all - withSiblings;
+  if (raced > 0)
+    cli.say(
+      `${plural(raced, "key")} with a change that raced a delete; ${cli.command("resolve")} shows ${raced === 1 ? "it" : "them"} too`,
+    );
 }

@@ -11,7 +11,7 @@ import { CliError, exitCodes, failedError, notFoundError, usageError, type ExitC
 import { InboxApi, type Name, type Unmerged } from "../inbox/inbox-api.js";
 import { plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
-import { refuseTable } from "../table-names.js";
+import { bucketMeant, refuseTable } from "../table-names.js";
 import { told } from "./data.js";
 
 interface ResolveOptions extends KeyOptions {
@@ -57,8 +57,8 @@ export function addResolveCommand(program: Command, cli: Cli): void {
         );
       checkWalk(cli, options);
       return cli.client(options, async (api) => {
-        if (bucket !== undefined) await refuseTable(api, bucket);
-        return (await import("../inbox/walk.js")).walkInbox(cli, api, bucket);
+        const meant = bucket === undefined ? undefined : await bucketMeant(api, bucket);
+        return (await import("../inbox/walk.js")).walkInbox(cli, api, meant);
       });
     });
 }
@@ -89,11 +89,13 @@ function refuseUnseen(cli: Cli, { context, pick, value }: ResolveOptions): void 
 }
 
 async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOptions): Promise<ExitCode> {
-  const { envelope } = await api.envelope(name.bucket, name);
-  if (envelope.siblings.length === 0) {
+  const asTable = async (error: unknown): Promise<never> => {
     await refuseTable(api, name.bucket);
-    throw notFoundError(name);
-  }
+    throw error;
+  };
+  // With a sort key, the node refuses a table's name as that of a bucket which is not ordered.
+  const { envelope } = await api.envelope(name.bucket, name).catch(asTable);
+  if (envelope.siblings.length === 0) return await asTable(notFoundError(name));
   if (envelope.version !== undefined && options.value !== undefined)
     throw usageError(
       `the bucket ${name.bucket} is consistent, so its keys have no conflicts to resolve: use kvorum put`,
