@@ -1,4 +1,5 @@
 /** The conflicts of an available table in the inbox: they have readable names, and a decision leaves a valid item (I407). */
+import { Readable } from "node:stream";
 import type { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { connect, text } from "@kvorum/client";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
@@ -63,6 +64,17 @@ test("kvorum conflicts takes a table's name, and tells of items that were change
   expect(out).toMatch(new RegExp(`${TableName} +ada +1 +2`));
   expect(err).toMatch(/^1 key with siblings[^\n]*\n$/);
   for (const each of [TableName, other.TableName]) await doors.client().deleteTable({ TableName: each });
+});
+
+test("the dialog names an item by its table also when it has saved a decision, or undone it", async () => {
+  const { TableName, decide } = await inboxOf();
+  for (const state of [N(1), N(2)]) await decide({ state });
+  const stdin = Object.assign(Readable.from(["A\nu\nB\n\n"]), { isTTY: true });
+  const env = { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` };
+  const { err } = await runCli(["resolve", TableName], { env, stdin });
+  expect(err).toContain(`Saved ${TableName}/ada`);
+  expect(err).toContain(`The versions of ${TableName}/ada`);
+  expect(err).not.toContain("_table.");
 });
 
 test("a decision that removes the value of an attribute removes the attribute", async () => {

@@ -148,8 +148,8 @@ class Walk {
   }
 
   async #decide(conflict: Conflict, { choice, how: other }: Chosen): Promise<Step> {
-    const { bucket, key, sort, siblings: shown, context } = conflict;
-    const name = { bucket, key, sort };
+    const { bucket, key, sort, table, siblings: shown, context } = conflict;
+    const name = { bucket, key, sort, table };
     const how = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : other;
     const { id, newer } = await this.inbox.decide(name, { shown, context: context ?? "", choice, how });
     this.#decided.push({ name, id });
