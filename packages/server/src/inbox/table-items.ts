@@ -48,7 +48,9 @@ export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: re
     checkKeyIn(table.key, decodeItem(value));
     checkIndexKeys([...table.localIndexes, ...table.globalIndexes], newIn(decodeItem(value), shown), "put");
   } catch (error) {
-    throw refusal(error instanceof DynamoError ? error.message : 'items are JSON such as {"name":{"S":"Ada"}}');
+    // Amazon's texts about the form name the tokens of its parser.
+    const isOfContent = error instanceof DynamoError && error.type !== "SerializationException";
+    throw refusal(isOfContent ? error.message : 'items are JSON such as {"name":{"S":"Ada"},"age":{"N":"36"}}');
   }
   const item = decodeItem(value);
   const { key, sort } = namesOfKey(table.key, item);

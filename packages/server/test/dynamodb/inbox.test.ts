@@ -84,6 +84,12 @@ test("a decision that removes the value of an attribute removes the attribute", 
   expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, address: { M: {} } });
 });
 
+test("a decision with a value in the wrong form is told the right one", async () => {
+  const { decide } = await inboxOf();
+  for (const state of ["paid", { N: 7 }])
+    expect(await (await decide({ state })).json()).toMatchObject({ detail: expect.stringContaining('{"N":"36"}') });
+});
+
 test("a decision can't bring in a value that an index refuses, but may keep one that is older than the index", async () => {
   const { TableName, decide } = await inboxOf();
   const { context } = (await (await decide({ state: N(1) })).json()) as { context: string };
