@@ -1,7 +1,8 @@
 /** People know a table and its items by other names than those under which they are stored. */
 import { bucketProblem } from "@kvorum/core/checks";
 import type { KvorumApi } from "./api.js";
-import { usageError } from "./exit.js";
+import type { Cli } from "./cli.js";
+import { CliError, exitCodes, usageError, type ExitCode } from "./exit.js";
 import { segment } from "./http/paths.js";
 import { jsonOf } from "./http/replies.js";
 import type { Name } from "./inbox/inbox-api.js";
@@ -25,14 +26,49 @@ export async function refuseTable(api: KvorumApi, name: string): Promise<void> {
 }
 
 /** The bucket of a table's items, if only a table has the name; otherwise the name. */
-export async function bucketMeant({ http }: KvorumApi, name: string): Promise<string> {
-  if (bucketProblem(name) !== undefined) return name;
-  const table = await http.send({ method: "GET", path: `/v1/tables/${segment(name)}` });
-  // Also a node of an earlier release says 404.
-  const bucket = table.status === 200 ? jsonOf(table)["bucket"] : undefined;
-  if (typeof bucket !== "string") return name;
-  const list = await http.send({ method: "GET", path: "/v1/buckets" });
+export async function bucketMeant(api: KvorumApi, name: string): Promise<string> {
+  const bucket = await bucketOfTable(api, name);
+  if (bucket === undefined) return name;
+  const list = await api.http.send({ method: "GET", path: "/v1/buckets" });
   const mayBeBucket =
     list.status !== 200 || (jsonOf(list)["buckets"] as { name: string }[]).some((each) => each.name === name);
   return mayBeBucket ? name : bucket;
+}
+
+/** `missed`: the command has succeeded, but found no value. */
+export type Outcome = ExitCode | "missed" | void;
+
+/**
+ * Runs a command about one key, and tells if a table has the name of its bucket. It is only a hint, because a bucket may have
+ * that name too. A script's command that succeeds asks nothing more; at a terminal the question goes beside the work.
+ */
+export async function hintingAtTable(
+  cli: Cli,
+  api: KvorumApi,
+  name: string,
+  work: () => Promise<Outcome>,
+): Promise<ExitCode | void> {
+  const ask = (): Promise<string | undefined> => bucketOfTable(api, name).catch(() => undefined);
+  const asked = cli.io.stderr.isTTY === true ? ask() : undefined;
+  const hint = async (): Promise<void> => {
+    if ((await (asked ?? ask())) === undefined) return;
+    cli.say(
+      `${name} is a table, but this command uses a bucket of that name: for the table's items, use DynamoDB's API, or ${cli.command("import")} and export with --table`,
+    );
+  };
+  const end = await work().catch(async (error: unknown) => {
+    if (error instanceof CliError && [400, 404].includes(error.problem.status ?? 0)) await hint();
+    throw error;
+  });
+  if (asked !== undefined || end === "missed" || end === exitCodes.notFound) await hint();
+  return end === "missed" ? exitCodes.done : end;
+}
+
+/** Undefined if the token knows no table of this name. */
+async function bucketOfTable({ http }: KvorumApi, name: string): Promise<string | undefined> {
+  if (bucketProblem(name) !== undefined) return undefined;
+  const table = await http.send({ method: "GET", path: `/v1/tables/${segment(name)}` });
+  // Also a node of an earlier release says 404.
+  const bucket = table.status === 200 ? jsonOf(table)["bucket"] : undefined;
+  return typeof bucket === "string" ? bucket : undefined;
 }

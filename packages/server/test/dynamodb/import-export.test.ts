@@ -120,6 +120,21 @@ it("takes a name for a bucket's if there is such a bucket, or an option of bucke
   expect([exit, err]).toEqual([3, expect.stringContaining("there is no table missing")]);
 });
 
+it("hints at the table when a command about one key misses or runs at a terminal, and ends as for any bucket", async () => {
+  const name = await doors.table();
+  const err = expect.stringContaining(`${name} is a table`);
+  const exits = { "get a": 3, "get a --json": 3, "get a --sort s": 2, "put a 1 --sort s": 2, "delete a": 0 };
+  for (const [line, exit] of Object.entries(exits)) {
+    const [command = "", ...more] = line.split(" ");
+    expect(await kvorum(command, name, ...more), line).toMatchObject({ exit, err });
+    expect((await kvorum(command, "plain", ...more)).err, line).not.toContain("table");
+  }
+  const atTerminal = { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` }, terminal: true };
+  for (const command of ["put", "patch"])
+    expect(await runCli([command, name, "a", "{}"], atTerminal), command).toMatchObject({ exit: 0, err });
+  expect(await kvorum("get", name, "a")).toMatchObject({ exit: 0, out: "{}", err: "" });
+});
+
 it("does not answer for a table as for an empty bucket of its name", async () => {
   const name = await doors.table();
   const lines = [
@@ -131,6 +146,7 @@ it("does not answer for a table as for an empty bucket of its name", async () =>
     "entries",
     "resolve a --merge",
     "resolve a --sort 1 --merge",
+    "resolve a --undo",
     "watch",
     "range a",
     "explain a",

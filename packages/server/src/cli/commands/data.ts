@@ -5,12 +5,22 @@ import { randomUUID } from "node:crypto";
 import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE, patchTypeFor, quoted } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
 import type { KvorumApi } from "../api.js";
+import { keyPath } from "../http/paths.js";
 import type { Stored } from "../http/replies.js";
 import type { WriteOptions } from "../http/request-options.js";
-import { addClientCommand, addQuorumOptions, ofOneNode, sortOption, type Cli, type ClientOptions } from "../cli.js";
+import {
+  addClientCommand,
+  addQuorumOptions,
+  ofOneNode,
+  sortOption,
+  type Cli,
+  type ClientOptions,
+  type KeyOptions,
+} from "../cli.js";
 import { CliError, usageError } from "../exit.js";
 import { readAll } from "../io.js";
 import { plural } from "../output.js";
+import { hintingAtTable, type Outcome } from "../table-names.js";
 import { getValue, printValue, quorumOf, type GetOptions } from "./get.js";
 
 interface DataOptions extends GetOptions {
@@ -36,6 +46,18 @@ function idempotencyKeyOption(what: string): Option {
 }
 
 export function addDataCommands(program: Command, cli: Cli): void {
+  const onKey = (
+    bucket: string,
+    key: string,
+    options: KeyOptions,
+    work: (api: KvorumApi) => Promise<Outcome>,
+  ): Promise<void> =>
+    cli.client(options, (api) => {
+      // With an invalid name, nothing is sent.
+      keyPath(bucket, { key, sort: options.sort });
+      return hintingAtTable(cli, api, bucket, () => work(api));
+    });
+
   const put = addClientCommand(
     program,
     "put",
@@ -61,7 +83,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
     .addOption(ifVersionOption())
     .addOption(idempotencyKeyOption("write"));
   addQuorumOptions(put, ["w"]).action((bucket: string, key: string, value: string | undefined, options: DataOptions) =>
-    cli.client(options, (api) => putValue(cli, api, bucket, { key, sort: options.sort }, value, options)),
+    onKey(bucket, key, options, (api) => putValue(cli, api, bucket, { key, sort: options.sort }, value, options)),
   );
 
   const patch = addClientCommand(
@@ -83,7 +105,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
     .addOption(idempotencyKeyOption("patch"));
   addQuorumOptions(patch, ["r", "w"]).action(
     (bucket: string, key: string, text: string | undefined, options: DataOptions) =>
-      cli.client(options, (api) => patchValue(cli, api, bucket, { key, sort: options.sort }, text, options)),
+      onKey(bucket, key, options, (api) => patchValue(cli, api, bucket, { key, sort: options.sort }, text, options)),
   );
 
   const get = addClientCommand(program, "get", "read a value: its exact bytes; exits 4 when siblings stand there")
@@ -112,7 +134,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
     )
     .option("--raw", "write the value's bytes also to a terminal, which may act on them");
   addQuorumOptions(get, ["r"]).action((bucket: string, key: string, options: DataOptions) =>
-    cli.client(options.local === true ? ofOneNode(cli, options) : options, (api) =>
+    onKey(bucket, key, options.local === true ? ofOneNode(cli, options) : options, (api) =>
       getValue(cli, api, bucket, { key, sort: options.sort }, options),
     ),
   );
@@ -129,7 +151,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
     .addOption(ifVersionOption())
     .addOption(idempotencyKeyOption("delete"));
   addQuorumOptions(remove, ["w"]).action((bucket: string, key: string, options: DataOptions) =>
-    cli.client(options, async (api) => {
+    onKey(bucket, key, options, async (api) => {
       // Only to say it: the answer to a DELETE does not tell.
       const { json = false, sort, context, ifVersion } = options;
       const isThere = json || (context ?? ifVersion) !== undefined || (await api.exists(bucket, { key, sort }));
@@ -139,6 +161,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
       await told(cli, options, isThere ? "deleted" : "nothing stood there", stored, 0);
       if (!isThere && sort === undefined && (await api.isOrdered(bucket)))
         cli.say("the bucket is ordered, and the key's items stay: --sort names one");
+      return isThere ? undefined : "missed";
     }),
   );
 }

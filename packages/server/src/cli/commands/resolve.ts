@@ -138,6 +138,7 @@ async function undo(cli: Cli, api: KvorumApi, name: Name, { json }: ResolveOptio
   const inbox = new InboxApi(api);
   const last = (await inbox.show(name)).history[0];
   if (last === undefined || last.undone !== null) {
+    await refuseTable(api, name.bucket);
     const detail = `${shownNames(name)} has no decision that can be undone`;
     throw new CliError(exitCodes.notFound, { type: "urn:kvorum:not-found", title: "Not found", status: 404, detail });
   }
