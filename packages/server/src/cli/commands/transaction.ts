@@ -1,7 +1,11 @@
 /** `transaction`: sends operations on keys of consistent buckets, as `POST /v1/transactions` takes them. */
+import { isUtf8 } from "node:buffer";
+import { jsonProblem } from "@kvorum/core/checks";
 import type { Command } from "commander";
+import { savedText, utf16Of } from "../../config/typed-text.js";
 import type { KvorumApi, TransactionResult } from "../api.js";
 import { addClientCommand, addTimeoutOption, type Cli, type ClientOptions } from "../cli.js";
+import { oneLine, usageError } from "../exit.js";
 import { printable } from "../output.js";
 import { givenOrRead, withOwnKey } from "./data.js";
 
@@ -26,14 +30,30 @@ async function transact(
   text: string | undefined,
   options: TransactionOptions,
 ): Promise<void> {
-  const given = await givenOrRead(cli, text, "operations");
-  const isList = /^\s*\[/.test(given.subarray(0, 1024).toString());
-  const body = isList ? Buffer.concat([Buffer.from('{"operations":'), given, Buffer.from("}")]) : given;
+  const body = bodyOf(await givenOrRead(cli, text, "operations"));
   const answer = await withOwnKey(options, ({ idempotencyKey }) =>
     api.transact(body, { idempotencyKey, timeoutMs: options.timeout }),
   );
   if (options.json === true) return await cli.printJson(answer);
   await cli.print(answer.results.map(lineOf).join(""));
+}
+
+/** Takes the operations as editors and Windows' shells save them. The node checks what they say. */
+function bodyOf(given: Buffer): Buffer {
+  if (utf16Of(given) === undefined && !isUtf8(given))
+    throw usageError("the operations are neither UTF-8 nor UTF-16: save them as UTF-8");
+  const text = savedText(given);
+  if (!/^\s*[[{]/.test(text))
+    throw usageError(
+      'the operations must be JSON such as [{"op":"get","bucket":"accounts","key":"ada"}]; a file is read with < FILE',
+    );
+  const problem = jsonProblem(text);
+  if (problem !== undefined) {
+    const lineAt = (_: string, at: string): string => `at line ${text.slice(0, Number(at)).split("\n").length}`;
+    const placed = problem.replace(/at position (\d+).*$/, lineAt);
+    throw usageError(`the operations are not JSON: ${printable(oneLine(placed))}`);
+  }
+  return Buffer.from(/^\s*\[/.test(text) ? `{"operations":${text}}` : text);
 }
 
 function lineOf({ etag, value, encoding }: TransactionResult): string {
