@@ -15,21 +15,30 @@ export function resolveCommand(
   return keyCommand(cli, "resolve", named, ways, options);
 }
 
+/** The dialog about the conflicts of a bucket or table, or of all. */
+export function walkCommand(cli: Pick<Cli, "command">, bucket: string | undefined, options: ClientOptions): string {
+  return [cli.command("resolve"), ...nodeOptions(options), ...(bucket === undefined ? [] : [operands(bucket)])].join(
+    " ",
+  );
+}
+
 /** `ways`: options of the command; empty ones are left out. */
 export function keyCommand(
   cli: Pick<Cli, "command">,
   name: string,
   { bucket, key, sort = "" }: Name,
   ways: readonly string[],
-  { url, tls }: ClientOptions,
+  client: ClientOptions,
 ): string {
   // A shell would drop the NUL, and the command would change another key.
   if ((key + sort).includes("\0")) return "# no argument can hold the NUL in this key: use the console";
-  const options = [
-    ...ways,
-    sort === "" ? "" : `--sort ${quoted(sort)}`,
-    url === undefined ? "" : `--url ${quoted(url)}`,
-    tls === undefined ? "" : `--tls ${quoted(tls)}`,
-  ];
+  const options = [...ways, sort === "" ? "" : `--sort ${quoted(sort)}`, ...nodeOptions(client)];
   return [cli.command(name), ...options, operands(bucket, key)].filter((part) => part !== "").join(" ");
+}
+
+function nodeOptions({ url, tls }: ClientOptions): string[] {
+  return [
+    ...(url === undefined ? [] : [`--url ${quoted(url)}`]),
+    ...(tls === undefined ? [] : [`--tls ${quoted(tls)}`]),
+  ];
 }

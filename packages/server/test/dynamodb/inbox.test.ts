@@ -63,6 +63,10 @@ test("kvorum conflicts takes a table's name, and tells of items that were change
   const { out, err } = await conflicts();
   expect(out).toMatch(new RegExp(`${TableName} +ada +1 +2`));
   expect(err).toMatch(/^1 key with siblings[^\n]*\n$/);
+  const url = `http://${doors.nodes[0]?.httpAddress}`;
+  expect((await runCli(["conflicts", TableName, "--url", url])).err).toContain(
+    `resolve --url ${url} ${TableName} goes`,
+  );
   for (const each of [TableName, other.TableName]) await doors.client().deleteTable({ TableName: each });
 });
 

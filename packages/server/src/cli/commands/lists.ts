@@ -11,7 +11,7 @@ import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../
 import type { Name } from "../inbox/inbox-api.js";
 import { formatTime, keyLine, plural, printable } from "../output.js";
 import { columns } from "../table.js";
-import { resolveCommand } from "../resolve-command.js";
+import { resolveCommand, walkCommand } from "../resolve-command.js";
 import { bucketMeant, readableName, refuseTable } from "../table-names.js";
 
 const CONTEXTS_AT_ONCE = 8;
@@ -69,6 +69,7 @@ async function listConflicts(
 ): Promise<void> {
   const bucket = named === undefined ? undefined : await bucketMeant(api, named);
   const { json } = options;
+  const walk = walkCommand(cli, named, options);
   const found: (ConflictPage["conflicts"][number] & Name)[] = [];
   let total: number;
   let cursor: string | null = null;
@@ -79,7 +80,7 @@ async function listConflicts(
   } while (cursor !== null);
   if (found.length === 0 && json !== true) {
     cli.say("no key has siblings");
-    return await tellOfDeletes(cli, api, bucket);
+    return await tellOfDeletes(cli, api, bucket, walk);
   }
   const contexts = new Map<object, string | null>();
   await eachAtOnce(found, CONTEXTS_AT_ONCE, async (each) => {
@@ -110,18 +111,18 @@ async function listConflicts(
     ...(isTerminal ? [] : ["resolve with"]),
   ];
   await cli.print(columns(cli.colours, head, rows));
-  cli.say(`${plural(found.length, "key")} with siblings; ${cli.command("resolve")} goes through them`);
-  await tellOfDeletes(cli, api, bucket);
+  cli.say(`${plural(found.length, "key")} with siblings; ${walk} goes through them`);
+  await tellOfDeletes(cli, api, bucket, walk);
 }
 
 /** A value that has raced a delete has no sibling, and waits in the inbox all the same. */
-async function tellOfDeletes(cli: Cli, api: KvorumApi, bucket: string | undefined): Promise<void> {
+async function tellOfDeletes(cli: Cli, api: KvorumApi, bucket: string | undefined, walk: string): Promise<void> {
   const counted = async (deletes: boolean): Promise<number> =>
     (await api.conflicts({ bucket, deletes, limit: 1 })).total;
   const [all, withSiblings] = await Promise.all([counted(true), counted(false)]);
   const raced = all - withSiblings;
   if (raced > 0)
     cli.say(
-      `${plural(raced, "key")} with a change that raced a delete; ${cli.command("resolve")} shows ${raced === 1 ? "it" : "them"} too`,
+      `${plural(raced, "key")} with a change that raced a delete; ${walk} shows ${raced === 1 ? "it" : "them"} too`,
     );
 }
