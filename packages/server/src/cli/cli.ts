@@ -127,16 +127,20 @@ export class Cli {
     return new KvorumApi(http, this.#writer());
   }
 
-  /** From now on `api` goes over to any of the present members, also with --url: for work that must outlast its node. */
-  async keepToCluster(api: KvorumApi): Promise<void> {
+  /**
+   * From now on `api` goes over to any of the present members, also with --url: for work that must outlast its node.
+   * Returns false if the node has not named them.
+   */
+  async keepToCluster(api: KvorumApi): Promise<boolean> {
     // A token may lack the right to see the members. Any other trouble shows in the work's own requests.
     const view = await api.cluster().catch((error: unknown) => {
       if (error instanceof ConnectionError) throw error;
     });
-    if (view === undefined) return;
+    if (view === undefined) return false;
     const { http } = api;
     const known = { cluster: view.cluster, urls: [...new Set([http.url, ...memberUrls(http.url, view)])] };
     http.findOther = (url) => this.#otherMember(url, known, http.security);
+    return true;
   }
 
   /** The name that is stored with everything that the command writes: `KVORUM_WRITER`, or the user's name. */

@@ -60,6 +60,7 @@ async function follow(
 ): Promise<void> {
   let { cursor, limit: left = Infinity } = options;
   let connections = 0;
+  let knowsMembers = false;
   let findOther: KvorumApi["http"]["findOther"];
   for (;;) {
     const api = cli.apiOf(options, 1);
@@ -69,7 +70,7 @@ async function follow(
     signal.addEventListener("abort", close);
     try {
       // At each connection, because a watch may outlive all the members that it began with.
-      await cli.keepToCluster(api);
+      if (await cli.keepToCluster(api)) knowsMembers = true;
       findOther = http.findOther;
       for await (const { event, id, data = "{}" } of blocksOf(await open(http, pathAt(cursor)))) {
         cursor = id ?? cursor;
@@ -77,7 +78,10 @@ async function follow(
         else if (event !== undefined) await show(cli, options, event, id, data);
         if (event === "change" && --left === 0) return;
       }
-      if (!signal.aborted) cli.say("the connection has ended; connecting again");
+      const alone = knowsMembers
+        ? ""
+        : `, only to ${http.url}: a token needs the right observe to learn the other members`;
+      if (!signal.aborted) cli.say(`the connection has ended; connecting again${alone}`);
     } catch (error) {
       if (connections === 0 || !isPassing(error)) throw error;
     } finally {
