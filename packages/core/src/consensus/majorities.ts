@@ -22,6 +22,12 @@ export function isMajority(sets: readonly (readonly string[])[], members: readon
   return true;
 }
 
+/** The owners that are gone for good, if they are a majority: they alone may have voted for a write (I363, I485). */
+export function lostMajority(owners: readonly string[], isGone: (owner: string) => boolean): string[] | undefined {
+  const lost = owners.filter(isGone);
+  return lost.length >= majorityOf(owners) ? lost : undefined;
+}
+
 function countIn(set: readonly string[], members: readonly string[]): number {
   let count = 0;
   for (const name of set) if (members.includes(name)) count++;

@@ -22,6 +22,8 @@ export interface RiskSaid {
   readonly kind: "risk-said";
   readonly upMs: number;
   readonly filling: readonly number[];
+  /** Those of them in which it may lack writes that it has voted for. */
+  readonly emptied: readonly number[];
   readonly damaged: number;
   readonly hints: number;
   readonly oldestHintAgeMs: number;
@@ -66,8 +68,8 @@ export const reportMessages = {
   "risk-said": reply<RiskSaid>({
     number: 75,
     size: "list",
-    check: ({ filling, strays }, valid) =>
-      valid.each(filling, (partition) => valid.partition(partition)) ??
+    check: ({ filling, emptied, strays }, valid) =>
+      valid.each([...filling, ...emptied], (partition) => valid.partition(partition)) ??
       valid.each(strays, ({ bucket }) => valid.bucket(bucket)),
     write(writer, message) {
       const { oldestTombstone } = message;
@@ -95,6 +97,7 @@ export const reportMessages = {
         writer.string(id);
         writeFlags(writer, isLasting);
       });
+      writeList(writer, message.emptied, (partition) => writer.u16(partition));
       writeList(writer, message.strays, ({ bucket, keys }) => {
         writer.string(bucket);
         writer.uvarint(keys);
@@ -127,9 +130,10 @@ export const reportMessages = {
           isLasting: readFlags(reader, 1)(0),
         })),
       };
-      if (protocol === 1) return { ...said, strays: [], collections: [] };
+      if (protocol === 1) return { ...said, emptied: said.filling, strays: [], collections: [] };
       return {
         ...said,
+        emptied: readList(reader, () => reader.u16()),
         strays: readList(reader, () => ({ bucket: reader.string(), keys: reader.uvarint() })),
         collections: readList(reader, () => ({
           bucket: reader.string(),

@@ -5,6 +5,7 @@
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { memberProblem } from "../../base/names.js";
+import { lostMajority } from "../../consensus/majorities.js";
 import { majority } from "../../quorum/needed.js";
 import type { MembershipEvent } from "../../ring/membership-log.js";
 import { movesTo, type Moves, type PartitionWeight } from "../../ring/moves.js";
@@ -33,14 +34,14 @@ const STAY_LOOK_MS = 50;
 const LOGGED = { leaving: "member leaves", staying: "member stays", removed: "member removed" } as const;
 
 type Weights = ReadonlyMap<number, PartitionWeight>;
-/** By member, the partitions that it owns and has yet to copy from the others, as after a start with an empty folder. */
-type Filling = ReadonlyMap<string, ReadonlySet<number>>;
+/** By member, the partitions in which it may lack writes that it has voted for, as after a start with an empty folder. */
+type Emptied = ReadonlyMap<string, ReadonlySet<number>>;
 
 /** What the members have told of their data. `unknown`: those that did not answer. */
 interface Survey {
   readonly weights: Weights;
   readonly unknown: readonly string[];
-  readonly filling: Filling;
+  readonly emptied: Emptied;
 }
 
 export interface MembershipAdminOptions {
@@ -174,7 +175,7 @@ export class MembershipAdmin {
     );
   }
 
-  #view(change: MemberChange, { weights, unknown, filling }: Survey): ChangeView {
+  #view(change: MemberChange, { weights, unknown, emptied }: Survey): ChangeView {
     const { membership, placements, rebalancing } = this.#options;
     const lost = change.change === "remove" ? change.name : undefined;
     const after = this.#ringAfter(change);
@@ -183,10 +184,10 @@ export class MembershipAdmin {
     const expectedMs = PHASES_MS + Math.ceil((most / limits.backgroundBytesPerSecondMax) * 1_000);
     // A member that has just died does not seem down yet.
     const awaited = rebalancing.waitingFor(after, unknown).filter(({ name }) => name !== lost);
-    const losesWrites = lost !== undefined && this.#losesWrites(lost, [], filling);
+    const losesWrites = lost !== undefined && this.#losesWrites(lost, [], emptied);
     const warnings = this.#warnings(change, moves);
     if (losesWrites) warnings.unshift(this.#lossText(lost));
-    else if (lost !== undefined && this.#losesWrites(lost, unknown, filling))
+    else if (lost !== undefined && this.#losesWrites(lost, unknown, emptied))
       warnings.unshift(
         `If ${unknown.join(" and ")} ${unknown.length === 1 ? "does" : "do"} not come back either, consistent buckets may lose acknowledged writes that the disk of ${lost} still has.`,
       );
@@ -204,16 +205,16 @@ export class MembershipAdmin {
     };
   }
 
-  /** Whether a majority of some set of owners would be removed or empty: they alone may have voted for a write (I363). */
-  #losesWrites(name: string, alsoGone: readonly string[], filling: Filling): boolean {
+  /** Whether a majority of some set of owners would be removed or empty (I363). */
+  #losesWrites(name: string, alsoGone: readonly string[], emptied: Emptied): boolean {
     const { environment, membership, placements, buckets } = this.#options;
     if (!buckets.hasConsistent) return false;
     const isGone = (owner: string): boolean =>
       owner === name || alsoGone.includes(owner) || !membership.memberTable.isCounted(owner);
     for (let partition = 0; partition < environment.identity.partitions; partition++) {
       const owners = placements.of(partition).named.reads;
-      const lost = owners.filter((owner) => isGone(owner) || filling.get(owner)?.has(partition) === true);
-      if (owners.includes(name) && lost.length >= majority(owners.length)) return true;
+      const lost = lostMajority(owners, (owner) => isGone(owner) || emptied.get(owner)?.has(partition) === true);
+      if (lost?.includes(name) === true) return true;
     }
     return false;
   }
@@ -222,7 +223,7 @@ export class MembershipAdmin {
   #lossText(name: string): string {
     const loss = `Without ${name}, most owners of some partitions are gone, and consistent buckets may lose acknowledged writes.`;
     if (this.#losesWrites(name, [], new Map())) return loss;
-    return `${loss} A member that was restored or has an empty folder counts as gone until it has caught up with ${name}; see docs/guide/backups.md after a restore.`;
+    return `${loss} A member that has lost data, or has started with an empty folder or an old copy, counts as gone until it has caught up with ${name}.`;
   }
 
   #warnings({ change }: MemberChange, { fewestReplicas, fewestAfter }: Moves): string[] {
@@ -282,20 +283,20 @@ export class MembershipAdmin {
   #survey(change: MemberChange, done: (survey: Survey) => void): void {
     const { membership, buckets } = this.#options;
     this.#weigh(change, (weights, unknown) => {
-      if (change.change !== "remove" || !buckets.hasConsistent) return done({ weights, unknown, filling: new Map() });
+      if (change.change !== "remove" || !buckets.hasConsistent) return done({ weights, unknown, emptied: new Map() });
       const members = membership.memberTable.members().map(({ name }) => name);
       const answering = members.filter((name) => name !== change.name && !unknown.includes(name));
-      this.#askFilling(answering, (filling) => done({ weights, unknown, filling }));
+      this.#askEmptied(answering, (emptied) => done({ weights, unknown, emptied }));
     });
   }
 
-  #askFilling(names: readonly string[], done: (filling: Filling) => void): void {
+  #askEmptied(names: readonly string[], done: (emptied: Emptied) => void): void {
     const { environment, peers, riskReport } = this.#options;
     const answerSelf = (answer: (reply: Message) => void): void => riskReport.own(answer);
     peers.gather(names, { kind: "risk" }, environment.clock.monotonicMs() + WEIGH_MS, answerSelf, (replies) => {
-      const filling = new Map<string, ReadonlySet<number>>();
-      for (const [name, said] of replies) if (said.kind === "risk-said") filling.set(name, new Set(said.filling));
-      done(filling);
+      const emptied = new Map<string, ReadonlySet<number>>();
+      for (const [name, said] of replies) if (said.kind === "risk-said") emptied.set(name, new Set(said.emptied));
+      done(emptied);
     });
   }
 

@@ -65,6 +65,10 @@ export class RiskReport {
       kind: "risk-said",
       upMs: wholeMs(nowMs - this.#startedAtMs),
       filling: partitions.filter((partition) => placements.isSyncing(partition)),
+      // A removal cannot be taken back, so for it a folder that may be an old copy has lost its votes.
+      emptied: partitions.filter((partition) =>
+        placements.isFolderInQuestion ? placements.isOwner(partition) : placements.isEmptied(partition),
+      ),
       damaged: recordRepair.pending,
       hints: hintsPending,
       oldestHintAgeMs: wholeMs(oldestHintAgeMs),

@@ -18,6 +18,7 @@ import type { Promises } from "../consensus/promises.js";
 import type { Registers } from "../consensus/registers.js";
 import { OwnSuffrage } from "../consensus/suffrage.js";
 import type { RecorderOf } from "../api/streams.js";
+import type { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { Streams } from "../streams/streams.js";
 import { Upkeep } from "../consensus/upkeep.js";
 import type { Environment } from "../environment.js";
@@ -37,7 +38,7 @@ import { refusals } from "../membership/refusals.js";
 import type { Checkpoints } from "../rebalancing/checkpoints.js";
 import { Departure } from "../rebalancing/departure.js";
 import { Rebalancing } from "../rebalancing/rebalancing.js";
-import { Actors, isFromCopy, type BootRecord } from "../replica/actors.js";
+import { Actors, type BootRecord } from "../replica/actors.js";
 import type { BucketTags } from "../replica/bucket-tags.js";
 import { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { KeyCount } from "../replica/key-count.js";
@@ -77,8 +78,7 @@ export interface NodeOptions {
   readonly facts: FactStore;
   readonly assignments: AssignmentTable;
   readonly checkpoints: Checkpoints;
-  /** Partitions that this instance has merged from every other owner. */
-  readonly synced: Set<number>;
+  readonly synced: SyncedPartitions;
   readonly tags: BucketTags;
   readonly promises: Promises;
   /** The hints that are on disk. */
@@ -260,8 +260,6 @@ export class NodeParts {
       buckets: this.buckets,
       fence: this.fence,
       promises,
-      // A restored folder is merged from the others too, but has its votes.
-      isEmptied: (partition) => !options.synced.has(partition) && !isFromCopy(options.boot),
     });
 
     // boot, handoff, tombstones

@@ -6,7 +6,7 @@
  */
 import { fail } from "../../base/failure.js";
 import { compareTerms, NO_BALLOT, termAfter, type Term } from "../../consensus/ballot.js";
-import { majorityOf } from "../../consensus/majorities.js";
+import { lostMajority } from "../../consensus/majorities.js";
 import type { Message } from "../../wire/messages.js";
 import type { Outbid } from "../../wire/outbid-messages.js";
 import type { Environment } from "../environment.js";
@@ -30,12 +30,10 @@ export interface OutbiddingOptions {
   readonly peers: Peers;
   readonly facts: Pick<FactStore, "isEarlier">;
   readonly memberTable: Pick<MemberTable, "instanceOf" | "nameOf" | "isCounted">;
-  readonly placements: Pick<Placements, "of">;
+  readonly placements: Pick<Placements, "of" | "isEmptied">;
   readonly buckets: Pick<Buckets, "hasConsistent">;
   readonly fence: Fence;
   readonly promises: Promises;
-  /** Whether this node has lost its copy of the partition, and is not filled yet. */
-  readonly isEmptied: (partition: number) => boolean;
 }
 
 const ANSWER_TIMEOUT_MS = 2_000;
@@ -83,22 +81,23 @@ export class Outbidding {
   #reportLoss(partition: number, emptied: readonly string[]): void {
     const { environment, memberTable, placements, buckets } = this.#options;
     const owners = placements.of(partition).named.reads;
-    const lost = owners.filter((name) => emptied.includes(name) || !memberTable.isCounted(name));
-    if (!buckets.hasConsistent || !lost.includes(environment.self) || lost.length < majorityOf(owners)) return;
+    const lost = lostMajority(owners, (name) => emptied.includes(name) || !memberTable.isCounted(name));
+    if (!buckets.hasConsistent || lost?.includes(environment.self) !== true) return;
     const event = "most owners of a partition have lost their data; its consistent keys may lack acknowledged writes";
     environment.faults.report("majority-lost", event, { partition, owners: lost });
   }
 
   /** Answers an owner. `instance`: the asking one. An owner that knows it as a member refuses the instance that it has replaced. */
   handle({ partition, epoch, round }: Outbid, instance: number, answer: (message: Message) => void): void {
-    const { memberTable, fence, promises, isEmptied } = this.#options;
+    const { memberTable, fence, promises, placements } = this.#options;
     const refuse = (detail: string): void => answer({ kind: "failed", failure: fail("overloaded", detail).failure });
     if (memberTable.nameOf(instance) === undefined) return refuse("this member has not heard of that instance yet");
     if (!fence.serves(partition, { epoch })) return answer(fence.refusal(partition));
     promises.raise(partition, round === 0 ? NO_BALLOT : { epoch, round }, (error) => {
       if (error !== undefined) return refuse("this member could not write its promise");
       const promise = promises.of(partition);
-      answer({ kind: "outbid-said", epoch: promise.epoch, round: promise.round, isEmptied: isEmptied(partition) });
+      const isEmptied = placements.isEmptied(partition);
+      answer({ kind: "outbid-said", epoch: promise.epoch, round: promise.round, isEmptied });
     });
   }
 

@@ -19,7 +19,7 @@ export interface FenceOptions {
   readonly table: AssignmentTable;
   readonly placements: Placements;
   /** The partitions that this instance has merged from every other owner. */
-  readonly synced: ReadonlySet<number>;
+  readonly synced: Pick<ReadonlySet<number>, "has">;
 }
 
 export class Fence {

@@ -23,7 +23,7 @@ export interface PlacementsOptions {
   readonly table: AssignmentTable;
   readonly memberTable: MemberTable;
   /** The partitions that this instance has merged from every other owner. */
-  readonly synced: ReadonlySet<number>;
+  readonly synced: { has(partition: number): boolean; hasVotes(partition: number): boolean };
 }
 
 /** The owners of all partitions. They are computed once for each assignment. */
@@ -90,6 +90,11 @@ export class Placements {
   isSyncing(partition: number): boolean {
     const isMerged = !this.isFolderInQuestion && this.#options.synced.has(partition);
     return !isMerged && this.isOwner(partition);
+  }
+
+  /** Whether this node may lack writes of the partition that it has voted for, as after a start with an empty folder. */
+  isEmptied(partition: number): boolean {
+    return !this.#options.synced.hasVotes(partition) && this.isOwner(partition);
   }
 
   /** All members that do not own the partition, in the order in which they serve as fallbacks. */

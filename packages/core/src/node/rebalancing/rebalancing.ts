@@ -14,6 +14,7 @@ import { AssignmentDriver } from "./assignment-driver.js";
 import { AssignmentSync } from "./assignment-sync.js";
 import type { Checkpoints } from "./checkpoints.js";
 import { Sweeper, type SweeperOptions } from "./sweeper.js";
+import type { SyncedPartitions } from "./synced-partitions.js";
 import type { TransferSourceParts } from "./transfer-source.js";
 import { Transfers } from "./transfers.js";
 import { awaitedMembers, type Awaited } from "./waiting.js";
@@ -22,8 +23,7 @@ export interface RebalancingOptions extends TransferSourceParts {
   readonly membership: Membership;
   readonly table: AssignmentTable;
   readonly stateFormat: StateFormat;
-  /** Partitions that this instance has merged from every other owner. */
-  readonly synced: Set<number>;
+  readonly synced: SyncedPartitions;
   readonly checkpoints: Checkpoints;
   readonly outbidding: Pick<Outbidding, "run">;
   readonly hints: SweeperOptions["hints"];

@@ -1,6 +1,6 @@
 /**
- * The set of partitions that this instance has merged from every other owner. For these, a key that this node does not
- * have is proven absent (I27). The set is on disk, so that this is still true after a restart.
+ * The partitions that this instance has merged from every other owner. For these, a key that this node does not have is
+ * proven absent (I27). They are on disk, so that this is still true after a restart.
  */
 import { Reader, Writer } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -9,22 +9,68 @@ import type { MetaWrite, ReadOutcome } from "../../ports/storage.js";
 
 export const syncedMetaName = "whole";
 
-export function encodeSynced(primitives: Primitives, synced: ReadonlySet<number>, partitions: number): MetaWrite {
-  const bits = new Uint8Array(Math.ceil(partitions / 8));
-  for (const partition of synced) bits[partition >> 3] = (bits[partition >> 3] as number) | (1 << (partition & 7));
-  const writer = new Writer(primitives.text);
-  writer.blob(bits);
-  return { name: syncedMetaName, value: seal(primitives, syncedMetaName, writer.take()) };
+export class SyncedPartitions {
+  readonly #synced: Set<number>;
+  /** They were synced when the backup was made from which this cluster is restored, and are being merged again. */
+  readonly #restored: Set<number>;
+
+  constructor(synced: Iterable<number> = [], restored: Iterable<number> = []) {
+    this.#synced = new Set(synced);
+    this.#restored = new Set(restored);
+  }
+
+  /** None if the record is damaged. */
+  static decode(primitives: Primitives, outcome: ReadOutcome): SyncedPartitions {
+    const bytes = outcome.kind === "found" ? unseal(primitives, syncedMetaName, outcome.value) : undefined;
+    if (bytes === undefined) return new SyncedPartitions();
+    const reader = new Reader(primitives.text, bytes);
+    const synced = partitionsIn(reader.blob());
+    return new SyncedPartitions(synced, reader.remaining > 0 ? partitionsIn(reader.blob()) : []);
+  }
+
+  encode(primitives: Primitives, partitions: number): MetaWrite {
+    const writer = new Writer(primitives.text);
+    writer.blob(bitsOf(this.#synced, partitions));
+    if (this.#restored.size > 0) writer.blob(bitsOf(this.#restored, partitions));
+    return { name: syncedMetaName, value: seal(primitives, syncedMetaName, writer.take()) };
+  }
+
+  get size(): number {
+    return this.#synced.size;
+  }
+
+  has(partition: number): boolean {
+    return this.#synced.has(partition);
+  }
+
+  /** Whether this node has every write of the partition that it has voted for. */
+  hasVotes(partition: number): boolean {
+    return this.#synced.has(partition) || this.#restored.has(partition);
+  }
+
+  add(partition: number): void {
+    this.#synced.add(partition);
+    this.#restored.delete(partition);
+  }
+
+  /** Returns whether the record has changed. */
+  delete(partition: number): boolean {
+    return this.#synced.delete(partition) || this.#restored.delete(partition);
+  }
+
+  /** What holds for a backup in a new cluster: it has its votes, and proves no key absent. */
+  afterRestore(): SyncedPartitions {
+    return new SyncedPartitions([], [...this.#synced, ...this.#restored]);
+  }
 }
 
-/** Returns an empty set if the record is damaged. */
-export function decodeSynced(primitives: Primitives, outcome: ReadOutcome): Set<number> {
-  const synced = new Set<number>();
-  const bytes = outcome.kind === "found" ? unseal(primitives, syncedMetaName, outcome.value) : undefined;
-  if (bytes === undefined) return synced;
-  const bits = new Reader(primitives.text, bytes).blob();
-  for (let partition = 0; partition < bits.length * 8; partition++) {
-    if (((bits[partition >> 3] as number) >> (partition & 7)) & 1) synced.add(partition);
-  }
-  return synced;
+function bitsOf(set: ReadonlySet<number>, partitions: number): Uint8Array {
+  const bits = new Uint8Array(Math.ceil(partitions / 8));
+  for (const partition of set) bits[partition >> 3] = (bits[partition >> 3] as number) | (1 << (partition & 7));
+  return bits;
+}
+
+function partitionsIn(bits: Uint8Array): number[] {
+  const all = Array.from({ length: bits.length * 8 }, (_, partition) => partition);
+  return all.filter((partition) => ((bits[partition >> 3] as number) >> (partition & 7)) & 1);
 }

@@ -12,7 +12,7 @@ import type { Outbidding } from "../consensus/outbidding.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { MemberTable } from "../membership/member-table.js";
 import { ENDED, type Checkpoints } from "./checkpoints.js";
-import { encodeSynced } from "./synced-partitions.js";
+import type { SyncedPartitions } from "./synced-partitions.js";
 import { TransferSource, type TransferSourceParts } from "./transfer-source.js";
 
 const SOURCES_AT_ONCE = 8;
@@ -40,8 +40,7 @@ interface Merge {
 export interface TransfersOptions extends TransferSourceParts {
   readonly memberTable: MemberTable;
   readonly table: AssignmentTable;
-  /** Partitions that this instance has merged from every other owner. */
-  readonly synced: Set<number>;
+  readonly synced: SyncedPartitions;
   readonly checkpoints: Checkpoints;
   readonly outbidding: Pick<Outbidding, "run">;
   /** Called when a partition was merged or confirmed, or must be. */
@@ -335,7 +334,7 @@ export class Transfers {
   #writeSynced(more: readonly MetaWrite[] = [], done: () => void = () => {}): void {
     const { environment, storage, synced } = this.#options;
     const { primitives, identity, clock } = environment;
-    const meta = [encodeSynced(primitives, synced, identity.partitions), ...more];
+    const meta = [synced.encode(primitives, identity.partitions), ...more];
     storage.apply({ meta }, (error) => {
       if (error === undefined) return done();
       // Disk full: retry. The confirmation must not be sent before this write is durable.

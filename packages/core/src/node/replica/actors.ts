@@ -38,14 +38,6 @@ export interface BootRecord {
   readonly isKeyNew?: boolean;
 }
 
-/** A restore adds this many starts: more than a member can have between its own backup and the last backup of the others. */
-export const BOOTS_BETWEEN = 1_000_000;
-
-/** Whether the folder has ever been restored, or reinstated, which adds even more starts. */
-export function isFromCopy({ boot }: BootRecord): boolean {
-  return boot > BOOTS_BETWEEN;
-}
-
 export const FOLDER_KEY_BYTES = 16;
 
 export const bootMetaName = META_NAME;

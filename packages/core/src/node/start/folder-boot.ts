@@ -12,7 +12,7 @@ import { wallMsOf } from "../membership/cluster-clock.js";
 import { FactStore } from "../membership/fact-store.js";
 import { StartProof } from "../membership/start-proof.js";
 import { Checkpoints } from "../rebalancing/checkpoints.js";
-import { decodeSynced, encodeSynced, syncedMetaName } from "../rebalancing/synced-partitions.js";
+import { syncedMetaName, SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import {
   bootMetaName,
   decodeBoot,
@@ -87,7 +87,7 @@ export class FolderBoot {
    */
   #removeSynced(done: (meta: readonly MetaWrite[]) => void): void {
     const { primitives, storage, identity } = this.#options;
-    const nothing = encodeSynced(primitives, new Set(), identity.partitions);
+    const nothing = new SyncedPartitions().encode(primitives, identity.partitions);
     Checkpoints.removals(storage, (removals) => done([nothing, ...removals]));
   }
 
@@ -121,7 +121,7 @@ export class FolderBoot {
   #loadOfData(done: (loaded: OfData) => void): void {
     const { storage, primitives, log } = this.#options;
     storage.getMeta(syncedMetaName, (outcome) => {
-      const synced = decodeSynced(primitives, outcome);
+      const synced = SyncedPartitions.decode(primitives, outcome);
       BucketTags.load(primitives, storage, (tags) => {
         loadHints({ primitives, storage }, (hints, damaged) => {
           if (damaged > 0) log("error", "damaged hints; rebuilt from their records", { count: damaged });

@@ -7,7 +7,7 @@ import type { Primitives } from "../../base/primitives.js";
 import type { Storage, StorageError } from "../../ports/storage.js";
 import { decodeDisowned, decodeIdentity, disownedMetaName, identityMetaName } from "../api/identity.js";
 import { Checkpoints } from "../rebalancing/checkpoints.js";
-import { encodeSynced } from "../rebalancing/synced-partitions.js";
+import { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { bootMetaName, decodeBoot, encodeBoot } from "../replica/actors.js";
 
 export interface Reinstated {
@@ -40,7 +40,7 @@ export function reinstate(
           const meta = [
             { name: disownedMetaName, value: undefined },
             encodeBoot(primitives, { ...boot, boot: counted, clean: false, unproven: [] }),
-            encodeSynced(primitives, new Set(), identity.partitions),
+            new SyncedPartitions().encode(primitives, identity.partitions),
             ...removals,
           ];
           storage.apply({ meta }, (error) => done(error ?? { name: identity.name, reason }));

@@ -4,11 +4,14 @@
  * joins as a new instance and receives its data from the others.
  */
 import type { Primitives } from "../../base/primitives.js";
-import type { Storage, StorageError } from "../../ports/storage.js";
+import type { MetaWrite, Storage, StorageError } from "../../ports/storage.js";
 import { clusterIdText, decodeIdentity, encodeIdentity, encodeJoining, type Identity } from "../api/identity.js";
 import { Checkpoints } from "../rebalancing/checkpoints.js";
-import { encodeSynced } from "../rebalancing/synced-partitions.js";
-import { bootMetaName, BOOTS_BETWEEN, decodeBoot, encodeBoot } from "../replica/actors.js";
+import { syncedMetaName, SyncedPartitions } from "../rebalancing/synced-partitions.js";
+import { bootMetaName, decodeBoot, encodeBoot } from "../replica/actors.js";
+
+/** A restore adds this many starts: more than a member can have between its own backup and the last backup of the others. */
+const BOOTS_BETWEEN = 1_000_000;
 
 /** The member from which a copy was made. */
 export interface CopyOf {
@@ -42,18 +45,30 @@ export function beginNewCluster(
         return done("unreadable");
       }
       const renamed = renamedIdentity(primitives, identity, label);
-      Checkpoints.removals(storage, (removals) => {
+      doubtsAbout(primitives, storage, identity, (doubts) => {
         // After the copy was made, the member may have created further dots, which copies of other members contain. The
         // new dots differ from those because the boot number is much higher. It also exceeds the numbers that the other
         // copies know.
         const later = { ...boot, boot: boot.boot + BOOTS_BETWEEN, clean: false, unproven: [] };
         const meta = [encodeIdentity(primitives, renamed), encodeBoot(primitives, later)];
-        const doubts = [encodeSynced(primitives, new Set(), identity.partitions), ...removals];
         storage.apply({ meta: [...meta, ...doubts] }, (error) =>
           done(error ?? { name: renamed.name, cluster: clusterIdText(renamed.clusterId) }),
         );
       });
     });
+  });
+}
+
+/** What makes the copy merge all its partitions again, from their beginning. */
+function doubtsAbout(
+  primitives: Primitives,
+  storage: Storage,
+  { partitions }: Identity,
+  done: (meta: readonly MetaWrite[]) => void,
+): void {
+  storage.getMeta(syncedMetaName, (outcome) => {
+    const restored = SyncedPartitions.decode(primitives, outcome).afterRestore();
+    Checkpoints.removals(storage, (removals) => done([restored.encode(primitives, partitions), ...removals]));
   });
 }
 

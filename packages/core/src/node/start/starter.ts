@@ -33,7 +33,7 @@ import { wallMsOf } from "../membership/cluster-clock.js";
 import { decodeSnapshots, FactStore } from "../membership/fact-store.js";
 import { encodeMemberFact, factProblem, memberPrefix, upgradedKey, YES } from "../membership/facts.js";
 import { Node } from "../node.js";
-import { encodeSynced } from "../rebalancing/synced-partitions.js";
+import { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { WatchedStorage } from "../replica/watched-storage.js";
 import { FolderBoot, type Known } from "./folder-boot.js";
 import { Joining, welcomeProblem } from "./joining.js";
@@ -216,7 +216,7 @@ export class Starter implements NetworkHandler {
       primitives,
       [...all].map((partition) => ({ partition, assignment })),
     );
-    const whole = encodeSynced(primitives, all, partitions);
+    const whole = new SyncedPartitions(all).encode(primitives, partitions);
     const joined = { name: joiningMetaName, value: undefined };
     this.#options.log("info", "founding a cluster", { partitions, replicas: identity.replicas });
     const first = [encodeIdentity(primitives, identity), joined, ...facts, whole, ...owners];

@@ -18,6 +18,14 @@ function clusterOf(count: number, settings: Partial<NodeSettings> = {}) {
   return { cluster, bucket: ConsistentBucket.in(cluster) };
 }
 
+/** Makes a new cluster of the members' folders, and starts these. */
+function restore(cluster: TestCluster, started: readonly string[]): void {
+  for (const name of cluster.members.keys()) cluster.kill(name);
+  for (const { storage } of cluster.members.values())
+    cluster.wait((done) => beginNewCluster(testPrimitives, storage, "restored", done));
+  for (const name of started) cluster.restart(name);
+}
+
 /** What the risk report says about writes that may be lost. */
 function losses(cluster: TestCluster): string[] {
   const { lines } = valueOf(cluster.wait<Outcome<RiskView>>((done) => cluster.node("n1").risk(2_000, done)));
@@ -118,10 +126,7 @@ test("a restored cluster has the registers, and matches no version of the old on
   const { cluster, bucket } = clusterOf(3, NO_REPAIR);
   let version = "";
   without(cluster, "n3", () => (version = valueOf(bucket.put("n1", "k", "v")).version as string));
-  for (const name of cluster.members.keys()) cluster.kill(name);
-  for (const { storage } of cluster.members.values())
-    cluster.wait((done) => beginNewCluster(testPrimitives, storage, "restored", done));
-  for (const name of ["n1", "n2", "n3"]) cluster.restart(name);
+  restore(cluster, ["n1", "n2", "n3"]);
   cluster.settle();
   expect(losses(cluster)).toEqual([]);
   cluster.kill("n2");
@@ -129,21 +134,48 @@ test("a restored cluster has the registers, and matches no version of the old on
   expect(codeOf(bucket.put("n3", "k", "next", { ifMatch: [version] }))).toBe("condition-failed");
 });
 
-test("the removal of a member that a restored cluster lacks says why it needs the flag, and loses nothing", () => {
+test("the removal of a member that a restored cluster lacks needs no flag, and loses nothing", () => {
   const { cluster, bucket } = clusterOf(3, NO_REPAIR);
   without(cluster, "n1", () => valueOf(bucket.put("n2", "k", "v")));
-  for (const name of cluster.members.keys()) cluster.kill(name);
-  for (const { storage } of cluster.members.values())
-    cluster.wait((done) => beginNewCluster(testPrimitives, storage, "restored", done));
-  for (const name of ["n1", "n2"]) cluster.restart(name);
+  restore(cluster, ["n1", "n2"]);
+  // What the backup had is still known after a restart.
+  cluster.kill("n2");
+  cluster.restart("n2");
   cluster.timeline.run(30_000);
-  expect(cluster.remove("n3", "n1")).toMatchObject({
-    failure: { code: "majority-lost", detail: expect.stringContaining("A member that was restored") },
-  });
-  valueOf(cluster.wait<Outcome<RemovalView>>((done) => cluster.node("n1").remove("n3", { loseWrites: true }, done)));
+  expect(valueOf(cluster.remove("n3", "n1")).losesWrites).toBeUndefined();
   cluster.members.delete("n3");
   cluster.settle();
   expect(bucket.get("n1", "k")).toBe("v");
+  expect(losses(cluster)).toEqual([]);
+});
+
+test("a member that was being filled when its backup was made counts as lost for a removal", () => {
+  const { cluster, bucket } = clusterOf(3, NO_REPAIR);
+  without(cluster, "n1", () => valueOf(bucket.put("n2", "k", "v")));
+  for (const name of ["n2", "n3"]) cluster.kill(name);
+  cluster.timeline.run(30_000);
+  cluster.start("n2", cluster.emptyStorage());
+  cluster.timeline.run(30_000);
+  restore(cluster, ["n1", "n2"]);
+  cluster.timeline.run(30_000);
+  expect(cluster.remove("n3", "n1")).toMatchObject({
+    failure: { code: "majority-lost", detail: expect.stringContaining("has started with an empty folder") },
+  });
+});
+
+test("a member of a restored cluster that is damaged later counts in the report of lost writes", () => {
+  const { cluster, bucket } = clusterOf(3);
+  restore(cluster, ["n1", "n2", "n3"]);
+  cluster.settle();
+  valueOf(bucket.put("n1", "k", "v"));
+  cluster.timeline.run(100);
+  for (const name of ["n2", "n3"]) cluster.kill(name);
+  cluster.timeline.run(30_000);
+  expect(cluster.member("n2").storage.damageMeta("whole")).toBeTruthy();
+  cluster.restart("n2");
+  cluster.start("n3", cluster.emptyStorage());
+  cluster.settle();
+  expect(losses(cluster)).not.toEqual([]);
 });
 
 test("the removal of a majority of owners needs a flag, and afterwards the rest goes on", () => {

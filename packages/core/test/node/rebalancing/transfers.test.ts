@@ -3,7 +3,8 @@
  * is done (I27).
  */
 import { describe, expect, it } from "vitest";
-import { decodeSynced, encodeSynced } from "../../../src/node/rebalancing/synced-partitions.js";
+import { SyncedPartitions } from "../../../src/node/rebalancing/synced-partitions.js";
+import type { ReadOutcome } from "../../../src/ports/storage.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
 
@@ -110,14 +111,18 @@ describe("a member that receives its partitions from other owners", () => {
 
 describe("the list of completely received partitions", () => {
   it("is stored as one bit for each, and is empty if it is damaged", () => {
-    const whole = new Set([0, 7, 8, 63, 255]);
-    const value = encodeSynced(testPrimitives, whole, 256).value as Uint8Array;
-    expect(decodeSynced(testPrimitives, { kind: "found", value })).toEqual(whole);
+    const read = (outcome: ReadOutcome): number[] => {
+      const synced = SyncedPartitions.decode(testPrimitives, outcome);
+      return Array.from({ length: 256 }, (_, partition) => partition).filter((partition) => synced.has(partition));
+    };
+    const whole = [0, 7, 8, 63, 255];
+    const value = new SyncedPartitions(whole).encode(testPrimitives, 256).value as Uint8Array;
+    expect(read({ kind: "found", value })).toEqual(whole);
     for (let at = 0; at < value.length; at++) {
       const damaged = value.slice();
       damaged[at] = (damaged[at] as number) ^ 4;
-      expect(decodeSynced(testPrimitives, { kind: "found", value: damaged })).toEqual(new Set());
+      expect(read({ kind: "found", value: damaged })).toEqual([]);
     }
-    expect(decodeSynced(testPrimitives, { kind: "damaged" })).toEqual(new Set());
+    expect(read({ kind: "damaged" })).toEqual([]);
   });
 });

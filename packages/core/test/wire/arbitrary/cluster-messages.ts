@@ -75,6 +75,7 @@ export const clusterMessages = {
         ...{ id: text, isLasting: fc.boolean() },
       }),
     ),
+    emptied: list(u16),
     strays: list(fc.record({ bucket: text, keys: natural })),
     collections: list(fc.record({ bucket: text, key: text, items: natural })),
   }),
