@@ -76,8 +76,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   constructor(options: NodeOptions) {
     const parts = new NodeParts(options);
-    const refusal = (): Outcome<never> | undefined => this.#refusal();
-    const requests = composeRequests(parts, refusal);
+    const requests = composeRequests(parts, () => this.#refusal());
     this.self = parts.environment.self;
     this.streams = parts.streams;
     this.#parts = parts;
@@ -85,7 +84,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#coordinator = requests.coordinator;
     this.#lister = requests.lister;
     this.#transactions = composeTransactions(parts);
-    this.#watch = composeWatch(parts, requests, refusal);
+    this.#watch = composeWatch(parts, requests);
     this.#rangeParts = composeRanges(parts, requests, options.indexesOf);
     this.ranges = this.#rangeParts.ranges;
     this.indexes = this.#rangeParts.indexes;
@@ -99,7 +98,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.valueHistory = this.#admin.valueHistory;
     parts.bucketSweeper.deleteVersions = (command, done) =>
       this.put(this.request(command.id, { door: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
-    this.dispatcher = composeDispatcher(parts, { ...requests, ...this.#rangeParts, ...this.#admin }, this, refusal);
+    this.dispatcher = composeDispatcher(parts, { ...requests, ...this.#rangeParts, ...this.#admin }, this);
   }
 
   /** Starts to take part in the cluster: publishes the node's addresses, gossips, and begins all background work. */
@@ -329,19 +328,19 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   leave(name: string, reply: api.Reply<api.ChangeView>): void {
-    const refusal = this.#refusal();
+    const refusal = this.#intake.refusal();
     if (refusal !== undefined) return reply(refusal);
     this.#admin.membershipAdmin.leave(name, reply);
   }
 
   cancelLeave(name: string, reply: api.Reply<api.StayView>): void {
-    const refusal = this.#refusal();
+    const refusal = this.#intake.refusal();
     if (refusal !== undefined) return reply(refusal);
     this.#admin.membershipAdmin.cancelLeave(name, reply);
   }
 
   remove(name: string, flags: api.RemovalFlags, reply: api.Reply<api.RemovalView>): void {
-    const refusal = this.#refusal();
+    const refusal = this.#intake.refusal();
     if (refusal !== undefined) return reply(refusal);
     this.#admin.membershipAdmin.remove(name, flags, reply);
   }

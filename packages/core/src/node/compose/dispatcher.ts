@@ -1,5 +1,4 @@
 /** Gives the dispatcher each part that handles messages. */
-import type { Outcome } from "../../base/failure.js";
 import { Admission } from "../admin/admission.js";
 import type { NodeApi } from "../api/api.js";
 import { Dispatcher } from "../dispatch.js";
@@ -12,7 +11,6 @@ export function composeDispatcher(
   parts: NodeParts,
   served: RequestParts & RangeParts & AdminParts,
   api: NodeApi,
-  refusal: () => Outcome<never> | undefined,
 ): Dispatcher {
   const { environment, storage, calls, peers, membership, placements, assignments, fence, buckets, states } = parts;
   const { outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, stateFormat, boot } =
@@ -20,7 +18,8 @@ export function composeDispatcher(
   return new Dispatcher({
     ...served,
     ...{ environment, storage, calls, membership, placements, assignments, fence, buckets, states },
-    ...{ outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, api, refusal },
+    ...{ outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, api },
+    refusal: () => served.intake.refusal(),
     admission: new Admission({ environment, stateFormat, buckets, membership, peers, table: assignments, boot }),
   });
 }

@@ -1,26 +1,21 @@
 /** Creates the two sides of watching: a member's own changes, and the pages that any node serves. */
-import type { Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { majority, neededReplies } from "../../quorum/needed.js";
 import type { WatchStats } from "../api/watch.js";
-import { HAS_LEFT } from "../membership/refusals.js";
-import { KeyReader, type KeyReaderOptions } from "../watch/key-reader.js";
+import { KeyReader } from "../watch/key-reader.js";
 import { Moments, type MirrorOptions } from "../watch/mirror.js";
 import { LogMemory } from "../watch/notice-log.js";
 import { SharedReads } from "../watch/shared-reads.js";
 import { Watches } from "../watch/watches.js";
 import type { NodeParts } from "./parts.js";
+import type { RequestParts } from "./requests.js";
 
 export interface WatchParts {
   readonly watches: Watches;
   readonly stats: () => WatchStats;
 }
 
-export function composeWatch(
-  parts: NodeParts,
-  requests: Pick<KeyReaderOptions, "intake" | "coordinator" | "replicaService">,
-  refusal: () => Outcome<never> | undefined,
-): WatchParts {
+export function composeWatch(parts: NodeParts, requests: RequestParts): WatchParts {
   const { environment, peers, membership, placements, buckets, states, deleted, registers, stateFormat } = parts;
   const { changes, catchUp } = parts;
   const stats: WatchStats = { watchers: 0, bufferBytes: 0, changesSent: 0, reads: 0, resets: 0 };
@@ -47,8 +42,7 @@ export function composeWatch(
   const watches = new Watches({
     ...{ environment, membership, buckets, catchUp, stateFormat, moments, memory, reads, stats },
     ...{ ask, copiesOf, isStray, hasEarlierMember },
-    // The others refuse a member that has left, so its watches would look like those of a quiet bucket.
-    refusal: () => refusal() ?? (parts.departure.isRemoved ? HAS_LEFT : undefined),
+    refusal: () => requests.intake.refusal(),
   });
   return {
     watches,

@@ -193,8 +193,7 @@ export class Intake {
 
   /** Starts a request that is not about one key. `begin` also gets the remaining time. */
   takeTimed<T>(timeoutMs: number, reply: Reply<T>, begin: (leftMs: number, answer: Reply<T>) => void): void {
-    const { clock, hasLeft } = this.#options;
-    if (hasLeft()) return reply(HAS_LEFT);
+    const { clock } = this.#options;
     const answer = this.enter(reply);
     if (answer === undefined) return;
     const deadlineAtMs = clock.monotonicMs() + bounded(timeoutMs);
@@ -206,10 +205,16 @@ export class Intake {
    * returns undefined.
    */
   enter<T>(reply: Reply<T>): Reply<T> | undefined {
-    const refusal = this.#options.refusal();
+    const refusal = this.refusal();
     if (refusal === undefined) return this.#inFlight.enter(reply);
     reply(refusal);
     return undefined;
+  }
+
+  /** The error for requests that are not about one key. The other members ignore those of a member that has left. */
+  refusal(): Outcome<never> | undefined {
+    const { refusal, hasLeft } = this.#options;
+    return refusal() ?? (hasLeft() ? HAS_LEFT : undefined);
   }
 
   /** Client latency throttles background work. Failed requests are excluded: they measure the client's timeout, not this node's load. */

@@ -141,3 +141,23 @@ it("a member that has recorded its removal sends requests for consistent keys an
   expect(cluster.wait((done) => cluster.node("n5").listKeys(query, 5_000, done))).toMatchObject(refused);
   expect(cluster.timeline.nowMs - beganMs).toBeLessThan(1_000);
 });
+
+it("a member that has left refuses the operator at once, and says why", () => {
+  const cluster = filled(4);
+  valueOf<ChangeView>(cluster, (done) => cluster.node("n1").leave("n4", done));
+  cluster.timeline.until(() => cluster.member("n4").departed === true, 60_000, "n4 has left", 10);
+  const node = cluster.node("n4");
+  const requests: ((done: (outcome: Outcome<unknown>) => void) => void)[] = [
+    (done) => node.setBucketConfig("b", { ttl: 60 }, done),
+    (done) => node.deleteBucket("b", done),
+    (done) => node.risk(1_000, done),
+    (done) => node.repair(done),
+    (done) => node.leave("n3", done),
+    (done) => node.cancelLeave("n4", done),
+    (done) => node.remove("n3", { force: true }, done),
+  ];
+  for (const ask of requests)
+    expect(cluster.wait(ask)).toMatchObject({
+      failure: { code: "stopping", detail: expect.stringContaining("has left") },
+    });
+});
