@@ -6,6 +6,7 @@ import {
   sharedLimits,
   ttlProblem,
   utf8Length,
+  versionOfTag,
 } from "@kvorum/core/client";
 import { bucketProblem, keyNamesProblem } from "@kvorum/core/client";
 import type { Got, KeyKind, OperationTag, Primitives, PutCommand, PutDone } from "@kvorum/core/client";
@@ -87,7 +88,7 @@ export function putCommandOf(
 
 /** A program may have its version from an `ETag`, in quotes. */
 function ifMatchOf(version: string): PutCommand["ifMatch"] {
-  return version === "*" ? "any" : [version.replace(/^"(.+)"$/, "$1")];
+  return version === "*" ? "any" : [versionOfTag(version)];
 }
 
 function aged(operation: OperationTag | undefined, { ageMs }: DeleteOptions): OperationTag | undefined {

@@ -12,6 +12,7 @@ export * from "./deciding/merge-view.js";
 export * from "./deciding/write-back.js";
 export * from "./base/closest.js";
 export * from "./base/duration.js";
+export * from "./base/entity-tag.js";
 export * from "./base/limits.js";
 export * from "./base/names.js";
 export * from "./base/shell.js";

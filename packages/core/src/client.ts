@@ -5,6 +5,7 @@
 export * from "./access/rights.js";
 export * from "./access/token.js";
 export * from "./base/bytes.js";
+export * from "./base/entity-tag.js";
 export * from "./base/failure.js";
 export * from "./base/hlc.js";
 export * from "./base/key-id.js";

@@ -1,6 +1,7 @@
 /** The requests of a lock, over HTTP. */
 import { randomUUID } from "node:crypto";
 import type { LockKeys } from "@kvorum/client/internal";
+import { entityTag, versionOfTag } from "@kvorum/core/checks";
 import { ConnectionError } from "./http/connection-error.js";
 import { expect, problemOf } from "./http/replies.js";
 import { keyPath } from "./http/paths.js";
@@ -16,7 +17,7 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
   await makeConsistent(api, bucket);
   const { http, writer } = api;
   const headersOf = (ifVersion: string | undefined): Record<string, string> => ({
-    ...(ifVersion === undefined ? { "if-none-match": "*" } : { "if-match": `"${ifVersion}"` }),
+    ...(ifVersion === undefined ? { "if-none-match": "*" } : { "if-match": entityTag(ifVersion) }),
     ...(writer !== undefined && { "kvorum-writer": encodeURIComponent(writer) }),
     "idempotency-key": randomUUID(),
     "kvorum-attempt": "1",
@@ -84,7 +85,7 @@ function isTurnedAway(reply: HttpReply): boolean {
 }
 
 function versionOf({ headers: { etag } }: HttpReply): string {
-  if (etag !== undefined) return etag.slice(1, -1);
+  if (etag !== undefined) return versionOfTag(etag);
   throw failedError(
     "kind-fixed",
     "Not consistent",

@@ -1,5 +1,5 @@
 /** Changes of keys in consistent buckets. Each holds only if the key is still as it was shown, and so does its undo. */
-import type { WrittenValue } from "@kvorum/core/checks";
+import { entityTag, versionOfTag, type WrittenValue } from "@kvorum/core/checks";
 import { tell } from "../../app/undo.js";
 import { ApiError, keyPath, send } from "../../data/api.js";
 import { titleOf } from "../../data/names.js";
@@ -28,7 +28,7 @@ export function isOvertaken(error: unknown): boolean {
 /** Returns the new version; undefined after a delete. */
 async function replace({ version, ...name }: StoredKey, value: WrittenValue | undefined): Promise<string | undefined> {
   const headers: Record<string, string> =
-    version === undefined ? { "If-None-Match": "*" } : { "If-Match": `"${version}"` };
+    version === undefined ? { "If-None-Match": "*" } : { "If-Match": entityTag(version) };
   const to = keyPath("kv", name);
   if (value === undefined) return send("DELETE", to, { headers }).then(() => undefined);
   const { contentType, expires } = value;
@@ -37,5 +37,6 @@ async function replace({ version, ...name }: StoredKey, value: WrittenValue | un
     throw new Error("the value has expired, so writing it would delete the key");
   else if (expires !== undefined) headers["Kvorum-Expires"] = String(expires);
   const answer = await send("PUT", to, { headers: { ...headers, "Content-Type": contentType }, body: bytesOf(value) });
-  return /"(.*)"/.exec(answer.headers.get("ETag") ?? "")?.[1];
+  const tag = answer.headers.get("ETag");
+  return tag === null ? undefined : versionOfTag(tag);
 }

@@ -1,6 +1,6 @@
 /** `transaction`: sends operations on keys of consistent buckets, as `POST /v1/transactions` takes them. */
 import { isUtf8 } from "node:buffer";
-import { jsonProblem } from "@kvorum/core/checks";
+import { jsonProblem, versionOfTag } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import { savedText, utf16Of } from "../../config/typed-text.js";
 import type { KvorumApi, TransactionResult } from "../api.js";
@@ -58,5 +58,5 @@ function bodyOf(given: Buffer): Buffer {
 
 function lineOf({ etag, value, encoding }: TransactionResult): string {
   const shown = value === undefined ? "" : `  ${encoding === "base64" ? "base64:" : ""}${printable(value)}`;
-  return `${etag?.slice(1, -1) ?? "-"}${shown}\n`;
+  return `${etag === undefined ? "-" : versionOfTag(etag)}${shown}\n`;
 }

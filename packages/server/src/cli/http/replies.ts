@@ -1,4 +1,5 @@
 /** Reads the answer of a node: its JSON, the result of a write, or its problem as an error in the words of the commands. */
+import { versionOfTag } from "@kvorum/core/checks";
 import { failedError, problemError, type Problem } from "../exit.js";
 import type { HttpReply } from "./messages.js";
 
@@ -39,9 +40,9 @@ export function storedOf(reply: HttpReply): Stored {
   return { context, ...(version !== undefined && { version }), siblings: Number(siblings ?? 1) };
 }
 
-/** Undefined unless the key is in a consistent bucket and has a value. A proxy may have marked the tag as weak. */
+/** Undefined unless the key is in a consistent bucket and has a value. */
 export function versionOf({ headers: { etag } }: HttpReply): string | undefined {
-  return etag === undefined ? undefined : /"(.*)"/.exec(etag)?.[1];
+  return etag === undefined ? undefined : versionOfTag(etag);
 }
 
 export function problemOf(reply: HttpReply): Problem {

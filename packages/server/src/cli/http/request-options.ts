@@ -1,5 +1,5 @@
 /** The options of reads and writes, and the parameters and headers that carry them. */
-import { parseLifetime } from "@kvorum/core/checks";
+import { entityTag, parseLifetime, versionOfTag } from "@kvorum/core/checks";
 import { usageError } from "../exit.js";
 import type { Parameters } from "./paths.js";
 import { contextHeader } from "./replies.js";
@@ -84,7 +84,7 @@ function headerSafe(context: string): string {
 
 function entityTagOf(version: string): string {
   if (version === "*") return version;
-  const [, , bare] = /^("?)([\x21\x23-\x7e]+)\1$/.exec(version) ?? [];
-  if (bare !== undefined) return `"${bare}"`;
+  const bare = versionOfTag(version);
+  if (/^[\x21\x23-\x7e]+$/.test(bare)) return entityTag(bare);
   throw usageError(`--if-version is ${JSON.stringify(version)}: it takes a version as kvorum get and put print it`);
 }

@@ -1,10 +1,10 @@
 /** Carries out the operations of one batch. A problem of an operation is its result, and concerns no other. */
-import { operationProblem, refusalOf, refusalText } from "@kvorum/core";
+import { entityTag, operationProblem, refusalOf, refusalText } from "@kvorum/core";
 import type { Got, Outcome, PutDone } from "@kvorum/core";
 import type { z } from "zod";
 import type { Exchange } from "../exchange.js";
 import { checkDocument } from "../json-body.js";
-import { entityTag, matchOf } from "../keys/conditions.js";
+import { matchOf } from "../keys/conditions.js";
 import { contextText, itemDocument } from "../keys/envelope.js";
 import { reading, writing, type Question, type Write, type Written } from "../keys/key-calls.js";
 import { valueIn } from "../keys/operation-body.js";

@@ -1,4 +1,4 @@
-/** Entity tags, and the headers `If-Match` and `If-None-Match` (RFC 9110 §8.8.3, §13). The tag of a register is its version in quotes. */
+/** The headers `If-Match` and `If-None-Match` (RFC 9110 §13). */
 import type { IncomingHttpHeaders } from "node:http";
 import type { PutCommand } from "@kvorum/core";
 import { ProblemError } from "../problem.js";
@@ -9,10 +9,6 @@ export const NO_CONDITIONS: Conditions = { ifAbsent: false, ifMatch: undefined, 
 
 /** One element of a list. People leave the quotes out, or their shell does; that can mean nothing else. */
 const TAG = /[ \t,]*(W\/)?(?:"([^"\s]*)"|([^"\s,*]+))[ \t]*(?:,[ \t,]*|$)/gy;
-
-export function entityTag(version: string): string {
-  return `"${version}"`;
-}
 
 /** What the header `If-Match`, or the `ifMatch` of an operation, asks for. @throws ProblemError if it is malformed. */
 export function matchOf(name: "If-Match" | "ifMatch", text: string): "any" | readonly string[] {

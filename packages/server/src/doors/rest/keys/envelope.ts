@@ -3,10 +3,9 @@
  * context that covers them.
  */
 import { contextText as textOf } from "@kvorum/client/internal";
-import { Reader, clockJson, compareAge, decodeState, formatDot, stampMs, valued } from "@kvorum/core";
+import { Reader, clockJson, compareAge, decodeState, entityTag, formatDot, stampMs, valued } from "@kvorum/core";
 import type { Got, KeyNames, Origin, Primitives, Sibling, Trace } from "@kvorum/core";
 import { valueDocument, type ValueDocument } from "../../../value-document.js";
-import { entityTag } from "./conditions.js";
 
 export const ENVELOPE_TYPE = "application/vnd.kvorum+json";
 

@@ -3,6 +3,7 @@
  * the whole read, because each clock has a field of another name, and so a hidden class of its own.
  */
 import {
+  entityTag,
   formatActor,
   formatDot,
   stampMs,
@@ -13,7 +14,6 @@ import {
   type Primitives,
   type Sibling,
 } from "@kvorum/core";
-import { entityTag } from "./conditions.js";
 import { contextText, siblingsOf } from "./envelope.js";
 import { merged, stateIn } from "../../../dynamodb/items/merging.js";
 import { valueDocument } from "../../../value-document.js";

@@ -1,11 +1,11 @@
 /** One key over HTTP: GET, HEAD, PUT, PATCH and DELETE on `/v1/kv/:bucket/:key` (Dynamo §4.3). */
 import type { OutgoingHttpHeaders } from "node:http";
 import { mergeText } from "@kvorum/client/internal";
-import { isRegister, mergeVersions, NO_VERSIONS, patchTypes, shownNames, stampMs } from "@kvorum/core";
+import { entityTag, isRegister, mergeVersions, NO_VERSIONS, patchTypes, shownNames, stampMs } from "@kvorum/core";
 import type { Got, KeyNames, Merge, PutDone, Sibling } from "@kvorum/core";
 import { lastExpiry } from "@kvorum/core/checks";
 import { readBody } from "../../../http/body.js";
-import { conditionsOf, entityTag, statusOfRead, type Conditions } from "./conditions.js";
+import { conditionsOf, statusOfRead, type Conditions } from "./conditions.js";
 import { ENVELOPE_TYPE, contextText, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
 import { asBuffer } from "../../../value-document.js";
 import type { Exchange } from "../exchange.js";

@@ -1,9 +1,9 @@
 /** `POST /v1/transactions`: operations on keys of consistent buckets, all or nothing. */
-import { fail, refusalOfTransaction } from "@kvorum/core";
+import { entityTag, fail, refusalOfTransaction } from "@kvorum/core";
 import type { Operation, OperationResult, Outcome, Transacted } from "@kvorum/core";
 import type { z } from "zod";
 import { readBody } from "../../../http/body.js";
-import { entityTag, matchOf } from "../keys/conditions.js";
+import { matchOf } from "../keys/conditions.js";
 import { ownKey } from "../credentials.js";
 import { valueDocument } from "../../../value-document.js";
 import type { Exchange } from "../exchange.js";

@@ -1,0 +1,10 @@
+/** Over HTTP, the version of a register is an entity tag (RFC 9110 §8.8.3). */
+
+export function entityTag(version: string): string {
+  return `"${version}"`;
+}
+
+/** Also takes a bare version, and a tag that a proxy has marked as weak. */
+export function versionOfTag(tag: string): string {
+  return /^(?:W\/)?"(.+)"$/.exec(tag)?.[1] ?? tag;
+}
