@@ -1,0 +1,100 @@
+/** The views of the console that are checked in every look, and how each is reached. */
+import type { ConsolePage } from "../support/browser.js";
+import type { Cluster } from "../support/cluster.js";
+
+export interface Scene {
+  /** Of the picture. */
+  readonly name: string;
+  /** The address after the `#`. */
+  readonly at: string;
+  /** Appears when the page has its data. */
+  readonly shows: string | RegExp;
+  /** Done on the page before it is checked. */
+  readonly first?: (page: ConsolePage["page"], cluster: Cluster) => Promise<void>;
+  /** Only for the pictures: another test checks the same. */
+  readonly isExtra?: boolean;
+}
+
+export const scenes: readonly Scene[] = [
+  { name: "cluster", at: "/cluster", shows: /B free/ },
+  { name: "conflict-json", at: "/conflicts/carts/customer-8812", shows: "1 question for you" },
+  { name: "conflict-three", at: "/conflicts/profiles/mara@example.org", shows: "without a question", isExtra: true },
+  {
+    ...{ name: "conflict-rule", at: "/conflicts", shows: "mobile-sync", isExtra: true },
+    async first(page) {
+      await page.getByRole("button", { name: "Settle many by a rule…" }).click();
+      await page.getByText("It decides 1 key").waitFor();
+    },
+  },
+  { name: "conflict-text", at: "/conflicts/pages/returns-policy", shows: "1 question for you" },
+  { name: "data-bucket", at: "/data/carts", shows: "customer-8812", first: previewed },
+  { name: "data-start", at: "/data", shows: "13 keys", isExtra: true },
+  { name: "data-json", at: "/data/carts/alice", shows: "all hold the same", isExtra: true },
+  { name: "data-find", at: "/data?find=ali", shows: "image/svg+xml", isExtra: true },
+  {
+    ...{ name: "data-settings", at: "/data/carts", shows: "/lines/*/qty", isExtra: true },
+    first: (page) => page.getByRole("button", { name: "Settings…" }).click(),
+  },
+  {
+    name: "data-key",
+    at: "/data/prices/2026-winter",
+    shows: "all hold the same",
+    async first(page) {
+      await page.locator(".past summary").first().click();
+      await page.getByRole("button", { name: "Read it with a trace" }).click();
+    },
+  },
+  { name: "data-consistent", at: "/data/seats", shows: "only one wins", isExtra: true },
+  {
+    ...{ name: "data-new-consistent", at: "/data", shows: "13 keys", isExtra: true },
+    async first(page) {
+      await page.getByRole("button", { name: "New bucket…" }).click();
+      await page.getByRole("radio", { name: /only one win/ }).check();
+    },
+  },
+  { name: "data-overtaken", at: "/data/seats/12a", shows: "all hold the same", first: overtake, isExtra: true },
+  { name: "data-ordered", at: "/data/orders", shows: "2026-03-02#1042", isExtra: true },
+  { name: "data-items", at: "/data/orders/mara", shows: "2 versions", isExtra: true },
+  { name: "data-item", at: "/data/orders/mara?sort=2026-03-02%231042", shows: "all hold the same", isExtra: true },
+  {
+    name: "conflict-item",
+    at: "/conflicts/orders/mara?sort=2026-11-30%232210",
+    shows: "question for you",
+    isExtra: true,
+  },
+  { name: "data-table", at: "/data", shows: "Music", first: openTable, isExtra: true },
+  { name: "traffic", at: "/traffic", shows: "prices/2026-winter" },
+  {
+    name: "slow-request",
+    at: "/traffic",
+    shows: "prices/2026-winter",
+    async first(page) {
+      await page
+        .getByRole("link", { name: /^(GET|PUT) / })
+        .first()
+        .click();
+      await page.getByText("Owners of the key").waitFor();
+    },
+  },
+  { name: "conflict-file", at: "/conflicts/media/logo.svg", shows: "Take version A" },
+];
+
+/** Saves an edit of the seat after a program has taken it. */
+export async function overtake(page: ConsolePage["page"], cluster: Cluster): Promise<void> {
+  await page.getByRole("textbox", { name: "Value" }).fill('{ "passenger": "Ada" }');
+  const headers = { "content-type": "application/json", "kvorum-writer": "check-in" };
+  await cluster.node(1).http.put("/v1/kv/seats/12a", '{"passenger":"Bruno"}', headers);
+  await page.keyboard.press("Control+Enter");
+  await page.getByText("Your change is not saved.").waitFor();
+}
+
+export async function openTable(page: ConsolePage["page"]): Promise<void> {
+  await page.getByRole("link", { name: /^Music/ }).click();
+  await page.getByText("Blue in Green").waitFor();
+}
+
+/** Waits until the carts have their previews. */
+async function previewed(page: ConsolePage["page"]): Promise<void> {
+  await page.locator(".keys-list code").nth(12).waitFor();
+  await page.getByRole("row", { name: /^hiro .*lamp-brass.* 205 B .* in 7 d$/ }).waitFor();
+}
