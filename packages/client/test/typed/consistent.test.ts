@@ -111,4 +111,6 @@ test("ifVersion takes an ETag with its quotes, as HTTP and the command line do",
   const etag = `"${(await texts.put("k", "a")).version}"`;
   await texts.put("k", "b", { ifVersion: etag });
   await expect(texts.put("k", "c", { ifVersion: etag })).rejects.toMatchObject({ code: "condition-failed" });
+  await texts.put("k", "d", { ifVersion: `W/"${(await texts.put("k", "c")).version}"` });
+  expect(await texts.get("k")).toMatchObject({ value: "d" });
 });
