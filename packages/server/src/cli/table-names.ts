@@ -3,8 +3,8 @@ import { bucketProblem } from "@kvorum/core/checks";
 import type { KvorumApi } from "./api.js";
 import type { Cli } from "./cli.js";
 import { CliError, exitCodes, usageError, type ExitCode } from "./exit.js";
-import { segment } from "./http/paths.js";
-import { jsonOf } from "./http/replies.js";
+import { query, segment } from "./http/paths.js";
+import { expect, jsonOf } from "./http/replies.js";
 import type { Name } from "./inbox/inbox-api.js";
 
 /** The names that the user wrote. */
@@ -33,6 +33,17 @@ export async function bucketMeant(api: KvorumApi, name: string): Promise<string>
   const mayBeBucket =
     list.status !== 200 || (jsonOf(list)["buckets"] as { name: string }[]).some((each) => each.name === name);
   return mayBeBucket ? name : bucket;
+}
+
+/** The stored names of an item, if only a table has the name of the bucket; otherwise the same names. */
+export async function namesMeant(api: KvorumApi, name: Name): Promise<Name> {
+  const bucket = await bucketMeant(api, name.bucket);
+  if (bucket === name.bucket) return name;
+  const typed = { key: name.key, sort: name.sort };
+  const reply = await api.http.send({ method: "GET", path: `/v1/tables/${segment(name.bucket)}${query(typed)}` });
+  const { key, sort } = jsonOf(expect(reply, 200)) as { key: string; sort?: string };
+  if (sort === undefined) throw usageError(`the table ${name.bucket} has a sort key: give its value with --sort`);
+  return { bucket, key, sort: sort || undefined, table: { name: name.bucket, ...typed } };
 }
 
 /** `missed`: the command has succeeded, but found no value. */

@@ -102,18 +102,20 @@ function answering(...statuses: number[]): KvorumApi {
 }
 
 it("does not take a table that is busy for a bucket, whose export would be empty", async () => {
-  expect(await new TableStore(answering(503, 200, 200), "busy").isMeant("export")).toBe(true);
+  expect(await new TableStore(answering(503, 200, 200), "busy").named("export")).toBe("table");
 });
 
 it("imports into a table with a token that may not list the buckets", async () => {
-  expect(await new TableStore(answering(200, 403), "orders").isMeant("import")).toBe(true);
+  expect(await new TableStore(answering(200, 403), "orders").named("import")).toBe("table");
 });
 
 it("takes a name for a bucket's if there is such a bucket, or an option of buckets", async () => {
   const name = await doors.table();
   const input = await fileOf(linesOf([itemOf("a")]));
   expect((await kvorum("import", name, input, "--key", "pk")).err).toContain("stored 1 key");
-  expect(String((await kvorum("export", name)).stdout)).toContain('"key":"a"');
+  const exported = await kvorum("export", name);
+  expect(String(exported.stdout)).toContain('"key":"a"');
+  expect(exported.err).toContain("for the table of that name, give --table");
   expect((await kvorum("export", name, "--table")).err).toContain("exported 0 items");
   expect(await kvorum("import", name, input, "--table", "--key", "pk")).toMatchObject({ exit: 2 });
   const { exit, err } = await kvorum("import", "missing", input, "--table");
@@ -144,9 +146,6 @@ it("does not answer for a table as for an empty bucket of its name", async () =>
     "bucket --ttl 1h",
     "keys",
     "entries",
-    "resolve a --merge",
-    "resolve a --sort 1 --merge",
-    "resolve a --undo",
     "watch",
     "range a",
     "explain a",
@@ -157,6 +156,11 @@ it("does not answer for a table as for an empty bucket of its name", async () =>
     const err = expect.stringContaining(`${name} is a table`);
     expect(await kvorum(command, name, ...more), command).toMatchObject({ exit: 2, out: "", err });
   }
+  for (const way of ["--merge", "--undo"])
+    expect(await kvorum("resolve", name, "a", way), way).toMatchObject({
+      exit: 2,
+      err: expect.stringContaining(`the table ${name} has a sort key`),
+    });
   expect(await kvorum("bucket", name, "--ordered")).toMatchObject({ exit: 0 });
   expect(await kvorum("bucket", name, "--delete")).toMatchObject({ exit: 0 });
 });

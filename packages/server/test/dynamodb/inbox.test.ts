@@ -81,6 +81,35 @@ test("the dialog names an item by its table also when it has saved a decision, o
   expect(err).not.toContain("_table.");
 });
 
+test.each([
+  { types: ["N", "B"], Key: { pk: N(42), sk: { B: "AAE=" } }, typed: ["4.2e1", "--sort", "AAE="] },
+  { types: ["N"], Key: { pk: N(-7) }, typed: ["--", "-7"] },
+] as const)("kvorum resolve takes the key of an item as people write it: $types", async ({ types, Key, typed }) => {
+  const names = Object.keys(Key);
+  const TableName = await doors.table({
+    Tags: [{ Key: "kvorum:writes", Value: "available" }],
+    AttributeDefinitions: names.map((AttributeName, place) => ({ AttributeName, AttributeType: types[place] })),
+    KeySchema: names.map((AttributeName, place) => ({ AttributeName, KeyType: place === 0 ? "HASH" : "RANGE" })),
+  });
+  const { bucket } = (await (await doors.rest("GET", `/v1/tables/${TableName}`)).json()) as { bucket: string };
+  const path = `/v1/conflicts/${bucket}/${encodeURIComponent(keyText(Key.pk))}/resolve`;
+  const sort = "sk" in Key ? `?sort=${keyText(Key.sk)}` : "";
+  for (const more of [{ a: N(1) }, { b: N(2) }])
+    await doors.rest("POST", path + sort, { context: null, value: JSON.stringify({ ...Key, ...more }) });
+  const run = (way: string, ...args: readonly string[]) =>
+    runCli(["resolve", way, TableName, ...args], { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` } });
+  expect(await run("--merge", ...typed)).toMatchObject({ exit: 0, err: expect.stringContaining("2 became one") });
+  expect(await run("--undo", ...typed)).toMatchObject({ exit: 0, err: expect.stringContaining(`of ${TableName}/`) });
+  const [missing, wrong] = "sk" in Key ? [["--sort", "AAE="], []] : [[], ["--sort", "1"]];
+  expect(await run("--merge", "5", ...missing)).toMatchObject({
+    exit: 3,
+    err: expect.stringContaining(`${TableName}/5`),
+  });
+  expect(await run("--merge", "five", ...missing)).toMatchObject({ exit: 2, err: expect.stringContaining("five") });
+  expect(await run("--merge", "5", ...wrong)).toMatchObject({ exit: 2, err: expect.stringContaining("sort key") });
+  await doors.client().deleteTable({ TableName });
+});
+
 test("a decision that removes the value of an attribute removes the attribute", async () => {
   const { TableName, Key, decide } = await inboxOf();
   for (const state of [5, [], ""]) expect((await decide({ state })).status).toBe(400);

@@ -11,7 +11,7 @@ import { CliError, exitCodes, failedError, notFoundError, usageError, type ExitC
 import { InboxApi, type Name, type Unmerged } from "../inbox/inbox-api.js";
 import { plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
-import { bucketMeant, refuseTable } from "../table-names.js";
+import { bucketMeant, namesMeant, readableName } from "../table-names.js";
 import { told } from "./data.js";
 
 interface ResolveOptions extends KeyOptions {
@@ -52,9 +52,10 @@ export function addResolveCommand(program: Command, cli: Cli): void {
     .action((bucket: string | undefined, key: string | undefined, options: ResolveOptions) => {
       checkOptions(options);
       if (bucket !== undefined && key !== undefined)
-        return cli.client(options, (api) =>
-          (options.undo === true ? undo : resolve)(cli, api, { bucket, key, sort: options.sort }, options),
-        );
+        return cli.client(options, async (api) => {
+          const name = await namesMeant(api, { bucket, key, sort: options.sort });
+          return (options.undo === true ? undo : resolve)(cli, api, name, options);
+        });
       checkWalk(cli, options);
       return cli.client(options, async (api) => {
         const meant = bucket === undefined ? undefined : await bucketMeant(api, bucket);
@@ -89,16 +90,13 @@ function refuseUnseen(cli: Cli, { context, pick, value }: ResolveOptions): void 
 }
 
 async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOptions): Promise<ExitCode> {
-  const asTable = async (error: unknown): Promise<never> => {
-    await refuseTable(api, name.bucket);
-    throw error;
-  };
-  // With a sort key, the node refuses a table's name as that of a bucket which is not ordered.
-  const { envelope } = await api.envelope(name.bucket, name).catch(asTable);
-  if (envelope.siblings.length === 0) return await asTable(notFoundError(name));
+  const { envelope } = await api.envelope(name.bucket, name);
+  if (envelope.siblings.length === 0) throw notFoundError(readableName(name));
   if (envelope.version !== undefined && options.value !== undefined)
     throw usageError(
-      `the bucket ${name.bucket} is consistent, so its keys have no conflicts to resolve: use kvorum put`,
+      name.table === undefined
+        ? `the bucket ${name.bucket} is consistent, so its keys have no conflicts to resolve: use kvorum put`
+        : `the table ${name.table.name} is consistent, so its items have no conflicts to resolve: use DynamoDB's API`,
     );
   if (envelope.version === undefined) refuseUnseen(cli, options);
   if (isDialog(cli, options)) {
@@ -136,16 +134,15 @@ function howOf(shown: readonly SiblingView[], { pick }: ResolveOptions): string 
 
 async function undo(cli: Cli, api: KvorumApi, name: Name, { json }: ResolveOptions): Promise<ExitCode> {
   const inbox = new InboxApi(api);
+  const shown = shownNames(readableName(name));
   const last = (await inbox.show(name)).history[0];
   if (last === undefined || last.undone !== null) {
-    await refuseTable(api, name.bucket);
-    const detail = `${shownNames(name)} has no decision that can be undone`;
+    const detail = `${shown} has no decision that can be undone`;
     throw new CliError(exitCodes.notFound, { type: "urn:kvorum:not-found", title: "Not found", status: 404, detail });
   }
   const siblings = await inbox.undo(name, last.id);
   if (json === true) await cli.printJson({ siblings });
-  else
-    cli.say(`${plural(siblings, "version")} of ${printable(shownNames(name))} ${siblings === 1 ? "is" : "are"} back`);
+  else cli.say(`${plural(siblings, "version")} of ${printable(shown)} ${siblings === 1 ? "is" : "are"} back`);
   return exitCodes.done;
 }
 
@@ -200,7 +197,7 @@ function mergeRefused(name: Name, { why, open }: Unmerged): CliError {
   return new CliError(exitCodes.siblings, {
     type: "urn:kvorum:merge-refused",
     title: "The siblings cannot be merged",
-    detail: `${shownNames(name)}: ${why}: resolve with ${ways}`,
+    detail: `${shownNames(readableName(name))}: ${why}: resolve with ${ways}`,
     fields: [...new Set(open.flatMap(({ path }) => namesOfPointer(path)?.slice(0, 1) ?? []))].sort(),
     paths: open.map(({ path, kind }) => ({ path, kind })),
   });

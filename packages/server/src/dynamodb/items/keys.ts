@@ -3,6 +3,7 @@ import { invalid, itemMismatch, SchemaMismatch } from "../errors.js";
 import type { Path } from "../expressions/tree.js";
 import type { Table } from "../table.js";
 import { checkKeyValue, type KeyAttribute, type KeySchema, keyText, keyValueOf } from "../values/keys.js";
+import { readValue } from "../values/read.js";
 import { attributeOf, type AttributeValue, type Item, setAttribute, typeOf } from "../values/value.js";
 
 export const keyMismatch = (): SchemaMismatch =>
@@ -63,6 +64,26 @@ export function namesOfKey({ hash, range }: KeySchema, item: Item): { readonly k
   const textOf = ([attribute]: readonly KeyAttribute[]): string =>
     attribute === undefined ? "" : keyText(item[attribute.name] as AttributeValue);
   return { key: textOf(hash), sort: textOf(range) };
+}
+
+/**
+ * The same for values that a person has typed: numbers in any notation, and bytes in base64. The sort key stays open
+ * if the table has one and none is given.
+ */
+export function namesOfTyped(
+  { hash, range }: KeySchema,
+  typed: { readonly key: string; readonly sort: string | undefined },
+): { readonly key: string; readonly sort: string | undefined } {
+  const textOf = ({ name, type }: KeyAttribute, text: string, role: keyof KeySchema): string => {
+    const value = readValue({ [type]: text });
+    checkKeyValue(name, value, role);
+    return keyText(value);
+  };
+  const [key, [sorted]] = [textOf(hash[0] as KeyAttribute, typed.key, "hash"), range];
+  if (sorted !== undefined)
+    return { key, sort: typed.sort === undefined ? undefined : textOf(sorted, typed.sort, "range") };
+  if (typed.sort !== undefined) throw invalid("The table has no sort key");
+  return { key, sort: "" };
 }
 
 /** The reverse of {@link namesOfKey}. */

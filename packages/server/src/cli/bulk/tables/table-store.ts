@@ -21,8 +21,8 @@ export class TableStore {
     this.#path = `/v1/tables/${segment(name)}/items`;
   }
 
-  /** Whether the name means a table: there is one that the token has a right on, and it sees no bucket of that name. */
-  async isMeant(use: "import" | "export"): Promise<boolean> {
+  /** What has the name. A table counts if the token has a right on it, and a bucket beside it if the token sees that. */
+  async named(use: "import" | "export"): Promise<"table" | "bucket" | "both"> {
     const isThere = async (): Promise<boolean> => {
       try {
         await (use === "import" ? this.#post([]) : this.#page(undefined));
@@ -39,12 +39,12 @@ export class TableStore {
     const unlessUnreachable = (error: unknown): void => {
       if (!(error instanceof CliError)) throw error;
     };
-    if (!(await persisting(isThere, unlessUnreachable))) return false;
+    if (!(await persisting(isThere, unlessUnreachable))) return "bucket";
     const reply = await this.api.http.send({ method: "GET", path: "/v1/buckets" });
     // An import needs no right to list.
-    if (reply.status === 403) return true;
+    if (reply.status === 403) return "table";
     const { buckets } = jsonOf(expect(reply, 200)) as { buckets: { name: string }[] };
-    return buckets.every(({ name }) => name !== this.name);
+    return buckets.some(({ name }) => name === this.name) ? "both" : "table";
   }
 
   /** `items` are JSON texts. */

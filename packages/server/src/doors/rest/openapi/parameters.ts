@@ -99,7 +99,7 @@ export const loseWrites = query(
 
 const quorum = { oneOf: [{ type: "integer", minimum: 1, maximum: 99 }, { enum: ["one", "quorum", "all"] }] } as const;
 
-function query(name: string, description: string, schema: Parameter["schema"]): Parameter {
+export function query(name: string, description: string, schema: Parameter["schema"]): Parameter {
   return { name, in: "query", description, schema };
 }
 

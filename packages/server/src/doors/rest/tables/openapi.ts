@@ -1,5 +1,5 @@
 /** The items of tables, as OpenAPI describes them. */
-import { cursor, type Parameter } from "../openapi/parameters.js";
+import { cursor, query, type Parameter } from "../openapi/parameters.js";
 import { json, jsonContent, problems, read, type OperationDescription } from "../openapi/responses.js";
 
 const name: Parameter = {
@@ -9,6 +9,8 @@ const name: Parameter = {
   description: "The name of a table of DynamoDB's API",
   schema: { type: "string" },
 };
+const keyValue = (parameter: string, role: string): Parameter =>
+  query(parameter, `The value of a ${role}: a string, a number, or bytes in base64`, { type: "string" });
 const shared = { path: "/v1/tables/{name}/items", tags: ["buckets"] };
 
 export const tableOperations: readonly OperationDescription[] = [
@@ -17,8 +19,8 @@ export const tableOperations: readonly OperationDescription[] = [
     path: "/v1/tables/{name}",
     method: "get",
     operationId: "findTable",
-    summary: "The bucket of a table, for a token with any right on the table",
-    parameters: [name],
+    summary: "The stored names of a table and of an item, for a token with any right on the table",
+    parameters: [name, keyValue("key", "partition key"), keyValue("sort", "sort key")],
     responses: { "200": json("TableNames", "The table exists"), ...problems(...read, "not-found") },
   },
   {

@@ -1,9 +1,11 @@
 /**
- * The items of a table, for `import` and `export`. They run DynamoDB's own Scan and PutItem, so the same rules hold. A
+ * The stored names of a table, and its items for `import` and `export`. These run DynamoDB's own Scan and PutItem, so the same rules hold. A
  * token is enough for them, and DynamoDB's door need not be open.
  */
 import { bucketRights, ok, refusalTexts, type Outcome } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/errors.js";
+import { namesOfTyped } from "../../../dynamodb/items/keys.js";
+import type { Table } from "../../../dynamodb/table.js";
 import { readBody } from "../../../http/body.js";
 import { eachOf } from "../../../inbox/at-once.js";
 import { NodeFailure } from "../../../node-failure.js";
@@ -25,13 +27,23 @@ export const tableRoutes: readonly Route[] = [
 
 /** A refusal is not audited: commands ask before they use any name as a bucket's. */
 function find(exchange: Exchange, target: Target): void {
-  parseQuery(target.query, []);
+  const query = parseQuery(target.query, ["key", "sort"]);
   const name = nameOf(target);
   if (!bucketRights.some((right) => exchange.caller.may(right, name)))
     throw new ProblemError("forbidden", refusalTexts.forbidden);
   const table = exchange.door.tables?.catalogue.find(name);
   if (table === undefined) throw noTable(name);
-  exchange.json(200, { name, bucket: table.bucket });
+  exchange.json(200, { name, bucket: table.bucket, ...storedNames(table, query.get("key"), query.get("sort")) });
+}
+
+function storedNames(table: Table, key: string | undefined, sort: string | undefined): object {
+  if (key === undefined && sort === undefined) return {};
+  if (key === undefined) throw new ProblemError("bad-parameter", "sort needs key");
+  try {
+    return namesOfTyped(table.key, { key, sort });
+  } catch (error) {
+    throw asProblem(error);
+  }
 }
 
 function listItems(exchange: Exchange, target: Target): void {

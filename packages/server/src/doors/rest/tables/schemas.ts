@@ -6,7 +6,12 @@ import { count } from "../openapi/schema-parts.js";
 const items = z.array(z.unknown().meta({ description: 'An item in DynamoDB\'s JSON, such as {"id":{"S":"a"}}' }));
 
 export const tableDocuments = {
-  TableNames: z.object({ name: z.string(), bucket: z.string().meta({ description: "The bucket of its items" }) }),
+  TableNames: z.object({
+    name: z.string(),
+    bucket: z.string().meta({ description: "The bucket of its items" }),
+    key: z.string().optional().meta({ description: "The key in that bucket, if one was asked for" }),
+    sort: z.string().optional().meta({ description: "The sort key there; empty if the table has none" }),
+  }),
   TableItems: z.strictObject({ items: items.max(limits.batchOperationsMax) }),
   TablePage: z.object({ items, cursor: z.string().nullable().meta({ description: "Null after the last page" }) }),
   TableItemsPut: z.object({
