@@ -175,6 +175,16 @@ export function testDataPage(cluster: () => Cluster): void {
     await page.context().close();
   });
 
+  test("a token that may not see the cluster is told so, and no alarm is raised", async () => {
+    const { page } = await openConsole(cluster().node(0), "/data");
+    const json = { type: "urn:kvorum:forbidden", detail: "the token lacks the right" };
+    await page.route("**/v1/events", (route) => route.fulfill({ status: 403, json }));
+    await page.reload();
+    await page.getByText("This token may not follow the cluster live.").waitFor();
+    expect(await page.locator(".foot .lost, main.stale").count()).toBe(0);
+    await page.context().close();
+  });
+
   test("a save that fails says whether it may still take effect, and the replicas are asked again", async () => {
     const { page } = await openConsole(cluster().node(0), "/data/seats/12a");
     await page.clock.install();

@@ -39,6 +39,31 @@ export function testTablePages(cluster: () => Cluster): void {
     await page.context().close();
   });
 
+  test("a partition key that is a number is found by its value", async () => {
+    const [node, TableName] = [cluster().node(1), "Invoices"];
+    await callTable(node, "CreateTable", {
+      TableName,
+      BillingMode: "PAY_PER_REQUEST",
+      AttributeDefinitions: [{ AttributeName: "id", AttributeType: "N" }],
+      KeySchema: [{ AttributeName: "id", KeyType: "HASH" }],
+    });
+    for (const N of ["1042", "7"])
+      await callTable(node, "PutItem", { TableName, Item: { id: { N }, scan: { B: "" } } });
+    const opened = await openConsole(node, "/data?find=Invoices/1042.0");
+    const { page } = opened;
+    await page.getByRole("row", { name: "1042 (no bytes)" }).waitFor();
+    await page.getByRole("link", { name: "All items" }).click();
+    const field = page.getByRole("textbox", { name: "id is" });
+    await field.fill("seven");
+    await page.getByText("No item has such a key").waitFor();
+    await field.fill("7");
+    await page.getByRole("row", { name: /^7 / }).waitFor();
+    expect(await page.locator(".items tbody tr").count()).toBe(1);
+    await opened.check();
+    await callTable(node, "DeleteTable", { TableName });
+    await page.context().close();
+  });
+
   test("the items of an available table are shown as SDKs see them", async () => {
     const node = cluster().node(0);
     await callTable(node, "CreateTable", {

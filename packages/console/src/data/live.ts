@@ -24,7 +24,8 @@ effect(() => {
 const events: Readonly<Record<string, Signal<unknown>>> = { cluster, ring, counts };
 
 export interface Connection {
-  readonly state: "connecting" | "live" | "lost";
+  /** `forbidden`: the token may not see the cluster. */
+  readonly state: "connecting" | "live" | "lost" | "forbidden";
   /** When the last event arrived, in milliseconds since the epoch; 0 if none did. */
   readonly heardAtMs: number;
   readonly why?: string;
@@ -39,6 +40,8 @@ export const isStale = computed(
 /** The node sends something at least every two seconds. */
 const SILENCE_MS = 6_000;
 const RETRY_MS = 1_000;
+/** Each refusal is a line in the audit log. */
+const FORBIDDEN_RETRY_MS = 60_000;
 
 let stop: AbortController | undefined;
 
@@ -59,15 +62,15 @@ export function followVisibility(): void {
 
 async function follow(until: AbortSignal): Promise<void> {
   while (!until.aborted) {
-    const why = await listen(until);
+    const end = await listen(until);
     if (until.aborted) return;
-    connection.value = { ...connection.peek(), state: "lost", why };
-    await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    connection.value = { ...connection.peek(), ...end };
+    await new Promise((resolve) => setTimeout(resolve, end.state === "forbidden" ? FORBIDDEN_RETRY_MS : RETRY_MS));
   }
 }
 
 /** Receives events until the connection ends. Returns the reason. */
-async function listen(until: AbortSignal): Promise<string> {
+async function listen(until: AbortSignal): Promise<Pick<Connection, "state" | "why">> {
   const silence = new AbortController();
   let timer = 0;
   const heard = (): void => {
@@ -83,9 +86,10 @@ async function listen(until: AbortSignal): Promise<string> {
       if (target !== undefined) target.value = JSON.parse(data);
       connection.value = { state: "live", heardAtMs: Date.now() };
     }
-    return "the node ended the connection";
+    return { state: "lost", why: "the node ended the connection" };
   } catch (error) {
-    return error instanceof ApiError ? error.message : `${location.host} does not answer`;
+    if (!(error instanceof ApiError)) return { state: "lost", why: `${location.host} does not answer` };
+    return error.problem.status === 403 ? { state: "forbidden" } : { state: "lost", why: error.message };
   } finally {
     clearTimeout(timer);
   }

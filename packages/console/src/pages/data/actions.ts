@@ -49,6 +49,11 @@ export async function readRange(
   return { rows: page.items.map((item) => ({ ...item, key })), cursor: page.cursor };
 }
 
+/** The text under which a table stores this value of its partition key; undefined if the key cannot have it. */
+export async function storedKey(table: string, key: string, signal?: AbortSignal): Promise<string | undefined> {
+  return (await get<{ key?: string }>(path("v1", "tables", table), { query: { key }, statuses: [400], signal })).key;
+}
+
 export async function readEntries(
   bucket: string,
   query: NonNullable<Ask["query"]>,

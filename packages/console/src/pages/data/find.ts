@@ -1,7 +1,7 @@
 /** Looks for a text among the keys of all buckets. Keys are not stored by name, so what is certain and cheap comes first. */
 import { bucketProblem, keyProblem } from "@kvorum/core/checks";
 import type { KeyName } from "../../data/names.js";
-import { listKeys, readPreviews, readRange } from "./actions.js";
+import { listKeys, readPreviews, readRange, storedKey } from "./actions.js";
 import type { Bucket, Listed } from "./types.js";
 
 /** All keys of a bucket up to this size are looked at. In a larger one the node searches, and only for beginnings. */
@@ -11,28 +11,37 @@ const BUCKETS_AT_ONCE = 6;
 
 /** The keys of exactly this name: `bucket/key`, or a key in any bucket. */
 export async function keysNamed(text: string, buckets: readonly Bucket[], signal: AbortSignal): Promise<Listed[]> {
-  const exists = async (name: Listed): Promise<boolean> => {
-    // The user may have no right to read this bucket. Its keys are then found by listing them.
-    if (name.isCollection === true)
-      return readRange(name, { limit: 1 }, signal).then(
-        ({ rows }) => rows.length > 0,
-        () => false,
-      );
-    const [preview] = await readPreviews(name.bucket, [name], signal).catch(() => []);
-    return preview?.newest !== undefined;
-  };
-  const named = asWholeName(text, buckets);
-  const whole = named && { ...named, isCollection: buckets.find(({ name }) => name === named.bucket)?.ordered };
-  if (whole !== undefined && (await exists(whole))) return [whole];
-  const found: Listed[] = [];
+  // The user may have no right to read a bucket. Its keys are then found by listing them.
+  const look = (name: KeyName): Promise<Listed[]> => keyIfThere(name, buckets, signal).catch(() => []);
+  const whole = asWholeName(text, buckets);
+  const found = whole === undefined ? [] : await look(whole);
+  if (found.length > 0) return found;
   for (let at = 0; at < buckets.length && keyProblem(text) === undefined; at += BUCKETS_AT_ONCE) {
-    const names = buckets
-      .slice(at, at + BUCKETS_AT_ONCE)
-      .map(({ name, ordered }) => ({ bucket: name, key: text, isCollection: ordered }));
-    const isThere = await Promise.all(names.map(exists));
-    found.push(...names.filter((_, place) => isThere[place]));
+    const some = buckets.slice(at, at + BUCKETS_AT_ONCE);
+    found.push(...(await Promise.all(some.map(({ name }) => look({ bucket: name, key: text })))).flat());
   }
   return found;
+}
+
+async function keyIfThere(
+  { bucket, key: typed }: KeyName,
+  buckets: readonly Bucket[],
+  signal: AbortSignal,
+): Promise<Listed[]> {
+  const { table, ordered } = buckets.find(({ name }) => name === bucket) ?? {};
+  const key = table === undefined ? typed : await storedKey(table, typed, signal);
+  if (key === undefined) return [];
+  const name = {
+    bucket,
+    key,
+    isCollection: ordered,
+    ...(table !== undefined && { table: { name: table, key: typed } }),
+  };
+  const isThere =
+    ordered === true
+      ? (await readRange(name, { limit: 1 }, signal)).rows.length > 0
+      : (await readPreviews(bucket, [name], signal))[0]?.newest !== undefined;
+  return isThere ? [name] : [];
 }
 
 /** Keys that have the text in their name, a few at a time, the small buckets first. */

@@ -47,6 +47,8 @@ export function textOf(value: AttributeValue | undefined, isInner = false): stri
       return "";
     case "S":
       return isInner || (content as string).trim() === "" ? quoted(content as string) : (content as string);
+    case "B":
+      return content === "" ? "(no bytes)" : (content as string);
     case "NULL":
       return "null";
     case "L":

@@ -1,10 +1,10 @@
 /** A DynamoDB table: its definition, and its items or those of one partition key. Programs change both through DynamoDB's API. */
 import { link, linkTo, route } from "../../../app/router.js";
 import { Icon } from "../../../parts/icon.js";
-import { readEntries, readRange } from "../actions.js";
+import { readEntries, readRange, storedKey } from "../actions.js";
 import { keysIn } from "../bucket-view.js";
 import { PAGE_ROWS, Pages, QueryField, ReverseField } from "../paging.js";
-import type { Bucket, Entry } from "../types.js";
+import type { Bucket, Entry, Page } from "../types.js";
 import { columnsOf, listedItem, textOf } from "./attributes.js";
 import type { Index, KeySchema, Table } from "./types.js";
 
@@ -20,9 +20,15 @@ interface Props {
 
 export function TableView({ table, counted, of: key }: Props) {
   const { bucket } = table;
-  const [prefix, reverse] = ["prefix", "reverse"].map((each) => route.value.query.get(each) ?? "");
+  const [prefix, is = "", reverse] = ["prefix", "is", "reverse"].map((each) => route.value.query.get(each) ?? "");
   const [narrowed] = key === "" ? table.key.hash : table.key.range;
-  const query = { prefix, limit: PAGE_ROWS };
+  const load = async (cursor: string | undefined, signal: AbortSignal): Promise<Page<Entry>> => {
+    const query = { prefix, limit: PAGE_ROWS, cursor };
+    if (key === "" && is === "") return readEntries(bucket, query, signal);
+    const stored = key || (await storedKey(table.name, is.trim(), signal));
+    if (stored === undefined) return { rows: [], cursor: null };
+    return readRange({ bucket, key: stored }, { ...query, reverse }, signal);
+  };
   return (
     <article>
       <header class="head">
@@ -33,16 +39,15 @@ export function TableView({ table, counted, of: key }: Props) {
       <div class="range">
         {key !== "" && <a href={link("data", [bucket])}>‹ All items</a>}
         {narrowed?.type === "S" && <QueryField name="prefix" label={`${narrowed.name} begins with`} />}
+        {key === "" && narrowed !== undefined && narrowed.type !== "S" && (
+          <QueryField name="is" label={`${narrowed.name} is`} />
+        )}
         {key !== "" && <ReverseField />}
       </div>
       <Pages
-        key={JSON.stringify([key, prefix, reverse])}
-        load={(cursor, signal) =>
-          key === ""
-            ? readEntries(bucket, { ...query, cursor }, signal)
-            : readRange({ bucket, key }, { ...query, reverse, cursor }, signal)
-        }
-        empty={prefix === "" && key === "" ? "This table has no items" : "No item has such a key"}
+        key={JSON.stringify([key, prefix, is, reverse])}
+        load={load}
+        empty={prefix === "" && is === "" && key === "" ? "This table has no items" : "No item has such a key"}
       >
         {(entries) => <Items table={table} entries={entries} />}
       </Pages>
