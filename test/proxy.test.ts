@@ -5,6 +5,7 @@ import { mkdtemp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { chromium, type Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test, type TestContext } from "vitest";
+import { BROWSER } from "./support/browser.js";
 import { installed } from "./support/checker.js";
 import { useCluster } from "./support/cluster.js";
 import { Http, kv } from "./support/http.js";
@@ -19,7 +20,7 @@ let browser: Browser;
 beforeAll(async () => {
   // Under these names a page is no secure context, so the browser sends no Sec-Fetch-Site.
   const args = ["--no-sandbox", "--disable-gpu", "--no-proxy-server", "--host-resolver-rules=MAP *.test 127.0.0.1"];
-  browser = await chromium.launch({ executablePath: "/usr/bin/chromium", args });
+  browser = await chromium.launch({ executablePath: BROWSER, args });
 });
 afterAll(() => browser.close());
 

@@ -10,6 +10,8 @@ import type { KvorumNode } from "./node.js";
 
 /** Sent through the debugger: the page's policy runs no script but the console's own. */
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+/** Chromium without windows. With them, a page takes six times as long to open. */
+export const BROWSER = "/usr/bin/chromium-headless-shell";
 const FLAGS = ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"];
 /** Long, since the machine may be busy. */
 const PATIENCE_MS = 20_000;
@@ -36,7 +38,7 @@ export interface ConsolePage {
 
 /** Opens a page of the node's console; `at` is its address after the `#`, as `/cluster`. Call it in a test file with {@link useBrowser}. */
 export async function openConsole(node: KvorumNode, at = "/", look: Look = "light"): Promise<ConsolePage> {
-  browser ??= chromium.launch({ executablePath: "/usr/bin/chromium", args: FLAGS });
+  browser ??= chromium.launch({ executablePath: BROWSER, args: FLAGS });
   const context = await (await browser).newContext({ ...looks[look], locale: "en-GB" });
   context.setDefaultTimeout(PATIENCE_MS);
   const page = await context.newPage();
