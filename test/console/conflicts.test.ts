@@ -1,5 +1,6 @@
 /** A person resolves conflicts in a real browser, and undoes that; drafts and writes that come meanwhile survive. */
 import { beforeAll, expect, test } from "vitest";
+import { count } from "../../packages/core/test/counts.js";
 import { openConsole, useBrowser, type ConsolePage } from "../support/browser.js";
 import { useCluster } from "../support/cluster.js";
 import { kv } from "../support/http.js";
@@ -152,9 +153,10 @@ test("passages of a text are picked, and an edited result is kept, but not saved
 
 test("JSON that is nested too deeply is shown as text, and large conflicts are shown", async () => {
   const { http } = cluster().node(0);
+  const fields = count(2_000, 20_000);
   const forms = {
     deep: (n: number) => `${'{"a":'.repeat(3000)}[${n}]${"}".repeat(3000)}`,
-    wide: (n: number) => JSON.stringify(Object.fromEntries(Array.from({ length: 20_000 }, (_, at) => [`f${at}`, n]))),
+    wide: (n: number) => JSON.stringify(Object.fromEntries(Array.from({ length: fields }, (_, at) => [`f${at}`, n]))),
   };
   for (const [key, form] of Object.entries(forms)) {
     for (const n of [1, 2]) await http.put(kv("odd", key), form(n), { "content-type": "application/json" });
@@ -163,7 +165,7 @@ test("JSON that is nested too deeply is shown as text, and large conflicts are s
   await visit("/conflicts/odd/deep");
   expect(await page.locator("mark").allTextContents()).toEqual(["1", "2"]);
   await visit("/conflicts/odd/wide");
-  await page.getByText("Show more of 20,000 fields").waitFor();
+  await page.getByText(`Show more of ${fields.toLocaleString("en")} fields`).waitFor();
   for (const key of Object.keys(forms)) await http.delete(kv("odd", key));
 });
 
