@@ -9,9 +9,11 @@ const RUN_DEADLINE_MS = 60_000;
 
 /**
  * Flags of Node.js for the nodes of tests. Most of them end before optimized code has paid for its compilation, and no
- * core is left for V8's other threads. The long run has V8 as users have it.
+ * core is left for V8's other threads. A young generation of its final size saves a tenth of a start. The long run has V8 as users have it.
  */
-export const SHORT_LIVED = isLong ? [] : ["--interrupt-budget=1000000", "--single-threaded-gc"];
+export const SHORT_LIVED = isLong
+  ? []
+  : ["--interrupt-budget=1000000", "--single-threaded-gc", "--min-semi-space-size=16"];
 
 const alive = new Set<ChildProcessWithoutNullStreams>();
 process.on("exit", () => {
