@@ -79,6 +79,7 @@ test("the dialog names an item by its table also when it has saved a decision, o
   expect(err).toContain(`Saved ${TableName}/ada`);
   expect(err).toContain(`The versions of ${TableName}/ada`);
   expect(err).not.toContain("_table.");
+  expect(err).toContain("wrote a new value, ");
 });
 
 test.each([
@@ -98,6 +99,7 @@ test.each([
     await doors.rest("POST", path + sort, { context: null, value: JSON.stringify({ ...Key, ...more }) });
   const run = (way: string, ...args: readonly string[]) =>
     runCli(["resolve", way, TableName, ...args], { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` } });
+  expect((await run("--pick=1", ...typed)).err).toContain(`conflicts ${TableName} --json gives`);
   expect(await run("--merge", ...typed)).toMatchObject({ exit: 0, err: expect.stringContaining("2 became one") });
   expect(await run("--undo", ...typed)).toMatchObject({ exit: 0, err: expect.stringContaining(`of ${TableName}/`) });
   const [missing, wrong] = "sk" in Key ? [["--sort", "AAE="], []] : [[], ["--sort", "1"]];

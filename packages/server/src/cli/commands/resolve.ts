@@ -83,10 +83,14 @@ function checkOptions({ merge, prefer, value, contentType }: ResolveOptions): vo
  * The person may not have seen the versions. At a terminal they are shown first; otherwise the command needs their
  * context.
  */
-function refuseUnseen(cli: Cli, { context, pick, value }: ResolveOptions): void {
+function refuseUnseen(cli: Cli, { table }: Name, { context, pick, value }: ResolveOptions): void {
   if (context !== undefined || (pick === undefined && value === undefined) || cli.io.stdin.isTTY === true) return;
   const way = pick === undefined ? "--value" : "--pick";
-  throw usageError(`${way} needs the --context that kvorum get gives with the versions: others may stand there by now`);
+  // `get` takes no table's name.
+  const source = table === undefined ? "get" : `conflicts ${table.name} --json`;
+  throw usageError(
+    `${way} needs the --context that kvorum ${source} gives with the versions: others may stand there by now`,
+  );
 }
 
 async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOptions): Promise<ExitCode> {
@@ -98,7 +102,7 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
         ? `the bucket ${name.bucket} is consistent, so its keys have no conflicts to resolve: use kvorum put`
         : `the table ${name.table.name} is consistent, so its items have no conflicts to resolve: use DynamoDB's API`,
     );
-  if (envelope.version === undefined) refuseUnseen(cli, options);
+  if (envelope.version === undefined) refuseUnseen(cli, name, options);
   if (isDialog(cli, options)) {
     await (await import("../inbox/walk.js")).walkInbox(cli, api, name);
     return exitCodes.done;

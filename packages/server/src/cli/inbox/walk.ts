@@ -199,7 +199,7 @@ function waysToMerge(display: MergeDisplay): readonly string[] {
 
 function decidedBefore({ at, by, how, undone }: PastDecision): string {
   const taken = undone === null ? "" : ", and this was undone";
-  return `Decided before: ${printable(by ?? "no name given")} ${printable(how)}, ${formatTime(at)}${taken}.`;
+  return `Decided before: ${printable(by ?? "no name given")} ${printable(how || "wrote a new value")}, ${formatTime(at)}${taken}.`;
 }
 
 function titleOf(name: Name): string {
