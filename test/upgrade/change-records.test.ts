@@ -58,6 +58,13 @@ it("today's command line merges the siblings of a node that cannot merge", async
   expect(await http.json("/v1/kv/shop/both")).toEqual({ a: 1, b: 2 });
 });
 
+it("today's commands that look for a table of a bucket's name work with a node that has no tables", async () => {
+  for (const line of ["keys empty", "conflicts empty", "bucket empty", "explain empty k", "ring empty k"]) {
+    const { code, stderr } = await kvorum([...line.split(" "), "--url", cluster().node(0).http.url]);
+    expect(code, `${line}: ${stderr}`).toBe(0);
+  }
+});
+
 it("versions get records only once no member runs it, and then it stays outside", async () => {
   const [first, second] = [cluster().node(0), cluster().node(1)];
   const old = (await import(/* @vite-ignore */ pathToFileURL(release.client).href)) as typeof today;

@@ -78,8 +78,11 @@ export async function hintingAtTable(
 /** Undefined if the token knows no table of this name. */
 async function bucketOfTable({ http }: KvorumApi, name: string): Promise<string | undefined> {
   if (bucketProblem(name) !== undefined) return undefined;
-  const table = await http.send({ method: "GET", path: `/v1/tables/${segment(name)}` });
-  // Also a node of an earlier release says 404.
-  const bucket = table.status === 200 ? jsonOf(table)["bucket"] : undefined;
+  const table = await http.send({ method: "GET", path: `/v1/tables/${segment(name)}` }).catch((error: unknown) => {
+    // A node of an earlier release has no such route. If the URL is wrong, the command's own request will say so.
+    if (error instanceof CliError && error.problem.type === "urn:kvorum:not-kvorum") return undefined;
+    throw error;
+  });
+  const bucket = table?.status === 200 ? jsonOf(table)["bucket"] : undefined;
   return typeof bucket === "string" ? bucket : undefined;
 }
