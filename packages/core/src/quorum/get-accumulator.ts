@@ -153,9 +153,14 @@ export class GetAccumulator<S> {
 
   /** Whether another fallback should be asked: the members that count and those expected to answer are fewer than R. */
   get needsFallback(): boolean {
-    let expected = this.received + this.toFetch().length;
+    return this.received + this.expected < this.needed;
+  }
+
+  /** The number of answers that are still to come from members that are not presumed silent. */
+  get expected(): number {
+    let expected = this.toFetch().length;
     for (const member of this.#asked) if (!this.#answers.has(member) && !this.#presumedSilent.has(member)) expected++;
-    return expected < this.needed;
+    return expected;
   }
 
   repairPlan(): RepairPlan<S> {

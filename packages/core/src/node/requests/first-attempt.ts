@@ -12,7 +12,7 @@ import type { RetryParts } from "./collaborators.js";
 
 /**
  * Asks the owners for the operation, and stores the answers in this node's own memory. It stops waiting for a silent
- * owner after `fallbackAfterMs`.
+ * owner after `fallbackAfterMs`, or half of the time that is left: the write needs the rest to find its fallbacks.
  */
 export function recallFromOwners(
   node: RetryParts,
@@ -23,7 +23,8 @@ export function recallFromOwners(
 ): void {
   const { clock, peers, replica } = node;
   const { key, deadlineAtMs } = request;
-  const untilMs = Math.min(deadlineAtMs, clock.monotonicMs() + limits.fallbackAfterMs);
+  const nowMs = clock.monotonicMs();
+  const untilMs = nowMs + Math.min(limits.fallbackAfterMs, (deadlineAtMs - nowMs) / 2);
   const own = (answer: (reply: Message) => void): void =>
     answer({ kind: "recalled", operations: encodePast(replica.operations.find(key.hash, operationId)) });
   const take = (replies: Gathered): void => {

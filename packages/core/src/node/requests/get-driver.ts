@@ -184,7 +184,7 @@ export class GetDriver {
     if (afterMs <= 0) return;
     this.#patience = this.node.deadlines.at(now + afterMs, () => {
       for (const { member } of this.#calls) this.#accumulator.presumeSilent(member);
-      this.#fillUp();
+      this.#proceed();
       this.#waitForSilence();
     });
   }
@@ -285,8 +285,11 @@ export class GetDriver {
 
   #answerWhenDecided(): void {
     const { progress, needed, received, fallbacks, isUnproven } = this.#accumulator;
-    if (progress === "waiting") return;
-    if (progress === "impossible" && this.#calls.size > 0) return this.#waitUntil(limits.failureGraceMs);
+    // A write must not spend its time on waiting for silent owners.
+    const isGoodEnough = this.order.isUnprovenFine === true && isUnproven && this.#accumulator.expected === 0;
+    if (progress === "waiting" && !isGoodEnough) return;
+    if (progress === "impossible" && this.#calls.size > 0 && !isGoodEnough)
+      return this.#waitUntil(limits.failureGraceMs);
     this.#answered = true;
     const { request } = this.order;
     request.answeredAtMs = this.node.clock.monotonicMs();
@@ -297,13 +300,7 @@ export class GetDriver {
     // An owner may not have heard yet that the bucket was deleted.
     const merged = this.node.deleted.copyLeft(request.key, this.#accumulator.merged);
     this.#waitForTheRest(merged?.body.length ?? 0);
-    if (progress === "answer") {
-      this.done(ok({ merged, needed, received, fallbacks }));
-      return;
-    }
-    if (isUnproven && this.order.isUnprovenFine === true) {
-      return this.done(ok({ merged, needed, received, fallbacks }));
-    }
+    if (progress === "answer" || isGoodEnough) return this.done(ok({ merged, needed, received, fallbacks }));
     if (isUnproven) {
       const detail = `only fallbacks could be asked and they hold nothing, which proves nothing: none of the key's ${this.plan.owners.length} replicas answered in time; try again`;
       return this.done(fail("quorum-not-met", detail, "none", { needed, received: 0 }));
