@@ -46,7 +46,11 @@ export function composeAdmin(
   const { rebalancing, reaper, antiEntropy, recordRepair, handoff } = parts;
   const { facts, bucketSweeper: sweeper } = parts;
   const quorum = new AdminQuorum({ environment, facts, peers, membership, placements });
-  environment.access.onQuorum = (make, reply, isUrgent) => quorum.change(make, reply, { isUrgent });
+  environment.access.onQuorum = (make, reply, isUrgent) => {
+    const refusal = intake.refusal();
+    if (refusal === undefined) quorum.change(make, reply, { isUrgent });
+    else reply(refusal);
+  };
   const bucketAdmin = new BucketAdmin({ environment, facts, peers, membership, buckets, sweeper, quorum, lister });
   const tableBuckets = new TableAdmin({
     ...{ facts, membership, buckets, quorum, intake, bucketAdmin },

@@ -1,6 +1,7 @@
 /** A change that waits says for whom (I336), and a leave can be taken back (I337). */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
+import type { Access } from "../../../src/node/access/access.js";
 import type { ChangeView, StayView } from "../../../src/node/api/api.js";
 import type { RiskView } from "../../../src/replication/risk.js";
 import { TestCluster } from "../cluster.js";
@@ -143,7 +144,10 @@ it("a member that has recorded its removal sends requests for consistent keys an
 });
 
 it("a member that has left refuses the operator at once, and says why", () => {
-  const cluster = filled(4);
+  const cluster = new TestCluster(1);
+  cluster.access = () => ({ isWanted: false, joinToken: undefined });
+  for (const name of ["n1", "n2", "n3", "n4"]) cluster.start(name);
+  cluster.settle();
   valueOf<ChangeView>(cluster, (done) => cluster.node("n1").leave("n4", done));
   cluster.timeline.until(() => cluster.member("n4").departed === true, 60_000, "n4 has left", 10);
   const node = cluster.node("n4");
@@ -155,6 +159,7 @@ it("a member that has left refuses the operator at once, and says why", () => {
     (done) => node.leave("n3", done),
     (done) => node.cancelLeave("n4", done),
     (done) => node.remove("n3", { force: true }, done),
+    (done) => (cluster.member("n4").access as Access).revokeTokens("any", done),
   ];
   for (const ask of requests)
     expect(cluster.wait(ask)).toMatchObject({
