@@ -1,11 +1,12 @@
 /** People know a table and its items by other names than those under which they are stored. */
-import { bucketProblem } from "@kvorum/core/checks";
 import type { KvorumApi } from "./api.js";
 import type { Cli } from "./cli.js";
 import { CliError, exitCodes, usageError, type ExitCode } from "./exit.js";
 import { query, segment } from "./http/paths.js";
 import { expect, jsonOf } from "./http/replies.js";
 import type { Name } from "./inbox/inbox-api.js";
+
+const TABLE_NAME = /^[\w.-]{3,255}$/;
 
 /** The names that the user wrote. */
 export function readableName(name: Name): Name {
@@ -25,14 +26,27 @@ export async function refuseTable(api: KvorumApi, name: string): Promise<void> {
   );
 }
 
+export interface NamedTable {
+  /** Where its items are. */
+  readonly bucket: string;
+  /** Whether a bucket has the same name; undefined if the token may not list the buckets. */
+  readonly hasNamesake: boolean | undefined;
+}
+
+/** Undefined if the token knows no table of this name. */
+export async function tableNamed(api: KvorumApi, name: string): Promise<NamedTable | undefined> {
+  const bucket = await bucketOfTable(api, name);
+  if (bucket === undefined) return undefined;
+  const list = await api.http.send({ method: "GET", path: "/v1/buckets" });
+  if (list.status === 403) return { bucket, hasNamesake: undefined };
+  const { buckets } = jsonOf(expect(list, 200)) as { buckets: { name: string }[] };
+  return { bucket, hasNamesake: buckets.some((each) => each.name === name) };
+}
+
 /** The bucket of a table's items, if only a table has the name; otherwise the name. */
 export async function bucketMeant(api: KvorumApi, name: string): Promise<string> {
-  const bucket = await bucketOfTable(api, name);
-  if (bucket === undefined) return name;
-  const list = await api.http.send({ method: "GET", path: "/v1/buckets" });
-  const mayBeBucket =
-    list.status !== 200 || (jsonOf(list)["buckets"] as { name: string }[]).some((each) => each.name === name);
-  return mayBeBucket ? name : bucket;
+  const table = await tableNamed(api, name);
+  return table?.hasNamesake === false ? table.bucket : name;
 }
 
 /** The stored names of an item, if only a table has the name of the bucket; otherwise the same names. */
@@ -75,14 +89,15 @@ export async function hintingAtTable(
   return end === "missed" ? exitCodes.done : end;
 }
 
-/** Undefined if the token knows no table of this name. */
+/** @throws CliError if the node is too busy to say, so that a table is not taken for an empty bucket */
 async function bucketOfTable({ http }: KvorumApi, name: string): Promise<string | undefined> {
-  if (bucketProblem(name) !== undefined) return undefined;
+  if (!TABLE_NAME.test(name)) return undefined;
   const table = await http.send({ method: "GET", path: `/v1/tables/${segment(name)}` }).catch((error: unknown) => {
     // A node of an earlier release has no such route. If the URL is wrong, the command's own request will say so.
     if (error instanceof CliError && error.problem.type === "urn:kvorum:not-kvorum") return undefined;
     throw error;
   });
-  const bucket = table?.status === 200 ? jsonOf(table)["bucket"] : undefined;
+  const isAnswer = table !== undefined && [200, 503].includes(table.status);
+  const bucket = isAnswer ? jsonOf(expect(table, 200))["bucket"] : undefined;
   return typeof bucket === "string" ? bucket : undefined;
 }

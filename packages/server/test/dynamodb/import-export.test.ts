@@ -97,16 +97,16 @@ it("refuses the items that PutItem refuses, by their lines, and stores the other
 });
 
 function answering(...statuses: number[]): KvorumApi {
-  const body = Buffer.from('{"items":[],"refused":[],"buckets":[]}');
+  const body = Buffer.from('{"bucket":"_table.1","buckets":[]}');
   return { http: { send: async () => ({ status: statuses.shift(), headers: {}, body }) } } as unknown as KvorumApi;
 }
 
 it("does not take a table that is busy for a bucket, whose export would be empty", async () => {
-  expect(await new TableStore(answering(503, 200, 200), "busy").named("export")).toBe("table");
+  expect(await new TableStore(answering(503, 200, 200), "busy").named()).toBe("table");
 });
 
 it("imports into a table with a token that may not list the buckets", async () => {
-  expect(await new TableStore(answering(200, 403), "orders").named("import")).toBe("table");
+  expect(await new TableStore(answering(200, 403), "orders").named()).toBe("table");
 });
 
 it("takes a name for a bucket's if there is such a bucket, or an option of buckets", async () => {

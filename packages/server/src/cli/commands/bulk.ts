@@ -149,7 +149,7 @@ async function asTable(
   if (!isTable && OF_BUCKETS[use].some((option) => command.getOptionValueSource(option) === "cli")) return false;
   await cli.client(options, async (api) => {
     const store = new TableStore(api, name);
-    const named = isTable ? "table" : await store.named(use);
+    const named = isTable ? "table" : await store.named();
     if (named === "both") cli.say(`this is about the bucket ${name}; for the table of that name, give --table`);
     isTable = named === "table";
     return isTable ? work(await import("./bulk-tables.js"), store) : exitCodes.done;

@@ -3,6 +3,7 @@ import type { KvorumApi } from "../../api.js";
 import { CliError } from "../../exit.js";
 import { expect, jsonOf } from "../../http/replies.js";
 import { query, segment } from "../../http/paths.js";
+import { tableNamed } from "../../table-names.js";
 import { persisting } from "../http-store.js";
 
 export interface Refused {
@@ -21,30 +22,14 @@ export class TableStore {
     this.#path = `/v1/tables/${segment(name)}/items`;
   }
 
-  /** What has the name. A table counts if the token has a right on it, and a bucket beside it if the token sees that. */
-  async named(use: "import" | "export"): Promise<"table" | "bucket" | "both"> {
-    const isThere = async (): Promise<boolean> => {
-      try {
-        await (use === "import" ? this.#post([]) : this.#page(undefined));
-        return true;
-      } catch (error) {
-        // A busy table must not be taken for an empty bucket.
-        if (!(error instanceof CliError) || error.problem.status === 503) throw error;
-        // Also a node of an earlier release says 404.
-        if (error.problem.status !== 403) return false;
-        // The missing right is the error to show, and not that the input is wrong for a bucket.
-        return (await this.api.http.send({ method: "GET", path: `/v1/tables/${segment(this.name)}` })).status === 200;
-      }
-    };
+  /** What has the name. An import needs no right to list, so a bucket beside the table counts only if the token sees it. */
+  async named(): Promise<"table" | "bucket" | "both"> {
     const unlessUnreachable = (error: unknown): void => {
       if (!(error instanceof CliError)) throw error;
     };
-    if (!(await persisting(isThere, unlessUnreachable))) return "bucket";
-    const reply = await this.api.http.send({ method: "GET", path: "/v1/buckets" });
-    // An import needs no right to list.
-    if (reply.status === 403) return "table";
-    const { buckets } = jsonOf(expect(reply, 200)) as { buckets: { name: string }[] };
-    return buckets.some(({ name }) => name === this.name) ? "both" : "table";
+    const table = await persisting(() => tableNamed(this.api, this.name), unlessUnreachable);
+    if (table === undefined) return "bucket";
+    return table.hasNamesake === true ? "both" : "table";
   }
 
   /** `items` are JSON texts. */
