@@ -160,7 +160,11 @@ describe("the command line", () => {
     }
     expect((await kvorum(`delete names ada --if-version "${second}"`)).exit).toBe(0);
     expect((await kvorum("put names ada 4 --if-version *")).exit).toBe(1);
-    expect((await kvorum("put names ada 4 --json")).json).toMatchObject({ version: expect.any(String) });
+    const { json } = await kvorum("put names ada 4 --json");
+    expect(json).toMatchObject({ version: expect.any(String) });
+    // A proxy that compresses answers makes their tags weak.
+    const weak = `put names ada 4 --if-version W/"${(json as { version: string }).version}"`;
+    expect([(await kvorum(weak)).exit, (await kvorum(weak)).exit]).toEqual([0, 1]);
     expect((await kvorum("put names ada 5 --if-version *")).exit).toBe(0);
     expect((await kvorum("hot --limit 50")).out).toContain("names/ada");
   });

@@ -1,0 +1,75 @@
+/** `kvorum conflicts` and `kvorum resolve` take and show the names of tables and items. */
+import { Readable } from "node:stream";
+import { expect, test } from "vitest";
+import { keyText } from "../../src/dynamodb/values/keys.js";
+import { runCli } from "../cli/run-cli.js";
+import { useDoors } from "./door.js";
+import { inboxOf } from "./inbox-of.js";
+import { N } from "./virtual-tables.js";
+
+const doors = useDoors();
+
+test("kvorum conflicts takes a table's name, and tells of items that were changed and deleted", async () => {
+  const [{ TableName, bucket, decide }, other] = [await inboxOf(doors), await inboxOf(doors)];
+  const conflicts = () =>
+    runCli(["conflicts", TableName], { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` } });
+  const { context } = (await (await decide({})).json()) as { context: string };
+  await decide({ a: N(1) }, context);
+  await doors.rest("POST", `/v1/conflicts/${bucket}/ada/resolve?sort=1`, { context, delete: true });
+  expect(await conflicts()).toMatchObject({
+    exit: 0,
+    out: "",
+    err: expect.stringContaining("1 key with a change that raced a delete"),
+  });
+  for (const each of [decide, other.decide, other.decide]) await each({ b: N(2) });
+  const { out, err } = await conflicts();
+  expect(out).toMatch(new RegExp(`${TableName} +ada +1 +2`));
+  expect(err).toMatch(/^1 key with siblings[^\n]*\n$/);
+  const url = `http://${doors.nodes[0]?.httpAddress}`;
+  expect((await runCli(["conflicts", TableName, "--url", url])).err).toContain(
+    `resolve --url ${url} ${TableName} goes`,
+  );
+  for (const each of [TableName, other.TableName]) await doors.client().deleteTable({ TableName: each });
+});
+
+test("the dialog names an item by its table also when it has saved a decision, or undone it", async () => {
+  const { TableName, decide } = await inboxOf(doors);
+  for (const state of [N(1), N(2)]) await decide({ state });
+  const stdin = Object.assign(Readable.from(["A\nu\nB\n\n"]), { isTTY: true });
+  const env = { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` };
+  const { err } = await runCli(["resolve", TableName], { env, stdin });
+  expect(err).toContain(`Saved ${TableName}/ada`);
+  expect(err).toContain(`The versions of ${TableName}/ada`);
+  expect(err).not.toContain("_table.");
+  expect(err).toContain("wrote a new value, ");
+});
+
+test.each([
+  { types: ["N", "B"], Key: { pk: N(42), sk: { B: "AAE=" } }, typed: ["4.2e1", "--sort", "AAE="] },
+  { types: ["N"], Key: { pk: N(-7) }, typed: ["--", "-7"] },
+] as const)("kvorum resolve takes the key of an item as people write it: $types", async ({ types, Key, typed }) => {
+  const names = Object.keys(Key);
+  const TableName = await doors.table({
+    Tags: [{ Key: "kvorum:writes", Value: "available" }],
+    AttributeDefinitions: names.map((AttributeName, place) => ({ AttributeName, AttributeType: types[place] })),
+    KeySchema: names.map((AttributeName, place) => ({ AttributeName, KeyType: place === 0 ? "HASH" : "RANGE" })),
+  });
+  const { bucket } = (await (await doors.rest("GET", `/v1/tables/${TableName}`)).json()) as { bucket: string };
+  const path = `/v1/conflicts/${bucket}/${encodeURIComponent(keyText(Key.pk))}/resolve`;
+  const sort = "sk" in Key ? `?sort=${keyText(Key.sk)}` : "";
+  for (const more of [{ a: N(1) }, { b: N(2) }])
+    await doors.rest("POST", path + sort, { context: null, value: JSON.stringify({ ...Key, ...more }) });
+  const run = (way: string, ...args: readonly string[]) =>
+    runCli(["resolve", way, TableName, ...args], { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` } });
+  expect((await run("--pick=1", ...typed)).err).toContain(`conflicts ${TableName} --json gives`);
+  expect(await run("--merge", ...typed)).toMatchObject({ exit: 0, err: expect.stringContaining("2 became one") });
+  expect(await run("--undo", ...typed)).toMatchObject({ exit: 0, err: expect.stringContaining(`of ${TableName}/`) });
+  const [missing, wrong] = "sk" in Key ? [["--sort", "AAE="], []] : [[], ["--sort", "1"]];
+  expect(await run("--merge", "5", ...missing)).toMatchObject({
+    exit: 3,
+    err: expect.stringContaining(`${TableName}/5`),
+  });
+  expect(await run("--merge", "five", ...missing)).toMatchObject({ exit: 2, err: expect.stringContaining("five") });
+  expect(await run("--merge", "5", ...wrong)).toMatchObject({ exit: 2, err: expect.stringContaining("sort key") });
+  await doors.client().deleteTable({ TableName });
+});
