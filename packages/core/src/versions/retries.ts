@@ -112,6 +112,12 @@ export function operationsGone(state: KeyState, merged: KeyState): readonly Past
   return gone;
 }
 
+/** Those of `operations` of which `state` has no trace. */
+export function operationsUnnamed(operations: readonly PastOperation[], state: KeyState): readonly PastOperation[] {
+  const named = operations.length === 0 ? NONE : operationsOf(state);
+  return operations.filter(({ dot }) => !named.some((other) => compareDots(other.dot, dot) === 0));
+}
+
 /**
  * If a retried write got two dots, and a client has seen one of them and replaced it, this removes the other one too:
  * the client replaced the write, not just one copy. The replacing version must be among the siblings and cover the

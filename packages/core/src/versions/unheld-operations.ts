@@ -1,7 +1,8 @@
 /**
- * Remembers the clients' writes that this node turned into versions but could not store, because its disk was full.
- * Fallbacks have these versions. A client can read one there and replace it through this node. The new version must name
- * the replaced write all the same. Otherwise a duplicate of that write could come back (I13).
+ * Remembers, by key, clients' writes that this node has met and that its copy does not name: it could not store their
+ * versions because its disk was full, or it kept them as a fallback until a version that does not name them replaced them.
+ * The owners may never see these versions. So this node names the writes in versions that replace them, and when it hands
+ * the key over. Otherwise a duplicate of such a write could come back (I13).
  */
 import type { PastOperation } from "./past-operation.js";
 

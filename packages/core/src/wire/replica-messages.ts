@@ -44,6 +44,8 @@ export interface Store extends ByAssignment {
   readonly body: Uint8Array;
   /** The state contains those of all other owners, so a record that may lack writes is complete after merging it. */
   readonly complete: boolean;
+  /** Replaced writes that the state does not name, encoded by versions/past-operation.ts. Never empty. */
+  readonly remembered?: Uint8Array;
 }
 
 export interface Stored {
@@ -72,6 +74,12 @@ export interface Recalled {
 export interface Settle {
   readonly kind: "settle";
   readonly id: Uint8Array;
+}
+
+const NOTHING = new Uint8Array();
+
+function rememberedIn(remembered: Uint8Array): Pick<Store, "remembered"> {
+  return remembered.length === 0 ? {} : { remembered };
 }
 
 export const replicaMessages = {
@@ -136,13 +144,15 @@ export const replicaMessages = {
       writer.blob(message.body);
       writeFlags(writer, message.complete);
       writeByAssignment(writer, message);
+      writer.blob(message.remembered ?? NOTHING);
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "store",
       id: reader.blob(),
       body: reader.blob(),
       complete: readFlags(reader, 1)(0),
       ...readByAssignment(reader),
+      ...(protocol > 1 && rememberedIn(reader.blob())),
     }),
   }),
   stored: reply<Stored>({

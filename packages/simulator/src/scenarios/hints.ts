@@ -65,6 +65,37 @@ export const hints: readonly Scenario[] = [
     },
   },
   {
+    name: "a write is acknowledged in time although its owners have fallen silent only just now",
+    finds: [],
+    shape: five,
+    play: (scene) => {
+      const owners = scene.owners("k");
+      const left = scene.world.names.filter((name) => !owners.includes(name));
+      for (const owner of owners) scene.world.pause(owner, 3_000);
+      mustBeDone(scene.put(left[0] as string, "k", SLOPPY));
+    },
+  },
+  {
+    name: "a fallback replaces a write that only another one holds: its second dot does not come back",
+    finds: ["fallback-keeps-what-it-knows"],
+    shape: five,
+    play: (scene) => {
+      const { world } = scene;
+      const owners = scene.owners("k");
+      const [first = "", second = ""] = world.names.filter((name) => !owners.includes(name));
+      const copies = (["store", "store-hint"] as const).map((kind) => scene.hold({ from: first, kind }));
+      // The owners take the forwarded write, but their answers do not arrive.
+      const heal = world.partition(owners, [first, second], "one-way");
+      scene.put(first, "k", SLOPPY);
+      for (const hold of copies) hold.drop();
+      scene.until("they seem down", () => owners.every((owner) => scene.seesDown(second, owner)));
+      mustBeDone(scene.get(second, "k", { by: "c2", ...SLOPPY }));
+      mustBeDone(scene.put(second, "k", { by: "c2", context: "last", ...SLOPPY }));
+      heal();
+      scene.settle();
+    },
+  },
+  {
     name: "a strict write counts no fallback",
     finds: ["fallback-counts-as-primary"],
     shape: five,

@@ -21,6 +21,7 @@ export const injectedBugs = {
     "a coordinator does not look for the first attempt of a write, and keeps no trace of it (I13)",
   "operations-stay-behind": "a new owner does not learn which replaced writes the old owners remember (I13)",
   "unheld-not-named": "a new version does not name a replaced write that only other owners hold (I13)",
+  "fallback-keeps-what-it-knows": "a fallback hands a state over without the replaced writes that it remembers (I13)",
   "stale-ring-accepted": "a replica serves requests with any epoch of the assignment, also a removed member's (I59)",
   "previous-epoch-served": "a replica also serves requests whose epoch differs from its own by one (I59)",
   "list-without-epoch": "a replica lists its keys for a member with any epoch of the assignment (I22, I59)",

@@ -11,6 +11,7 @@ import { Backoff } from "../../replication/backoff.js";
 import type { QueuedHint } from "../../replication/hint-queue.js";
 import type { HintTarget } from "../../replication/hint.js";
 import type { LocalRecord } from "../../replication/record.js";
+import { encodePast } from "../../versions/past-operation.js";
 import type { Message } from "../../wire/messages.js";
 import type { NodeStats } from "../api/api.js";
 import type { Environment } from "../environment.js";
@@ -211,13 +212,15 @@ export class Handoff {
   }
 
   #deliver(key: KeyId, hint: QueuedHint, held: Held, to: string, end: (ok: boolean) => void): void {
-    const { environment, peers, placements } = this.#options;
+    const { environment, peers, placements, replica } = this.#options;
     const record = recordOf(held);
     if (record === undefined) return this.#nothingLeft(key, hint, end);
     // This node is an owner, and its own copy is the one that the hint needs.
     if (to === environment.self) return this.#fulfilled(key, hint, record, end);
     const { epoch, phase } = placements.of(key.partition);
-    const message: Message = { kind: "store", id: hint.id, body: record.body, complete: false, epoch, phase };
+    const unheld = environment.injectedBugs.has("fallback-keeps-what-it-knows") ? [] : replica.unheld.of(key.hash);
+    const state = { id: hint.id, body: record.body, ...(unheld.length > 0 && { remembered: encodePast(unheld) }) };
+    const message: Message = { kind: "store", ...state, complete: false, epoch, phase };
     peers.askWithin(to, message, limits.handoffTimeoutMs, (reply) => {
       // If the partition has begun to change owners in the meantime, the new owners may not get this state, so the hint
       // remains.

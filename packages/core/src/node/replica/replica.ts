@@ -19,7 +19,8 @@ import {
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { OperationMemory } from "../../versions/operation-memory.js";
 import { encodePast } from "../../versions/past-operation.js";
-import { operationsGone } from "../../versions/retries.js";
+import { operationsGone, operationsUnnamed } from "../../versions/retries.js";
+import { UnheldOperations } from "../../versions/unheld-operations.js";
 import { lifetimeAfterMerge } from "../../versions/write.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import { DamagedKeys } from "./damaged-keys.js";
@@ -37,7 +38,7 @@ export interface ReplicaOptions extends RecordWriterOptions {
   readonly hasFastPath: boolean;
   readonly epochs: InFlightEpochs;
   /** `isSyncing`: this node owns the partition and has not merged it from every other owner yet. */
-  readonly placements: { isSyncing(partition: number): boolean };
+  readonly placements: { isOwner(partition: number): boolean; isSyncing(partition: number): boolean };
   /** Raises this node's promise to the term of a register's state, and returns what must be stored with that state. */
   readonly raiseWith: (partition: number, term: Term) => readonly MetaWrite[];
   readonly modeOf: (id: Uint8Array) => ConflictMode;
@@ -63,6 +64,7 @@ export class Replica {
   readonly writer: Omit<RecordWriter, "keep" | "remove">;
   /** What this replica remembers of writes whose versions were replaced. */
   readonly operations: OperationMemory;
+  readonly unheld = new UnheldOperations();
   readonly recent = new RecentStates();
   damagedRecords = 0;
 
@@ -226,7 +228,7 @@ export class Replica {
   }
 
   #merged(key: KeyId, held: Held, arrived: Parsed, complete: boolean): Change {
-    const { states, modeOf, injectedBugs } = this.#options;
+    const { states, modeOf, placements, injectedBugs } = this.#options;
     const record = recordOf(held);
     const incomplete = held.kind === "unknown" && held.damaged && !complete;
     this.operations.rememberFrom(key.hash, arrived.state);
@@ -236,6 +238,8 @@ export class Replica {
     const merged = states.join(key, mine, arrived, modeOf(key.id));
     const gone = operationsGone(mine.state, merged.state).concat(operationsGone(arrived.state, merged.state));
     if (gone.length > 0) this.operations.remember(key.hash, encodePast(gone));
+    if (!placements.isOwner(key.partition))
+      for (const past of operationsUnnamed(gone, merged.state)) this.unheld.add(key.hash, past);
     const lifetime = this.lifetimeAfter(record.lifetime, mine.state, merged.state);
     // A member may still offer a state that is marked here as reaped, or an older one: the mark stays.
     const reaped = record.reaped === true && merged.body === record.body;

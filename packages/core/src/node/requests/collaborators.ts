@@ -96,7 +96,7 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly placements: Pick<Placements, "isOwner">;
   readonly buckets: Pick<Buckets, "modeOf" | "floorOf" | "configOf">;
   readonly stateFormat: StateFormat;
-  readonly replica: Pick<Replica, "operations" | "lifetimeAfter" | "recent" | "read">;
+  readonly replica: Pick<Replica, "operations" | "unheld" | "lifetimeAfter" | "recent" | "read">;
   readonly states: States;
   readonly actors: Actors;
 }

@@ -7,7 +7,7 @@ import { ballotIn, expiryIn, hasIntent } from "../../consensus/register.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
 import type { Placement } from "../../ring/placement.js";
-import { encodePast } from "../../versions/past-operation.js";
+import { encodePast, isPast } from "../../versions/past-operation.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
@@ -86,6 +86,8 @@ export class ReplicaService {
     // Checked before it is stored: a state that can't be decoded later would make the key unreadable here.
     const arrived = this.node.states.receive(request.body);
     if (arrived === undefined) return answer({ kind: "stored", status: "refused" });
+    const { remembered } = request;
+    if (remembered !== undefined && isPast(remembered)) this.node.replica.operations.remember(key.hash, remembered);
     // Only its repair makes a damaged register complete: it has to end the rounds that may count on the lost vote.
     const isComplete = request.complete && !isRegister(key.id);
     this.node.replica.merge(key, arrived, isComplete, (status) =>

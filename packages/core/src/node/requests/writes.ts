@@ -20,7 +20,6 @@ import {
   type KnownOperation,
 } from "../../versions/retries.js";
 import type { Origin, Sibling } from "../../versions/sibling.js";
-import { UnheldOperations } from "../../versions/unheld-operations.js";
 import { isUnused, stampFloor, write, type WriteResult } from "../../versions/write.js";
 import type { PutCommand, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
@@ -68,7 +67,6 @@ type Decision = Outcome<Decided>;
 export class Writes {
   siblingWarnings = 0;
   retiredActors = 0;
-  readonly #unheld = new UnheldOperations();
 
   constructor(
     readonly node: WriteParts,
@@ -264,7 +262,11 @@ export class Writes {
       origin: originOf(self, command, !this.node.placements.isOwner(order.request.key.partition)),
       isFresh: this.node.replica.operations.isFresh,
       operation: command.operation && { id: command.operation.id, check: command.operation.check },
-      missing: operationsMissing([...(order.found ?? []), ...this.#unheld.of(hash)], context.vector, state.vector),
+      missing: operationsMissing(
+        [...(order.found ?? []), ...this.node.replica.unheld.of(hash)],
+        context.vector,
+        state.vector,
+      ),
       isCurrentInstance: (instance) =>
         this.node.membership.memberTable.members().some((member) => member.instance === instance),
     });
@@ -304,7 +306,7 @@ export class Writes {
     const notHeld = (body: Uint8Array): void => {
       if (operation === undefined) return;
       const created = findOperation(operationsOf(this.node.states.decode(body)), operation, Infinity);
-      if (created?.kind === "same") this.#unheld.add(request.key.hash, { ...created, operation });
+      if (created?.kind === "same") this.node.replica.unheld.add(request.key.hash, { ...created, operation });
     };
     return { request, w, sloppy, notHeld };
   }

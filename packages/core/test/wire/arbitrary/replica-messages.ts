@@ -59,7 +59,14 @@ export const replicaMessages = {
   ),
   digest: fc.record({ kind: kind("digest"), id: bytes(), ...byRecord }),
   digested: fc.record({ kind: kind("digested"), status: replicaStatus, digest: u64 }),
-  store: fc.record({ kind: kind("store"), id: bytes(), body: bytes(2_000), complete: fc.boolean(), ...byRecord }),
+  store: fc.record({
+    kind: kind("store"),
+    id: bytes(),
+    body: bytes(2_000),
+    complete: fc.boolean(),
+    ...byRecord,
+    remembered: fc.option(fc.uint8Array({ minLength: 1 }), { nil: undefined }),
+  }),
   stored: fc.record({ kind: kind("stored"), status: storedStatus }),
   digests: fc.record({ kind: kind("digests"), keys: list(fc.record({ id: bytes(), ...byRecord })) }),
   "digests-said": fc.record({
