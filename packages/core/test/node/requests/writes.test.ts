@@ -212,11 +212,19 @@ describe("a node that does not own the key forwards the request (P5)", () => {
     for (const owner of [a, b, c]) expect(cluster.values(owner, key, { r: "all" })).toEqual(["w"]);
   });
 
+  it("and takes a sloppy write itself in time, if all owners have fallen silent and still seem up", () => {
+    const cluster = TestCluster.of(5, 1, { gossipIntervalMs: 1_000 });
+    const key = foreignKey(cluster);
+    for (const owner of cluster.owners(key)) cluster.member(owner).alive = false;
+    expect(cluster.put("n5", key, "v")).toMatchObject({ ok: true, value: { fallbacks: 2 } });
+  });
+
   it('and reports effect "unknown" if an owner may have received the write, and "none" if certainly none did', () => {
     const cluster = TestCluster.of(5);
     const key = foreignKey(cluster);
     for (const owner of cluster.owners(key)) cluster.member(owner).alive = false;
-    expect(cluster.put("n5", key, "v")).toMatchObject({ ok: false, failure: { effect: "unknown" } });
+    for (const more of [{ sloppy: false }, { w: "all" }] as const)
+      expect(cluster.put("n5", key, "v", more)).toMatchObject({ ok: false, failure: { effect: "unknown" } });
     for (const owner of cluster.owners(key)) cluster.kill(owner);
     cluster.timeline.run(100);
     expect(cluster.put("n5", key, "v", { sloppy: false })).toMatchObject({ ok: false, failure: { effect: "none" } });
