@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Every check, cheapest first, until one fails: `bash test/run.sh short` (npm test) or `long` (npm run test:long: the full counts). `more` (npm run
-# test:more) has the seeds, the scenarios and the outside tests for which `npm test` has no time; CI runs them after the others.
+# test:more) has the seeds, the scenarios, the general path and the outside tests for which `npm test` has no time; CI runs them after the others.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH="$PWD/node_modules/.bin:$PATH"
@@ -17,11 +17,11 @@ mode=${1:-}
 case "$mode" in
   short)
     unset KVORUM_TEST_LONG
-    sim=(--seeds 20 --first 201)
+    sim=(--seeds 5 --first 201)
     ;;
   more)
     unset KVORUM_TEST_LONG
-    sim=(--seeds 20)
+    sim=(--seeds 35)
     ;;
   long)
     export KVORUM_TEST_LONG=1
@@ -105,7 +105,7 @@ step build npm run --silent build
 export KVORUM_TEST_BUILT=1
 if [[ $mode == more ]]; then
   begin_seeds
-  step scenarios vitest run --project simulations
+  step scenarios vitest run --project general-path --project simulations
   programs_are_there
   files=("${more[@]/#/test/}")
   step outside vitest run --project outside "${files[@]/%/.test.ts}"
@@ -117,8 +117,8 @@ else
   beside format oxfmt --check .
   all_ended "$begun"
   [[ $mode == long ]] || begin_seeds
-  step unit vitest run --project unit --project general-path
-  [[ $mode == short ]] || step scenarios vitest run --project simulations
+  step unit vitest run --project unit
+  [[ $mode == short ]] || step scenarios vitest run --project general-path --project simulations
   programs_are_there
   without=()
   [[ $mode == long ]] || for file in "${more[@]}" "${long_only[@]}"; do without+=("--exclude=test/$file.test.ts"); done
