@@ -46,6 +46,7 @@ const directedOnly: readonly InjectedBug[] = [
   "votes-before-refill",
   "refill-copies-promise",
   "unconfirmed-folder-votes",
+  "fallback-keeps-what-it-knows",
 ];
 const others = (Object.keys(injectedBugs) as InjectedBug[]).filter(
   (plant) => ![...common, ...directedOnly, ...registers.flatMap(({ finds }) => finds)].includes(plant),
