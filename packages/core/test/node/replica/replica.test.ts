@@ -48,7 +48,7 @@ function replicaOn(readDelayMs: number) {
     deleted: new DeletedBuckets(states, { deletedAt: () => NO_STAMP, floorOf: () => NO_STAMP, isDropped: () => false }),
     injectedBugs: NO_INJECTED_BUGS,
     epochs: new InFlightEpochs(1_000, 0),
-    placements: { isSyncing: () => false },
+    placements: { isOwner: () => true, isSyncing: () => false },
     modeOf: () => "siblings",
     raiseWith: () => [],
     onDamage: () => void found.push(timeline.nowMs),
