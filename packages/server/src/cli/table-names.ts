@@ -1,12 +1,11 @@
 /** People know a table and its items by other names than those under which they are stored. */
+import { isName } from "../dynamodb/limits.js";
 import type { KvorumApi } from "./api.js";
 import type { Cli } from "./cli.js";
 import { CliError, exitCodes, usageError, type ExitCode } from "./exit.js";
 import { query, segment } from "./http/paths.js";
 import { expect, jsonOf } from "./http/replies.js";
 import type { Name } from "./inbox/inbox-api.js";
-
-const TABLE_NAME = /^[\w.-]{3,255}$/;
 
 /** The names that the user wrote. */
 export function readableName(name: Name): Name {
@@ -91,7 +90,7 @@ export async function hintingAtTable(
 
 /** @throws CliError if the node is too busy to say, so that a table is not taken for an empty bucket */
 async function bucketOfTable({ http }: KvorumApi, name: string): Promise<string | undefined> {
-  if (!TABLE_NAME.test(name)) return undefined;
+  if (!isName(name)) return undefined;
   const table = await http.send({ method: "GET", path: `/v1/tables/${segment(name)}` }).catch((error: unknown) => {
     // A node of an earlier release has no such route. If the URL is wrong, the command's own request will say so.
     if (error instanceof CliError && error.problem.type === "urn:kvorum:not-kvorum") return undefined;

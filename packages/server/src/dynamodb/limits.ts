@@ -1,5 +1,11 @@
 /** Amazon's limits. Applications are written against them, so a request that Amazon refuses is refused here too. */
 
+/** Of a table or an index. Amazon's messages quote the pattern. */
+export const NAME = { pattern: "[a-zA-Z0-9_.-]+", min: 3, max: 255 };
+const NAME_PATTERN = new RegExp(`^${NAME.pattern}$`);
+export const isName = (text: string): boolean =>
+  text.length >= NAME.min && text.length <= NAME.max && NAME_PATTERN.test(text);
+
 /** Names and values of an item, its key included, as `itemSize` counts them. */
 export const ITEM_BYTES_MAX = 409_600;
 /** Not Amazon's: an item as it is stored. Only tens of thousands of numbers such as 1e125, written out, take more. */

@@ -1,10 +1,9 @@
 /** The members that several operations share. Each enum has the order in which Amazon's messages list it. */
 import { asObject, asString, type JsonObject } from "./json.js";
-import { EXPRESSION_OPERATORS_MAX, OLDER_OPERANDS_MAX, PLACEHOLDERS_MAX } from "./limits.js";
+import { EXPRESSION_OPERATORS_MAX, NAME, OLDER_OPERANDS_MAX, PLACEHOLDERS_MAX } from "./limits.js";
 import { atLeast, atMost, boolean, list, map, matching, oneOf, required, structure, text } from "./shapes.js";
 import type { Read, Shape, Structure } from "./shapes.js";
 
-const NAME = { pattern: "[a-zA-Z0-9_.-]+", min: 3, max: 255 };
 const name = text(NAME);
 const arn = text({ max: 1024 });
 const notEmpty = text({ min: 1 });

@@ -6,7 +6,7 @@ import type { Metering, Usage } from "../../../dynamodb/items/capacity.js";
 import { checkKey } from "../../../dynamodb/items/keys.js";
 import { decodeItem } from "../../../dynamodb/items/stored.js";
 import type { PlannedWrite, Written } from "../../../dynamodb/items/write.js";
-import { BATCH_WRITES_MAX, STATEMENT_LENGTH_MAX, TRANSACTION_ACTIONS_MAX } from "../../../dynamodb/limits.js";
+import { BATCH_WRITES_MAX, STATEMENT_LENGTH_MAX, TRANSACTION_ACTIONS_MAX, isName } from "../../../dynamodb/limits.js";
 import * as members from "../../../dynamodb/members.js";
 import { readParameter } from "../../../dynamodb/partiql/operands.js";
 import { parseStatement } from "../../../dynamodb/partiql/parser.js";
@@ -56,12 +56,12 @@ const isSelect = (statement: Statement): statement is Select => statement.kind =
 const parametersOf = ({ Parameters = [] }: Given): AttributeValue[] => Parameters.map(readParameter);
 
 /** A table may also be named by its ARN. */
-const NAME = /^(?:[\w.-]{3,255}$|arn:)/;
+const isNameOrArn = (text: string): boolean => isName(text) || text.startsWith("arn:");
 
 function parse(source: string, parameters: readonly AttributeValue[]): Statement {
   const statement = parseStatement(source, parameters);
   const index = isSelect(statement) ? statement.index : undefined;
-  if (NAME.test(statement.table) && (index === undefined || NAME.test(index))) return statement;
+  if (isNameOrArn(statement.table) && (index === undefined || isNameOrArn(index))) return statement;
   throw invalid("Table name should be within the length [3, 255] and only contain 'a-z', 'A-Z', '0-9', '-', '_', '.'.");
 }
 
