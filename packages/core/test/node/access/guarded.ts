@@ -18,13 +18,28 @@ interface About {
   readonly lifeMs?: number;
 }
 
+export function tokenOf(
+  name: string,
+  { kind = "access", rights = ["read"], buckets = [] }: About = {},
+  text = newText(),
+) {
+  return {
+    id: tokenIdOf(text) as string,
+    hash: hashOfToken(testPrimitives, text),
+    kind,
+    name,
+    rights,
+    buckets,
+    expiresAtMs: 0,
+  };
+}
+
 /** Creates a token through a member, and returns its text. */
 export function create(cluster: TestCluster, by: string, name: string, about: About = {}, text = newText()): string {
-  const { kind = "access", rights = ["read"], buckets = [], lifeMs } = about;
+  const { lifeMs } = about;
   const expiresAtMs = lifeMs === undefined ? 0 : (cluster.member(by).access?.nowMs() ?? 0) + lifeMs;
-  const token = { id: tokenIdOf(text) as string, hash: hashOfToken(testPrimitives, text) };
   const done = cluster.wait<Outcome<unknown>>((reply) =>
-    cluster.member(by).access?.addToken({ ...token, kind, name, rights, buckets, expiresAtMs }, reply),
+    cluster.member(by).access?.addToken({ ...tokenOf(name, about, text), expiresAtMs }, reply),
   );
   expect(done).toMatchObject({ ok: true });
   return text;

@@ -4,6 +4,7 @@ import type { Outcome } from "../../../src/base/failure.js";
 import type { Access } from "../../../src/node/access/access.js";
 import type { ChangeView, StayView } from "../../../src/node/api/api.js";
 import type { RiskView } from "../../../src/replication/risk.js";
+import { tokenOf } from "../access/guarded.js";
 import { TestCluster } from "../cluster.js";
 import { ConsistentBucket } from "../consensus/consistent-bucket.js";
 
@@ -151,6 +152,7 @@ it("a member that has left refuses the operator at once, and says why", () => {
   valueOf<ChangeView>(cluster, (done) => cluster.node("n1").leave("n4", done));
   cluster.timeline.until(() => cluster.member("n4").departed === true, 60_000, "n4 has left", 10);
   const node = cluster.node("n4");
+  const access = cluster.member("n4").access as Access;
   const requests: ((done: (outcome: Outcome<unknown>) => void) => void)[] = [
     (done) => node.setBucketConfig("b", { ttl: 60 }, done),
     (done) => node.deleteBucket("b", done),
@@ -159,7 +161,8 @@ it("a member that has left refuses the operator at once, and says why", () => {
     (done) => node.leave("n3", done),
     (done) => node.cancelLeave("n4", done),
     (done) => node.remove("n3", { force: true }, done),
-    (done) => (cluster.member("n4").access as Access).revokeTokens("any", done),
+    (done) => access.addToken(tokenOf("reader"), done),
+    (done) => access.revokeTokens("any", done),
   ];
   for (const ask of requests)
     expect(cluster.wait(ask)).toMatchObject({

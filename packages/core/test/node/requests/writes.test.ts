@@ -26,6 +26,18 @@ describe("a retry of a write (I13)", () => {
     expect(dotsOf(cluster, "n1")).toBe(1);
   });
 
+  it("keeps half of its time for the write while a silent owner is asked for the first attempt", () => {
+    const cluster = TestCluster.of(3, 1, { gossipIntervalMs: 1_000 });
+    cluster.member("n3").alive = false;
+    const node = cluster.node("n1");
+    const command = cluster.putCommand("k", "v", tagged(cluster, "id", "k", "v", 2));
+    const timeoutMs = 0.8 * limits.fallbackAfterMs;
+    const request = node.request(command.id, { door: "client", timeoutMs });
+    expect(cluster.wait((done) => node.put(request, command, done))).toMatchObject({ ok: true });
+    expect(request.deadlineAtMs - cluster.timeline.nowMs).toBeGreaterThan(0.4 * timeoutMs);
+    expect(request.deadlineAtMs - cluster.timeline.nowMs).toBeLessThan(0.6 * timeoutMs);
+  });
+
   it("succeeds after a failed first attempt, and brings that attempt's version to W disks", () => {
     const cluster = TestCluster.of(3);
     cluster.cut("n1", "n2");
