@@ -20,11 +20,25 @@ export function encoded<T>(
     throw new ValidationError("bad-value", `it was not written: ${reasonOf(cause)}`, { cause });
   };
   try {
-    const bytes = encodeWith(codec, value, readWith(context));
-    return bytes instanceof Promise ? bytes.catch(refuse) : bytes;
+    const given = encodeWith(codec, value, readWith(context));
+    return isThenable(given) ? Promise.resolve(given).then(bytesOf).catch(refuse) : bytesOf(given);
   } catch (error) {
     return refuse(error);
   }
+}
+
+/** A codec in plain JavaScript may give anything. Unchecked, a string is stored as zeros, undefined deletes the key, and an ArrayBuffer ends an embedded node. */
+function bytesOf(given: unknown): Uint8Array {
+  if (given instanceof Uint8Array) return given;
+  if (isByteList(given)) return Uint8Array.from(given);
+  const kind = Object.prototype.toString.call(given).slice("[object ".length, -1);
+  throw new TypeError(`the codec's encode must give a Uint8Array, such as Buffer.from(…), not ${kind}`);
+}
+
+/** Such as an array of bytes, or a Uint8Array of another realm. */
+function isByteList(given: unknown): given is ArrayLike<number> {
+  if (Array.isArray(given)) return given.every((each) => Number.isInteger(each) && each >= -128 && each <= 255);
+  return ArrayBuffer.isView(given) && "BYTES_PER_ELEMENT" in given && given.BYTES_PER_ELEMENT === 1;
 }
 
 /** @throws ValidationError `bad-value` that names the version. To see the stored bytes, read the bucket with the codec `bytes()`. */

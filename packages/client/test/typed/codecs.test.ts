@@ -1,6 +1,7 @@
 /** How codecs write, check and refuse values, and how they report what a schema finds wrong. */
+import { runInNewContext } from "node:vm";
 import { describe, expect, test } from "vitest";
-import { bytes, json, msgpack, resolvers, text, ValidationError } from "@kvorum/client";
+import { bytes, json, msgpack, resolvers, text, ValidationError, type Codec } from "@kvorum/client";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { z } from "zod";
 import { fake, rejection } from "./support.js";
@@ -105,5 +106,62 @@ describe("a codec", () => {
       expect(error).toMatchObject({ code: "bad-value", message: expect.stringContaining("application/octet-stream") });
     }
     expect((await kv.bucket("b", { codec: bytes() }).get("k"))?.siblings[0]?.value).toEqual(new Uint8Array([0xff]));
+  });
+});
+
+describe("a codec of plain JavaScript", () => {
+  const passing = {
+    contentType: "x/y",
+    encode: (value: unknown) => value,
+    decode: (stored: Uint8Array) => [...stored],
+  };
+
+  /** Each way to write a value, with a read of its key. */
+  async function writers(given: object) {
+    const kv = await fake();
+    const codec = given as Codec<unknown>;
+    const available = kv.bucket("available", { codec, resolve: ([first]) => first?.value });
+    const consistent = kv.consistentBucket("consistent", { codec });
+    return [
+      { write: (value: unknown) => available.put("put", value), read: () => available.get("put") },
+      { write: (value: unknown) => available.update("update", () => value), read: () => available.get("update") },
+      { write: (value: unknown) => consistent.put("put", value), read: () => consistent.get("put") },
+      { write: (value: unknown) => consistent.update("update", () => value), read: () => consistent.get("update") },
+      {
+        write: (value: unknown) => kv.transaction((tx) => tx.put(consistent, "tx", value)),
+        read: () => consistent.get("tx"),
+      },
+    ];
+  }
+
+  test.each([
+    ["a string", "ada"],
+    ["undefined", undefined],
+    ["an ArrayBuffer", new ArrayBuffer(2)],
+    ["a promise of an ArrayBuffer", Promise.resolve(new ArrayBuffer(2))],
+    ["numbers that are no bytes", new Uint16Array([1000])],
+    ["an array of text", ["a"]],
+  ])("that gives %s writes nothing", async (_, wrong) => {
+    const encode = (value: unknown): unknown => (value === "right" ? Uint8Array.of(7) : wrong);
+    for (const { write, read } of await writers({ ...passing, encode })) {
+      await write("right");
+      expect(await rejection(write("wrong"))).toMatchObject({
+        code: "bad-value",
+        effect: "none",
+        message: expect.stringContaining("must give a Uint8Array"),
+      });
+      expect((await read())?.value).toEqual([7]);
+    }
+  });
+
+  test.each([
+    ["an array", [1, 255]],
+    ["an Int8Array", Int8Array.of(1, -1)],
+    ["a Uint8Array of another realm", runInNewContext("Uint8Array.of(1, 255)") as unknown],
+  ])("may give its bytes as %s", async (_, value) => {
+    for (const { write, read } of await writers(passing)) {
+      await write(value);
+      expect((await read())?.value).toEqual([1, 255]);
+    }
   });
 });
