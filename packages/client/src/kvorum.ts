@@ -1,9 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** The client of a cluster. Connect once and share it in the whole program. */
-import type { BucketChange, BucketConfig } from "@kvorum/core/client";
+import { contentTypeProblem, type BucketChange, type BucketConfig } from "@kvorum/core/client";
 import { Bucket } from "./buckets/bucket.js";
 import { at } from "./buckets/error-at.js";
 import type { Resolved, Siblings } from "./buckets/found.js";
+import { ownTypeOf } from "./buckets/kept.js";
 import { taken, warnOfUnknown } from "./buckets/known-options.js";
 import { conflictsOf, type Conflict } from "./buckets/lists.js";
 import { checkOptions } from "./buckets/option-check.js";
@@ -106,6 +107,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   consistentBucket<T>(name: string, options: ConsistentBucketOptions<T>): ConsistentBucket<T> {
     checkCodec(name, options);
     checkOptions(taken("consistentBucket", options));
+    const problem = contentTypeProblem(ownTypeOf(options.codec));
+    if (problem !== undefined)
+      throw new ValidationError("bad-parameter", `the codec of the bucket ${name}: ${problem}`);
     const { codec, ttl, ordered, timeout = this.#defaults.timeout, hedge = this.#defaults.hedge } = options;
     const registers = new Registers(name, this.#transport, { codec, ttl, ordered, timeout, hedge }, this.#kinds);
     return new ConsistentBucket(registers, this.#lines);

@@ -1,6 +1,7 @@
 /** What a value keeps if it is read and written back: its content type and its expiry time. */
 import { isDeepStrictEqual } from "node:util";
 import type { Codec } from "../codecs/codec.js";
+import { DEFAULT_CONTENT_TYPE } from "../commands.js";
 import type { PutOptions as RawPutOptions } from "../request-options.js";
 import type { RawSibling, Sibling } from "../read-result.js";
 
@@ -33,11 +34,16 @@ export function keeping(expires: number | undefined): Pick<RawPutOptions, "ttl" 
   return expires === undefined ? { ttl: 0 } : { expires };
 }
 
+/** The content type that a codec gives a new value. One of plain JavaScript, such as a library's `{ encode, decode }`, may name none. */
+export function ownTypeOf({ contentType }: { readonly contentType?: string | undefined }): string {
+  return contentType ?? DEFAULT_CONTENT_TYPE;
+}
+
 /** The content type for a value that replaces `siblings`: theirs, if all share one that the codec can write. */
 export function contentTypeOf<T>(codec: Codec<T>, siblings: readonly Pick<RawSibling, "contentType">[]): string {
   const [first] = siblings;
-  if (first === undefined || codec.writes === undefined) return codec.contentType;
+  if (first === undefined || codec.writes === undefined) return ownTypeOf(codec);
   const { contentType } = first;
   const isShared = siblings.every((sibling) => sibling.contentType === contentType);
-  return isShared && codec.writes(contentType) ? contentType : codec.contentType;
+  return isShared && codec.writes(contentType) ? contentType : ownTypeOf(codec);
 }

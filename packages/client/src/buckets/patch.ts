@@ -10,6 +10,7 @@ import { threeWayResolver } from "../resolvers/three-way.js";
 import type { Deadline } from "../waits/deadline.js";
 import { writingOf } from "./asked.js";
 import { foundValue, tell, type Resolved } from "./found.js";
+import { ownTypeOf } from "./kept.js";
 import type { PatchOptions } from "./options.js";
 import { decoded, encoded } from "./values.js";
 import type { Versions } from "./versions.js";
@@ -70,8 +71,8 @@ export function patchBody<T>(
   isMergePatch = false,
 ): { bytes: Uint8Array; type: string } {
   const codecOfPatch = jsonCodec(true, true);
-  if (codecOfPatch.writes?.(codec.contentType) !== true && codec.writes?.(JSON_TYPE) !== true) {
-    throw new ValidationError("bad-parameter", `only JSON can be patched, and this codec writes ${codec.contentType}`);
+  if (codecOfPatch.writes?.(ownTypeOf(codec)) !== true && codec.writes?.(JSON_TYPE) !== true) {
+    throw new ValidationError("bad-parameter", `only JSON can be patched, and this codec writes ${ownTypeOf(codec)}`);
   }
   const bytes = encoded(codecOfPatch, patch, undefined) as Uint8Array;
   return { bytes, type: isMergePatch ? MERGE_PATCH_TYPE : patchTypeFor(strictText.decode(bytes)) };

@@ -15,7 +15,7 @@ import { after } from "../waits/after.js";
 import type { Deadline } from "../waits/deadline.js";
 import { NO_OPTIONS, readingOf, writingOf } from "./asked.js";
 import { foundSiblings, foundValue, withGuesses, type Resolved, type Siblings } from "./found.js";
-import { contentTypeOf, isStoredForm, sourcesOf, type Stored } from "./kept.js";
+import { contentTypeOf, isStoredForm, ownTypeOf, sourcesOf, type Stored } from "./kept.js";
 import type { BucketOptions, PutOptions, ReadOptions } from "./options.js";
 import { decoded, decodedSiblings, encoded, resolved } from "./values.js";
 
@@ -43,7 +43,7 @@ export class Versions<T> {
   ) {
     this.codec = options.codec;
     this.#readingDefault = readingOf(NO_OPTIONS, options);
-    this.#isRecorded = isJsonOrText(this.codec.contentType);
+    this.#isRecorded = isJsonOrText(ownTypeOf(this.codec));
   }
 
   read(key: Key, each: ReadOptions): Promise<ReadResult> {
@@ -142,7 +142,7 @@ export class Versions<T> {
   }
 
   writing(each: PutOptions): RawPutOptions {
-    return writingOf(each, this.options, this.codec.contentType);
+    return writingOf(each, this.options, ownTypeOf(this.codec));
   }
 
   #chosen(read: ReadResult, chosen: RawSibling): Current<T> | Promise<Current<T>> {

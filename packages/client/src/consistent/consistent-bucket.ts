@@ -2,6 +2,7 @@
 import { NO_OPTIONS } from "../buckets/asked.js";
 import { errorAt } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
+import { ownTypeOf } from "../buckets/kept.js";
 import { taken } from "../buckets/known-options.js";
 import { keysOf } from "../buckets/lists.js";
 import { forEachInOrder, forEachKey, keyedByEntry, optionsOfEntry, unknownOperation } from "../buckets/many.js";
@@ -79,7 +80,7 @@ export class ConsistentBucket<T> {
     return this.#call("put", key, options, async (each, deadline) => {
       const given = registers.encoded(value, each.ifVersion, deadline);
       const bytes = given instanceof Promise ? await given : given;
-      return versionWritten(each, await registers.write(key, bytes, registers.codec.contentType, each, deadline));
+      return versionWritten(each, await registers.write(key, bytes, ownTypeOf(registers.codec), each, deadline));
     });
   }
 

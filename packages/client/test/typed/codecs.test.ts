@@ -1,7 +1,7 @@
 /** How codecs write, check and refuse values, and how they report what a schema finds wrong. */
 import { runInNewContext } from "node:vm";
 import { describe, expect, test } from "vitest";
-import { bytes, json, msgpack, resolvers, text, ValidationError, type Codec } from "@kvorum/client";
+import { bytes, json, msgpack, resolvers, text, ValidationError, type Codec, type StoredForm } from "@kvorum/client";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { z } from "zod";
 import { fake, rejection } from "./support.js";
@@ -163,5 +163,23 @@ describe("a codec of plain JavaScript", () => {
       await write(value);
       expect((await read())?.value).toEqual([1, 255]);
     }
+  });
+
+  test("may name no content type, and then writes plain bytes", async () => {
+    const codec = { encode: passing.encode, decode: (_: Uint8Array, form: StoredForm) => form.contentType };
+    for (const { write, read } of await writers(codec)) {
+      await write(Uint8Array.of(1));
+      expect((await read())?.value).toBe("application/octet-stream");
+    }
+  });
+
+  test.each([
+    ["too long", "x".repeat(256)],
+    ["no text", 5],
+  ])("gets no consistent bucket if its content type is %s", async (_, contentType) => {
+    const kv = await fake();
+    expect(() => kv.consistentBucket("b", { codec: bytes(contentType as string) })).toThrow(
+      /the codec of the bucket b: .*content type/,
+    );
   });
 });

@@ -99,6 +99,12 @@ export function writerProblem(name: string): string | undefined {
   return `a writer's name is 1-${sharedLimits.writerCharsMax} printable characters, not ${quote(name)}`;
 }
 
+export function contentTypeProblem(contentType: string): string | undefined {
+  if (typeof contentType !== "string") return `a content type is a string, not ${String(contentType)}`;
+  if (utf8Length(contentType) <= sharedLimits.contentTypeBytesMax) return undefined;
+  return `the content type is longer than ${sharedLimits.contentTypeBytesMax} bytes`;
+}
+
 export function utf8Length(text: string): number {
   return isAscii(text) ? text.length : unicodeLength(text);
 }

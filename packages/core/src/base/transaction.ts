@@ -1,7 +1,7 @@
 /** What a transaction consists of, and the checks that are the same at every entrance (decision 70). */
 import { fail, type FailureCode, type Outcome } from "./failure.js";
 import { sharedLimits } from "./limits.js";
-import { bucketProblem, keyNamesProblem, utf8Length } from "./names.js";
+import { bucketProblem, contentTypeProblem, keyNamesProblem } from "./names.js";
 import { expiresProblem, ttlProblem } from "./ttl.js";
 
 /** Append only: the wire encodes them by position. */
@@ -100,8 +100,8 @@ function valueProblem({ op, value, contentType, ttlSeconds, expiresAtMs }: Unnam
     return hasMore ? `a ${op} takes no value, content type, TTL or expiry` : undefined;
   }
   if (value === undefined) return "a put needs a value";
-  if (utf8Length(contentType ?? "") > sharedLimits.contentTypeBytesMax)
-    return `the content type is longer than ${sharedLimits.contentTypeBytesMax} bytes`;
+  const problemOfType = contentTypeProblem(contentType ?? "");
+  if (problemOfType !== undefined) return problemOfType;
   if (expiresAtMs === undefined) return ttlSeconds === undefined ? undefined : ttlProblem(ttlSeconds);
   return ttlSeconds === undefined
     ? expiresProblem(expiresAtMs)

@@ -2,7 +2,7 @@
 import { MalformedError } from "../../base/bytes.js";
 import { namesOf, SLASH } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { bucketProblem, keyNamesProblem, utf8Length, writerProblem } from "../../base/names.js";
+import { bucketProblem, contentTypeProblem, keyNamesProblem, writerProblem } from "../../base/names.js";
 import { expiresProblem, ttlProblem } from "../../base/ttl.js";
 import type { Primitives } from "../../base/primitives.js";
 import { isCurrentContext } from "../../versions/context-token.js";
@@ -28,9 +28,8 @@ export function commandProblem(
   if (idProblem(primitives, command.id, isOrdered) !== undefined)
     return namesProblem(primitives, command.id, isOrdered);
   if (command.kind === "get") return undefined;
-  if (utf8Length(command.contentType) > limits.contentTypeBytesMax) {
-    return `the content type is longer than ${limits.contentTypeBytesMax} bytes`;
-  }
+  const problemOfType = contentTypeProblem(command.contentType);
+  if (problemOfType !== undefined) return problemOfType;
   const problemOfWriter = command.writer === undefined ? undefined : writerProblem(command.writer);
   if (problemOfWriter !== undefined) return problemOfWriter;
   const { ttlSeconds, expiresAtMs, value, touch } = command;
