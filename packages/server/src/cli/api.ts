@@ -136,7 +136,7 @@ export class KvorumApi {
 
   conflicts(page: {
     bucket?: string | undefined;
-    deletes?: boolean;
+    deletes?: boolean | undefined;
     limit?: number;
     cursor?: string | null;
   }): Promise<ConflictPage> {

@@ -14,7 +14,10 @@ export interface Shown {
 }
 
 /** Returns undefined if the context is invalid. */
-export function shownWith(context: string, { context: current, siblings }: Envelope): Shown | undefined {
+export function shownWith(
+  context: string,
+  { context: current, siblings }: Pick<Envelope, "context" | "siblings">,
+): Shown | undefined {
   if (context === current) return { siblings, isWhole: true };
   const seen = peekContext(nodeText, Buffer.from(context, "base64url"));
   if (seen === undefined) return undefined;

@@ -301,6 +301,7 @@ describe("resolve", () => {
 
   test("does nothing if there is one value, exits with 3 if there is none, and with 2 for contradicting options", async () => {
     fake.add("b", "one", "v");
+    fake.documents.set("/v1/conflicts/b/one", { context: null, siblings: [] });
     expect(await kvorum(["resolve", "b", "one", "--merge"])).toMatchObject({ exit: 0, out: "" });
     expect((await kvorum(["resolve", "b", "none", "--pick", "1"])).exit).toBe(3);
     expect((await kvorum(["resolve", "b", "one", "--pick", "1", "--merge"])).exit).toBe(2);

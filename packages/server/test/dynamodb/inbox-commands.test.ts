@@ -32,6 +32,39 @@ test("kvorum conflicts takes a table's name, and tells of items that were change
   for (const each of [TableName, other.TableName]) await doors.client().deleteTable({ TableName: each });
 });
 
+test("--pick takes either side of a change that raced a delete, whichever of them SDKs see", async () => {
+  const { TableName, bucket, Key, decide } = await inboxOf(doors);
+  const env = { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` };
+  const listed = async () =>
+    (
+      (await runCli(["conflicts", "--deletes", TableName, "--json"], { env })).json as {
+        conflicts: { context: string }[];
+      }
+    ).conflicts;
+  const run = (...way: readonly string[]) => runCli(["resolve", TableName, "ada", "--sort", "1", ...way], { env });
+  const pick = async (side: string) => run("--pick", side, "--context", (await listed())[0]?.context ?? "");
+  const item = async () => (await doors.client().getItem({ TableName, Key })).Item;
+  const { context } = (await (await decide({})).json()) as { context: string };
+  await decide({ a: N(1) }, context);
+  await doors.rest("POST", `/v1/conflicts/${bucket}/ada/resolve?sort=1`, { context, delete: true });
+  expect(await item()).toBeUndefined();
+  for (const { err } of [await run("--merge"), await pick("2")]) expect(err).toContain("--pick delete");
+  expect(await pick("1")).toMatchObject({ exit: 0, err: expect.stringContaining("2 became one") });
+  expect([await item(), await listed()]).toEqual([{ ...Key, a: N(1) }, []]);
+
+  const seen = ((await runCli(["get", bucket, "ada", "--sort", "1", "--json"], { env })).json as { context: string })
+    .context;
+  await doors.rest("POST", `/v1/conflicts/${bucket}/ada/resolve?sort=1`, { context: seen, delete: true });
+  await decide({ a: N(2) }, seen);
+  expect(await item()).toEqual({ ...Key, a: N(2) });
+  expect(await pick("delete")).toMatchObject({ exit: 0, err: expect.stringContaining("resolved: deleted") });
+  expect([await item(), await listed()]).toEqual([undefined, []]);
+  await decide({ a: N(3) });
+  const { out } = await runCli(["get", bucket, "ada", "--sort", "1", "--only-context"], { env });
+  expect(await run("--pick", "delete", "--context", out.trim())).toMatchObject({ exit: 2 });
+  await doors.client().deleteTable({ TableName });
+});
+
 test("the dialog names an item by its table also when it has saved a decision, or undone it", async () => {
   const { TableName, decide } = await inboxOf(doors);
   for (const state of [N(1), N(2)]) await decide({ state });
@@ -61,7 +94,7 @@ test.each([
     await doors.rest("POST", path + sort, { context: null, value: JSON.stringify({ ...Key, ...more }) });
   const run = (way: string, ...args: readonly string[]) =>
     runCli(["resolve", way, TableName, ...args], { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` } });
-  expect((await run("--pick=1", ...typed)).err).toContain(`conflicts ${TableName} --json gives`);
+  expect((await run("--pick=1", ...typed)).err).toContain(`conflicts --deletes ${TableName} --json gives`);
   expect(await run("--merge", ...typed)).toMatchObject({ exit: 0, err: expect.stringContaining("2 became one") });
   expect(await run("--undo", ...typed)).toMatchObject({ exit: 0, err: expect.stringContaining(`of ${TableName}/`) });
   const [missing, wrong] = "sk" in Key ? [["--sort", "AAE="], []] : [[], ["--sort", "1"]];

@@ -22,6 +22,10 @@ interface KeysOptions extends ClientOptions {
   readonly cursor?: string;
 }
 
+interface ConflictsOptions extends ClientOptions {
+  readonly deletes?: boolean;
+}
+
 export function addListCommands(program: Command, cli: Cli): void {
   addClientCommand(program, "keys", "list a bucket's keys, one a line, in no promised order")
     .argument("<bucket>")
@@ -34,7 +38,8 @@ export function addListCommands(program: Command, cli: Cli): void {
 
   addClientCommand(program, "conflicts", "list the keys with siblings that wait to be resolved")
     .argument("[bucket]")
-    .action((bucket: string | undefined, options: ClientOptions) =>
+    .option("--deletes", "also the keys whose one value has raced a delete")
+    .action((bucket: string | undefined, options: ConflictsOptions) =>
       cli.client(options, (api) => listConflicts(cli, api, bucket, options)),
     );
 }
@@ -65,16 +70,16 @@ async function listConflicts(
   cli: Cli,
   api: KvorumApi,
   named: string | undefined,
-  options: ClientOptions,
+  options: ConflictsOptions,
 ): Promise<void> {
   const bucket = named === undefined ? undefined : await bucketMeant(api, named);
-  const { json } = options;
+  const { json, deletes } = options;
   const walk = walkCommand(cli, named, options);
   const found: (ConflictPage["conflicts"][number] & Name)[] = [];
   let total: number;
   let cursor: string | null = null;
   do {
-    const page: ConflictPage = await api.conflicts({ bucket, limit: limits.listLimitDefault, cursor });
+    const page: ConflictPage = await api.conflicts({ bucket, deletes, limit: limits.listLimitDefault, cursor });
     found.push(...page.conflicts);
     ({ total, cursor } = page);
   } while (cursor !== null);
@@ -111,8 +116,9 @@ async function listConflicts(
     ...(isTerminal ? [] : ["resolve with"]),
   ];
   await cli.print(columns(cli.colours, head, rows));
-  cli.say(`${plural(found.length, "key")} with siblings; ${walk} goes through them`);
-  await tellOfDeletes(cli, api, bucket, walk);
+  const what = deletes === true ? "siblings, or a change that raced a delete" : "siblings";
+  cli.say(`${plural(found.length, "key")} with ${what}; ${walk} goes through them`);
+  if (deletes !== true) await tellOfDeletes(cli, api, bucket, walk);
 }
 
 /** A value that has raced a delete has no sibling, and waits in the inbox all the same. */

@@ -16,7 +16,7 @@ import { told } from "./data.js";
 
 interface ResolveOptions extends KeyOptions {
   readonly context?: string;
-  readonly pick?: number;
+  readonly pick?: number | "delete";
   readonly value?: string;
   readonly merge?: boolean;
   readonly prefer?: "newest";
@@ -34,8 +34,11 @@ export function addResolveCommand(program: Command, cli: Cli): void {
     .argument("[key]")
     .addOption(sortOption())
     .addOption(
-      new Option("--pick <n>", "keep sibling N, counted from 1 as get lists them")
-        .argParser(wholeNumber(1, 1_000_000))
+      new Option(
+        "--pick <n>",
+        "keep sibling N, counted from 1 as get lists them; delete: let a delete win that raced them",
+      )
+        .argParser((text) => (text === "delete" ? text : wholeNumber(1, 1_000_000)(text)))
         .conflicts(["value", "merge"]),
     )
     .addOption(new Option("--value <value>", "replace them all by this value").conflicts(["pick", "merge"]))
@@ -87,7 +90,7 @@ function refuseUnseen(cli: Cli, { table }: Name, { context, pick, value }: Resol
   if (context !== undefined || (pick === undefined && value === undefined) || cli.io.stdin.isTTY === true) return;
   const way = pick === undefined ? "--value" : "--pick";
   // `get` takes no table's name.
-  const source = table === undefined ? "get" : `conflicts ${table.name} --json`;
+  const source = table === undefined ? "get" : `conflicts --deletes ${table.name} --json`;
   throw usageError(
     `${way} needs the --context that kvorum ${source} gives with the versions: others may stand there by now`,
   );
@@ -108,20 +111,33 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
     return exitCodes.done;
   }
   const context = options.context ?? envelope.context ?? "";
-  const shown = await shownOf(cli, envelope, options);
-  const choice = await chosen(cli, { ...envelope, siblings: shown }, options);
+  const values = await shownOf(cli, envelope, options);
+  const [inbox, { contentType, prefer, pick, value }] = [new InboxApi(api), options];
+  const needsDeletes = pick === "delete" || (values.length === 1 && value === undefined);
+  const deletes = needsDeletes && envelope.version === undefined ? await racedDeletes(inbox, name, context) : [];
+  const shown = [...values, ...deletes];
+  const choice = await chosen(cli, { ...envelope, siblings: values }, deletes.length > 0, options);
   if (choice === "stands") {
     if (options.json === true) await cli.printJson({ context: envelope.context, siblings: envelope.siblings.length });
-    else cli.say("the key has one value: nothing to resolve");
+    else if (deletes.length === 0) cli.say("the key has one value: nothing to resolve");
+    else
+      cli.say("nothing was changed: the key's one value has raced a delete, so choose with --pick 1 or --pick delete");
     return exitCodes.done;
   }
-  const [inbox, { contentType, prefer }] = [new InboxApi(api), options];
   const stored = await (choice === "merge"
     ? inbox.merge(name, shown, context, prefer)
     : inbox.decide(name, { shown, context, choice, contentType, how: howOf(shown, options) }));
   if ("why" in stored) throw mergeRefused(name, stored);
-  await told(cli, options, `resolved: ${shown.length} became one`, stored);
+  if (pick === "delete") await told(cli, options, "resolved: deleted", stored, 0);
+  else await told(cli, options, `resolved: ${shown.length} became one`, stored);
   return exitCodes.done;
+}
+
+/** The deletes that `context` covers and that raced a value. Only the inbox shows them. */
+async function racedDeletes(inbox: InboxApi, name: Name, context: string): Promise<readonly SiblingView[]> {
+  const [conflict, { shownWith }] = await Promise.all([inbox.show(name), import("../shown.js")]);
+  const siblings = conflict.siblings.filter(({ deleted }) => deleted);
+  return shownWith(context, { ...conflict, siblings })?.siblings ?? [];
 }
 
 /** The person has not said how to resolve the conflict: the dialog of the inbox asks. */
@@ -132,6 +148,7 @@ function isDialog({ io }: Cli, { pick, value, merge, json }: ResolveOptions): bo
 /** For the history. */
 function howOf(shown: readonly SiblingView[], { pick }: ResolveOptions): string {
   if (pick === undefined) return "wrote a new value";
+  if (pick === "delete") return "took the delete";
   const { writer } = shown[pick - 1]?.origin ?? {};
   return writer === undefined ? `picked version ${pick}` : `took the version of ${writer}`;
 }
@@ -167,29 +184,38 @@ async function shownOf(cli: Cli, envelope: Envelope, options: ResolveOptions): P
   });
 }
 
-/** `stands`: there is only one value and no other was given, so nothing is written. */
-async function chosen(cli: Cli, envelope: Envelope, options: ResolveOptions): Promise<Choice | "merge" | "stands"> {
+/** `stands`: there is only one value and nothing else was chosen, so nothing is written. Deletes follow the values. */
+async function chosen(
+  cli: Cli,
+  envelope: Envelope,
+  hasDelete: boolean,
+  options: ResolveOptions,
+): Promise<Choice | "merge" | "stands"> {
   const { siblings } = envelope;
   const { pick, value, context } = options;
-  const picked = pick === undefined ? undefined : siblings[pick - 1];
-  if (pick !== undefined && picked === undefined) {
-    throw usageError(
-      `--pick ${pick}: there ${siblings.length === 1 ? "is 1 value" : `are ${siblings.length} siblings`}`,
-    );
+  if (pick === "delete" && !hasDelete) throw usageError("--pick delete: no delete has raced these versions");
+  if (typeof pick === "number" && pick > siblings.length) {
+    const there = siblings.length === 1 ? "is 1 value" : `are ${siblings.length} siblings`;
+    throw usageError(`--pick ${pick}: there ${there}${hasDelete ? ", and a delete: --pick delete" : ""}`);
   }
-  if (siblings.length === 1 && value === undefined) return "stands";
-  if (picked !== undefined || value !== undefined) {
-    const question = picked === undefined ? "Replace all of these?" : `Keep #${pick} and remove the others?`;
+  if (siblings.length === 1 && value === undefined && (pick === undefined || !hasDelete)) return "stands";
+  if (pick !== undefined || value !== undefined) {
     if (context === undefined) {
       const { confirmShown } = await import("../resolve-prompt.js");
-      if (!(await confirmShown(cli, envelope, question))) throw cancelled();
+      if (!(await confirmShown(cli, envelope, questionOf(options, hasDelete)))) throw cancelled();
     }
     return pick === undefined
       ? { kind: "value", value: value ?? "", encoding: "utf8" }
-      : { kind: "take", from: pick - 1 };
+      : { kind: "take", from: pick === "delete" ? siblings.length : pick - 1 };
   }
   if (options.merge === true) return "merge";
   throw usageError(`${siblings.length} siblings: say how with --pick N, --value V or --merge, or run it at a terminal`);
+}
+
+function questionOf({ pick }: ResolveOptions, hasDelete: boolean): string {
+  if (pick === undefined) return "Replace all of these?";
+  if (pick === "delete") return "Let the delete win, and remove what is shown?";
+  return hasDelete ? `Keep #${pick}, although another writer has deleted it?` : `Keep #${pick} and remove the others?`;
 }
 
 function cancelled(): CliError {
