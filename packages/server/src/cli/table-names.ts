@@ -1,4 +1,5 @@
 /** People know a table and its items by other names than those under which they are stored. */
+import { notOrderedText } from "@kvorum/core/checks";
 import { isName } from "../dynamodb/limits.js";
 import type { KvorumApi } from "./api.js";
 import type { Cli } from "./cli.js";
@@ -74,15 +75,21 @@ export async function hintingAtTable(
 ): Promise<ExitCode | void> {
   const ask = (): Promise<string | undefined> => bucketOfTable(api, name).catch(() => undefined);
   const asked = cli.io.stderr.isTTY === true ? ask() : undefined;
-  const hint = async (): Promise<void> => {
-    if ((await (asked ?? ask())) === undefined) return;
+  const hint = async (): Promise<boolean> => {
+    if ((await (asked ?? ask())) === undefined) return false;
     cli.say(
       `${name} is a table, but this command uses a bucket of that name: for the table's items, use DynamoDB's API, or ${cli.command("import")} and export with --table`,
     );
+    return true;
   };
   const end = await work().catch(async (error: unknown) => {
-    if (error instanceof CliError && [400, 404].includes(error.problem.status ?? 0)) await hint();
-    throw error;
+    if (!(error instanceof CliError) || ![400, 404].includes(error.problem.status ?? 0) || !(await hint())) throw error;
+    // The node advises to make the bucket ordered, which would not lead to the table's items.
+    const detail = error.problem.detail.replace(
+      notOrderedText(name),
+      `the bucket ${name} is not ordered, so it takes no --sort`,
+    );
+    throw new CliError(error.exit, { ...error.problem, detail });
   });
   if (asked !== undefined || end === "missed" || end === exitCodes.notFound) await hint();
   return end === "missed" ? exitCodes.done : end;

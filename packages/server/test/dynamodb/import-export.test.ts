@@ -128,8 +128,11 @@ it("hints at the table when a command about one key misses or runs at a terminal
   const exits = { "get a": 3, "get a --json": 3, "get a --sort s": 2, "put a 1 --sort s": 2, "delete a": 0 };
   for (const [line, exit] of Object.entries(exits)) {
     const [command = "", ...more] = line.split(" ");
-    expect(await kvorum(command, name, ...more), line).toMatchObject({ exit, err });
-    expect((await kvorum(command, "plain", ...more)).err, line).not.toContain("table");
+    const [table, plain] = [await kvorum(command, name, ...more), await kvorum(command, "plain", ...more)];
+    expect(table, line).toMatchObject({ exit, err });
+    expect(table.err, line).not.toContain("--ordered");
+    expect(plain.err, line).not.toContain("table");
+    expect(plain.err.includes("--ordered"), line).toBe(more.includes("--sort"));
   }
   const atTerminal = { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` }, terminal: true };
   for (const command of ["put", "patch"])
