@@ -1,4 +1,5 @@
 /** The conflicts of an available table in the inbox: they have readable names, and a decision leaves a valid item (I407). */
+import type { BucketCount, Outcome } from "@kvorum/core";
 import { describe, expect, test } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { keyText } from "../../src/dynamodb/values/keys.js";
@@ -29,6 +30,23 @@ test("over HTTP, a table and the items in its conflicts have their own names, an
   expect(await json("GET", "/v1/conflicts")).toMatchObject({ conflicts: [{ table, siblings: 2 }] });
   expect(await json("POST", "/v1/resolutions", { rule: "merge" })).toMatchObject({ results: [{ table }], resolved: 1 });
   expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, a: N(1), b: N(2) });
+});
+
+test("a table's count leaves out an item whose delete has won against a change", async () => {
+  const tables = new VirtualTables();
+  const { cluster } = tables;
+  tables.define("carts", { isAvailable: true });
+  for (const pk of ["gone", "stays"]) await tables.call("UpdateItem", adding("carts", pk));
+  cluster.timeline.run(1_000);
+  for (const other of ["n2", "n3"]) cluster.cut("n1", other);
+  await tables.call("DeleteItem", at("carts", "stays"), { at: "n2" });
+  for (const pk of ["gone", "stays"]) await tables.call("UpdateItem", adding("carts", pk));
+  await tables.call("DeleteItem", at("carts", "gone"), { at: "n2" });
+  for (const other of ["n2", "n3"]) cluster.heal("n1", other);
+  cluster.timeline.run(20_000);
+  expect(await tables.call("Scan", { TableName: "carts" })).toMatchObject({ Items: [{ pk: S("stays") }] });
+  const counted = cluster.wait<Outcome<readonly BucketCount[]>>((done) => cluster.node("n1").listBuckets(1_000, done));
+  expect(counted).toMatchObject({ value: [{ total: 1 }] });
 });
 
 test("a decision that removes the value of an attribute removes the attribute", async () => {

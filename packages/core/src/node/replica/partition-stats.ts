@@ -5,7 +5,7 @@
 import type { Primitives } from "../../base/primitives.js";
 import { high32 } from "../../base/bytes.js";
 import { BucketNames, allCountedAs, countsItems, countedAs, type KeyId } from "../../base/key-id.js";
-import { SYSTEM_BUCKET } from "../../base/names.js";
+import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
 import { expiryOf, LiveKeys, NO_VALUE, type ExpiryTime } from "../../replication/live-keys.js";
 import type { ConflictReason, ContentKind } from "../../versions/reading/conflict.js";
 import type { LiveHeader } from "../../versions/state-codec.js";
@@ -218,11 +218,15 @@ export class PartitionStats {
     return total;
   }
 
-  /** Each kind of key is under a name of its own (`countedAs`). */
+  /** Each kind of key is under a name of its own (`countedAs`). A table has no item whose newest version is a delete. */
   liveByBucket(owned: (partition: number) => boolean, nowMs: number): Map<string, number> {
     const totals = new Map<string, number>();
-    for (const [, { lives }] of this.#owned(owned)) {
-      for (const [name, bucket] of lives) totals.set(name, (totals.get(name) ?? 0) + bucket.liveAt(nowMs));
+    const add = (name: string, keys: number): unknown => totals.set(name, (totals.get(name) ?? 0) + keys);
+    for (const [, { lives, conflicts }] of this.#owned(owned)) {
+      for (const [name, bucket] of lives) add(name, bucket.liveAt(nowMs));
+      for (const { id, versions } of conflicts.values())
+        if (versions.at(-1)?.deleted === true && isTableBucket(this.#buckets.of(id)))
+          add(this.#buckets.countedAs(id), -1);
     }
     for (const bucket of this.hidden) for (const name of allCountedAs(bucket)) totals.delete(name);
     return totals;
