@@ -48,9 +48,7 @@ export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: re
     checkKeyIn(table.key, decodeItem(value));
     checkIndexKeys([...table.localIndexes, ...table.globalIndexes], newIn(decodeItem(value), shown), "put");
   } catch (error) {
-    // Amazon's texts about the form name the tokens of its parser.
-    const isOfContent = error instanceof DynamoError && error.type !== "SerializationException";
-    throw refusal(isOfContent ? error.message : 'items are JSON such as {"name":{"S":"Ada"},"age":{"N":"36"}}');
+    throw refusal(reasonOf(error));
   }
   const item = decodeItem(value);
   const { key, sort } = namesOfKey(table.key, item);
@@ -58,6 +56,22 @@ export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: re
   if (itemSize(item) > ITEM_BYTES_MAX) throw refusal(`an item has at most ${ITEM_BYTES_MAX} bytes`);
   // An item expires by its table's attribute only.
   return { value, contentType: ITEM_TYPE, context: write.context, ttlSeconds: 0, isOfTable: true };
+}
+
+/** Why no table can have these attributes; undefined if one can. */
+export function attributesProblem(json: string): string | undefined {
+  try {
+    canonicalItemBytes(Buffer.from(json));
+    return undefined;
+  } catch (error) {
+    return reasonOf(error);
+  }
+}
+
+function reasonOf(error: unknown): string {
+  // Amazon's texts about the form name the tokens of its parser.
+  const isOfContent = error instanceof DynamoError && error.type !== "SerializationException";
+  return isOfContent ? error.message : 'items are JSON such as {"name":{"S":"Ada"},"age":{"N":"36"}}';
 }
 
 /** The attributes whose values no version has. The others may be older than an index that they do not fit. */

@@ -65,6 +65,20 @@ test("--pick takes either side of a change that raced a delete, whichever of the
   await doors.client().deleteTable({ TableName });
 });
 
+test("the dialog refuses at once a value that no attribute can have, and asks again", async () => {
+  const { TableName, Key, decide } = await inboxOf(doors);
+  for (const n of [1, 2]) await decide({ a: N(n), b: N(n) });
+  const stdin = Object.assign(Readable.from(['m\n= 5\n= "five"\n= "5"\nB\n\n\n']), { isTTY: true });
+  const env = { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` };
+  const { err } = await runCli(["resolve", TableName], { env, stdin });
+  expect(err.match(/An item can't have that: .*/g)).toEqual([
+    expect.stringContaining('{"N":"36"}'),
+    expect.stringContaining("five"),
+  ]);
+  expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, a: N(5), b: N(2) });
+  await doors.client().deleteTable({ TableName });
+});
+
 test("the dialog names an item by its table also when it has saved a decision, or undone it", async () => {
   const { TableName, decide } = await inboxOf(doors);
   for (const state of [N(1), N(2)]) await decide({ state });

@@ -1,5 +1,6 @@
 /** The ways in which a person comes from a merge to a result: by answering its questions, and in an editor. */
 import {
+  assembled,
   draftOf,
   resultOfDraft,
   choiceOfPicks,
@@ -8,6 +9,8 @@ import {
   type PartPick,
   type Row,
 } from "@kvorum/core/checks";
+import { attributesProblem } from "../../inbox/table-items.js";
+import { printable } from "../output.js";
 import type { Answers } from "./answers.js";
 import { edited } from "./editor.js";
 import type { MergeDisplay } from "./merge-display.js";
@@ -26,6 +29,8 @@ export class Deciding {
   constructor(
     readonly display: MergeDisplay,
     readonly answers: Answers,
+    /** Whether the value is an item of a table. */
+    readonly isItem: boolean,
   ) {}
 
   /** The change that an answer such as `3` names. */
@@ -62,22 +67,37 @@ export class Deciding {
     for (let text = draft; ;) {
       text = await answers.aside(() => edited(text, merge.kind === "json" ? ".json" : ".txt", answers.io.env));
       const result = resultOfDraft(text, merge, versions);
+      const why = result.ok ? this.#itemProblem("text" in result.choice ? result.choice.text : undefined) : result.why;
       // Leaving the editor without saving must not count as a decision.
-      if (result.ok && text === draft) {
+      if (why === undefined && text === draft) {
         const answer = await answers.ask("The file is unchanged.\nEnter saves the result as it is · q back > ");
         if (answer !== "") return undefined;
       }
-      if (result.ok) return { choice: result.choice, how: "edited the result" };
-      if ((await answers.ask(`${result.why}.\nEnter opens it again · q back > `)) !== "") return undefined;
+      if (result.ok && why === undefined) return { choice: result.choice, how: "edited the result" };
+      if ((await answers.ask(`${why}.\nEnter opens it again · q back > `)) !== "") return undefined;
     }
   }
 
   async #ask(row: Row, place: string): Promise<boolean> {
     const { display, answers } = this;
     answers.io.stderr.write(`\n${display.change(row)}\n`);
-    const pick = await askPick(answers, row.part, { kind: display.merge.kind, place });
+    const problemOf = (json: string): string | undefined => this.#itemProblem(this.#withOnly(row, json));
+    const pick = await askPick(answers, row.part, { kind: display.merge.kind, place, problemOf });
     if (pick !== undefined) this.#picks.set(row.part.id, pick);
     return pick !== undefined;
+  }
+
+  /** The result without the other changes, which may not be decided yet. */
+  #withOnly(row: Row, value: string): string {
+    const { changes, merge } = this.display;
+    const picks = new Map(changes.map((each) => [each.part.id, { value: each === row ? value : null }]));
+    return assembled(merge.root, picks) ?? "";
+  }
+
+  /** Without `json`, a stored version was taken as it is. */
+  #itemProblem(json: string | undefined): string | undefined {
+    const why = this.isItem && json !== undefined ? attributesProblem(json) : undefined;
+    return why && `An item can't have that: ${printable(why)}`;
   }
 
   #chosen(): Chosen | undefined {

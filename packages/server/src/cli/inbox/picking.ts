@@ -3,11 +3,19 @@ import { jsonProblem, letterOf, laidOut, type MergeView, type Part, type PartPic
 import type { Answers } from "./answers.js";
 import { versionNamed } from "./letters.js";
 
-/** Undefined if the person enters `q` or gives no answer. `place`: such as `1 of 3: `. */
+interface Asked {
+  readonly kind: MergeView["kind"];
+  /** Such as `1 of 3: `. */
+  readonly place: string;
+  /** Why the part can't have this JSON. */
+  readonly problemOf: (json: string) => string | undefined;
+}
+
+/** Undefined if the person enters `q` or gives no answer. */
 export async function askPick(
   answers: Answers,
   part: Part,
-  { kind, place }: { readonly kind: MergeView["kind"]; readonly place: string },
+  { kind, place, problemOf }: Asked,
 ): Promise<PartPick | undefined> {
   const { values, ancestor } = part;
   const both = together(part, kind);
@@ -28,8 +36,10 @@ export async function askPick(
     if (!answer.startsWith("=")) continue;
     const typed = answer.replace(/^= ?/, "");
     if (kind === "text") return { value: values.every(isEnded) ? `${typed}\n` : typed };
-    if (jsonProblem(typed) === undefined) return { value: laidOut(typed, "") };
-    answers.io.stderr.write(`  That is not JSON. A text needs quotation marks: = "paid"\n`);
+    const why =
+      jsonProblem(typed) === undefined ? problemOf(typed) : 'That is not JSON. A text needs quotation marks: = "paid"';
+    if (why === undefined) return { value: laidOut(typed, "") };
+    answers.io.stderr.write(`  ${why}\n`);
   }
 }
 

@@ -124,7 +124,7 @@ class Walk {
 
   async #ask(conflict: Conflict, display: MergeDisplay | undefined): Promise<Step> {
     const { siblings } = conflict;
-    const deciding = display && new Deciding(display, this.answers);
+    const deciding = display && new Deciding(display, this.answers, conflict.table !== undefined);
     const ways = [
       ...(display === undefined ? [] : waysToMerge(display)),
       `${siblings.map((_, at) => letterOf(at)).join(", ")} take it whole`,
