@@ -71,8 +71,12 @@ describe("the README's first minute", () => {
       expect(dev.lines[i]).toContain(`dynamodb http://127.0.0.1:${base + 10 * i + 2}`);
     }
     expect(dev.words.join("")).toContain(tmpdir());
-    expect(dev.words.join("")).toContain(`console http://127.0.0.1:${base}/console`);
     expect(dev.words.join("")).not.toMatch(/ info /);
+  });
+
+  it("dev prints an address at which the console opens", async () => {
+    const page = await fetch(/console (http\S+)/.exec(dev.words.join(""))?.[1] ?? "");
+    expect([page.status, page.headers.get("content-type")]).toEqual([200, expect.stringContaining("text/html")]);
   });
 
   /** A program with the ports of this test. */

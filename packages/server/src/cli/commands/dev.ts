@@ -216,7 +216,7 @@ async function watch(cli: Cli, nodes: readonly ChildNode[], { data, stop, again 
     ({ plan, pid }) => `${plan.name} http://${plan.http} peer ${plan.peer} dynamodb http://${plan.dynamodb} pid ${pid}`,
   );
   await cli.print(`${lines.join("\n")}\n`);
-  cli.say(`console http://${addresses[0]?.http}/console`);
+  cli.say(`console http://${addresses[0]?.http}/`);
   const token = join(data, ADMIN_TOKEN);
   if (existsSync(token))
     cli.say(`sign in with ${cli.command("login")} --url http://${addresses[0]?.http} < ${quoted(token)}`);
