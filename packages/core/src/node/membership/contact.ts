@@ -75,6 +75,11 @@ export class Contact {
     });
   }
 
+  /** Call this in the other rounds. A founder that was alone for long must give its first joiner time to be heard. */
+  notIsolated(): void {
+    this.#tellIsolationAtMs = this.#options.clock.monotonicMs() + ISOLATED_MS;
+  }
+
   /** Call this once in each round, as long as no other member was heard. */
   stillIsolated(): void {
     const nowMs = this.#options.clock.monotonicMs();

@@ -358,6 +358,7 @@ export class Membership {
     this.#liveness.wasLate(lateMs);
     onRound(lateMs);
     if (this.isIsolated) this.#contact.stillIsolated();
+    else this.#contact.notIsolated();
     this.#countClocks();
     this.#clockReport.look();
     const backlogFact = this.#backlogReport.due(backlog());

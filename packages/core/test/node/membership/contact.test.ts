@@ -30,3 +30,16 @@ it("a cluster's only member is settled at once, and not reported as isolated", (
   const cluster = TestCluster.of(1);
   expect(cluster.node("n1").cluster()).toMatchObject({ isolated: false, settled: true });
 });
+
+it("a founder that was alone for long gives its first joiner time to be heard", () => {
+  const cluster = TestCluster.of(1);
+  const isWarned = (): boolean => cluster.log.some((line) => line.includes("n1 warn this node reaches no member"));
+  cluster.timeline.run(15_000);
+  cluster.start("n2");
+  cluster.timeline.until(() => cluster.node("n1").cluster().isolated, 5_000, "n1 has admitted n2", 1);
+  cluster.kill("n2");
+  cluster.timeline.run(5_000);
+  expect(isWarned()).toBe(false);
+  cluster.timeline.run(6_000);
+  expect(isWarned()).toBe(true);
+});
