@@ -114,7 +114,7 @@ export const settings = {
   },
   drain: {
     argument: interval,
-    help: "on SIGTERM, go on answering until no request has come for this long: load balancers see that the node is not ready, and each answer closes its connection",
+    help: "on SIGTERM and at the end of a leave, go on answering until no request has come for this long: load balancers see that the node is not ready, and each answer closes its connection",
     fallback: "0s",
   },
   "log-format": { argument: "<format>", help: "text, or json for programs that collect logs", fallback: "text" },

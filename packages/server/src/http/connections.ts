@@ -35,10 +35,10 @@ export class Connections {
   requests = 0;
   #isStopping = false;
   /**
-   * True when the node will stop soon. Requests are still answered, but each answer closes its connection, so that its
-   * client opens the next one to another node.
+   * For how many reasons the node will stop soon. Requests are still answered, but each answer closes its connection, so
+   * that its client opens the next one to another node.
    */
-  #isLeaving = false;
+  #reasonsToLeave = 0;
   /** When the last request of a client came. Health checks and metrics do not count. */
   askedAtMs = 0;
 
@@ -55,7 +55,7 @@ export class Connections {
 
   /** True when the node will stop soon. */
   get isLeaving(): boolean {
-    return this.#isLeaving;
+    return this.#reasonsToLeave > 0;
   }
 
   get bytes(): number {
@@ -82,16 +82,17 @@ export class Connections {
 
   /**
    * Lets clients go to other nodes. Resolves when no request has come for `quietMs`, or after {@link LEAVING_MAX} times
-   * as long.
+   * as long. `takenBack` undoes this call, also after that.
    */
-  leave(quietMs: number): Promise<void> {
-    this.#isLeaving = true;
+  leave(quietMs: number, takenBack?: AbortSignal): Promise<void> {
+    this.#reasonsToLeave++;
+    takenBack?.addEventListener("abort", () => this.#reasonsToLeave--);
     const beganMs = this.#clock.monotonicMs();
     return new Promise((resolve) => {
       const look = (): void => {
         const nowMs = this.#clock.monotonicMs();
         const isQuiet = nowMs - Math.max(beganMs, this.askedAtMs) >= quietMs;
-        if (isQuiet || nowMs - beganMs >= quietMs * LEAVING_MAX) resolve();
+        if (isQuiet || nowMs - beganMs >= quietMs * LEAVING_MAX || takenBack?.aborted === true) resolve();
         else this.#clock.after(POLL_MS, look);
       };
       look();

@@ -81,10 +81,10 @@ export class HttpServer {
 
   /**
    * Announces that the node will stop soon: it is not ready any more, but still answers. Resolves when no client has sent
-   * a request for `quietMs`, or after a multiple of that time.
+   * a request for `quietMs`, or after a multiple of that time. `takenBack` undoes the announcement.
    */
-  leave(quietMs: number): Promise<void> {
-    return this.context.connections.leave(quietMs);
+  leave(quietMs: number, takenBack?: AbortSignal): Promise<void> {
+    return this.context.connections.leave(quietMs, takenBack);
   }
 
   /** Refuses new requests, waits for running ones, then closes all connections. */

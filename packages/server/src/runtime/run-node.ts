@@ -149,6 +149,13 @@ async function startOn(
   const usage = watchUsage(folder.path, stats && (() => stats().diskBytes));
   const watches = [folderWatch.end, watchDescriptors(faults), usage.end];
   const catalogue = new Catalogue();
+  let hasDeparted = false;
+  const dismissClients = (done: () => void): (() => void) => {
+    log("info", "leaving as soon as clients have gone to other nodes", {});
+    const stay = new AbortController();
+    void server.leave(config.drainMs, stay.signal).then(done);
+    return () => stay.abort();
+  };
   const starter = new Starter({
     ...{ primitives, storage, network, log, faults, clock: systemClock, name: config.name },
     functions: tableFunctions,
@@ -180,7 +187,11 @@ async function startOn(
       const send = (gone: boolean): void => (gone ? onGone() : fatal.send(errorOf(kind, reason, folder.path)));
       void folderWatch.isGone().then(send);
     },
-    onDeparted: () => void markLeft(folder.path, log).then(() => departed.send("departed")),
+    dismissClients: config.drainMs > 0 ? dismissClients : undefined,
+    onDeparted: () => {
+      hasDeparted = true;
+      void markLeft(folder.path, log).then(() => departed.send("departed"));
+    },
   });
   const server = new HttpServer({
     ...{ clock: systemClock, metrics, log, faults, logsRequests: config.logLevel === "debug" },
@@ -208,7 +219,7 @@ async function startOn(
     if (isStarted) log("info", "stopped");
   };
   const stop = async (): Promise<void> => {
-    if (config.drainMs > 0) {
+    if (config.drainMs > 0 && !hasDeparted) {
       log("info", "stopping as soon as clients have gone to other nodes", {});
       await server.leave(config.drainMs);
     }

@@ -55,7 +55,7 @@ export async function openDoor(
   const rest = createRestDoor(server.context, { node, primitives: testPrimitives, ...more });
   const { port } = await server.listen(rest, "127.0.0.1", at);
   const door: Harness["door"] = {
-    leave: (quietMs) => server.leave(quietMs),
+    leave: (quietMs, takenBack) => server.leave(quietMs, takenBack),
     close() {
       rest.close();
       return server.close();

@@ -25,6 +25,21 @@ test("/health/live says that the process answers, /health/ready that it accepts 
   door.node.isReady = true;
 });
 
+test("a node is ready again when its leave is taken back, unless it is about to stop too", async () => {
+  const own = await openDoor();
+  onTestFinished(() => own.door.close());
+  const readiness = async (): Promise<number> => (await own.ask("GET", "/health/ready")).status;
+  const [first, second] = [new AbortController(), new AbortController()];
+  const waiting = own.door.leave(3_600_000, first.signal);
+  expect(await readiness()).toBe(503);
+  first.abort();
+  await waiting;
+  expect(await readiness()).toBe(200);
+  await Promise.all([own.door.leave(1, second.signal), own.door.leave(1)]);
+  second.abort();
+  expect(await readiness()).toBe(503);
+});
+
 test("I445: settings and tables are looked up when the node has caught up", async () => {
   let bucket = "old";
   const catalogue = { find: () => ({ bucket }) as Table, ofBucket: () => undefined };

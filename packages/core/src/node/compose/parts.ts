@@ -36,7 +36,7 @@ import { Placements } from "../membership/placements.js";
 import { StateFormat } from "../membership/state-format.js";
 import { refusals } from "../membership/refusals.js";
 import type { Checkpoints } from "../rebalancing/checkpoints.js";
-import { Departure } from "../rebalancing/departure.js";
+import { Departure, type DismissClients } from "../rebalancing/departure.js";
 import { Rebalancing } from "../rebalancing/rebalancing.js";
 import { Actors, type BootRecord } from "../replica/actors.js";
 import type { BucketTags } from "../replica/bucket-tags.js";
@@ -84,6 +84,7 @@ export interface NodeOptions {
   /** The hints that are on disk. */
   readonly hints: readonly QueuedHint[];
   readonly notes: FoundNotes;
+  readonly dismissClients: DismissClients | undefined;
   /** Called when the node has left the cluster, so that the process may end. */
   readonly onDeparted: () => void;
   /** Called when the node cannot continue. `reason` is text for people. */
@@ -360,6 +361,7 @@ export class NodeParts {
       hints,
       handoff: this.handoff,
       rebalancing: this.rebalancing,
+      dismissClients: options.dismissClients,
       onDeparted: options.onDeparted,
       onLeftBefore: () => this.end("identity", memberTable.refusalOf(self, identity.instance) ?? ""),
     });

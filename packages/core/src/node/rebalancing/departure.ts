@@ -1,7 +1,7 @@
 /**
  * Ends a member that was asked to leave (decision 20). When it owns no partition and has no hints, and all members know
- * that, it records its own removal. It waits until the others have learned of it, then ends its process. If the process
- * ends earlier, its next start tells the others: otherwise they would wait for this member forever.
+ * that, it lets its clients go and records its own removal. It waits until the others have learned of it, then ends its
+ * process. If the process ends earlier, its next start tells the others: otherwise they would wait for this member forever.
  */
 
 import type { Environment } from "../environment.js";
@@ -17,12 +17,19 @@ const LOOK_MS = 100;
  */
 const FAREWELL_MS = 5_000;
 
+/**
+ * Sends clients to other members, and calls `done` when they have gone. The result is called if the member stays after
+ * all, before or after `done`.
+ */
+export type DismissClients = (done: () => void) => () => void;
+
 export interface DepartureOptions {
   readonly environment: Environment;
   readonly membership: Membership;
   readonly hints: Hints;
   readonly handoff: Handoff;
   readonly rebalancing: Rebalancing;
+  readonly dismissClients: DismissClients | undefined;
   /** Called when this member has left, so that the process may end. */
   readonly onDeparted: () => void;
   /**
@@ -31,10 +38,16 @@ export interface DepartureOptions {
   readonly onLeftBefore: () => void;
 }
 
+interface Dismissal {
+  isDone: boolean;
+  takeBack?: () => void;
+}
+
 export class Departure {
   readonly #options: DepartureOptions;
   #cancel: (() => void) | undefined;
   #state: "staying" | "leaving" | "removed" | "gone" = "staying";
+  #dismissal: Dismissal | undefined;
   /** Whether the removal is on this node's disk. */
   #isWritten = false;
   /** From this time on, it is enough if one other member knows of the removal. */
@@ -64,6 +77,8 @@ export class Departure {
     this.#state = isLeaving ? "leaving" : "staying";
     handoff.isUrgent = isLeaving;
     this.#cancel?.();
+    this.#dismissal?.takeBack?.();
+    this.#dismissal = undefined;
     if (isLeaving) this.#look();
   }
 
@@ -90,7 +105,7 @@ export class Departure {
 
   #look(): void {
     if (this.#stopped) return;
-    if (this.#state === "leaving" && this.#isEmpty()) this.#remove();
+    if (this.#state === "leaving" && this.#isEmpty() && this.#haveClientsGone()) this.#remove();
     if (this.#state === "removed" && this.#isWritten && this.#isKnown()) return this.#depart();
     this.#cancel = this.#options.environment.clock.after(LOOK_MS, () => this.#look());
   }
@@ -98,6 +113,16 @@ export class Departure {
   #isEmpty(): boolean {
     const { membership, hints, rebalancing } = this.#options;
     return rebalancing.isEmpty && membership.allKnowAssignments() && hints.isEmpty;
+  }
+
+  /** The first call dismisses them. That must come before the removal, from which on most requests are refused. */
+  #haveClientsGone(): boolean {
+    const { dismissClients } = this.#options;
+    if (dismissClients === undefined) return true;
+    if (this.#dismissal !== undefined) return this.#dismissal.isDone;
+    const dismissal: Dismissal = (this.#dismissal = { isDone: false });
+    dismissal.takeBack = dismissClients(() => void (dismissal.isDone = true));
+    return dismissal.isDone;
   }
 
   #remove(): void {

@@ -13,6 +13,7 @@ import type { AdvertisedAddresses, NodeSettings } from "../api/settings.js";
 import type { RecorderOf } from "../api/streams.js";
 import type { Log } from "../environment.js";
 import type { Node } from "../node.js";
+import type { DismissClients } from "../rebalancing/departure.js";
 
 /** How a node proves who it is, and whether its cluster asks others to. */
 export interface AccessOptions {
@@ -59,6 +60,8 @@ export interface StartOptions {
    * part in the cluster.
    */
   readonly onNode: (node: Node, begin: (whereabouts: AdvertisedAddresses) => void) => void;
+  /** Called when a leaving node has handed over its data. It serves requests until its clients have gone. */
+  readonly dismissClients?: DismissClients | undefined;
   /** Called when the node has left the cluster on request, and the other members have its data. */
   readonly onDeparted?: () => void;
   /**

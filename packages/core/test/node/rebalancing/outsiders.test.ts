@@ -50,6 +50,40 @@ describe("an assignment that names an owner which never joined", () => {
 });
 
 describe("a member that leaves", () => {
+  it("serves until its clients have gone, and calls them back if it stays", () => {
+    const cluster = new TestCluster(1);
+    const dismissals: { done: () => void; isTakenBack: boolean }[] = [];
+    cluster.more = {
+      dismissClients(done) {
+        const dismissal = { done, isTakenBack: false };
+        dismissals.push(dismissal);
+        return () => void (dismissal.isTakenBack = true);
+      },
+    };
+    for (const name of ["n1", "n2"]) cluster.start(name);
+    cluster.settle();
+    const leaveUntilEmpty = (count: number): void => {
+      cluster.wait((done) => cluster.node("n1").leave("n2", done));
+      cluster.timeline.until(() => dismissals.length === count, 60_000, "n2 dismisses its clients", 10);
+    };
+    const expectToServe = (): void => {
+      cluster.timeline.run(2_000);
+      expect(cluster.node("n1").membership.memberTable.isMember("n2")).toBe(true);
+      expect(cluster.wait((done) => cluster.node("n2").listBuckets(1_000, done))).toMatchObject({ ok: true });
+    };
+    leaveUntilEmpty(1);
+    expectToServe();
+    cluster.wait((done) => cluster.node("n1").cancelLeave("n2", done));
+    cluster.settle();
+    leaveUntilEmpty(2);
+    // The end of the first dismissal says nothing about the clients that have come back.
+    dismissals[0]?.done();
+    expectToServe();
+    dismissals[1]?.done();
+    cluster.timeline.until(() => cluster.member("n2").departed === true, 10_000, "n2 has left", 10);
+    expect(dismissals.map(({ isTakenBack }) => isTakenBack)).toEqual([true, false]);
+  });
+
   it("waits only for the members to which its partitions go", () => {
     const cluster = clusterOf(10);
     const change = { change: "leave", name: "n10" } as const;
