@@ -19,7 +19,7 @@ function nodeAt(url: string): string {
   const whole = url.includes("://") ? url : `http://${url}`;
   if (!URL.canParse(whole)) return url;
   const { protocol, host, pathname } = new URL(whole);
-  return `${protocol}//${host.replace(/^localhost\b(?![.-])/, "127.0.0.1")}${pathname.replace(/(\/v1|\/console)?\/*$/, "")}`;
+  return `${protocol}//${host.replace(/^localhost\b(?![.-])/, "127.0.0.1")}${pathname.replace(/(\/v1)?\/*$/, "")}`;
 }
 
 /**
