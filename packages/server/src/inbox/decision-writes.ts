@@ -39,14 +39,15 @@ export function isWrittenBy(keys: NodeKeys, name: Name, writes: readonly string[
  * others count also if they have expired since, so that each keeps its place.
  * @throws NodeFailure if the context is invalid
  */
-export function shownIn(keys: NodeKeys, state: KeyState, context: Uint8Array): readonly Sibling[] {
+export function shownIn(keys: NodeKeys, bucket: string, state: KeyState, context: Uint8Array): readonly Sibling[] {
   if (context.length === 0) return [];
   const seen = peekContext(keys.primitives.text, context);
   if (seen === undefined) {
     const detail = "the context is not one that a read of this key gave; read it again";
     throw new NodeFailure({ code: "bad-context", detail, effect: "none" });
   }
-  return conflictStory({ ...state, siblings: state.siblings.filter(({ dot }) => seen.vector.covers(dot)) }, 0).versions;
+  const siblings = state.siblings.filter(({ dot }) => seen.vector.covers(dot));
+  return conflictStory(bucket, { ...state, siblings }, 0).versions;
 }
 
 export function shownVersion({ value, contentType, expiresAtMs, deleted }: Sibling): ShownVersion {

@@ -60,7 +60,7 @@ export async function withQuestions(
   mayRead: (bucket: string) => boolean,
 ): Promise<InboxPage> {
   const count = async (name: Name): Promise<number | null> => {
-    const { versions } = conflictStory((await keys.read(name)).state, keys.nowMs());
+    const { versions } = conflictStory(name.bucket, (await keys.read(name)).state, keys.nowMs());
     if (versions.some(({ value }) => value.length > LISTED_BYTES_MAX)) return null;
     return mergeView(mergerOf(keys, name.bucket), await asFirstWritten(keys, name, versions))?.questions ?? null;
   };
@@ -102,10 +102,10 @@ export async function showConflict(keys: NodeKeys, name: Name): Promise<ShownCon
     unless(readRecord(keys, name), undefined),
     unless(readNotes(keys), {} as Notes),
   ]);
-  const story = conflictStory(state, keys.nowMs());
+  const story = conflictStory(name.bucket, state, keys.nowMs());
   const originals = await unless(restoredFrom(keys, name, record, story.versions), undefined);
   // If an undo has restored all versions, they are shown with their original writers, times, reason and merge.
-  const shown = originals === undefined ? story : storyOf(originals, keys.nowMs());
+  const shown = originals === undefined ? story : storyOf(name.bucket, originals, keys.nowMs());
   const kind = contentKindOf(live(state, keys.nowMs()), keys.primitives.text);
   return {
     context,
@@ -118,10 +118,10 @@ export async function showConflict(keys: NodeKeys, name: Name): Promise<ShownCon
   };
 }
 
-function storyOf(siblings: readonly Sibling[], nowMs: number): ConflictStory {
+function storyOf(bucket: string, siblings: readonly Sibling[], nowMs: number): ConflictStory {
   const [first = EMPTY_STATE, ...others] = siblings.map((sibling) => ({ siblings: [sibling], vector: sibling.clock }));
   const vector = others.reduce((seen, each) => seen.union(each.vector), first.vector);
-  return conflictStory({ siblings, vector }, nowMs);
+  return conflictStory(bucket, { siblings, vector }, nowMs);
 }
 
 /** If the notes and the history can't be read, the versions are still shown and can be resolved. */

@@ -58,7 +58,7 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
       `the bucket ${name.bucket} is consistent, so its keys have no conflicts to resolve: write the value instead`,
     );
   const found = await keys.read(name);
-  const shown = shownIn(keys, found.state, seen);
+  const shown = shownIn(keys, name.bucket, found.state, seen);
   const { result } = decision;
   const chosen = "merge" in result ? await merged(keys, name, result.merge, shown) : result;
   const asked = { ...writeOf(keys, chosen, seen, shown), context: seen };

@@ -33,7 +33,7 @@ export async function undo(keys: NodeKeys, name: Name, id: string, by: string | 
   if (known.resolutions[0]?.id !== id) throw new ChangedSince(RESOLVED_AGAIN);
   const before = await stateBefore(keys, known);
   if (before === undefined) throw new UnknownResolution();
-  const writes = writesThatRestore(id, asRestored(keys, name, replacedVersions(keys, known, before)));
+  const writes = writesThatRestore(id, asRestored(keys, name, replacedVersions(keys, name, known, before)));
   const names = writes.map(({ operation }) => operation);
   const { state, context } = await keys.renewed().read(name);
   refuseChanged(known, before, state, isWrittenBy(keys, name, [decisionWrite(id), ...names]));
@@ -119,9 +119,9 @@ function writesBetween(before: KeyState, now: KeyState): number {
 }
 
 /** The versions that the last decision replaced, the oldest first. */
-function replacedVersions(keys: NodeKeys, known: KeyRecord, before: KeyState): readonly Sibling[] {
-  if (known.replacedAll === true) return conflictStory(before, 0).versions;
-  return shownIn(keys, before, Buffer.from(known.shown, "base64url"));
+function replacedVersions(keys: NodeKeys, { bucket }: Name, known: KeyRecord, before: KeyState): readonly Sibling[] {
+  if (known.replacedAll === true) return conflictStory(bucket, before, 0).versions;
+  return shownIn(keys, bucket, before, Buffer.from(known.shown, "base64url"));
 }
 
 function asRestored(keys: NodeKeys, { bucket }: Name, versions: readonly Sibling[]): readonly Sibling[] {
@@ -140,7 +140,7 @@ export async function restoredFrom(
   const last = known?.resolutions[0];
   if (known === undefined || last === undefined || known.undoneWith === null) return undefined;
   const before = await stateBefore(keys, known);
-  const replaced = before === undefined ? [] : replacedVersions(keys, known, before);
+  const replaced = before === undefined ? [] : replacedVersions(keys, name, known, before);
   const names = replaced.map((_, at) => undoWrite(last.id, at));
   const placeOf = writeAmong(keys, name, names);
   const restored = asRestored(keys, name, replaced);

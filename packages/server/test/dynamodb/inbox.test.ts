@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { keyText } from "../../src/dynamodb/values/keys.js";
 import { Expirer } from "../../src/doors/dynamodb/items/expirer.js";
-import { showConflict } from "../../src/inbox/inbox.js";
+import { countOpen, showConflict } from "../../src/inbox/inbox.js";
 import { NodeKeys } from "../../src/inbox/node-keys.js";
 import { resolve } from "../../src/inbox/resolve.js";
 import { tableNameOf } from "../../src/inbox/table-items.js";
@@ -47,6 +47,40 @@ test("a table's count leaves out an item whose delete has won against a change",
   expect(await tables.call("Scan", { TableName: "carts" })).toMatchObject({ Items: [{ pk: S("stays") }] });
   const counted = cluster.wait<Outcome<readonly BucketCount[]>>((done) => cluster.node("n1").listBuckets(1_000, done));
   expect(counted).toMatchObject({ value: [{ total: 1 }] });
+});
+
+test.each([
+  ["that had found nothing", []],
+  ["of another new item with its key", [{ pk: S("a"), n: N(2) }]],
+])("a new item waits in the inbox if a delete %s hides it", async (_, others) => {
+  const tables = new VirtualTables();
+  const { cluster, catalogue, clock } = tables;
+  tables.define("carts", { isAvailable: true });
+  const name = { bucket: catalogue.find("carts")?.bucket as string, key: "a", sort: "" };
+  const Item = { pk: S("a"), n: N(1) };
+  for (const other of ["n1", "n3"]) cluster.cut("n2", other);
+  await tables.call("PutItem", { TableName: "carts", Item });
+  for (const other of others) await tables.call("PutItem", { TableName: "carts", Item: other }, { at: "n2" });
+  await tables.call("DeleteItem", at("carts", "a"), { at: "n2" });
+  for (const other of ["n1", "n3"]) cluster.heal("n2", other);
+  cluster.timeline.run(20_000);
+  const options = { node: cluster.node("n1"), primitives, clock, log: () => {}, tables: catalogue };
+  const keys = new NodeKeys({ ...options, timeoutMs: 600_000 });
+  const state = async () => {
+    cluster.timeline.run(1_000);
+    return [(await tables.call("GetItem", at("carts", "a")))["Item"], await tables.wait(countOpen(keys))];
+  };
+  expect(await state()).toEqual([undefined, 1]);
+
+  const { context, story } = await tables.wait(showConflict(keys, name));
+  expect(story).toMatchObject({ reason: "delete", versions: [{ deleted: false }, { deleted: true }] });
+  const result = { value: JSON.stringify(Item), encoding: "utf8" } as const;
+  const { resolution } = await tables.wait(resolve(keys, name, { context, result, how: "", by: undefined }));
+  expect(await state()).toEqual([Item, 0]);
+  await tables.wait(undo(keys, name, resolution.id, undefined));
+  expect(await state()).toEqual([undefined, 1]);
+  await tables.call("PutItem", { TableName: "carts", Item });
+  expect(await state()).toEqual([Item, 0]);
 });
 
 test("a decision that removes the value of an attribute removes the attribute", async () => {

@@ -54,7 +54,7 @@ export class Format2Records {
       value: this.#encoder.encode(hash, record).slice(),
       digest: treeDigest(record),
       // Format 2 did not mark a value that raced a delete.
-      mark: markOf(this.#states.summary(body)),
+      mark: markOf(this.#states.summary(key, body)),
       // A number that is not on disk might be given to another bucket.
       tag: tags.factFor(tag) === undefined ? tag : NO_TAG,
       isCold: true,

@@ -115,6 +115,6 @@ export class KeyCount {
     const local = replica.decode(record);
     if (local === undefined) return undefined;
     const { hash, key } = record;
-    return countedKey(hash, this.#names.countedAs(key), key, states.summary(local.body));
+    return countedKey(hash, this.#names.countedAs(key), key, states.summary(key, local.body));
   }
 }

@@ -5,7 +5,7 @@
 import type { Primitives } from "../../base/primitives.js";
 import { high32 } from "../../base/bytes.js";
 import { BucketNames, allCountedAs, countsItems, countedAs, type KeyId } from "../../base/key-id.js";
-import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
+import { isItemsBucket, SYSTEM_BUCKET } from "../../base/names.js";
 import { expiryOf, LiveKeys, NO_VALUE, type ExpiryTime } from "../../replication/live-keys.js";
 import type { ConflictReason, ContentKind } from "../../versions/reading/conflict.js";
 import type { LiveHeader } from "../../versions/state-codec.js";
@@ -225,7 +225,7 @@ export class PartitionStats {
     for (const [, { lives, conflicts }] of this.#owned(owned)) {
       for (const [name, bucket] of lives) add(name, bucket.liveAt(nowMs));
       for (const { id, versions } of conflicts.values())
-        if (versions.at(-1)?.deleted === true && isTableBucket(this.#buckets.of(id)))
+        if (versions.at(-1)?.deleted === true && isItemsBucket(this.#buckets.of(id)))
           add(this.#buckets.countedAs(id), -1);
     }
     for (const bucket of this.hidden) for (const name of allCountedAs(bucket)) totals.delete(name);

@@ -114,7 +114,7 @@ export class RecordWriter {
   ): void {
     const { primitives, trees, states, stats } = this.#options;
     const digest = digestOf(primitives, key.hash, body);
-    const summary = states.summary(body);
+    const summary = states.summary(key.id, body);
     const bodyBefore = before === "absent" ? undefined : bodyIn(before);
     this.#tellFollowers(key, bodyBefore, body);
     stats.changed(key, bodyBefore && states.outline(bodyBefore), summary);
@@ -148,7 +148,7 @@ export class RecordWriter {
     const record: LocalRecord = { body, digest, incomplete, lifetime, reaped, voted };
     this.#damaged.written(key.hash);
     this.#tellTree(key, held, treeDigest(record));
-    const summary = states.summary(body, change.state);
+    const summary = states.summary(key.id, body, change.state);
     // Nothing is merged with a register's earlier values, and it loses none to a concurrent write.
     const isReplaced = !sameBody && before !== undefined && !isRegisterBody(body);
     if (isReplaced) this.#recent.replaced(key.hash, before.body, body);

@@ -4,7 +4,7 @@
 import { assert } from "../../base/assert.js";
 import { CopyPool, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
-import type { KeyId } from "../../base/key-id.js";
+import { namesOf, type KeyId } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
 import {
   decodeRegister,
@@ -181,11 +181,11 @@ export class States {
   }
 
   /** `decoded`: the state, if the caller has it. Most keys have one version, and need none. */
-  summary(body: Uint8Array, decoded?: KeyState): StateSummary {
+  summary(id: Uint8Array, body: Uint8Array, decoded?: KeyState): StateSummary {
     const outline = this.outline(body);
     if (!outline.mayConflict) return outline;
     const state = decoded ?? this.decode(body);
-    const shown = valued(state).concat(racedDeletes(state));
+    const shown = valued(state).concat(racedDeletes(namesOf(this.primitives, id).bucket, state));
     if (shown.length < 2) return outline;
     const versions = shown
       .sort((a, b) => a.stamp - b.stamp)

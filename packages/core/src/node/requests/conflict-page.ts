@@ -3,6 +3,7 @@
  * that every write updates.
  */
 import { compareBytes } from "../../base/bytes.js";
+import { namesOf } from "../../base/key-id.js";
 import { conflictStory, contentKindOf } from "../../versions/reading/conflict.js";
 import type { ConflictEntry, ListedConflicts, Message, MessageOf } from "../../wire/messages.js";
 import { recordOf } from "../replica/held.js";
@@ -98,7 +99,8 @@ function factsOf(node: ServiceParts, key: SeveralVersions, done: (facts: Conflic
   node.replica.read(node.placements.keyOf(key.id), (held) => {
     const record = recordOf(held);
     if (record === undefined) return done(undefined);
-    const { versions, reason } = conflictStory(node.states.decode(record.body), node.clock.wallMs());
+    const { bucket } = namesOf(node.primitives, key.id);
+    const { versions, reason } = conflictStory(bucket, node.states.decode(record.body), node.clock.wallMs());
     const names = new Set(versions.flatMap(({ origin }) => origin.writer ?? []));
     const content = contentKindOf(versions, node.primitives.text);
     const facts = { content, reason, writers: [...names].slice(0, WRITERS_MAX) };

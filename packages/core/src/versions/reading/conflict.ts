@@ -4,6 +4,7 @@
  * they do not prove.
  */
 import type { TextCodec } from "../../base/bytes.js";
+import { isItemsBucket } from "../../base/names.js";
 import { live, versionsOf, type KeyState } from "../key-state.js";
 import { compareAge, type Sibling } from "../sibling.js";
 import type { VersionVector } from "../version-vector.js";
@@ -50,17 +51,21 @@ export interface ConflictStory {
   readonly bases: readonly Base[];
 }
 
-/** The deletes that raced an update: the update's writer had read the key, but not the delete. */
-export function racedDeletes(state: KeyState): readonly Sibling[] {
+/**
+ * The deletes that raced an update: the update's writer had read the key, but not the delete. In a table, the newest
+ * version hides the others if it is a delete, so there the creation of an item counts too.
+ */
+export function racedDeletes(bucket: string, state: KeyState): readonly Sibling[] {
   if (state.siblings.length < 2 || !state.siblings.some(({ deleted }) => deleted)) return [];
   const versions = versionsOf(state);
-  const updates = versions.filter((version) => !version.deleted && !pastOf(version).isEmpty);
+  const isHidden = isItemsBucket(bucket) && versions.toSorted(compareAge).at(-1)?.deleted === true;
+  const updates = versions.filter((version) => !version.deleted && (isHidden || !pastOf(version).isEmpty));
   return versions.filter(({ deleted, dot }) => deleted && updates.some(({ clock }) => !clock.covers(dot)));
 }
 
-export function conflictStory(state: KeyState, nowMs: number): ConflictStory {
+export function conflictStory(bucket: string, state: KeyState, nowMs: number): ConflictStory {
   const values = live(state, nowMs);
-  const deletes = values.length === 0 ? [] : racedDeletes(state);
+  const deletes = values.length === 0 ? [] : racedDeletes(bucket, state);
   const versions = [...values, ...deletes].sort(compareAge);
   const pasts = versions.map(pastOf);
   const bases = basesOf(pasts);
