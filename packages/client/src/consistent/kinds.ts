@@ -1,4 +1,5 @@
 /** Makes a bucket consistent when a client first uses it as such, and says why if it cannot be. */
+import { consistentCommand } from "@kvorum/core/client";
 import { KvorumError, TimeoutError } from "../errors.js";
 import type { Transport } from "../transports/transport.js";
 import type { Deadline } from "../waits/deadline.js";
@@ -84,7 +85,7 @@ function isForbidden(error: unknown): boolean {
 function notCreated(bucket: string, isOrdered: boolean, error: unknown): unknown {
   if (!(error instanceof KvorumError)) return error;
   const why = isForbidden(error)
-    ? `the token lacks the right to configure; an operator can run \`kvorum bucket ${bucket} --consistent${isOrdered ? " --ordered" : ""}\``
+    ? `the token lacks the right to configure; an operator can run ${consistentCommand(bucket, isOrdered)}`
     : error.message;
   error.message = `consistentBucket cannot make this bucket consistent: ${why}`;
   return Object.defineProperty(error, "effect", { value: "none" });

@@ -73,9 +73,19 @@ export function shownNames(names: {
   return sort === undefined ? `${bucket}/${key}` : `${bucket}/${key} at ${JSON.stringify(String(sort))}`;
 }
 
+/** The command that changes a bucket's settings, in backticks. A bucket's name needs no quoting, but may look like an option. */
+export function bucketCommand(bucket: string, options: string): string {
+  return `\`kvorum bucket ${bucket.startsWith("-") ? `${options} -- ${bucket}` : `${bucket} ${options}`}\``;
+}
+
+/** The command that makes an empty bucket consistent. */
+export function consistentCommand(bucket: string, isOrdered = false): string {
+  return bucketCommand(bucket, isOrdered ? "--consistent --ordered" : "--consistent");
+}
+
 /** Why a bucket refuses a sort key. */
 export function notOrderedText(bucket: string): string {
-  return `the bucket ${bucket} is not ordered, so its keys have no sort keys; \`kvorum bucket ${bucket} --ordered\` makes an empty one so`;
+  return `the bucket ${bucket} is not ordered, so its keys have no sort keys; ${bucketCommand(bucket, "--ordered")} makes an empty one so`;
 }
 
 function textProblem(what: string, text: string, bytesMax: number): string | undefined {

@@ -1,5 +1,7 @@
 /** Patches: JSON Merge Patch (RFC 7396), and Kvorum's own for counters and sets. */
 import { limits } from "../base/limits.js";
+import { bucketCommand } from "../base/names.js";
+import { quoted } from "../base/shell.js";
 import { addDecimals, isAddable, type Decimal } from "./decimal.js";
 import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, parseJson, type Json } from "./json.js";
 import { namesOfPointer, pointerOf } from "./paths.js";
@@ -44,12 +46,14 @@ export function patchTypeFor(text: string): PatchType {
 }
 
 /** Which rule the patch needs and the bucket lacks, as a sentence; undefined if it has all. */
-export function patchRulesProblem(patch: Patch, rules: MergeRules): string | undefined {
+export function patchRulesProblem(patch: Patch, rules: MergeRules, bucket: string): string | undefined {
   for (const { verb, path, names } of patch.type === KVORUM_PATCH_TYPE ? patch.operations : []) {
     const needed = verb === "increment" ? "sum" : "set";
     if (names.reduce((at, name) => at.below(name), RulesAt.root(rules)).rule === needed) continue;
-    const setting = JSON.stringify({ merge: { [path]: needed } });
-    return `"${verb}" needs the merge rule "${needed}" at ${JSON.stringify(path)}, so that concurrent changes add up: give the bucket the setting ${setting}`;
+    // The rules are one setting: one with only this rule would replace the others.
+    const command = bucketCommand(bucket, `--merge ${quoted(`${path}=${needed}`)}`);
+    const advice = `add ${JSON.stringify({ [path]: needed })} to the rules in the bucket's setting "merge", as ${command} does`;
+    return `"${verb}" needs the merge rule "${needed}" at ${JSON.stringify(path)}, so that concurrent changes add up: ${advice}`;
   }
   return undefined;
 }

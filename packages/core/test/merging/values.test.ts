@@ -90,7 +90,7 @@ describe("patches", () => {
   it("names the rule that a patch needs", () => {
     const parsed = parsePatch(KVORUM_PATCH_TYPE, '{"increment":{"/a/n":1}}');
     if (!parsed.ok) throw new Error(parsed.reason);
-    expect(patchRulesProblem(parsed.patch, { "/*/n": "sum" })).toBeUndefined();
-    expect(patchRulesProblem(parsed.patch, { "/*/n": "sum", "/a/n": "max" })).toContain('"sum" at "/a/n"');
+    expect(patchRulesProblem(parsed.patch, { "/*/n": "sum" }, "b")).toBeUndefined();
+    expect(patchRulesProblem(parsed.patch, { "/*/n": "sum", "/a/n": "max" }, "b")).toContain('"sum" at "/a/n"');
   });
 });

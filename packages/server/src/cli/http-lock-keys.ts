@@ -1,7 +1,7 @@
 /** The requests of a lock, over HTTP. */
 import { randomUUID } from "node:crypto";
 import type { LockKeys } from "@kvorum/client/internal";
-import { entityTag, versionOfTag } from "@kvorum/core/checks";
+import { consistentCommand, entityTag, versionOfTag } from "@kvorum/core/checks";
 import { ConnectionError } from "./http/connection-error.js";
 import { expect, problemOf } from "./http/replies.js";
 import { keyPath } from "./http/paths.js";
@@ -72,7 +72,7 @@ async function makeConsistent(api: KvorumApi, bucket: string): Promise<void> {
   if (config !== undefined && config.consistency !== "consistent")
     await api.setBucket(bucket, { consistency: "consistent" }).catch((error: unknown) => {
       if (!(error instanceof CliError) || error.problem.status !== 403) throw error;
-      const detail = `the bucket of the lock is not consistent yet, and the token lacks the right to configure; an operator can run \`kvorum bucket ${bucket} --consistent\``;
+      const detail = `the bucket of the lock is not consistent yet, and the token lacks the right to configure; an operator can run ${consistentCommand(bucket)}`;
       throw new CliError(error.exit, { ...error.problem, detail });
     });
 }

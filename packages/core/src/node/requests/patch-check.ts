@@ -16,12 +16,17 @@ export function parsedPatch({ text }: Primitives, command: PutCommand): Outcome<
 }
 
 /** For an available bucket, where concurrent patches must be merged. */
-export function checkedPatch(primitives: Primitives, command: PutCommand, bucket: BucketConfig): Outcome<Patch> {
+export function checkedPatch(
+  primitives: Primitives,
+  command: PutCommand,
+  name: string,
+  bucket: BucketConfig,
+): Outcome<Patch> {
   const patch = parsedPatch(primitives, command);
   if (!patch.ok) return patch;
   const problem =
     (patch.value.type === KVORUM_PATCH_TYPE ? bucketProblem(bucket) : undefined) ??
-    patchRulesProblem(patch.value, bucket.merge ?? {});
+    patchRulesProblem(patch.value, bucket.merge ?? {}, name);
   return problem === undefined ? patch : fail("bad-parameter", problem);
 }
 

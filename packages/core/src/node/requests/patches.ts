@@ -44,7 +44,8 @@ export class Patches {
 
   start(order: WriteOrder, reply: Reply<PutDone>): void {
     const { key } = order.request;
-    const patch = checkedPatch(this.node.primitives, order.command, this.node.buckets.configOf(key.id));
+    const { primitives, buckets } = this.node;
+    const patch = checkedPatch(primitives, order.command, buckets.nameOf(key.id), buckets.configOf(key.id));
     if (!patch.ok) return reply(patch);
     const waiting: Waiting = {
       order,

@@ -3,7 +3,7 @@ import { Reader, Writer } from "../../base/bytes.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { idOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { isTableBucket, notOrderedText, SYSTEM_BUCKET, writerProblem } from "../../base/names.js";
+import { consistentCommand, isTableBucket, notOrderedText, SYSTEM_BUCKET, writerProblem } from "../../base/names.js";
 import { isWrite, operationFailure, transactionRefusal, valueBytesOf } from "../../base/transaction.js";
 import type { OperationResult } from "../../base/transaction.js";
 import type { VersionTexts } from "../../consensus/ballot.js";
@@ -117,7 +117,8 @@ export class Transactions {
     if (bucket === undefined) return this.#sortRefusal(operations);
     if (bucket === SYSTEM_BUCKET)
       return operationFailure(index, `${bucket} belongs to the cluster itself`, "forbidden");
-    const advice = `\`kvorum bucket ${bucket} --consistent\` makes an empty one so`;
+    const hasSort = operations.some((each) => each.bucket === bucket && each.sort !== undefined);
+    const advice = `${consistentCommand(bucket, hasSort)} makes an empty one so`;
     return operationFailure(index, `the bucket ${bucket} is not consistent; ${advice}`, "kind-fixed");
   }
 

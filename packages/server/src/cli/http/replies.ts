@@ -61,6 +61,10 @@ export function problemOf(reply: HttpReply): Problem {
 /** The server's advice for clients of HTTP, after the last semicolon, and what the same advice is for a command. */
 const commandAdvice: Readonly<Record<string, readonly [http: string, command: string]>> = {
   "urn:kvorum:exists": ["If-None-Match", "leave out --if-absent to replace it"],
+  "urn:kvorum:not-found": [
+    "the bucket is ordered, and ?sort=",
+    "the bucket is ordered, and --sort names its other items",
+  ],
   "urn:kvorum:too-many-siblings": ["GET it", "make one of them with kvorum resolve"],
   "urn:kvorum:bad-context": ["it is the header", "it is what kvorum get prints as context"],
   "urn:kvorum:quorum-not-met": ["with the same Idempotency-Key", "run the command again"],

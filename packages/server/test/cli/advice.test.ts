@@ -1,0 +1,52 @@
+/** What a refusal advises is read by a shell and run, on a real node. Then the refused command must succeed. */
+import { execFileSync } from "node:child_process";
+import { expect, test } from "vitest";
+import { useDoors } from "../dynamodb/door.js";
+import { runCli } from "./run-cli.js";
+
+const doors = useDoors();
+const kvorum = (...args: string[]) => runCli(args, { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` } });
+const transaction = (bucket: string, sort?: string) => [
+  "transaction",
+  JSON.stringify([{ op: "put", bucket, key: "k", sort, value: "v" }]),
+];
+
+async function follow(refused: readonly string[]): Promise<void> {
+  const { err } = await kvorum(...refused);
+  const [, advised] = /`kvorum ([^`]+)`/.exec(err) ?? [];
+  expect(advised, err).toBeDefined();
+  const words = execFileSync("sh", ["-c", `printf '%s\\n' ${advised}`], { encoding: "utf8" });
+  expect(await kvorum(...words.trimEnd().split("\n")), err).toMatchObject({ exit: 0 });
+  expect(await kvorum(...refused), err).toMatchObject({ exit: 0 });
+}
+
+test.each([
+  transaction("seats"),
+  transaction("-seats"),
+  transaction("rows", "1"),
+  ["put", "--sort", "1", "--", "-orders", "k", "v"],
+])("one advised command gives the bucket the kind that is needed: %s %s", (...refused) => follow(refused));
+
+test("the advised merge rule is added to those that the bucket has", async () => {
+  await kvorum("bucket", "shop", "--merge", "/tags=set");
+  await follow(["patch", "shop", "pen", JSON.stringify({ increment: { "/Zoë's stock": 1 } })]);
+  const { merge } = JSON.parse((await kvorum("bucket", "shop", "--json")).out) as { merge: unknown };
+  expect(merge).toEqual({ "/tags": "set", "/Zoë's stock": "sum" });
+});
+
+test("a transaction that names a table is not advised to make a bucket beside it", async () => {
+  const name = await doors.table();
+  const { exit, err } = await kvorum(...transaction(name));
+  expect([exit, err]).toEqual([2, expect.stringContaining(`operation 0: ${name} is a table`)]);
+  expect(err).not.toContain("--consistent");
+  // A bucket that has the name may be meant.
+  await kvorum("put", name, "k", "v");
+  expect((await kvorum(...transaction(name))).err).toContain("--consistent");
+});
+
+test("get names the option that reaches the items of an ordered bucket", async () => {
+  await kvorum("bucket", "lines", "--ordered");
+  await kvorum("put", "lines", "k", "v", "--sort", "1");
+  const [, option = ""] = /(\S+) names its other items/.exec((await kvorum("get", "lines", "k")).err) ?? [];
+  expect(await kvorum("get", "lines", "k", option, "1")).toMatchObject({ exit: 0, out: "v" });
+});
