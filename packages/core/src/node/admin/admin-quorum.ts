@@ -229,6 +229,6 @@ function notMet({ needed, received, missing }: Tally, effect: Effect): Outcome<n
     effect === "none"
       ? "nothing was changed"
       : "the change applies on this member and spreads when the others answer, but it is lost if this member is";
-  const detail = `an administrative change needs ${needed} members, and ${received} answered (not ${names}): ${result}; start the others, or remove those that are dead, and try again`;
+  const detail = `an administrative change needs ${needed} members, and ${received} answered (not ${names}): ${result}; start the others, or remove those that are dead once they are shown as down, and try again`;
   return fail("quorum-not-met", detail, effect, { needed, received });
 }
