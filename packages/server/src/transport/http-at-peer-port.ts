@@ -14,7 +14,8 @@ export function answerToHttp(first: Uint8Array, http: string): string | undefine
   if (method === undefined) return undefined;
   const detail = `this is the peer port, for members and typed clients; HTTP is on ${http || "the port of --http (7400)"}`;
   const problem = { type: "urn:kvorum:peer-port", title: "This is the peer port", status: STATUS, detail };
-  const body = `${JSON.stringify({ ...problem, effect: "none" })}\n`;
+  // An AWS SDK shows only `message`.
+  const body = `${JSON.stringify({ ...problem, effect: "none", message: detail })}\n`;
   const head =
     `HTTP/1.1 ${STATUS} ${STATUS_CODES[STATUS]}\r\nConnection: close\r\nContent-Type: application/problem+json\r\n` +
     `Content-Length: ${Buffer.byteLength(body)}\r\n\r\n`;

@@ -44,6 +44,16 @@ test("a transaction that names a table is not advised to make a bucket beside it
   expect((await kvorum(...transaction(name))).err).toContain("--consistent");
 });
 
+test("a command or an SDK at another port of the node is told which one it needs", async () => {
+  for (const command of ["get b k", "put b k v", "keys b", "status"]) {
+    const { exit, err } = await kvorum(...command.split(" "), "--url", doors.url());
+    expect([exit, err], command).toEqual([1, expect.stringContaining("on the port of --http")]);
+  }
+  const sdkAt = (address: string | undefined) => doors.client(0, { endpoint: `http://${address}` }).listTables({});
+  await expect(sdkAt(doors.nodes[0]?.httpAddress)).rejects.toThrow("DynamoDB's API is on the port of --dynamodb");
+  await expect(sdkAt(doors.nodes[0]?.peerAddress)).rejects.toThrow("this is the peer port");
+});
+
 test("get names the option that reaches the items of an ordered bucket", async () => {
   await kvorum("bucket", "lines", "--ordered");
   await kvorum("put", "lines", "k", "v", "--sort", "1");

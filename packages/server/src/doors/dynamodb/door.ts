@@ -13,6 +13,7 @@ import { begin } from "../../http/exchange.js";
 import type { CorsRules } from "../../http/origins.js";
 import { Refusal } from "../../http/refusal.js";
 import type { HttpDoor } from "../../http/server.js";
+import { refuseWrongPort } from "../../http/wrong-port.js";
 import { TableSizes } from "../../tables/sizes.js";
 import { contextOf } from "./call.js";
 import { authenticate } from "./callers.js";
@@ -62,6 +63,8 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
   begin(Exchange, http, { request, response, operation, isGrouped: target?.isGrouped === true }, (exchange) => {
     if (!exchange.admitsPage("", CORS)) return;
     exchange.refuseIfStopping();
+    if (headers["x-amz-target"] === undefined && request.url?.startsWith("/v1/") === true)
+      return refuseWrongPort(exchange, "this is DynamoDB's API; Kvorum's HTTP API is on the port of --http (7400)");
     if (isProbe) return answerProbe(served, exchange);
     if (target === undefined) throw unknown(String(headers["x-amz-target"] ?? ""));
     // The member may have missed that the access key was created or revoked (I445).

@@ -4,6 +4,7 @@ import { CERTIFICATE_TOPIC, openAccess } from "@kvorum/core";
 import type { AccessControl, CertificateReport, NodeApi, Primitives, TokenAdmin } from "@kvorum/core";
 import type { HttpContext } from "../../http/context.js";
 import type { HttpDoor } from "../../http/server.js";
+import { refuseWrongPort } from "../../http/wrong-port.js";
 import { forgetBucket } from "../../inbox/deleted-bucket.js";
 import { NodeKeys } from "../../inbox/node-keys.js";
 import { backupRoutes } from "./backups/routes.js";
@@ -133,6 +134,8 @@ function serve(door: DoorContext, request: IncomingMessage, response: ServerResp
 }
 
 function refuseRoute(exchange: Exchange, { path }: Target): void {
+  if (exchange.request.headers["x-amz-target"] !== undefined)
+    return refuseWrongPort(exchange, "this is Kvorum's HTTP API; DynamoDB's API is on the port of --dynamodb");
   const allowed = router.methodsAt(path);
   if (allowed.length === 0) {
     refuseMangledKey(path);
