@@ -84,7 +84,8 @@ export function resolved<T>(resolve: Resolver<T>, read: Conflicted<T>): T {
   const { siblings } = trouble;
   let value: T;
   try {
-    value = resolve(siblings, historyOf(siblings));
+    // A copy, because a resolver may sort its list in place, and the places in `siblings` are those of the stored versions.
+    value = resolve([...siblings], historyOf(siblings));
   } catch (error) {
     if (error instanceof Undecided) throw new ConflictError(error.message, trouble, read.unmerged);
     if (error instanceof KvorumError) throw error;

@@ -33,6 +33,8 @@ export class Conflicted<T> {
   #pending: Promise<unknown> | undefined;
   /** What an asynchronous codec has answered, by its input. */
   readonly #answers = new Map<string, () => T>();
+  /** The siblings as they were read. The program gets those of `trouble`, and may rearrange them. */
+  readonly #asRead: readonly Sibling<T>[];
 
   /** `stored` has the order of `trouble.siblings`. */
   constructor(
@@ -42,20 +44,23 @@ export class Conflicted<T> {
     readonly codec: Codec<T>,
     readonly isAsync: boolean,
   ) {
+    this.#asRead = stored.length === 1 ? trouble.siblings : trouble.siblings.map((sibling) => ({ ...sibling }));
     if (stored.length === 1) return;
     for (const { clock } of trouble.siblings) reads.set(clock, this as Conflicted<unknown>);
   }
 
-  /** The read from which all these siblings stem, if its codec can be used now. */
+  /** The read from which all these siblings stem, if its codec can be used now and the program has not given them timestamps of its own. */
   static of<T>(siblings: readonly Sibling<T>[]): Conflicted<T> | undefined {
     const read = reads.get(siblings[0]?.clock ?? siblings) as Conflicted<T> | undefined;
     if (read === undefined || (read.isAsync && !read.#isResolving)) return undefined;
-    return siblings.every(({ clock }) => reads.get(clock) === read) ? read : undefined;
+    const isOwn = ({ clock, timestamp }: Sibling<T>): boolean =>
+      read.#asRead.some((own) => own.clock === clock && own.timestamp === timestamp);
+    return siblings.every(isOwn) ? read : undefined;
   }
 
   /** The versions of these siblings, and whether the program has left their values in place. */
   versionsOf(siblings: readonly Sibling<T>[]): { readonly versions: StoredSibling[]; readonly isAsRead: boolean } {
-    const own = this.trouble.siblings;
+    const own = this.#asRead;
     const places = siblings.map(({ clock }) => own.findIndex((sibling) => sibling.clock === clock));
     return {
       versions: places.map((place) => this.stored[place] as StoredSibling),

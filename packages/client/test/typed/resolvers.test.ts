@@ -4,9 +4,9 @@
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { counter, resolvers, Undecided, union, type Counter, type Resolver } from "@kvorum/client";
+import { counter, json, resolvers, Undecided, union, type Counter, type Resolver } from "@kvorum/client";
 import { checkResolver, ResolverLawError, siblingsOf } from "@kvorum/client/testing";
-import { rejection } from "./support.js";
+import { fake, rejection } from "./support.js";
 
 const names = fc.array(fc.constantFrom("a", "b", "c", "__proto__"), { maxLength: 4 });
 const tallies = fc.dictionary(fc.constantFrom("p", "q", "__proto__"), fc.nat(9), { maxKeys: 3 });
@@ -151,5 +151,37 @@ describe("the result of", () => {
   test("union: is the same list in any order of merging", () => {
     expect(union([3, 1], [2, 1])).toEqual([1, 2, 3]);
     expect(union([{ a: 1, b: 2 }], [{ b: 2, a: 1 }])).toHaveLength(1);
+  });
+});
+
+describe("a resolver that rearranges its list", () => {
+  type Mutable = { value: { n: number }; timestamp: number }[];
+
+  /** The older sibling expires, and the newer one does not. */
+  async function twoSiblings() {
+    const bucket = (await fake()).bucket("b", { codec: json<{ n: number }>() });
+    await bucket.put("k", { n: 1 }, { context: null, ttl: 60 });
+    await bucket.put("k", { n: 2 }, { context: null });
+    return bucket;
+  }
+
+  test.each<[string, (siblings: Mutable) => unknown]>([
+    ["sorts", (siblings) => siblings.sort((a, b) => b.value.n - a.value.n)[0]?.value],
+    ["shortens", (siblings) => siblings.pop()?.value],
+  ])("writes back the value and expiry that it chose, if it %s it", async (_, resolve) => {
+    const bucket = await twoSiblings();
+    await bucket.get("k", { resolve: resolve as never, writeBack: true });
+    const siblings = (await bucket.getSiblings("k"))?.siblings;
+    expect(siblings?.map(({ value, expires }) => [value, expires])).toEqual([[{ n: 2 }, undefined]]);
+  });
+
+  test.each([
+    ["lww", resolvers.lww()],
+    ["fields", resolvers.fields()],
+  ])("may pass it on to %s, in another order or with other timestamps", async (_, resolve) => {
+    const siblings = (await (await twoSiblings()).getSiblings("k"))?.siblings as unknown as Mutable;
+    siblings.reverse();
+    expect(resolve(siblings as never)).toEqual({ n: 2 });
+    expect(resolve(siblings.map((each) => ({ ...each, timestamp: 10 - each.value.n })) as never)).toEqual({ n: 1 });
   });
 });
