@@ -25,8 +25,4 @@ export interface Codec<T> {
    * keep the stored type. Without this function they write `contentType`.
    */
   readonly writes?: ((contentType: string) => boolean) | undefined;
-  /** @internal Reads a part of a JSON value, which no schema checks. */
-  readonly parse?: ((json: string) => unknown) | undefined;
-  /** @internal Applies the schema to a value that was put together from decoded ones. */
-  readonly check?: ((value: unknown) => T | Promise<T>) | undefined;
 }

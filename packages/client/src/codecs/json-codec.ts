@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { isExact, mayRound, numbersOf, STRING_OR_NUMBER } from "@kvorum/core/checks";
 import type { Codec } from "./codec.js";
+import { withAids } from "./merge-aids.js";
 import { digitsFor, isInteger, remember, type ReadNumbers } from "./rounded.js";
 import { strictText, utf8 } from "./utf8.js";
 import { jsonFormat, refuseChange } from "./value-check.js";
@@ -29,7 +30,7 @@ export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown>
       typeof part === "string" && part.startsWith(MARK) ? BigInt(part.slice(MARK.length)) : part,
     ) as unknown;
   };
-  return {
+  const codec: Codec<unknown> = {
     contentType: JSON_TYPE,
     readsInPlace: true,
     writes: (contentType) => /^[^;]*[/+]json\b/i.test(contentType),
@@ -37,12 +38,13 @@ export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown>
       let text = JSON.stringify(value, bigint ? markBigint : undefined) as string | undefined;
       if (text === undefined) throw new TypeError(`${typeof value} has no JSON`);
       refuseChange(format, value, read);
-      if (read !== undefined) text = text.replace(STRING_OR_NUMBER, (token) => digitsFor(Number(token), read) ?? token);
+      if (read instanceof Map)
+        text = text.replace(STRING_OR_NUMBER, (token) => digitsFor(Number(token), read) ?? token);
       return utf8(bigint ? text.replace(new RegExp(`"${MARK}(-?\\d+)"`, "g"), "$1") : text);
     },
     decode: (bytes, form) => parse(strictText.decode(bytes), form?.context),
-    parse,
   };
+  return withAids({ parse }, codec);
 }
 
 /** Looks at the field itself, because `part` is already a string in a program that gave `BigInt` a `toJSON`. */

@@ -5,6 +5,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { after } from "../waits/after.js";
 import type { Codec, StoredForm } from "./codec.js";
+import { aidsOf, withAids } from "./merge-aids.js";
 import { encodeWith, type ReadNumbers } from "./rounded.js";
 
 export interface SchemaOptions {
@@ -49,15 +50,14 @@ export function withSchema<T>(
         second.issues === undefined ? second.value : checkAgain(stored, result),
       );
     });
-  return {
+  const codec: Codec<T> = {
     contentType: inner.contentType,
     readsInPlace: inner.readsInPlace,
     writes: inner.writes,
-    parse: inner.parse,
-    check: (value) => after(check(value), valueOf),
     encode: (value, read?: ReadNumbers) => after(check(value), (result) => encodeWith(inner, valueOf(result), read)),
     decode: (bytes: Uint8Array, form: StoredForm) => after(inner.decode(bytes, form), checkStored),
   };
+  return withAids({ parse: aidsOf(inner).parse, check: (value) => after(check(value), valueOf) }, codec);
 }
 
 /** A copy in which the integer at `path` is a bigint; the value itself if there is no integer. */

@@ -11,6 +11,7 @@ import {
   type MergeRules,
   type OpenPath,
 } from "@kvorum/core/client";
+import { aidsOf } from "../codecs/merge-aids.js";
 import { ConflictError, reasonOf, type KeyTrouble, type Unmerged, type UnmergedPath } from "../errors.js";
 import type { Sibling } from "../sibling.js";
 import { Conflicted, MERGING } from "./conflicted.js";
@@ -56,7 +57,7 @@ export function mergeSiblings<T>(siblings: readonly Sibling<T>[], options: Sibli
 
   if (read !== undefined && versions !== undefined && isAsRead === true) {
     const merge = mergeVersions(versions, joinedRules(read.rules, options.rules), merging);
-    const { parse } = read.codec;
+    const { parse } = aidsOf(read.codec);
     if (merge.kind === "json" ? options.fits?.(merge) !== false : merge.kind === "text" && siblings.every(isText)) {
       const partOf = (json: Json): unknown => (parse === undefined ? plainJson(json) : parse(printJson(json)));
       return resultOf(merge, partOf, () => {
@@ -73,7 +74,7 @@ export function mergeSiblings<T>(siblings: readonly Sibling<T>[], options: Sibli
   const partOf = (json: Json): unknown => standIns.valueOf(json);
   return resultOf(merge, partOf, () => {
     const value = partOf(merge.value as Json) as T;
-    const check = read?.codec.check;
+    const check = read && aidsOf(read.codec).check;
     return read === undefined || check === undefined ? value : read.now(merge.bytes as Uint8Array, () => check(value));
   });
 }

@@ -183,3 +183,30 @@ describe("a codec of plain JavaScript", () => {
     );
   });
 });
+
+describe("a codec of a program's own making", () => {
+  const [plain, wrapped] = [msgpack<object>(), msgpack(z.object({ inner: z.looseObject({}) }))];
+
+  test.each<[string, object]>([
+    ["has a method named check", { ...plain, check: () => true }],
+    [
+      "is a copy of one with a schema, for values of another shape",
+      {
+        ...wrapped,
+        encode: (inner: never) => wrapped.encode({ inner }),
+        decode: (stored: Uint8Array, form: StoredForm) => (wrapped.decode(stored, form) as { inner: object }).inner,
+      },
+    ],
+  ])("merges fields if it %s", async (_, codec) => {
+    const kv = await fake();
+    const bucket = kv.bucket("b", { codec: codec as Codec<object>, resolve: resolvers.fields() });
+    await kv.injectConflict(bucket, "k", [{ a: 1 }, { b: 2 }]);
+    expect((await bucket.get("k"))?.value).toEqual({ a: 1, b: 2 });
+  });
+
+  test("may pass more arguments on to json(), as Array.map does", () => {
+    const codec = json<number>();
+    // oxlint-disable-next-line typescript/unbound-method -- as a program would
+    expect([1, 2].map(codec.encode).map(String)).toEqual(["49", "50"]);
+  });
+});
