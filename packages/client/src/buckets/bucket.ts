@@ -146,9 +146,11 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
         all.length >= GROUP_MIN &&
         new Set(all.map((entry) => (entry.sort === undefined ? entry.key : nameOf("", entry)))).size === all.length,
     });
-    const optionsOf = keyedByEntry(this.name, options);
+    const optionsOf = keyedByEntry(this.name, options ?? NO_OPTIONS);
     return forEachKey(all, (entry) => {
-      const { key, sort, value, context, ttl, expires } = entry;
+      const { key, sort, value, context } = entry;
+      // The rows of a database have null where there is no expiry.
+      const [ttl, expires] = [entry.ttl ?? undefined, entry.expires ?? undefined];
       return paced.put(sort === undefined ? key : { key, sort }, value, {
         ...optionsOf(entry),
         context,

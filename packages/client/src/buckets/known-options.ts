@@ -5,6 +5,7 @@
 import { closest } from "@kvorum/core/checks";
 import { ValidationError } from "../errors.js";
 import { warn } from "../warnings.js";
+import { checkLaterOptions } from "./option-check.js";
 
 const CALL = "signal timeout";
 const READ = `${CALL} explain r sloppy hedge`;
@@ -134,6 +135,7 @@ export function taken<T extends object>(call: keyof typeof names, options: T): T
   const list = known.get(call) as string[];
   refuseConditions(call, options, list);
   refuseSort(call, options, list);
+  checkLaterOptions(options, list);
   warnOfUnknown(`${call}()`, options, list);
   const { expireIn, ttl, expires } = options as Record<string, unknown>;
   if (expireIn === undefined || !list.includes("expireIn")) return options;

@@ -49,13 +49,8 @@ const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["sloppy", isFlag],
   ["ifAbsent", isFlag],
   ["writeBack", isFlag],
-  ["mergePatch", isFlag],
   ["resolve", isFunction],
   ["prefix", isPrefix],
-  ["start", isText],
-  ["end", isText],
-  ["reverse", isFlag],
-  ["ordered", isFlag],
   ["name", (value) => writerProblem(value as string)],
   ["idempotencyKey", isText],
   ["ifVersion", isText],
@@ -64,6 +59,26 @@ const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
     (value) => (tokenIdOf(String(value).trim()) === undefined ? "token is a text that begins with kvorum_" : undefined),
   ],
 ]);
+
+/** Options that 0.1.0 did not have. Its programs may pass anything under these names to the calls that still do not have them. */
+const laterChecks: ReadonlyMap<string, Check> = new Map<string, Check>([
+  ["mergePatch", isFlag],
+  ["start", isText],
+  ["end", isText],
+  ["reverse", isFlag],
+  ["ordered", isFlag],
+]);
+
+/** `own`: the options that the call has. @throws ValidationError that names the wrong option. */
+export function checkLaterOptions(options: object, own: readonly string[]): void {
+  for (const name in options) {
+    const check = laterChecks.get(name);
+    if (check === undefined || !own.includes(name)) continue;
+    const value = (options as Record<string, unknown>)[name];
+    const problem = value === undefined ? undefined : check(value, name);
+    if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
+  }
+}
 
 /** Options that are undefined count as not given. @throws ValidationError that names the wrong option. */
 export function checkOptions(options: object): void {

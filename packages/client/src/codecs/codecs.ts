@@ -78,7 +78,8 @@ function isOptions(first: unknown): first is NumberOptions {
   return "bigint" in first || (kinds.length > 0 && kinds.every((kind) => kind === "boolean" || kind === "number"));
 }
 
-function shaped(codecOf: (bigint: boolean) => Codec<unknown>, first: unknown, options: Options = {}): Codec<unknown> {
+function shaped(codecOf: (bigint: boolean) => Codec<unknown>, first: unknown, given?: Options): Codec<unknown> {
+  const options = given ?? {};
   warnOfUnknown("the codec", options, ["bigint", "migrate"]);
   if (isSchema(first)) return withSchema(codecOf(options.bigint === true), first, options);
   if (first === undefined) return codecOf(options.bigint === true);

@@ -31,8 +31,9 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
     bucket: Bucket<T, Found>,
     key: Key,
     values: readonly T[],
-    { ancestor }: { readonly ancestor?: T } = {},
+    options?: { readonly ancestor?: T },
   ): Promise<void> {
+    const ancestor = options?.ancestor;
     const read = async (): Promise<string | null> => (await bucket.getSiblings(key))?.context ?? null;
     if (ancestor !== undefined) await bucket.put(key, ancestor, { context: await read() });
     const context = ancestor === undefined ? null : await read();

@@ -85,3 +85,33 @@ test("a merge refuses JSON above the limit of nesting, and names the key", async
   const error = await rejection(kv.bucket("b", { codec: json<object>(), resolve: resolvers.fields() }).get("deep"));
   expect(String(error)).toMatch(/b\/deep.*nested more than 256 levels/);
 });
+
+test.each(["start", "end", "reverse", "ordered", "mergePatch"])(
+  "%s is checked only by the calls that have it",
+  async (name) => {
+    const kv = await fake();
+    const options = { [name]: 0 } as object;
+    const bucket = kv.bucket("b", { ...strings, ...options });
+    await bucket.put("k", "v", options);
+    expect(await collect(bucket.keys(options))).toEqual(["k"]);
+    expect(warnings).toContainEqual(expect.stringContaining(`keys() ignores ${name}`));
+    const own = async () => {
+      if (name === "ordered") return kv.consistentBucket("c", { codec: text(), ...options });
+      return name === "mergePatch" ? bucket.patch("k", [], options) : collect(bucket.collection("k").range(options));
+    };
+    expect(String(await rejection(own()))).toMatch(new RegExp(`${name} is .*, not 0`));
+  },
+);
+
+test("null stands for nothing where it did in 0.1.0", async () => {
+  const kv = await fake();
+  const none = null as never;
+  const bucket = kv.bucket("b", {
+    codec: json<never, never>(undefined as never, none),
+    resolve: resolvers.max<never>(),
+  });
+  const entries = [{ key: "k", value: 1 as never, ttl: none, expires: none }];
+  expect(await bucket.putMany(entries, none)).toMatchObject([{ ok: true }]);
+  await kv.injectConflict(bucket, "k", [2 as never], none);
+  expect(await bucket.get("k")).toMatchObject({ value: 2, siblings: 2 });
+});
