@@ -1,6 +1,9 @@
 /** Merges JSON objects as `threeWay` does, but answers what that leaves open: by a function for the field, or with the newest value. */
 import { isJsonObject, type Held, type Merge, type OpenPath } from "@kvorum/core/client";
 import { warnOfUnknown } from "../buckets/known-options.js";
+import { aidsOf } from "../codecs/merge-aids.js";
+import { ConflictError } from "../errors.js";
+import { Conflicted } from "../merging/conflicted.js";
 import { mergeSiblings } from "../merging/merge-siblings.js";
 import type { Sibling } from "../sibling.js";
 import { same } from "./canonical.js";
@@ -31,9 +34,23 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
   const { rules, otherwise = "newest" } = options;
   const ruled = new Map(Object.entries(rules ?? {}).filter(([, rule]) => rule !== undefined) as [string, Rule][]);
   return (siblings) => {
-    const names = siblings.flatMap(({ value }) => [...fieldsOf(value).keys()]);
+    const names = new Set(siblings.flatMap(({ value }) => [...fieldsOf(value).keys()]));
     const fits = ({ draft }: Merge): boolean =>
-      isJsonObject(draft) && (names.length === 0 || names.some((name) => Object.hasOwn(draft, name)));
+      isJsonObject(draft) && (names.size === 0 || Object.keys(draft).some((name) => names.has(name)));
+    const codec = Conflicted.of(siblings)?.codec;
+    if (codec === undefined || aidsOf(codec).parse !== undefined) return mergeFields(siblings, fits);
+    // A program's own codec may store what it derives from a value, such as a checksum. Then only values can be merged.
+    const addsNothing = ({ draft }: Merge): boolean => Object.keys(draft ?? {}).every((name) => names.has(name));
+    try {
+      return mergeFields(siblings, (merge) => fits(merge) && addsNothing(merge));
+    } catch (error) {
+      if (error instanceof ConflictError) return mergeFields(siblings, () => false);
+      throw error;
+    }
+  };
+
+  /** `fits`: whether the stored JSON is merged, rather than the decoded values. */
+  function mergeFields(siblings: readonly Sibling<T>[], fits: (merge: Merge) => boolean): T {
     const answered = new Map<string, OpenPath>();
     const decide = (open: OpenPath): Held | undefined => {
       if (otherwise === "refuse" && !ruled.has(fieldOf(open)) && !isOnlyMissing(open)) return undefined;
@@ -65,7 +82,7 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
     // Sorted, so that all clients produce the same bytes. `fromEntries` defines fields instead of assigning them, so
     // that `__proto__` stays a normal field.
     return Object.fromEntries([...merged].toSorted(([a], [b]) => (a < b ? -1 : 1))) as T;
-  };
+  }
 }
 
 function fieldOf({ steps: [field] }: OpenPath): string {

@@ -204,6 +204,27 @@ describe("a codec of a program's own making", () => {
     expect((await bucket.get("k"))?.value).toEqual({ a: 1, b: 2 });
   });
 
+  test.each([
+    ["hides", "refuse", (value: object) => value],
+    ["shows", "newest", (value: object, sum: string) => ({ ...value, sum })],
+  ] as const)("merges fields if it stores a checksum that it %s", async (_, otherwise, shown) => {
+    const sumOf = (value: object) => JSON.stringify(Object.entries(value).sort());
+    const codec: Codec<{ sum?: string }> = {
+      contentType: "application/json",
+      encode: ({ sum: _old, ...value }) => Buffer.from(JSON.stringify({ ...value, sum: sumOf(value) })),
+      decode(stored) {
+        const { sum, ...value } = JSON.parse(Buffer.from(stored).toString()) as { sum: string };
+        if (sum !== sumOf(value)) throw new Error("the checksum is wrong");
+        return shown(value, sum);
+      },
+    };
+    const kv = await fake();
+    const bucket = kv.bucket("b", { codec, resolve: resolvers.fields({ otherwise }) });
+    await kv.injectConflict(bucket, "k", [{ a: 1 }, { b: 2 }] as object[]);
+    expect((await bucket.get("k", { writeBack: true }))?.value).toMatchObject({ a: 1, b: 2 });
+    expect((await bucket.getSiblings("k"))?.siblings).toMatchObject([{ value: { a: 1, b: 2 } }]);
+  });
+
   test("may pass more arguments on to json(), as Array.map does", () => {
     const codec = json<number>();
     // oxlint-disable-next-line typescript/unbound-method -- as a program would
