@@ -208,7 +208,7 @@ describe("a codec of a program's own making", () => {
     ["hides", "refuse", (value: object) => value],
     ["shows", "newest", (value: object, sum: string) => ({ ...value, sum })],
   ] as const)("merges fields if it stores a checksum that it %s", async (_, otherwise, shown) => {
-    const sumOf = (value: object) => JSON.stringify(Object.entries(value).sort());
+    const sumOf = (value: object) => Object.entries(value).map(String).sort().join();
     const codec: Codec<{ sum?: string }> = {
       contentType: "application/json",
       encode: ({ sum: _old, ...value }) => Buffer.from(JSON.stringify({ ...value, sum: sumOf(value) })),
