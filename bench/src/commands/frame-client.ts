@@ -4,11 +4,12 @@
  */
 import { connect } from "node:net";
 import { FrameConnection, nodeText, SendTurn, SlabPool } from "@kvorum/client/internal";
-import { Handshake, limits, NO_CLUSTER, type Frame, type Message } from "@kvorum/core";
+import { allMessages, Handshake, limits, NO_CLUSTER, type Frame, type Message } from "@kvorum/core";
 
 const HELLO = { kind: "hello", role: "client", name: "frames", instance: 0, process: 0 } as const;
 const DEADLINE_MS = 5_000;
 const frames = {
+  messages: allMessages,
   slabs: new SlabPool(nodeText),
   turn: new SendTurn(),
   frameBytesMax: limits.frameBytesMax,

@@ -3,6 +3,7 @@
  * it runs only while a call or connection waits.
  */
 import {
+  messagesOfClients,
   sharedLimits,
   MalformedError,
   NO_CLUSTER,
@@ -96,6 +97,7 @@ export class ClientSession implements Dispatcher {
       },
       clock: this.#clock,
       frames: {
+        messages: messagesOfClients,
         slabs: new SlabPool(primitives.text),
         turn: new SendTurn(),
         frameBytesMax: sharedLimits.frameBytesMax,

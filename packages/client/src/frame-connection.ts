@@ -14,6 +14,7 @@ import {
   type Certified,
   type Envelope,
   type Frame,
+  type MessageSet,
   type Pipe,
   type PipeHandler,
   type SendResult,
@@ -26,6 +27,7 @@ import { SLAB_BYTES_FULL, type SlabPool } from "./slab-pool.js";
 import { certifiedBy, readyEvent } from "./tls/certified.js";
 
 export interface FrameConnectionOptions extends ProgressLimits {
+  readonly messages: MessageSet;
   readonly slabs: SlabPool;
   readonly turn: SendTurn;
   /** Maximum size of a frame in either direction, and of the queue: bytes that are encoded but not yet accepted by the kernel. */
@@ -102,7 +104,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     readonly handler: PipeHandler,
     readonly stats: FrameStats = frameStats(),
   ) {
-    this.#parser = new FrameParser(options.slabs.text, options.frameBytesMax);
+    this.#parser = new FrameParser(options.messages, options.slabs.text, options.frameBytesMax);
     this.#watch = new ProgressWatch(options);
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
     socket.on("error", (error) => (this.#reason = error.message));
@@ -193,7 +195,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     if (this.#queuedBytes >= queueBytesMax) return "full";
     const start = slab.length;
     try {
-      encodeFrame(slab, clusterId, envelope);
+      encodeFrame(this.options.messages, slab, clusterId, envelope);
     } catch (error) {
       // Remove the incomplete frame: if it were sent, the receiver would close the connection, and other requests on it would fail.
       slab.length = start;

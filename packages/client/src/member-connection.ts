@@ -1,7 +1,6 @@
 /** One connection of a client to a member, from greeting to end. Replies are matched with requests by their id. */
 import type { SecureContext } from "node:tls";
 import {
-  framesFrom,
   Handshake,
   sharedLimits,
   NO_CLUSTER,
@@ -89,7 +88,7 @@ export class MemberConnection {
     });
     // Members accept only small frames from clients, but may send larger ones: a key can have many siblings.
     this.#frames.receivedFrameBytesMax = sharedLimits.frameBytesMax;
-    this.#frames.allow(framesFrom("stranger"));
+    this.#frames.allow(peer.frames.messages.framesFrom("stranger"));
     this.#frames.send(peer.clusterId, { requestId: 0, deadlineMs: 0, message: peer.hello });
   }
 
@@ -169,7 +168,7 @@ export class MemberConnection {
       case "greeted":
         this.#greeted = true;
         this.#isEarlier = frame.earlierProtocol !== undefined;
-        this.#frames.allow(framesFrom("answering"));
+        this.#frames.allow(this.peer.frames.messages.framesFrom("answering"));
         if (this.peer.clusterId === NO_CLUSTER) this.peer.clusterId = frame.clusterId;
         return;
       case "deliver":

@@ -1,6 +1,7 @@
 /** A fake member with a real TCP port on loopback. A test decides what it answers. */
 import { createServer, type AddressInfo, type Server } from "node:net";
 import {
+  allMessages,
   limits,
   Session,
   type Envelope,
@@ -62,7 +63,13 @@ export class Inbox {
 
 const slabs = new SlabPool(nodeText);
 const turn = new SendTurn();
-const frames = { slabs, turn, frameBytesMax: limits.frameBytesMax, queueBytesMax: limits.peerQueueBytesMax };
+const frames = {
+  messages: allMessages,
+  slabs,
+  turn,
+  frameBytesMax: limits.frameBytesMax,
+  queueBytesMax: limits.peerQueueBytesMax,
+};
 
 export class FakeNode {
   /** The greetings of all connections so far. */

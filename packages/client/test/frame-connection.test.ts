@@ -4,7 +4,7 @@
  */
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
-import { encodeFrame, FrameParser, Writer, type Envelope, type Frame } from "@kvorum/core";
+import { allMessages, encodeFrame, FrameParser, Writer, type Envelope, type Frame } from "@kvorum/core";
 import { describe, expect, test } from "vitest";
 import { FrameConnection, type FrameConnectionOptions } from "../src/frame-connection.js";
 import { nodeText } from "../src/primitives.js";
@@ -67,13 +67,13 @@ function gossip(requestId: number, size = 10, deadlineMs = 0): Envelope {
 
 function frameOf(envelope: Envelope): Uint8Array {
   const writer = new Writer(nodeText);
-  encodeFrame(writer, CLUSTER, envelope);
+  encodeFrame(allMessages, writer, CLUSTER, envelope);
   return writer.take();
 }
 
 function idsIn(...chunks: readonly Uint8Array[]): number[] {
   const ids: number[] = [];
-  const parser = new FrameParser(nodeText, 1e9);
+  const parser = new FrameParser(allMessages, nodeText, 1e9);
   for (const chunk of chunks) {
     parser.push(chunk, ({ envelope: { requestId, message } }) => {
       if (message.kind !== "gossip" || message.payload.some((byte) => byte !== (requestId & 0xff))) {
@@ -92,6 +92,7 @@ function make(options: Partial<FrameConnectionOptions> = {}) {
   const connection = new FrameConnection(
     socket as unknown as Socket,
     {
+      messages: allMessages,
       slabs: new SlabPool(nodeText),
       turn: new SendTurn(),
       frameBytesMax: 1_000_000,
@@ -247,7 +248,13 @@ describe("incoming frames", () => {
     const ids: number[] = [];
     const connection: FrameConnection = new FrameConnection(
       socket as unknown as Socket,
-      { slabs: new SlabPool(nodeText), turn: new SendTurn(), frameBytesMax: 1e6, queueBytesMax: 1e6 },
+      {
+        messages: allMessages,
+        slabs: new SlabPool(nodeText),
+        turn: new SendTurn(),
+        frameBytesMax: 1e6,
+        queueBytesMax: 1e6,
+      },
       {
         frame({ envelope }) {
           ids.push(envelope.requestId);

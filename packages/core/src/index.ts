@@ -51,6 +51,7 @@ export * from "./ports/memory-network.js";
 export * from "./ports/memory-storage.js";
 export * from "./ports/no-network.js";
 export * from "./ports/piped-endpoint.js";
+export * from "./ports/session.js";
 export * from "./ports/storage.js";
 export { majority } from "./quorum/needed.js";
 export { CERTIFICATE_TOPIC, CERTIFICATE_WARNING_MS, type CertificateReport } from "./replication/certificate-risk.js";
@@ -71,6 +72,5 @@ export {
   type ContentKind,
 } from "./versions/reading/conflict.js";
 export { operationsOf } from "./versions/retries.js";
-export * from "./wire/message-codecs.js";
-export { conflictOrders } from "./wire/messages.js";
+export { allMessages, conflictOrders } from "./wire/messages.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";

@@ -5,7 +5,7 @@
 import { Writer, type TextCodec } from "../base/bytes.js";
 import { limits } from "../base/limits.js";
 import { encodeFrame, FrameParser } from "../wire/frame.js";
-import type { Envelope } from "../wire/messages.js";
+import { allMessages, type Envelope } from "../wire/messages.js";
 import type { SendResult } from "./network.js";
 
 export interface HeldLimits {
@@ -27,7 +27,7 @@ export class HeldFrames {
   send(clusterId: bigint, envelope: Envelope): SendResult {
     const { frameBytesMax, queueBytesMax } = this.limits;
     const start = this.#writer.length;
-    encodeFrame(this.#writer, clusterId, envelope);
+    encodeFrame(allMessages, this.#writer, clusterId, envelope);
     const isTooLarge = this.#writer.length - start > frameBytesMax;
     if (!isTooLarge && this.#writer.length <= queueBytesMax - limits.helloBytesMax) return "taken";
     this.#writer.length = start;
@@ -36,7 +36,7 @@ export class HeldFrames {
 
   /** Passes all frames on, in the order in which they were sent. */
   release(send: (clusterId: bigint, envelope: Envelope) => void): void {
-    const parser = new FrameParser(this.text, this.limits.frameBytesMax);
+    const parser = new FrameParser(allMessages, this.text, this.limits.frameBytesMax);
     parser.push(this.#writer.view(), ({ clusterId, envelope }) => send(clusterId, envelope));
   }
 }

@@ -4,8 +4,9 @@
  */
 import { MalformedError, Writer, type TextCodec } from "../base/bytes.js";
 import { limits } from "../base/limits.js";
-import { encodeFrame, FrameParser, type AllowedFrames } from "../wire/frame.js";
-import type { Envelope } from "../wire/messages.js";
+import { encodeFrame, FrameParser } from "../wire/frame.js";
+import type { AllowedFrames } from "../wire/message-set.js";
+import { allMessages, type Envelope } from "../wire/messages.js";
 import { HeldFrames } from "./held-frames.js";
 import type { SendResult } from "./network.js";
 import type { Pipe, PipeHandler } from "./session.js";
@@ -32,7 +33,7 @@ export class MemoryPipe implements Pipe {
     readonly connect: (self: MemoryPipe) => MemoryPipe | undefined,
   ) {
     this.#writer = new Writer(options.text);
-    this.#parser = new FrameParser(options.text, options.frameBytesMax ?? limits.frameBytesMax);
+    this.#parser = new FrameParser(allMessages, options.text, options.frameBytesMax ?? limits.frameBytesMax);
   }
 
   get open(): boolean {
@@ -47,7 +48,7 @@ export class MemoryPipe implements Pipe {
     if (this.#state !== "open") return "closed";
     const { frameBytesMax = limits.frameBytesMax, queueBytesMax = limits.peerQueueBytesMax } = this.options;
     const start = this.#writer.length;
-    encodeFrame(this.#writer, clusterId, envelope);
+    encodeFrame(allMessages, this.#writer, clusterId, envelope);
     const tooLarge = this.#writer.length - start > frameBytesMax;
     if (tooLarge || (start > 0 && this.#writer.length > queueBytesMax)) {
       this.#writer.length = start;

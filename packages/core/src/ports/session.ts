@@ -4,13 +4,13 @@
  */
 import { assert } from "../base/assert.js";
 import { fail } from "../base/failure.js";
-import { PROTOCOL_VERSION, type AllowedFrames, type Frame } from "../wire/frame.js";
+import { PROTOCOL_VERSION, type Frame } from "../wire/frame.js";
+import type { AllowedFrames } from "../wire/message-set.js";
 import { Handshake, type Certified, type Host } from "../wire/handshake.js";
-import type { Envelope, Hello, Message } from "../wire/messages.js";
+import { allMessages, type Envelope, type Hello, type Message } from "../wire/messages.js";
 import { Hangup } from "./hangup.js";
 import type { HeldFrames } from "./held-frames.js";
 import type { Address, Link, SendResult } from "./network.js";
-import { framesFrom } from "./senders.js";
 
 const UNREAD = "too many bytes of answers wait to be read on this connection; ask for less at once";
 const OVERSIZED = "the answer is larger than a message may be";
@@ -79,7 +79,7 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
     this.handshake = new Handshake(side, owner, () => this.pipe.certified);
     this.greetedAs = owner.clusterId();
     this.pipe = open(this);
-    this.pipe.allow(framesFrom("stranger"));
+    this.pipe.allow(allMessages.framesFrom("stranger"));
     if (side === "acceptor") return;
     const hello = this.handshake.open(address);
     this.#say(hello);
@@ -142,10 +142,10 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
         this.#isProofOpen = false;
         return this.owner.receive(frame.envelope, this);
       case "challenged":
-        this.pipe.allow(framesFrom("challenged"));
+        this.pipe.allow(allMessages.framesFrom("challenged"));
         return this.#sayNext();
       case "greeted":
-        this.pipe.allow(framesFrom(this.side === "opener" ? "answering" : this.hello.role));
+        this.pipe.allow(allMessages.framesFrom(this.side === "opener" ? "answering" : this.hello.role));
         this.#sayNext();
         this.#release();
         return this.owner.greeted(this);

@@ -5,11 +5,8 @@
  * request; and the time left for the request, so that no node works on requests that have expired.
  */
 import { MalformedError, Reader, type TextCodec, type Writer } from "../base/bytes.js";
-import { decodeMessage, encodeMessage } from "./message-codecs.js";
+import type { AllowedFrames, MessageSet } from "./message-set.js";
 import type { Envelope } from "./messages.js";
-
-/** The largest frame of each message kind, by its number, header included; 0 or undefined for a kind that is refused. */
-export type AllowedFrames = readonly (number | undefined)[];
 
 export const FRAME_MAGIC = 0x4b56; // "KV"
 /** How an answer over HTTP begins. */
@@ -29,7 +26,7 @@ const NOTHING = new Uint8Array(0);
 export const NO_CLUSTER = 0n;
 
 /** Appends a frame: magic u16, version u8, kind u8, payload bytes u32, request id u32, deadline ms u32, cluster id u64, payload. */
-export function encodeFrame(writer: Writer, clusterId: bigint, envelope: Envelope): void {
+export function encodeFrame(messages: MessageSet, writer: Writer, clusterId: bigint, envelope: Envelope): void {
   const start = writer.length;
   writer.u16(FRAME_MAGIC);
   writer.u8(PROTOCOL_VERSION);
@@ -39,7 +36,7 @@ export function encodeFrame(writer: Writer, clusterId: bigint, envelope: Envelop
   // Round up: 0 would mean that no reply is expected.
   writer.u32(Math.min(Math.ceil(envelope.deadlineMs), U32_MAX));
   writer.u64(clusterId);
-  const kind = encodeMessage(writer, envelope.message);
+  const kind = messages.encode(writer, envelope.message);
   writer.patchU8(start + 3, kind);
   writer.patchU32(start + 4, writer.length - start - FRAME_HEADER_BYTES);
 }
@@ -76,6 +73,7 @@ export class FrameParser {
 
   /** `frameBytesMax` includes the header. It may be raised once the other side has been identified. */
   constructor(
+    readonly messages: MessageSet,
     readonly text: TextCodec,
     public frameBytesMax: number,
   ) {}
@@ -169,7 +167,7 @@ export class FrameParser {
     const deadlineMs = reader.u32();
     const clusterId = reader.u64();
     const protocol = reader.bytes[at + 2] as number;
-    const message = decodeMessage(reader.bytes[at + 3] as number, reader, protocol);
+    const message = this.messages.decode(reader.bytes[at + 3] as number, reader, protocol);
     // A newer release may have added fields at the end of a message (decision 47).
     if (protocol <= PROTOCOL_VERSION) reader.finish();
     const earlierProtocol = protocol < PROTOCOL_VERSION ? protocol : undefined;

@@ -7,8 +7,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Writer } from "../../src/base/bytes.js";
 import { encodeFrame, FrameParser, type Frame } from "../../src/wire/frame.js";
-import { encodeMessage } from "../../src/wire/message-codecs.js";
-import type { Message } from "../../src/wire/messages.js";
+import { allMessages, type Message } from "../../src/wire/messages.js";
 import { testPrimitives } from "../primitives.js";
 import { messagesByKind } from "./arbitrary/messages.js";
 
@@ -45,10 +44,10 @@ test("the example is what the code encodes and decodes", () => {
   const block = /```\n([0-9a-f\s]+)```/.exec(page)?.[1] ?? "";
   const written = Uint8Array.from(block.replaceAll(/\s/g, "").match(/../g) ?? [], (byte) => Number.parseInt(byte, 16));
   const writer = new Writer(text);
-  for (const { clusterId, envelope } of example) encodeFrame(writer, clusterId, envelope);
+  for (const { clusterId, envelope } of example) encodeFrame(allMessages, writer, clusterId, envelope);
   expect(written).toEqual(writer.take());
   const read: Frame[] = [];
-  new FrameParser(text, 1_000).push(written, (frame) => read.push(frame));
+  new FrameParser(allMessages, text, 1_000).push(written, (frame) => read.push(frame));
   expect(read).toEqual(example);
 });
 
@@ -58,7 +57,7 @@ test("the table lists exactly the existing kinds of messages, with their numbers
     .filter(([, kind]) => String(kind) in messagesByKind);
   const inCode = Object.entries<fc.Arbitrary<Message>>(messagesByKind).map(([kind, messages]) => {
     const [message] = fc.sample(messages, 1);
-    return [message === undefined ? 0 : encodeMessage(new Writer(text), message), kind];
+    return [message === undefined ? 0 : allMessages.encode(new Writer(text), message), kind];
   });
   expect(inTable).toEqual(inCode.toSorted(([a], [b]) => Number(a) - Number(b)));
 });

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedError, Writer } from "../../src/base/bytes.js";
 import { encodeFrame, FRAME_HEADER_BYTES, FrameParser, PROTOCOL_VERSION, type Frame } from "../../src/wire/frame.js";
+import { allMessages } from "../../src/wire/messages.js";
 import { count } from "../counts.js";
 import { testPrimitives } from "../primitives.js";
 import { anyClusterId, anyEnvelope } from "./arbitrary/messages.js";
@@ -14,12 +15,12 @@ const anyFrame: fc.Arbitrary<Frame> = fc.record({ clusterId: anyClusterId, envel
 
 function encode(frames: readonly Frame[]): Uint8Array {
   const writer = new Writer(text);
-  for (const frame of frames) encodeFrame(writer, frame.clusterId, frame.envelope);
+  for (const frame of frames) encodeFrame(allMessages, writer, frame.clusterId, frame.envelope);
   return writer.take();
 }
 
 function parse(chunks: readonly Uint8Array[], frameBytesMax = FRAME_BYTES_MAX): Frame[] {
-  const parser = new FrameParser(text, frameBytesMax);
+  const parser = new FrameParser(allMessages, text, frameBytesMax);
   const frames: Frame[] = [];
   for (const chunk of chunks) parser.push(chunk, (frame) => frames.push(frame));
   return frames;
@@ -50,7 +51,7 @@ describe("a stream of frames", () => {
 
   test("delivers each frame as soon as its last byte arrives", () => {
     const bytes = encode(fc.sample(anyFrame, { numRuns: 1, seed: 3 }));
-    const parser = new FrameParser(text, FRAME_BYTES_MAX);
+    const parser = new FrameParser(allMessages, text, FRAME_BYTES_MAX);
     let delivered = 0;
     for (const [at, byte] of bytes.entries()) {
       expect(delivered).toBe(0);

@@ -3,8 +3,8 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedError, Reader, Writer } from "../../src/base/bytes.js";
 import { limits } from "../../src/base/limits.js";
-import { decodeMessage, encodeMessage } from "../../src/wire/message-codecs.js";
-import type { Message } from "../../src/wire/messages.js";
+import { clientTopics } from "../../src/wire/client-topics.js";
+import { allMessages, descriptors, type Message } from "../../src/wire/messages.js";
 import { count } from "../counts.js";
 import { testPrimitives } from "../primitives.js";
 import { anyMessage, messagesByKind } from "./arbitrary/messages.js";
@@ -13,13 +13,13 @@ const { text } = testPrimitives;
 
 function encode(message: Message): { readonly number: number; readonly bytes: Uint8Array } {
   const writer = new Writer(text);
-  const number = encodeMessage(writer, message);
+  const number = allMessages.encode(writer, message);
   return { number, bytes: writer.take() };
 }
 
 function decode(number: number, bytes: Uint8Array): Message {
   const reader = new Reader(text, bytes);
-  const message = decodeMessage(number, reader);
+  const message = allMessages.decode(number, reader);
   reader.finish();
   return message;
 }
@@ -149,4 +149,12 @@ describe("invalid bytes", () => {
     expect(() => decode(number, Uint8Array.of(0, 0))).toThrow(MalformedError);
     expect(() => decode(number, Uint8Array.of(1, 1, 0))).toThrow(MalformedError);
   });
+});
+
+test("a client knows all its requests, and all answers that no member or joining node takes", () => {
+  const needed = Object.entries(descriptors).filter(
+    ([, { needs, taker }]) => needs !== undefined || taker === "connection",
+  );
+  const unknown = needed.map(([kind]) => kind).filter((kind) => !(kind in clientTopics));
+  expect(unknown).toEqual(["welcome", "waiting"]);
 });

@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { FORMAT } from "../../../server/src/data-folder/format-file.js";
 import { Writer } from "../../src/base/bytes.js";
 import { encodeFrame, FrameParser, isSpoken, PROTOCOL_VERSION, RELEASE } from "../../src/wire/frame.js";
-import type { Message } from "../../src/wire/messages.js";
+import { allMessages, type Message } from "../../src/wire/messages.js";
 import { testPrimitives } from "../primitives.js";
 import { messagesByKind } from "./arbitrary/messages.js";
 
@@ -23,12 +23,12 @@ const ADVICE = "the messages have changed: see 'Changing a format or the protoco
 
 function encode(message: Message): string {
   const writer = new Writer(testPrimitives.text);
-  encodeFrame(writer, 0n, { requestId: 0, deadlineMs: 0, message });
+  encodeFrame(allMessages, writer, 0n, { requestId: 0, deadlineMs: 0, message });
   return Buffer.from(writer.take()).toString("hex");
 }
 
 function recordOf(protocol: number): { frame: string; message: Message }[] {
-  const parser = new FrameParser(testPrimitives.text, Infinity);
+  const parser = new FrameParser(allMessages, testPrimitives.text, Infinity);
   const found: { frame: string; message: Message }[] = [];
   for (const line of read(`recorded/${protocol}.txt`).trimEnd().split("\n")) {
     const [kind, frame = ""] = line.split(" ");

@@ -9,7 +9,7 @@ import {
   runsFirstRelease,
   THIS_RELEASE,
 } from "@kvorum/client/internal";
-import { isSpoken, numberOf, Writer, type Address, type Clock, type Log, type TextCodec } from "@kvorum/core";
+import { allMessages, isSpoken, Writer, type Address, type Clock, type Log, type TextCodec } from "@kvorum/core";
 import { parseAddress } from "../config/address.js";
 import { Turns } from "./turns.js";
 
@@ -41,7 +41,7 @@ export class OtherReleases {
     if (old?.name !== PROBE_NAME) this.#report(key, { address: host, ...old, theirs, steps });
     const reason = new Writer(this.text);
     reason.string(`${theirs} cannot work with this node, ${THIS_RELEASE}: ${steps}`);
-    return frameFor(protocol, numberOf("refused"), reason.take());
+    return frameFor(protocol, allMessages.numberOf("refused"), reason.take());
   }
 
   /** The process at this address has ended a connection without an answer to the greeting. */

@@ -22,6 +22,7 @@ import {
   type FrameConnectionOptions,
 } from "@kvorum/client/internal";
 import {
+  allMessages,
   Faults,
   limits as defaultLimits,
   Session,
@@ -86,7 +87,14 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     this.#obstacles = new Obstacles(log, this.#clock);
     const { frameBytesMax, peerQueueBytesMax, replyQueueBytesMax, replyQueueBytesPause } = this.#limits;
     const onMistake = (error: unknown): void => this.#mistaken(error);
-    const common = { ...this.#limits, slabs: new SlabPool(options.text), turn: this.#turn, frameBytesMax, onMistake };
+    const common = {
+      ...this.#limits,
+      messages: allMessages,
+      slabs: new SlabPool(options.text),
+      turn: this.#turn,
+      frameBytesMax,
+      onMistake,
+    };
     this.#outboundOptions = { ...common, queueBytesMax: peerQueueBytesMax };
     this.#inboundOptions = { ...common, queueBytesMax: replyQueueBytesMax, queueBytesPause: replyQueueBytesPause };
     this.#sweep();

@@ -4,7 +4,7 @@
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { MalformedError, Reader, Writer } from "@kvorum/core";
+import { allMessages, MalformedError, Reader, Writer } from "@kvorum/core";
 import { seal } from "../../../core/src/base/sealed.js";
 import { decodeGossip, encodeGossip } from "../../../core/src/gossip/codec.js";
 import {
@@ -112,10 +112,10 @@ const targets: readonly Target[] = [
   {
     name: "frames",
     valid: messages.map((message) =>
-      written((writer) => encodeFrame(writer, 0n, { requestId: 1, deadlineMs: 1_000, message })),
+      written((writer) => encodeFrame(allMessages, writer, 0n, { requestId: 1, deadlineMs: 1_000, message })),
     ),
     read: refusing((_, input) => {
-      const parser = new FrameParser(text, 64 * 1024);
+      const parser = new FrameParser(allMessages, text, 64 * 1024);
       for (let at = 0; at < input.length; at += 7) parser.push(input.subarray(at, at + 7), () => {});
     }),
   },

@@ -4,7 +4,16 @@
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { nodeText } from "@kvorum/client/internal";
-import { encodeFrame, FRAME_HEADER_BYTES, FrameParser, limits, Writer, type Frame, type Message } from "@kvorum/core";
+import {
+  allMessages,
+  encodeFrame,
+  FRAME_HEADER_BYTES,
+  FrameParser,
+  limits,
+  Writer,
+  type Frame,
+  type Message,
+} from "@kvorum/core";
 import { afterEach, expect, test } from "vitest";
 import type { TransportLimits } from "../../src/transport/tcp-options.js";
 import { ask, CLUSTER } from "./contract.js";
@@ -33,7 +42,7 @@ class Stranger {
   isClosed = false;
 
   constructor(readonly socket: Socket) {
-    const parser = new FrameParser(nodeText, 1e9);
+    const parser = new FrameParser(allMessages, nodeText, 1e9);
     strangers.push(socket);
     socket.on("data", (chunk: Buffer) => parser.push(chunk, (frame: Frame) => this.heard.push(frame.envelope.message)));
     socket.on("error", () => {});
@@ -42,7 +51,7 @@ class Stranger {
 
   say(message: Message, requestId = 0, deadlineMs = 0): void {
     const writer = new Writer(nodeText);
-    encodeFrame(writer, CLUSTER, { requestId, deadlineMs, message });
+    encodeFrame(allMessages, writer, CLUSTER, { requestId, deadlineMs, message });
     this.socket.write(writer.take());
   }
 
@@ -158,7 +167,7 @@ test("a message that the sender's role may not send is refused when its header h
   heads.push([callOn(a), { kind: "gossip", payload: new Uint8Array(3) }]);
   for (const [stranger, message] of heads) {
     const writer = new Writer(nodeText);
-    encodeFrame(writer, CLUSTER, { requestId: 1, deadlineMs: 1_000, message });
+    encodeFrame(allMessages, writer, CLUSTER, { requestId: 1, deadlineMs: 1_000, message });
     stranger.socket.write(writer.take().subarray(0, FRAME_HEADER_BYTES));
     await world.until(() => stranger.isClosed);
   }
@@ -196,7 +205,7 @@ test("connections that send half a message share one limit of memory, and the sl
     phase: 3,
   };
   const writer = new Writer(nodeText);
-  encodeFrame(writer, CLUSTER, { requestId: 1, deadlineMs: 1_000, message: store });
+  encodeFrame(allMessages, writer, CLUSTER, { requestId: 1, deadlineMs: 1_000, message: store });
   const half = writer.take().subarray(0, 800_000);
   const slow: Stranger[] = [];
   for (let i = 0; i < 12; i++) {

@@ -7,13 +7,12 @@
  * assignments, settings of buckets and tokens stay as they are, or become invalid.
  */
 import {
+  allMessages,
   adminPrefixes,
   assignmentProblem,
   decodeAssignments,
   decodeGossip,
-  decodeMessage,
   encodeGossip,
-  encodeMessage,
   factProblem,
   FRAME_HEADER_BYTES as HEADER_BYTES,
   MalformedError,
@@ -53,7 +52,7 @@ export class Distortion {
   alter(frame: Uint8Array): Uint8Array | undefined {
     const { text } = this.primitives;
     const reader = new Reader(text, frame, HEADER_BYTES);
-    const message = decodeMessage(frame[KIND_AT] as number, reader);
+    const message = allMessages.decode(frame[KIND_AT] as number, reader);
     if (GREETINGS.has(message.kind)) return undefined;
     const isGossip = message.kind === "gossip";
     const content = isGossip ? decodeGossip(new Reader(text, message.payload)) : message;
@@ -62,7 +61,7 @@ export class Distortion {
     const altered = this.#altered(message.kind, content);
     try {
       const payload = new Writer(text);
-      encodeMessage(payload, isGossip ? { ...message, payload: this.#gossip(altered) } : (altered as Message));
+      allMessages.encode(payload, isGossip ? { ...message, payload: this.#gossip(altered) } : (altered as Message));
       return this.#damaged(frame, payload.take());
     } catch {
       // Not even a program that errs could send this: there are no bytes for it.

@@ -6,6 +6,7 @@
  * on more.
  */
 import {
+  allMessages,
   encodeFrame,
   FrameParser,
   HeldFrames,
@@ -60,7 +61,7 @@ export class SimPipe implements Pipe {
     readonly handler: PipeHandler,
   ) {
     const { primitives, frameBytesMax } = from.network.options;
-    this.#parser = new FrameParser(primitives.text, frameBytesMax);
+    this.#parser = new FrameParser(allMessages, primitives.text, frameBytesMax);
   }
 
   get open(): boolean {
@@ -72,7 +73,7 @@ export class SimPipe implements Pipe {
     const { network } = this.from;
     const { writer } = network;
     writer.reset();
-    encodeFrame(writer, clusterId, envelope);
+    encodeFrame(allMessages, writer, clusterId, envelope);
     const size = writer.length;
     if (size > network.options.frameBytesMax) return "too-large";
     if (this.#queuedBytes > 0 && this.#queuedBytes + size > network.options.queueBytesMax) {

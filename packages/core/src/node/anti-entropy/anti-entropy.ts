@@ -8,8 +8,7 @@ import { limits } from "../../base/limits.js";
 import type { Rng } from "../../base/rng.js";
 import type { RepairStatus } from "../../wire/exchange-messages.js";
 import { FRAME_HEADER_BYTES } from "../../wire/frame.js";
-import { encodeMessage } from "../../wire/message-codecs.js";
-import type { Message } from "../../wire/messages.js";
+import { allMessages, type Message } from "../../wire/messages.js";
 import type { Membership } from "../membership/membership.js";
 import { ExchangeService, type ExchangeQuestion } from "./exchange-service.js";
 import { ExchangeStore, type ExchangeStoreOptions } from "./exchange-store.js";
@@ -229,7 +228,7 @@ export class AntiEntropy {
 
   #count(message: Message): void {
     this.#writer.reset();
-    encodeMessage(this.#writer, message);
+    allMessages.encode(this.#writer, message);
     this.bytesSent += FRAME_HEADER_BYTES + this.#writer.length;
   }
 }

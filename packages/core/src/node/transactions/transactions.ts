@@ -13,7 +13,7 @@ import { CLAIM_OPERATION, decodeFound } from "../../consensus/transactions/opera
 import type { Found, KeyOperation } from "../../consensus/transactions/operation-function.js";
 import { majority } from "../../quorum/needed.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
-import { decodeMessage, encodeMessage, numberOf } from "../../wire/message-codecs.js";
+import { allMessages } from "../../wire/messages.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { Reply } from "../api/api.js";
 import type { TransactionStats } from "../api/transaction-stats.js";
@@ -209,7 +209,7 @@ export class Transactions {
 
   #encode(message: Transact | Transacted): Uint8Array {
     const writer = new Writer(this.#options.environment.primitives.text);
-    encodeMessage(writer, message);
+    allMessages.encode(writer, message);
     return writer.view();
   }
 
@@ -217,7 +217,7 @@ export class Transactions {
   #decode(answer: Uint8Array): Outcome<Transacted> {
     if (answer.length === 0) return TOO_MUCH_READ;
     const reader = new Reader(this.#options.environment.primitives.text, answer);
-    return ok(decodeMessage(numberOf("transacted"), reader) as Transacted);
+    return ok(allMessages.decode(allMessages.numberOf("transacted"), reader) as Transacted);
   }
 }
 

@@ -1,0 +1,25 @@
+/** The topics with messages that a client sends or gets. A program that only talks to a cluster loads no others. */
+import { clientMessages } from "./client-messages.js";
+import { failureMessages } from "./failure-messages.js";
+import { getMessages } from "./get-messages.js";
+import { greetingMessages } from "./greeting-messages.js";
+import { MessageSet } from "./message-set.js";
+import { putMessages } from "./put-messages.js";
+import { rangeMessages } from "./range-messages.js";
+import { routingMessages } from "./routing-messages.js";
+import { transactionMessages } from "./transaction-messages.js";
+import { watchMessages } from "./watch-messages.js";
+
+export const clientTopics = {
+  ...clientMessages,
+  ...failureMessages,
+  ...getMessages,
+  ...greetingMessages,
+  ...putMessages,
+  ...rangeMessages,
+  ...routingMessages,
+  ...transactionMessages,
+  ...watchMessages,
+};
+
+export const messagesOfClients = new MessageSet(clientTopics);
