@@ -4,7 +4,15 @@ import type { Ancestors } from "./ancestors.js";
 import { addDecimals, compareDecimals, type Decimal } from "./decimal.js";
 import { canonicalJson, isJsonList, isJsonNumber, type Json } from "./json.js";
 import { amountIn, isCountable } from "./record/cursor.js";
-import { addUnseen, aligned, countedOnce, fromEqualStarts, joinTallies, type Counter } from "./record/tally.js";
+import {
+  addUnseen,
+  aligned,
+  countedOnce,
+  fromEqualStarts,
+  hasDiscarded,
+  joinTallies,
+  type Counter,
+} from "./record/tally.js";
 import type { PathRule } from "./rules.js";
 import type { Side, Site } from "./site.js";
 import type { Held, MergeText } from "./types.js";
@@ -59,8 +67,8 @@ export function summed(site: Site, sides: readonly Side[], ancestors: Ancestors)
     clock: version.clock,
   }));
   const byStart = (a: Counter, b: Counter): Decimal | undefined => {
-    // Under this rule only increments count, so writers that set one value count as one.
-    if (rule === "count") return fromEqualStarts(a, b);
+    // Under this rule only increments count, so writers that set one value count as one, unless that was a reset.
+    if (rule === "count") return hasDiscarded(a, b) || hasDiscarded(b, a) ? undefined : fromEqualStarts(a, b);
     const old = ancestors.between(site, a.clock, b.clock);
     // Equal decisions about one conflict are one decision.
     if (old === "open") return fromEqualStarts(a, b);

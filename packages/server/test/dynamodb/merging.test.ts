@@ -93,6 +93,7 @@ describe("I471: concurrent updates", () => {
     ["SET n = :9", "ADD n :1", "ADD n :1", { n: { N: "11" } }, []],
     ["SET n = :9", "SET n = n - :half", "SET n = if_not_exists(n, :0) + :1", { n: { N: "9.5" } }, []],
     ["SET n = :0", "SET n = :9", "ADD n :1", { n: { N: "10" } }, []],
+    ["ADD n :9", "ADD n :1", "SET n = :0", { n: { N: "0" } }, ["n"]],
     ["SET k = :x", "ADD n :1 REMOVE k", "ADD n :1", { n: { N: "2" } }, []],
     ["SET m = :map", "ADD m.n :1", "SET m.a = :x ADD m.n :1", { m: { M: { n: { N: "7" }, a: { S: "x" } } } }, []],
     ["SET k = :x", "ADD s :bs REMOVE k", "ADD s :as", { s: { SS: ["a", "b"] } }, []],
@@ -130,6 +131,15 @@ describe("I471: concurrent updates", () => {
     const read = record.state.siblings;
     record.update("ADD n :1", read, 1).store(undefined, read, 2);
     expect(record.race("ADD n :1", "ADD n :1").shown).toEqual({ n: { N: "2" } });
+  });
+
+  it("does not bring back the increments of a deleted item when its number is started again", () => {
+    const record = new Record().update("ADD n :9");
+    const read = record.state.siblings;
+    record.update("ADD n :1", read, 1).store(undefined, read, 2);
+    const tombstone = record.state.siblings.filter(({ deleted }) => deleted);
+    record.update("ADD n :half", tombstone, 2);
+    expect([record.shown, record.open]).toEqual([{ n: { N: "0.5" } }, ["n"]]);
   });
 
   it("keeps a conflict when a number is incremented that each of its versions has incremented", () => {

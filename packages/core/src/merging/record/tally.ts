@@ -87,6 +87,15 @@ export function fromEqualStarts(a: Counter, b: Counter): Decimal | undefined {
   return addDecimals(startOf(a), sumOf(joined));
 }
 
+/** Whether `counter` has seen changes in a total of `other`, and has started again without them. */
+export function hasDiscarded(counter: Counter, other: Counter): boolean {
+  const known = byActor(counter.tally);
+  return other.tally.totals.some(({ dot, from }) => {
+    const mine = known.get(formatActor(dot.actor));
+    return seenOf(counter, dot, mine) >= from && mine?.from !== from;
+  });
+}
+
 /** The tally of a merge: each chain's total comes from the side that has seen more of the chain. */
 export function joinTallies(a: Counter, b: Counter): Tally {
   const [ofA, ofB] = [byActor(a.tally), byActor(b.tally)];
