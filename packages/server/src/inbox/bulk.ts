@@ -97,6 +97,10 @@ async function one(
     const versions = live(state, keys.nowMs()).toSorted(compareAge);
     const result = { ...name, versions: versions.length };
     if (versions.length < 2) return { ...result, outcome: "skipped", why: "it has been resolved meanwhile" };
+    // Rules choose among values, so each of them would bring back an item that SDKs see as deleted.
+    const table = keys.tableOf(bucket);
+    if (table !== undefined && versionsOf(state).toSorted(compareAge).at(-1)?.deleted === true)
+      return { ...result, outcome: "skipped", why: "its newest version is a delete" };
     const decided = decide(mergerOf(keys, bucket), rule, await asFirstWritten(keys, name, versions));
     if ("why" in decided) return { ...result, outcome: "skipped", why: decided.why };
     const seen = fingerprint(versionsOf(state), decided);
@@ -105,7 +109,6 @@ async function one(
     }
     if (dryRun) {
       // A merge may be too large for an item. The preview must fail where the run would.
-      const table = keys.tableOf(bucket);
       if (table !== undefined && "value" in decided)
         asItemWrite(table, name, { value: Buffer.from(decided.value, decided.encoding), context }, versions);
       return { ...result, outcome: "resolved", decided, seen };

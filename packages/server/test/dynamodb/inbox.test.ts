@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { keyText } from "../../src/dynamodb/values/keys.js";
 import { Expirer } from "../../src/doors/dynamodb/items/expirer.js";
+import { applyRule } from "../../src/inbox/bulk.js";
 import { countOpen, showConflict } from "../../src/inbox/inbox.js";
 import { NodeKeys } from "../../src/inbox/node-keys.js";
 import { resolve } from "../../src/inbox/resolve.js";
@@ -81,6 +82,68 @@ test.each([
   expect(await state()).toEqual([undefined, 1]);
   await tables.call("PutItem", { TableName: "carts", Item });
   expect(await state()).toEqual([Item, 0]);
+});
+
+describe("two new items and a delete, from three sides of a split", () => {
+  /** n1 and n2 put an item with an attribute of their own, and n3 deletes it. */
+  async function split(...order: readonly string[]) {
+    const tables = new VirtualTables();
+    const { cluster, catalogue, clock } = tables;
+    tables.define("carts", { isAvailable: true });
+    for (const other of ["n2", "n3"]) cluster.cut("n1", other);
+    cluster.cut("n2", "n3");
+    for (const node of order) {
+      if (node === "n3") await tables.call("DeleteItem", at("carts", "a"), { at: node });
+      else await tables.call("PutItem", { TableName: "carts", Item: { pk: S("a"), [node]: N(1) } }, { at: node });
+    }
+    const options = { node: cluster.node("n1"), primitives, clock, log: () => {}, tables: catalogue };
+    const keys = new NodeKeys({ ...options, timeoutMs: 600_000 });
+    const heal = (node: string, ...others: readonly string[]): void => {
+      for (const other of others) cluster.heal(node, other);
+      cluster.timeline.run(20_000);
+    };
+    /** The item, and the number of conflicts after it was read. */
+    const state = async () => {
+      const { Item } = await tables.call("GetItem", at("carts", "a"));
+      cluster.timeline.run(1_000);
+      return [Item, await tables.wait(countOpen(keys))];
+    };
+    return { tables, keys, heal, state };
+  }
+
+  test("no rule brings back an item that the delete hides", async () => {
+    const { tables, keys, heal, state } = await split("n1", "n2", "n3");
+    heal("n1", "n2");
+    heal("n3", "n1", "n2");
+    const all = { previewed: undefined, bucket: undefined, ageMs: 0, limit: 10, cursor: undefined };
+    for (const rule of ["newest", "merge"] as const) {
+      const page = await tables.wait(applyRule(keys, { ...all, rule, dryRun: false, batch: undefined, by: undefined }));
+      expect(page.results).toMatchObject([{ outcome: "skipped", why: "its newest version is a delete" }]);
+    }
+    expect(await state()).toEqual([undefined, 1]);
+  });
+
+  test("a read takes them out of the inbox if the delete is the oldest", async () => {
+    const { heal, state } = await split("n3", "n1", "n2");
+    heal("n1", "n2");
+    heal("n3", "n1", "n2");
+    expect(await state()).toEqual([{ pk: S("a"), n1: N(1), n2: N(1) }, 0]);
+  });
+
+  test("the count leaves out a hidden item whose merge a read has stored after the delete", async () => {
+    const { tables, heal, state } = await split("n1", "n2", "n3");
+    heal("n1", "n2");
+    await tables.call("GetItem", at("carts", "a"));
+    heal("n3", "n1", "n2");
+    expect(await state()).toEqual([undefined, 1]);
+    await tables.call("UpdateItem", adding("carts", "stays"));
+    const { cluster } = tables;
+    cluster.timeline.run(1_000);
+    const counted = cluster.wait<Outcome<readonly BucketCount[]>>((done) =>
+      cluster.node("n1").listBuckets(1_000, done),
+    );
+    expect(counted).toMatchObject({ value: [{ total: 1 }] });
+  });
 });
 
 test("a decision that removes the value of an attribute removes the attribute", async () => {

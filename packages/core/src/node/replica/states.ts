@@ -5,6 +5,7 @@ import { assert } from "../../base/assert.js";
 import { CopyPool, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import { namesOf, type KeyId } from "../../base/key-id.js";
+import { isItemsBucket } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
 import {
   decodeRegister,
@@ -34,6 +35,7 @@ import { OperationMemory } from "../../versions/operation-memory.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import { reapableFromMs } from "../../versions/reapable.js";
 import { operationsGone } from "../../versions/retries.js";
+import { compareAge } from "../../versions/sibling.js";
 import { decodeState, encodeState, liveAt, peekLive, peekSiblings, stateLayout } from "../../versions/state-codec.js";
 import { NO_VERSIONS, type StateSummary } from "./partition-stats.js";
 import { SealedContexts } from "./sealed-contexts.js";
@@ -185,10 +187,12 @@ export class States {
     const outline = this.outline(body);
     if (!outline.mayConflict) return outline;
     const state = decoded ?? this.decode(body);
-    const shown = valued(state).concat(racedDeletes(namesOf(this.primitives, id).bucket, state));
+    const { bucket } = namesOf(this.primitives, id);
+    const shown = valued(state).concat(racedDeletes(bucket, state));
     if (shown.length < 2) return outline;
+    // A table's count goes by the last version, which must be the one that readers take for the newest.
     const versions = shown
-      .sort((a, b) => a.stamp - b.stamp)
+      .sort(isItemsBucket(bucket) ? compareAge : (a, b) => a.stamp - b.stamp)
       .map(({ stamp, deleted, expiresAtMs = Infinity }) => ({ writtenAtMs: stampMs(stamp), expiresAtMs, deleted }));
     return { valued: outline.valued, expiries: outline.expiries, mayConflict: true, versions };
   }

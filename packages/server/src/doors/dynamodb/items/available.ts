@@ -4,6 +4,7 @@
  */
 import {
   asCounting,
+  conflictStory,
   EMPTY_STATE,
   equalBytes,
   isRestoring,
@@ -50,10 +51,12 @@ export async function readAvailable(context: Calling, table: Table, id: Uint8Arr
   const found = await heldFor<Read>(context, table, undefined, (reply) =>
     read(context, id, context.options("read"), reply),
   );
-  const versions = versionsOf(stateIn(context.primitives, found));
-  const { bytes, open } = merged(context.primitives, versions);
-  const isSettled = open.length === 0 && versions.every(({ deleted }) => !deleted);
-  if (bytes !== undefined && versions.length > 1 && isSettled && found.from === "quorum")
+  const state = stateIn(context.primitives, found);
+  const { bytes, open } = merged(context.primitives, versionsOf(state));
+  if (bytes === undefined || state.siblings.length < 2 || open.length > 0 || found.from !== "quorum") return bytes;
+  // A delete that the inbox does not show leaves nothing to decide.
+  const { versions } = conflictStory(table.bucket, state, context.clock.wallMs());
+  if (versions.length > 1 && versions.every(({ deleted }) => !deleted))
     void writeBack(context, putOf(id, bytes, found.context), versions, "quorum");
   return bytes;
 }
