@@ -65,6 +65,7 @@ export { asCounting, asRestoring, isRestoring } from "./versions/operation.js";
 export {
   conflictReasons,
   conflictStory,
+  isHiddenByDelete,
   contentKindOf,
   contentKinds,
   type ConflictReason,
@@ -72,5 +73,6 @@ export {
   type ContentKind,
 } from "./versions/reading/conflict.js";
 export { operationsOf } from "./versions/retries.js";
+export { parseTouch } from "./versions/touch.js";
 export { allMessages, conflictOrders } from "./wire/messages.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";

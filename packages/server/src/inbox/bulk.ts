@@ -3,7 +3,15 @@
  * as by a person.
  */
 import { createHash, randomUUID } from "node:crypto";
-import { compareAge, formatDot, live, versionsOf, type ConflictViews, type Sibling } from "@kvorum/core";
+import {
+  compareAge,
+  isHiddenByDelete,
+  formatDot,
+  live,
+  versionsOf,
+  type ConflictViews,
+  type Sibling,
+} from "@kvorum/core";
 import type { WriteBack } from "@kvorum/core/checks";
 import { z } from "zod";
 import { eachOf } from "./at-once.js";
@@ -98,8 +106,7 @@ async function one(
     const result = { ...name, versions: versions.length };
     if (versions.length < 2) return { ...result, outcome: "skipped", why: "it has been resolved meanwhile" };
     // Rules choose among values, so each of them would bring back an item that SDKs see as deleted.
-    const table = keys.tableOf(bucket);
-    if (table !== undefined && versionsOf(state).toSorted(compareAge).at(-1)?.deleted === true)
+    if (isHiddenByDelete(bucket, state))
       return { ...result, outcome: "skipped", why: "its newest version is a delete" };
     const decided = decide(mergerOf(keys, bucket), rule, await asFirstWritten(keys, name, versions));
     if ("why" in decided) return { ...result, outcome: "skipped", why: decided.why };
@@ -109,6 +116,7 @@ async function one(
     }
     if (dryRun) {
       // A merge may be too large for an item. The preview must fail where the run would.
+      const table = keys.tableOf(bucket);
       if (table !== undefined && "value" in decided)
         asItemWrite(table, name, { value: Buffer.from(decided.value, decided.encoding), context }, versions);
       return { ...result, outcome: "resolved", decided, seen };

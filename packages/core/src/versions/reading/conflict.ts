@@ -51,14 +51,16 @@ export interface ConflictStory {
   readonly bases: readonly Base[];
 }
 
-/**
- * The deletes that raced an update: the update's writer had read the key, but not the delete. In a table, the newest
- * version hides the others if it is a delete, so there the creation of an item counts too.
- */
+/** In a table, the newest version hides the others if it is a delete. In other buckets, a value outlives a concurrent delete. */
+export function isHiddenByDelete(bucket: string, state: KeyState): boolean {
+  return isItemsBucket(bucket) && versionsOf(state).toSorted(compareAge).at(-1)?.deleted === true;
+}
+
+/** The deletes that raced an update: the update's writer had read the key, but not the delete. A hidden value always counts. */
 export function racedDeletes(bucket: string, state: KeyState): readonly Sibling[] {
   if (state.siblings.length < 2 || !state.siblings.some(({ deleted }) => deleted)) return [];
   const versions = versionsOf(state);
-  const isHidden = isItemsBucket(bucket) && versions.toSorted(compareAge).at(-1)?.deleted === true;
+  const isHidden = isHiddenByDelete(bucket, state);
   const updates = versions.filter((version) => !version.deleted && (isHidden || !pastOf(version).isEmpty));
   return versions.filter(({ deleted, dot }) => deleted && updates.some(({ clock }) => !clock.covers(dot)));
 }
