@@ -146,6 +146,41 @@ describe("two new items and a delete, from three sides of a split", () => {
   });
 });
 
+test("an update that decides one conflict of an item leaves the other in the inbox, with both its values", async () => {
+  const tables = new VirtualTables();
+  const { cluster, catalogue, clock } = tables;
+  tables.define("carts", { isAvailable: true });
+  const name = { bucket: catalogue.find("carts")?.bucket as string, key: "a", sort: "" };
+  const update = (UpdateExpression: string, n: number, node: string) =>
+    tables.call(
+      "UpdateItem",
+      { ...at("carts", "a"), UpdateExpression, ExpressionAttributeValues: { ":v": N(n) } },
+      { at: node },
+    );
+  await update("SET a = :v, b = :v", 0, "n1");
+  cluster.timeline.run(1_000);
+  for (const other of ["n2", "n3"]) cluster.cut("n1", other);
+  for (const n of [1, 2]) await update("SET a = :v, b = :v", n, `n${n}`);
+  for (const other of ["n2", "n3"]) cluster.heal("n1", other);
+  cluster.timeline.run(20_000);
+  await update("SET a = :v", 3, "n3");
+  expect((await tables.call("GetItem", at("carts", "a")))["Item"]).toEqual({ pk: S("a"), a: N(3), b: N(2) });
+  const keys = new NodeKeys({
+    node: cluster.node("n1"),
+    primitives,
+    clock,
+    log: () => {},
+    tables: catalogue,
+    timeoutMs: 600_000,
+  });
+  const { story, merge } = await tables.wait(showConflict(keys, name));
+  const items = story.versions.map(({ value }) => JSON.parse(Buffer.from(value).toString()) as object);
+  expect([items, merge?.questions]).toEqual([[1, 2].map((b) => ({ pk: S("a"), a: N(3), b: N(b) })), 1]);
+  await update("SET b = :v", 4, "n2");
+  cluster.timeline.run(1_000);
+  expect(await tables.wait(countOpen(keys))).toBe(0);
+});
+
 test("a decision that removes the value of an attribute removes the attribute", async () => {
   const { TableName, Key, decide } = await inboxOf(doors);
   for (const state of [5, [], ""]) expect((await decide({ state })).status).toBe(400);

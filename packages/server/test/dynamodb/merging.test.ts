@@ -6,11 +6,13 @@ import { testPrimitives as hashing } from "../../../core/test/primitives.js";
 import type { Stamp } from "../../../core/src/base/hlc.js";
 import { EMPTY_STATE, type KeyState } from "../../../core/src/versions/key-state.js";
 import type { Sibling } from "../../../core/src/versions/sibling.js";
+import { parseTouch, touchOf } from "../../../core/src/versions/touch.js";
 import { write } from "../../../core/src/versions/write.js";
 import { readExpressions } from "../../src/dynamodb/expressions/read.js";
 import type { Update } from "../../src/dynamodb/expressions/tree.js";
 import { applyUpdate } from "../../src/dynamodb/expressions/update.js";
-import { besideConflicts, changesOf, merged } from "../../src/dynamodb/items/merging.js";
+import { besideConflicts } from "../../src/dynamodb/items/beside-conflicts.js";
+import { changesOf, merged } from "../../src/dynamodb/items/merging.js";
 import { decodeItem, encodeItem, ITEM_TYPE } from "../../src/dynamodb/items/stored.js";
 import type { Item } from "../../src/dynamodb/values/value.js";
 
@@ -54,20 +56,28 @@ class Record {
     const update = updateOf(expression);
     const shown = merged(hashing, read);
     const after = encodeItem(applyUpdate(update, shown.bytes ? decodeItem(shown.bytes) : {}));
-    const { replaced, value } = besideConflicts(hashing, read, shown, update, after) ?? {
-      replaced: read,
-      value: after,
-    };
+    const whole = { replaced: read, value: after, touches: [] };
+    const { replaced, value, touches } = besideConflicts(hashing, read, shown, update, after) ?? whole;
     const receipt = new Uint8Array(Float64Array.of(name).buffer);
-    return this.store(value, replaced, node, changesOf(hashing, replaced, value, update, receipt));
+    this.store(value, replaced, node, changesOf(hashing, replaced, value, update, receipt));
+    for (const each of touches)
+      this.store(each.value, each.replaced, node, changesOf(hashing, each.replaced, each.value, [], receipt), true);
+    return this;
   }
 
-  store(value: Uint8Array | undefined, replaced: readonly Sibling[], node: number, changes?: Uint8Array): this {
+  store(
+    value: Uint8Array | undefined,
+    replaced: readonly Sibling[],
+    node: number,
+    changes?: Uint8Array,
+    isTouch = false,
+  ): this {
     const vector = replaced.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector);
     const stamp = ((1_800_000_000_000 + ++this.#writes) * 1024) as Stamp;
     this.state = write(this.state, {
       ...{ value: value ?? new Uint8Array(), contentType: ITEM_TYPE, deleted: value === undefined, changes, stamp },
       ...{ mode: "siblings", instance: node, lifetime: { boot: 1, birth: 1 }, fresh: { boot: 2, birth: this.#writes } },
+      touch: isTouch ? parseTouch(touchOf(replaced)) : undefined,
       context: { vector, stamp: 0 as Stamp },
       origin: { node: `n${node}`, fallback: false, context: replaced.length > 0 },
     }).state;
@@ -146,6 +156,42 @@ describe("I471: concurrent updates", () => {
     const record = new Record().update("SET n = :0").race("SET c = :x ADD n :1", "SET c = :y ADD n :1");
     record.update("ADD n :1").race("ADD n :1", "SET n = n - :half");
     expect([record.shown, record.open]).toEqual([{ c: { S: "y" }, n: { N: "3.5" } }, ["c"]]);
+  });
+
+  it.each([
+    ["SET a = :1", { a: { N: "1" } }],
+    ["SET a = :y", { a: { S: "y" } }],
+    ["REMOVE a", {}],
+    ["SET a = :1 ADD n :1", { a: { N: "1" }, n: { N: "1" } }],
+  ])("decides only one of two conflicts by %s", (expression, changed) => {
+    const record = new Record().update("SET a = :0, b = :0").race("SET a = :x, b = :x", "SET a = :y, b = :y");
+    record.update(expression);
+    expect([record.shown, record.open]).toEqual([{ ...changed, b: { S: "y" } }, ["b"]]);
+    expect([record.update("SET a = :9").shown?.["a"], record.open]).toEqual([{ N: "9" }, ["b"]]);
+    expect(record.update("SET b = :9").state.siblings).toHaveLength(1);
+  });
+
+  it("keeps a conflict until its own attribute is set, whatever else is", () => {
+    const names = fc.subarray(["a", "b", "c"], { minLength: 1 });
+    const values = [":x", ":y", ":0", ":1", ":9"];
+    const later = fc.array(fc.tuple(fc.subarray(["a", "b"], { minLength: 1 }), fc.constantFrom(...values)), {
+      maxLength: 5,
+    });
+    const setting = (each: readonly string[], value: string) =>
+      `SET ${each.map((name) => `${name} = ${value}`).join(", ")}`;
+    const property = fc.property(fc.array(names, { minLength: 2, maxLength: 3 }), later, (races, updates) => {
+      const record = new Record()
+        .update("SET k = :x")
+        .race(...races.map((each, at) => setting(each, values[at] as string)));
+      let [shown, open] = [record.shown, record.open];
+      for (const [each, value] of updates) {
+        shown = { ...shown, ...Object.fromEntries(each.map((name) => [name, VALUES[value]])) } as Item;
+        open = open.filter((name) => !each.includes(name));
+        record.update(setting(each, value));
+        expect([record.shown, record.open.toSorted()]).toEqual([shown, open.toSorted()]);
+      }
+    });
+    fc.assert(property, { numRuns: count(100, 5_000), seed: 1 });
   });
 
   it("changes only what an update names, also beside a conflict", () => {

@@ -12,10 +12,8 @@ import {
 } from "@kvorum/core";
 import type { Got, Hashing, Held, Json, KeyState, MergeRules, OpenPath, Sibling, Step } from "@kvorum/core";
 import { type Action, type Path, type Term, type Update, valueAt } from "../expressions/tree.js";
-import { applyUpdate } from "../expressions/update.js";
 import { readItem } from "../values/read.js";
-import { equalItems, equalValues } from "../values/compare.js";
-import { attributeOf, type AttributeValue, type Item, membersOf, type SetType } from "../values/value.js";
+import { type AttributeValue, type Item, membersOf, type SetType } from "../values/value.js";
 import { decodeItem, encodeItem, ITEM_TYPE } from "./stored.js";
 import type { WriteRules } from "./write.js";
 
@@ -34,9 +32,6 @@ export interface Merged {
 /** How many bytes of receipts a change record keeps: those of about the last 300 increments. */
 const RECEIPT_BYTES = 4096;
 const SET_TYPES = ["SS", "NS", "BS"] as const;
-/** Of a write that is only tried out. No node has this lifetime. */
-const TRIAL_DOT = { actor: { instance: 0, boot: 0, birth: 0, chain: 0 }, n: 1 };
-const TRIAL_RECEIPT = new Uint8Array(8);
 const NONE: readonly never[] = [];
 
 export function stateIn({ text }: Hashing, { body }: Pick<Got, "body">): KeyState {
@@ -133,61 +128,6 @@ function isEmptied(value: AttributeValue): boolean {
 function withoutEmptied(item: Item): Item {
   const kept = Object.entries(item).filter(([, value]) => !isEmptied(value));
   return Object.fromEntries(kept.map(([name, value]) => [name, value.M ? { M: withoutEmptied(value.M) } : value]));
-}
-
-/**
- * An update must not decide conflicts in attributes that it does not name: they wait for a person. So it replaces only
- * versions that agree in these. Returns them and their new item, or undefined if the update must replace all versions,
- * because no such write would leave `after` as the merged item.
- */
-export function besideConflicts(
-  hashing: Hashing,
-  siblings: readonly Sibling[],
-  { bytes, open }: Merged,
-  update: Update,
-  after: Uint8Array,
-): { readonly replaced: readonly Sibling[]; readonly value: Uint8Array } | undefined {
-  const touched = update.map(({ path }) => path[0]);
-  const waiting = open.filter((name) => !touched.includes(name));
-  if (bytes === undefined || waiting.length === 0) return undefined;
-  const next = decodeItem(after);
-  const agree = (a: Item, b: Item): boolean =>
-    waiting.every((name) => equalValues(attributeOf(a, name), attributeOf(b, name)));
-  const newestFirst = siblings.filter(({ deleted }) => !deleted).sort((a, b) => compareAge(b, a));
-  const versions = newestFirst.map((each) => [each, decodeItem(each.value)] as const);
-  for (const [first, one] of versions) {
-    const replaced = versions.filter(([, other]) => agree(one, other)).map(([each]) => each);
-    if (replaced[0] !== first) continue;
-    const others = siblings.filter((each) => !replaced.includes(each));
-    const item = decodeItem(merged(hashing, replaced).bytes as Uint8Array);
-    // Where the other versions have changed a number or a set too, only the update's own change must be added to theirs.
-    for (const value of [withAttributes(item, touched, next), updatedOrNot(update, item)].map(encodeItem)) {
-      const changes = changesOf(hashing, replaced, value, update, TRIAL_RECEIPT);
-      const clock = replaced.reduce((all, each) => all.union(each.clock), first.clock).with(TRIAL_DOT);
-      const stamp = (Math.max(...siblings.map((each) => each.stamp)) + 1) as Sibling["stamp"];
-      const trial = merged(hashing, [
-        ...others,
-        { ...first, dot: TRIAL_DOT, clock, stamp, value, changes, touch: undefined },
-      ]);
-      const isRight = trial.bytes !== undefined && equalItems(decodeItem(trial.bytes), next);
-      if (isRight && trial.open.every((name) => waiting.includes(name))) return { replaced, value };
-    }
-  }
-  return undefined;
-}
-
-function updatedOrNot(update: Update, item: Item): Item {
-  try {
-    return applyUpdate(update, item);
-  } catch {
-    return item;
-  }
-}
-
-/** The item with these attributes as `from` has them. */
-function withAttributes(item: Item, names: readonly string[], from: Item): Item {
-  const kept = Object.entries(item).filter(([name]) => !names.includes(name));
-  return Object.fromEntries([...kept, ...Object.entries(from).filter(([name]) => names.includes(name))]);
 }
 
 /** Whether the update changes a number, a set or a map that is in conflict as a whole, instead of replacing it. */

@@ -18,9 +18,9 @@ import {
   type OperationName,
 } from "@kvorum/core";
 import type { Failure, KeyState, PutDone, QuorumArg, Reply, RequestOptions, Sibling } from "@kvorum/core";
+import { besideConflicts } from "../../../dynamodb/items/beside-conflicts.js";
 import { unitsOf } from "../../../dynamodb/items/capacity.js";
 import {
-  besideConflicts,
   buildsOnConflict,
   changesOf,
   hasIncrement,
@@ -62,7 +62,7 @@ export async function readAvailable(context: Calling, table: Table, id: Uint8Arr
 }
 
 /**
- * Stores what is shown of these versions, so that it leaves the inbox. As a touch it is no newer than they are, and
+ * Stores what is shown of these versions, so that their conflict leaves the inbox. As a touch it is no newer than they are, and
  * nodes that store the same merge make one write. If it fails, the next request tries again.
  */
 function writeBack(context: Calling, put: Put, versions: readonly Sibling[], w: QuorumArg): Promise<unknown> {
@@ -146,6 +146,8 @@ export async function writeAvailable(
         reply(outcome);
       });
     });
+    for (const touch of part?.touches ?? [])
+      await writeBack(context, putOf(id, touch.value, contextOf(context, id, touch.replaced)), touch.replaced, w);
     return written;
   } catch (error) {
     if (error instanceof NodeFailure && error.problem.code === "idempotency-mismatch")
