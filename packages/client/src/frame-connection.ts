@@ -14,6 +14,7 @@ import {
   type Certified,
   type Envelope,
   type Frame,
+  type Message,
   type MessageSet,
   type Pipe,
   type PipeHandler,
@@ -27,7 +28,7 @@ import { SLAB_BYTES_FULL, type SlabPool } from "./slab-pool.js";
 import { certifiedBy, readyEvent } from "./tls/certified.js";
 
 export interface FrameConnectionOptions extends ProgressLimits {
-  readonly messages: MessageSet;
+  readonly messages: MessageSet<Message>;
   readonly slabs: SlabPool;
   readonly turn: SendTurn;
   /** Maximum size of a frame in either direction, and of the queue: bytes that are encoded but not yet accepted by the kernel. */

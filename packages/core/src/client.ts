@@ -45,10 +45,10 @@ export { decodeState, peekLive } from "./versions/state-codec.js";
 export { touchOf } from "./versions/touch.js";
 export { clockJson, VersionVector } from "./versions/version-vector.js";
 export type * from "./wire/client-messages.js";
-export { messagesOfClients } from "./wire/client-topics.js";
 export * from "./wire/frame.js";
 export * from "./wire/handshake.js";
 export type * from "./wire/message-set.js";
+export { messagesOfClients } from "./wire/messages-of-clients.js";
 export type * from "./wire/messages.js";
 export * from "./wire/operation-tag.js";
 export {

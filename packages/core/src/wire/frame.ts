@@ -6,7 +6,7 @@
  */
 import { MalformedError, Reader, type TextCodec, type Writer } from "../base/bytes.js";
 import type { AllowedFrames, MessageSet } from "./message-set.js";
-import type { Envelope } from "./messages.js";
+import type { Envelope, Message } from "./messages.js";
 
 export const FRAME_MAGIC = 0x4b56; // "KV"
 /** How an answer over HTTP begins. */
@@ -26,7 +26,12 @@ const NOTHING = new Uint8Array(0);
 export const NO_CLUSTER = 0n;
 
 /** Appends a frame: magic u16, version u8, kind u8, payload bytes u32, request id u32, deadline ms u32, cluster id u64, payload. */
-export function encodeFrame(messages: MessageSet, writer: Writer, clusterId: bigint, envelope: Envelope): void {
+export function encodeFrame(
+  messages: MessageSet<Message>,
+  writer: Writer,
+  clusterId: bigint,
+  envelope: Envelope,
+): void {
   const start = writer.length;
   writer.u16(FRAME_MAGIC);
   writer.u8(PROTOCOL_VERSION);
@@ -73,7 +78,7 @@ export class FrameParser {
 
   /** `frameBytesMax` includes the header. It may be raised once the other side has been identified. */
   constructor(
-    readonly messages: MessageSet,
+    readonly messages: MessageSet<Message>,
     readonly text: TextCodec,
     public frameBytesMax: number,
   ) {}

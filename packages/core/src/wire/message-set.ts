@@ -2,7 +2,6 @@
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import type { Descriptor, Sender, Size } from "./descriptor.js";
-import type { Message, MessageKind, MessageOf } from "./messages.js";
 
 /** The largest frame of each message kind, by its number, header included; 0 or undefined for a kind that is refused. */
 export type AllowedFrames = readonly (number | undefined)[];
@@ -13,24 +12,25 @@ const bytesMax: Readonly<Record<Size, number>> = {
   any: Infinity,
 };
 
-export class MessageSet {
-  readonly #byKind: Readonly<Record<MessageKind, Descriptor<Message>>>;
+export class MessageSet<Message extends { readonly kind: string }> {
+  readonly #byKind: Readonly<Record<string, Descriptor<Message>>>;
   /** An array, because it is read for every frame. */
   readonly #byNumber: (Descriptor<Message> | undefined)[] = [];
   readonly #allowed = new Map<Sender, AllowedFrames>();
 
-  constructor(descriptors: { readonly [K in MessageKind]?: Descriptor<MessageOf<K>> }) {
-    this.#byKind = descriptors as Readonly<Record<MessageKind, Descriptor<Message>>>;
-    for (const descriptor of Object.values(this.#byKind)) this.#byNumber[descriptor.number] = descriptor;
+  /** `descriptors`: by kind. A message of another kind must not be encoded. */
+  constructor(descriptors: Readonly<Record<string, Descriptor<Message>>>) {
+    this.#byKind = descriptors;
+    for (const descriptor of Object.values(descriptors)) this.#byNumber[descriptor.number] = descriptor;
   }
 
-  numberOf(kind: MessageKind): number {
-    return this.#byKind[kind].number;
+  numberOf(kind: Message["kind"]): number {
+    return (this.#byKind[kind] as Descriptor<Message>).number;
   }
 
   /** Appends the message's bytes and returns the number of its kind. */
   encode(writer: Writer, message: Message): number {
-    const descriptor = this.#byKind[message.kind];
+    const descriptor = this.#byKind[message.kind] as Descriptor<Message>;
     descriptor.write(writer, message);
     return descriptor.number;
   }

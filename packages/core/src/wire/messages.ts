@@ -1,22 +1,30 @@
 /** All messages between nodes, and between clients and nodes. The file of each topic has their types and descriptors. */
 import type { Described, Descriptor, Taker } from "./descriptor.js";
 import { adminMessages } from "./admin-messages.js";
-import { clientTopics } from "./client-topics.js";
+import { clientMessages } from "./client-messages.js";
 import { exchangeMessages } from "./exchange-messages.js";
+import { failureMessages } from "./failure-messages.js";
+import { getMessages } from "./get-messages.js";
+import { greetingMessages } from "./greeting-messages.js";
 import { hintMessages } from "./hint-messages.js";
 import { listMessages } from "./list-messages.js";
 import { membershipMessages } from "./membership-messages.js";
 import { MessageSet } from "./message-set.js";
 import { outbidMessages } from "./outbid-messages.js";
+import { putMessages } from "./put-messages.js";
+import { rangeMessages } from "./range-messages.js";
 import { reapMessages } from "./reap-messages.js";
 import { registerMessages } from "./register-messages.js";
 import { replicaMessages } from "./replica-messages.js";
 import { reportMessages } from "./report-messages.js";
 import { ringMessages } from "./ring-messages.js";
+import { routingMessages } from "./routing-messages.js";
 import { sharedMessages } from "./shared/shared-messages.js";
 import { startMessages } from "./start-messages.js";
 import { streamMessages } from "./stream-messages.js";
+import { transactionMessages } from "./transaction-messages.js";
 import { transferMessages } from "./transfer-messages.js";
+import { watchMessages } from "./watch-messages.js";
 
 export type { Failed } from "./failure-messages.js";
 export type { GetCommand, Got } from "./get-messages.js";
@@ -32,22 +40,30 @@ export type { Transact, Transacted } from "./transaction-messages.js";
 export type { Pull, Pulled } from "./transfer-messages.js";
 
 const topics = {
-  ...clientTopics,
   ...adminMessages,
+  ...clientMessages,
   ...exchangeMessages,
+  ...failureMessages,
+  ...getMessages,
+  ...greetingMessages,
   ...hintMessages,
   ...listMessages,
   ...membershipMessages,
   ...outbidMessages,
+  ...putMessages,
+  ...rangeMessages,
   ...reapMessages,
   ...registerMessages,
   ...replicaMessages,
   ...reportMessages,
   ...ringMessages,
+  ...routingMessages,
   ...sharedMessages,
   ...startMessages,
+  ...transactionMessages,
   ...streamMessages,
   ...transferMessages,
+  ...watchMessages,
 };
 
 /** A type without a descriptor is no message: code that sends or handles it does not compile. */
@@ -61,7 +77,7 @@ export const descriptors = topics satisfies {
   readonly [K in MessageKind]: Descriptor<MessageOf<K>>;
 } as Readonly<Record<MessageKind, Descriptor<Message>>>;
 
-export const allMessages = new MessageSet(topics);
+export const allMessages = new MessageSet<Message>(descriptors);
 
 /**
  * A message with its request id. `deadlineMs` is the time left for the request when the message is sent, rather than a

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedError, Reader, Writer } from "../../src/base/bytes.js";
 import { limits } from "../../src/base/limits.js";
-import { clientTopics } from "../../src/wire/client-topics.js";
+import { messagesOfClients } from "../../src/wire/messages-of-clients.js";
 import { allMessages, descriptors, type Message } from "../../src/wire/messages.js";
 import { count } from "../counts.js";
 import { testPrimitives } from "../primitives.js";
@@ -152,9 +152,9 @@ describe("invalid bytes", () => {
 });
 
 test("a client knows all its requests, and all answers that no member or joining node takes", () => {
-  const needed = Object.entries(descriptors).filter(
-    ([, { needs, taker }]) => needs !== undefined || taker === "connection",
-  );
-  const unknown = needed.map(([kind]) => kind).filter((kind) => !(kind in clientTopics));
-  expect(unknown).toEqual(["welcome", "waiting"]);
+  const unknown = Object.entries(descriptors).filter(([, { number, needs, taker, senders }]) => {
+    const isNeeded = needs !== undefined || taker === "connection";
+    return isNeeded && senders.some((sender) => messagesOfClients.framesFrom(sender)[number] === undefined);
+  });
+  expect(unknown.map(([kind]) => kind)).toEqual(["welcome", "waiting"]);
 });

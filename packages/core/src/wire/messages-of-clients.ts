@@ -4,13 +4,14 @@ import { failureMessages } from "./failure-messages.js";
 import { getMessages } from "./get-messages.js";
 import { greetingMessages } from "./greeting-messages.js";
 import { MessageSet } from "./message-set.js";
+import type { Message } from "./messages.js";
 import { putMessages } from "./put-messages.js";
 import { rangeMessages } from "./range-messages.js";
 import { routingMessages } from "./routing-messages.js";
 import { transactionMessages } from "./transaction-messages.js";
 import { watchMessages } from "./watch-messages.js";
 
-export const clientTopics = {
+export const messagesOfClients = new MessageSet<Message>({
   ...clientMessages,
   ...failureMessages,
   ...getMessages,
@@ -20,6 +21,4 @@ export const clientTopics = {
   ...routingMessages,
   ...transactionMessages,
   ...watchMessages,
-};
-
-export const messagesOfClients = new MessageSet(clientTopics);
+});
