@@ -115,6 +115,7 @@ else
   beside lint oxlint --type-aware --deny-warnings
   beside structure node test/structure.mjs
   beside format oxfmt --check .
+  beside size size-limit
   all_ended "$begun"
   [[ $mode == long ]] || begin_seeds
   step unit vitest run --project unit

@@ -198,9 +198,3 @@ it("the node's bundle has no module that is loaded late, whose variables V8 coul
   expect(bundle.match(/^ +async function runNode\d*\(/gm)).toHaveLength(1);
   expect(bundle.match(/var init_\w+ = __esm/g)).toBeNull();
 });
-
-it("the client stays within its size limit", async () => {
-  const sizes = JSON.parse(await run(root, tool("size-limit"), "--json")) as { name: string; size: number }[];
-  expect(sizes).toHaveLength(2);
-  console.log(sizes.map(({ name, size }) => `${name}: ${(size / 1000).toFixed(1)} kB`).join("\n"));
-});
