@@ -5,7 +5,7 @@
 import type { Primitives } from "../../base/primitives.js";
 import { high32 } from "../../base/bytes.js";
 import { BucketNames, allCountedAs, countsItems, countedAs, type KeyId } from "../../base/key-id.js";
-import { isItemsBucket, SYSTEM_BUCKET } from "../../base/names.js";
+import { SYSTEM_BUCKET } from "../../base/names.js";
 import { expiryOf, LiveKeys, NO_VALUE, type ExpiryTime } from "../../replication/live-keys.js";
 import type { ConflictReason, ContentKind } from "../../versions/reading/conflict.js";
 import type { LiveHeader } from "../../versions/state-codec.js";
@@ -31,6 +31,8 @@ export interface StateOutline extends LiveHeader {
 export interface StateSummary extends StateOutline {
   /** Its values, and deletes that raced an update, in the order of their writing; empty for fewer than two. */
   readonly versions: readonly VersionSummary[];
+  /** Whether it is an item of a table, and a delete hides its values. */
+  readonly isHidden?: boolean;
 }
 
 export const NO_VERSIONS: readonly VersionSummary[] = [];
@@ -40,6 +42,7 @@ export interface SeveralVersions {
   readonly id: Uint8Array;
   readonly hash: bigint;
   readonly versions: readonly VersionSummary[];
+  readonly isHidden: boolean;
   /** What a list shows of them; read from the record when it is first listed. */
   facts?: ConflictFacts;
 }
@@ -81,7 +84,9 @@ export function countedKey(
   summary: StateSummary | undefined,
 ): CountedKey {
   const isSeveral = summary !== undefined && summary.versions.length > 1 && bucket !== SYSTEM_BUCKET;
-  const several = isSeveral ? { id: id.slice(), hash, versions: summary.versions } : undefined;
+  const several = isSeveral
+    ? { id: id.slice(), hash, versions: summary.versions, isHidden: summary.isHidden === true }
+    : undefined;
   return {
     hash,
     bucket,
@@ -218,15 +223,13 @@ export class PartitionStats {
     return total;
   }
 
-  /** Each kind of key is under a name of its own (`countedAs`). A table has no item whose newest version is a delete. */
+  /** Each kind of key is under a name of its own (`countedAs`). Items that a delete hides are not counted. */
   liveByBucket(owned: (partition: number) => boolean, nowMs: number): Map<string, number> {
     const totals = new Map<string, number>();
     const add = (name: string, keys: number): unknown => totals.set(name, (totals.get(name) ?? 0) + keys);
     for (const [, { lives, conflicts }] of this.#owned(owned)) {
       for (const [name, bucket] of lives) add(name, bucket.liveAt(nowMs));
-      for (const { id, versions } of conflicts.values())
-        if (versions.at(-1)?.deleted === true && isItemsBucket(this.#buckets.of(id)))
-          add(this.#buckets.countedAs(id), -1);
+      for (const { id, isHidden } of conflicts.values()) if (isHidden) add(this.#buckets.countedAs(id), -1);
     }
     for (const bucket of this.hidden) for (const name of allCountedAs(bucket)) totals.delete(name);
     return totals;

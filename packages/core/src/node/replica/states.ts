@@ -5,7 +5,6 @@ import { assert } from "../../base/assert.js";
 import { CopyPool, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import { namesOf, type KeyId } from "../../base/key-id.js";
-import { isItemsBucket } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
 import {
   decodeRegister,
@@ -18,7 +17,7 @@ import {
 import { asKeyState } from "../../consensus/shown.js";
 import type { Clock } from "../../ports/clock.js";
 import { digestOf } from "../../replication/record.js";
-import { racedDeletes } from "../../versions/reading/conflict.js";
+import { isHiddenByDelete, racedDeletes } from "../../versions/reading/conflict.js";
 import { contextOf, EMPTY_CONTEXT, type CausalContext } from "../../versions/context.js";
 import { isCurrentContext, openContext, sealContext, sealEncoded } from "../../versions/context-token.js";
 import {
@@ -35,7 +34,6 @@ import { OperationMemory } from "../../versions/operation-memory.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import { reapableFromMs } from "../../versions/reapable.js";
 import { operationsGone } from "../../versions/retries.js";
-import { compareAge } from "../../versions/sibling.js";
 import { decodeState, encodeState, liveAt, peekLive, peekSiblings, stateLayout } from "../../versions/state-codec.js";
 import { NO_VERSIONS, type StateSummary } from "./partition-stats.js";
 import { SealedContexts } from "./sealed-contexts.js";
@@ -190,11 +188,11 @@ export class States {
     const { bucket } = namesOf(this.primitives, id);
     const shown = valued(state).concat(racedDeletes(bucket, state));
     if (shown.length < 2) return outline;
-    // A table's count goes by the last version, which must be the one that readers take for the newest.
     const versions = shown
-      .sort(isItemsBucket(bucket) ? compareAge : (a, b) => a.stamp - b.stamp)
+      .sort((a, b) => a.stamp - b.stamp)
       .map(({ stamp, deleted, expiresAtMs = Infinity }) => ({ writtenAtMs: stampMs(stamp), expiresAtMs, deleted }));
-    return { valued: outline.valued, expiries: outline.expiries, mayConflict: true, versions };
+    const isHidden = isHiddenByDelete(bucket, state);
+    return { valued: outline.valued, expiries: outline.expiries, mayConflict: true, versions, isHidden };
   }
 
   /**
