@@ -3,27 +3,17 @@
  * as by a person.
  */
 import { createHash, randomUUID } from "node:crypto";
-import {
-  compareAge,
-  isHiddenByDelete,
-  formatDot,
-  live,
-  versionsOf,
-  type ConflictViews,
-  type Sibling,
-} from "@kvorum/core";
+import { compareAge, formatDot, live, versionsOf, type ConflictViews, type Sibling } from "@kvorum/core";
 import type { WriteBack } from "@kvorum/core/checks";
 import { z } from "zod";
 import { eachOf } from "./at-once.js";
 import { KEPT_SECONDS, remember, readHistory, storedRule, type Resolution, type Rule } from "./history.js";
-import { mergerOf } from "./merging.js";
 import { nameIn, type Name, type NodeKeys } from "./node-keys.js";
 import { NodeFailure } from "../node-failure.js";
 import { readNotes } from "./notes.js";
-import { resolve } from "./resolve.js";
-import { decide } from "./rules.js";
+import { decideByRule, resolve } from "./resolve.js";
 import { asItemWrite } from "./table-items.js";
-import { asFirstWritten, ChangedSince, undo, UnknownResolution } from "./undo.js";
+import { ChangedSince, undo, UnknownResolution } from "./undo.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
 import { postponedKeys } from "./inbox.js";
 
@@ -105,10 +95,7 @@ async function one(
     const versions = live(state, keys.nowMs()).toSorted(compareAge);
     const result = { ...name, versions: versions.length };
     if (versions.length < 2) return { ...result, outcome: "skipped", why: "it has been resolved meanwhile" };
-    // Rules choose among values, so each of them would bring back an item that SDKs see as deleted.
-    if (isHiddenByDelete(bucket, state))
-      return { ...result, outcome: "skipped", why: "its newest version is a delete" };
-    const decided = decide(mergerOf(keys, bucket), rule, await asFirstWritten(keys, name, versions));
+    const decided = await decideByRule(keys, name, rule, state, versions);
     if ("why" in decided) return { ...result, outcome: "skipped", why: decided.why };
     const seen = fingerprint(versionsOf(state), decided);
     if (previewed !== undefined && previewed !== seen) {

@@ -4,8 +4,8 @@
  * shown remain (Dynamo §4.4), unless the bucket keeps only the last write.
  */
 import { randomUUID } from "node:crypto";
-import { live, type Sibling } from "@kvorum/core";
-import { expiresProblem, writeBack, type EncodedValue } from "@kvorum/core/checks";
+import { isHiddenByDelete, live, type KeyState, type Sibling } from "@kvorum/core";
+import { expiresProblem, writeBack, type EncodedValue, type WriteBack } from "@kvorum/core/checks";
 import { decisionWrite, expiring, isWrittenBy, shownIn, shownVersion, unharmed } from "./decision-writes.js";
 import { remember, storedRule, type Resolution, type Rule } from "./history.js";
 import { changeRecord, dropState, storeState, type KeyRecord } from "./key-record.js";
@@ -60,7 +60,8 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   const found = await keys.read(name);
   const shown = shownIn(keys, name.bucket, found.state, seen);
   const { result } = decision;
-  const chosen = "merge" in result ? await merged(keys, name, result.merge, shown) : result;
+  const chosen =
+    "merge" in result ? await merged(keys, name, result.merge, { ...found.state, siblings: shown }) : result;
   const asked = { ...writeOf(keys, chosen, seen, shown), context: seen };
   const table = keys.tableOf(name.bucket);
   const write = table === undefined ? asked : asItemWrite(table, name, asked, shown);
@@ -123,10 +124,22 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
 type Chosen = Exclude<Decision["result"], { merge: Way }>;
 
 /** @throws Unmerged */
-async function merged(keys: NodeKeys, name: Name, way: Way, shown: readonly Sibling[]): Promise<Chosen> {
-  const values = shown.filter(({ deleted }) => !deleted);
+/** What a rule makes of `values`, the oldest first. It chooses among values, so it would bring back an item that a delete in `state` hides. */
+export async function decideByRule(
+  keys: NodeKeys,
+  name: Name,
+  way: Way,
+  state: KeyState,
+  values: readonly Sibling[],
+): Promise<WriteBack | Undecided> {
+  if (isHiddenByDelete(name.bucket, state)) return { why: "its newest version is a delete", open: [] };
+  return decide(mergerOf(keys, name.bucket), way, await asFirstWritten(keys, name, values));
+}
+
+async function merged(keys: NodeKeys, name: Name, way: Way, shown: KeyState): Promise<Chosen> {
+  const values = shown.siblings.filter(({ deleted }) => !deleted);
   if (values.length === 0) throw refusal("the context covers no value that could be merged; read the key again");
-  const decided = decide(mergerOf(keys, name.bucket), way, await asFirstWritten(keys, name, values));
+  const decided = await decideByRule(keys, name, way, shown, values);
   if ("why" in decided) throw new Unmerged(decided);
   return decided;
 }

@@ -55,7 +55,7 @@ test.each([
 describe("two new items and a delete, from three sides of a split", () => {
   /** n1 and n2 put an item with an attribute of their own, and n3 deletes it. */
   async function split(...order: readonly string[]) {
-    const { tables, cluster, keys } = virtualInbox();
+    const { tables, cluster, keys, name } = virtualInbox();
     for (const other of ["n2", "n3"]) cluster.cut("n1", other);
     cluster.cut("n2", "n3");
     for (const node of order) {
@@ -72,11 +72,11 @@ describe("two new items and a delete, from three sides of a split", () => {
       cluster.timeline.run(1_000);
       return [Item, await tables.wait(countOpen(keys))];
     };
-    return { tables, keys, heal, state };
+    return { tables, keys, name, heal, state };
   }
 
   test("no rule brings back an item that the delete hides", async () => {
-    const { tables, keys, heal, state } = await split("n1", "n2", "n3");
+    const { tables, keys, name, heal, state } = await split("n1", "n2", "n3");
     heal("n1", "n2");
     heal("n3", "n1", "n2");
     const all = { previewed: undefined, bucket: undefined, ageMs: 0, limit: 10, cursor: undefined };
@@ -84,6 +84,9 @@ describe("two new items and a delete, from three sides of a split", () => {
       const page = await tables.wait(applyRule(keys, { ...all, rule, dryRun: false, batch: undefined, by: undefined }));
       expect(page.results).toMatchObject([{ outcome: "skipped", why: "its newest version is a delete" }]);
     }
+    const { context } = await tables.wait(showConflict(keys, name));
+    const merging = resolve(keys, name, { context, result: { merge: "prefer-newest" }, how: "", by: undefined });
+    await expect(tables.wait(merging)).rejects.toThrow("its newest version is a delete");
     expect(await state()).toEqual([undefined, 1]);
   });
 
