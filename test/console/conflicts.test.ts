@@ -191,7 +191,10 @@ test("a bucket and a key are made, changed, undone and deleted, with the user's 
   expect((await cluster().node(1).http.get(pen)).body.toString()).toBe("100");
   await value.fill("120");
   await page.getByLabel("Expires").fill("2090-01-01T00:00");
+  const editor = await value.elementHandle();
   await page.getByRole("button", { name: /^Save/ }).click();
+  // The page replaces the editor when it has the answer. Until then, Undo belongs to the first save.
+  await editor?.waitForElementState("hidden");
   await until("the value is changed", async () => {
     const { body, headers } = await cluster().node(1).http.get(pen);
     return body.toString() === "120" && Number(headers["kvorum-expires"]) > Date.UTC(2089, 11, 30);
