@@ -1,4 +1,5 @@
 /** A person resolves conflicts in a real browser, and undoes that; drafts and writes that come meanwhile survive. */
+import type { Route } from "playwright-core";
 import { beforeAll, expect, test } from "vitest";
 import { count } from "../../packages/core/test/counts.js";
 import { openConsole, useBrowser, type ConsolePage } from "../support/browser.js";
@@ -191,10 +192,12 @@ test("a bucket and a key are made, changed, undone and deleted, with the user's 
   expect((await cluster().node(1).http.get(pen)).body.toString()).toBe("100");
   await value.fill("120");
   await page.getByLabel("Expires").fill("2090-01-01T00:00");
-  const editor = await value.elementHandle();
+  const held: Route[] = [];
+  await page.route("**/resolve", (route) => void held.push(route), { times: 1 });
   await page.getByRole("button", { name: /^Save/ }).click();
-  // The page replaces the editor when it has the answer. Until then, Undo belongs to the first save.
-  await editor?.waitForElementState("hidden");
+  await until("the save is sent", () => held.length > 0);
+  expect(await page.getByRole("button", { name: /Undo/ }).isDisabled()).toBe(true);
+  await held[0]?.continue();
   await until("the value is changed", async () => {
     const { body, headers } = await cluster().node(1).http.get(pen);
     return body.toString() === "120" && Number(headers["kvorum-expires"]) > Date.UTC(2089, 11, 30);

@@ -7,7 +7,7 @@ import { sentence } from "../parts/states.js";
 import { commands, lettersOn, type KeyCommand } from "./keys.js";
 import { keyListOpen } from "./key-list.js";
 import { linkTo } from "./router.js";
-import { notice, undoLast } from "./undo.js";
+import { isUndoPaused, notice, undoLast } from "./undo.js";
 
 export function Foot() {
   return (
@@ -34,7 +34,7 @@ function LastDone() {
       )}
       {state === "done" && <Ago at={atMs} suffix=" ago" />}
       {undo !== undefined && (state === "done" || state === "undoing") && (
-        <button type="button" class="btn small" disabled={state === "undoing"} onClick={() => void undoLast()}>
+        <button type="button" class="btn small" disabled={isUndoPaused.value} onClick={() => void undoLast()}>
           Undo <kbd>Z</kbd>
         </button>
       )}

@@ -2,7 +2,7 @@
  * The last action that can be undone. The foot of the page offers this until it is used or a newer action replaces it.
  * The node keeps decisions about keys, so the offer to undo one outlasts a reload of the page.
  */
-import { effect, signal } from "@preact/signals";
+import { computed, effect, signal } from "@preact/signals";
 import { undoDecision, type DecisionName } from "../data/decisions.js";
 import { count } from "../parts/text.js";
 
@@ -27,6 +27,10 @@ const STORED = "kvorum-last-decision";
 
 export const notice = signal<Notice | undefined>(storedNotice());
 
+const unanswered = signal(0);
+/** Nothing can be undone while an action or an undo waits for the node: the person would mean that one. */
+export const isUndoPaused = computed(() => unanswered.value > 0 || notice.value?.state === "undoing");
+
 effect(() => {
   const last = notice.value;
   if (last?.decision === undefined || last.state !== "done") sessionStorage.removeItem(STORED);
@@ -47,6 +51,16 @@ function noticeOf(done: string, { id, bucket, key, sort }: DecisionName, atMs: n
   return { done, decision, undo, atMs, state: "done" };
 }
 
+/** Runs an action that ends with {@link tell} or {@link tellDecided}. If it fails, the action before can be undone again. */
+export async function pausingUndo<T>(action: () => Promise<T>): Promise<T> {
+  unanswered.value++;
+  try {
+    return await action();
+  } finally {
+    unanswered.value--;
+  }
+}
+
 /** Shows at the foot of the page what was done, with a button that undoes it. */
 export function tell(undoable: Undoable): void {
   notice.value = { ...undoable, atMs: Date.now(), state: "done" };
@@ -59,7 +73,7 @@ export function tellDecided(done: string, decision: DecisionName): void {
 
 export async function undoLast(): Promise<void> {
   const last = notice.value;
-  if (last?.undo === undefined || last.state === "undoing" || last.state === "undone") return;
+  if (last?.undo === undefined || isUndoPaused.value || last.state === "undone") return;
   notice.value = { ...last, state: "undoing" };
   try {
     const done = (await last.undo()) ?? last.done;

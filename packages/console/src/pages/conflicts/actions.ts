@@ -1,6 +1,6 @@
 /** The requests behind a person's actions on a conflict. If the node can undo one, the foot of the page offers that. */
 import { letterOf, writeBack, type Choice } from "@kvorum/core/checks";
-import { tell, tellDecided } from "../../app/undo.js";
+import { pausingUndo, tell, tellDecided } from "../../app/undo.js";
 import { get } from "../../data/api.js";
 import { conflictPath, decide, post } from "../../data/decisions.js";
 import { titleOf, type KeyName } from "../../data/names.js";
@@ -11,26 +11,30 @@ import type { Assigned, Conflict } from "./types.js";
  * Writes the choice in the place of the shown versions. Returns how many versions were written in the meantime; these
  * remain. `how`: for the history, unless the choice is one of the versions.
  */
-export async function save(shown: Conflict, choice: Choice, how = ""): Promise<number> {
-  const words = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : how;
-  const { resolution, newer } = await decide(shown, writeBack(shown.siblings, choice), words);
-  tellDecided(`Saved ${titleOf(shown)}.`, resolution);
-  return newer;
+export function save(shown: Conflict, choice: Choice, how = ""): Promise<number> {
+  return pausingUndo(async () => {
+    const words = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : how;
+    const { resolution, newer } = await decide(shown, writeBack(shown.siblings, choice), words);
+    tellDecided(`Saved ${titleOf(shown)}.`, resolution);
+    return newer;
+  });
 }
 
 type Note = Pick<Conflict, "postponed"> & { readonly assigned: Assigned | null };
 
 /** Undo puts the note back that `conflict` had, unless another person has changed it since. */
-export async function setNote(conflict: Conflict, note: Note, done: string): Promise<void> {
-  const to = conflictPath(conflict, "note");
-  await post(to, note, "PUT");
-  const textOf = ({ postponed, assigned }: Note): string => JSON.stringify([postponed, assigned?.to, assigned?.note]);
-  const undo = async (): Promise<void> => {
-    if (textOf(await get<Conflict>(conflictPath(conflict))) !== textOf(note))
-      throw new Error("its note was changed since");
-    await post(to, { postponed: conflict.postponed, assigned: conflict.assigned }, "PUT");
-  };
-  tell({ done, undo });
+export function setNote(conflict: Conflict, note: Note, done: string): Promise<void> {
+  return pausingUndo(async () => {
+    const to = conflictPath(conflict, "note");
+    await post(to, note, "PUT");
+    const textOf = ({ postponed, assigned }: Note): string => JSON.stringify([postponed, assigned?.to, assigned?.note]);
+    const undo = async (): Promise<void> => {
+      if (textOf(await get<Conflict>(conflictPath(conflict))) !== textOf(note))
+        throw new Error("its note was changed since");
+      await post(to, { postponed: conflict.postponed, assigned: conflict.assigned }, "PUT");
+    };
+    tell({ done, undo });
+  });
 }
 
 /** What a rule does with one key, or would do. */
@@ -69,20 +73,22 @@ export function tryRule(order: RuleOrder, cursor: string | null = null): Promise
 }
 
 /** Decides the keys that a trial has shown, and no others. Returns those that it left, as they have changed since. */
-export async function applyRule(order: RuleOrder, shown: readonly Ruling[]): Promise<readonly Ruling[]> {
-  const left: Ruling[] = [];
-  let batch: string | null = null;
-  for (let from = 0; from < shown.length; from += KEYS_AT_ONCE) {
-    const keys = shown
-      .slice(from, from + KEYS_AT_ONCE)
-      .map(({ bucket, key, sort, seen }) => ({ bucket, key, sort, seen }));
-    const page: RulePage = await post("v1/resolutions", { ...orderOf(order), keys, batch });
-    batch = page.batch;
-    left.push(...page.results.filter(({ outcome }) => outcome !== "resolved"));
-    const decided = from + keys.length - left.length;
-    // After each request, so that there is an undo even if the next one fails.
-    if (batch !== null && decided > 0)
-      tellDecided(`The rule decided ${count(decided, "key")}.`, { id: batch, bucket: null, key: null });
-  }
-  return left;
+export function applyRule(order: RuleOrder, shown: readonly Ruling[]): Promise<readonly Ruling[]> {
+  return pausingUndo(async () => {
+    const left: Ruling[] = [];
+    let batch: string | null = null;
+    for (let from = 0; from < shown.length; from += KEYS_AT_ONCE) {
+      const keys = shown
+        .slice(from, from + KEYS_AT_ONCE)
+        .map(({ bucket, key, sort, seen }) => ({ bucket, key, sort, seen }));
+      const page: RulePage = await post("v1/resolutions", { ...orderOf(order), keys, batch });
+      batch = page.batch;
+      left.push(...page.results.filter(({ outcome }) => outcome !== "resolved"));
+      const decided = from + keys.length - left.length;
+      // After each request, so that there is an undo even if the next one fails.
+      if (batch !== null && decided > 0)
+        tellDecided(`The rule decided ${count(decided, "key")}.`, { id: batch, bucket: null, key: null });
+    }
+    return left;
+  });
 }

@@ -1,6 +1,6 @@
 /** Who decided what: about one key, or lately in the whole cluster. A line that can still be undone has its button. */
 import { linkTo } from "../../app/router.js";
-import { notice, tellDecided, undoLast } from "../../app/undo.js";
+import { isUndoPaused, notice, tellDecided, undoLast } from "../../app/undo.js";
 import { get } from "../../data/api.js";
 import { keyDecidedBy, type Resolution } from "../../data/decisions.js";
 import { titleOf } from "../../data/names.js";
@@ -74,7 +74,7 @@ function Undo({ of }: { readonly of: Resolution }) {
   if (!of.undoable) return <small>can no longer be undone</small>;
   // The foot of the page tells how it went, as for its own button.
   const undo = (): void => {
-    if (notice.value?.state === "undoing") return;
+    if (isUndoPaused.value) return;
     tellDecided(`the decision about ${subjectOf(of)}.`, of);
     void undoLast();
   };

@@ -1,6 +1,6 @@
 /** Reads and changes of keys and buckets, as requests. A change of a key can be taken back while nothing follows it. */
 import type { WrittenValue } from "@kvorum/core/checks";
-import { tellDecided } from "../../app/undo.js";
+import { pausingUndo, tellDecided } from "../../app/undo.js";
 import { ask, get, keyPath, path, send, type Ask } from "../../data/api.js";
 import { conflictPath, decide, post, type Resolved } from "../../data/decisions.js";
 import { titleOf, type KeyName } from "../../data/names.js";
@@ -76,23 +76,29 @@ export async function readPreviews(
 }
 
 /** Writes a value in the place of what was shown. */
-export async function writeKey(shown: StoredKey, value: WrittenValue): Promise<void> {
-  // A key without a value does not tell the kind of its bucket.
-  const mayBeRegister = shown.context === null;
-  if (mayBeRegister && (await readConfig(shown.bucket)).consistency === "consistent")
-    return writeRegister(shown, value);
-  const how = shown.siblings.length === 0 ? "wrote the first value" : "changed the value";
-  tellOf(shown, "Saved", await decide(shown, value, how));
+export function writeKey(shown: StoredKey, value: WrittenValue): Promise<void> {
+  return pausingUndo(async () => {
+    // A key without a value does not tell the kind of its bucket.
+    const mayBeRegister = shown.context === null;
+    if (mayBeRegister && (await readConfig(shown.bucket)).consistency === "consistent")
+      return writeRegister(shown, value);
+    const how = shown.siblings.length === 0 ? "wrote the first value" : "changed the value";
+    tellOf(shown, "Saved", await decide(shown, value, how));
+  });
 }
 
-export async function deleteKey(shown: StoredKey): Promise<void> {
-  if (shown.version !== undefined) return writeRegister(shown, undefined);
-  tellOf(shown, "Deleted", await decide(shown, { delete: true }, "deleted the key"));
+export function deleteKey(shown: StoredKey): Promise<void> {
+  return pausingUndo(async () => {
+    if (shown.version !== undefined) return writeRegister(shown, undefined);
+    tellOf(shown, "Deleted", await decide(shown, { delete: true }, "deleted the key"));
+  });
 }
 
 /** Writes an overwritten version again, in the place of what was shown. */
-export async function restoreVersion(shown: StoredKey, { dot }: Version): Promise<void> {
-  tellOf(shown, "Restored", await post<Resolved>(keyPath("kv", shown, "restore"), { dot, context: shown.context }));
+export function restoreVersion(shown: StoredKey, { dot }: Version): Promise<void> {
+  return pausingUndo(async () => {
+    tellOf(shown, "Restored", await post<Resolved>(keyPath("kv", shown, "restore"), { dot, context: shown.context }));
+  });
 }
 
 function tellOf(name: KeyName, what: string, resolved: Resolved): void {
