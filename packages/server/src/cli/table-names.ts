@@ -95,16 +95,6 @@ export async function hintingAtTable(
   return end === "missed" ? exitCodes.done : end;
 }
 
-/** The node advises to make a transaction's bucket consistent. With a table's name, that would make an empty bucket beside the table. */
-export async function namingTable(api: KvorumApi, error: unknown): Promise<never> {
-  if (!(error instanceof CliError)) throw error;
-  const [, operation, name] = /^(operation \d+): the bucket (\S+) is not consistent;/.exec(error.problem.detail) ?? [];
-  const table = name === undefined ? undefined : await tableNamed(api, name).catch(() => undefined);
-  if (table === undefined || table.hasNamesake === true) throw error;
-  const detail = `${operation}: ${name} is a table, not a bucket: use TransactWriteItems or TransactGetItems of DynamoDB's API`;
-  throw new CliError(error.exit, { ...error.problem, detail });
-}
-
 /** @throws CliError if the node is too busy to say, so that a table is not taken for an empty bucket */
 async function bucketOfTable({ http }: KvorumApi, name: string): Promise<string | undefined> {
   if (!isName(name)) return undefined;

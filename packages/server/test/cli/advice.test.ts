@@ -39,6 +39,12 @@ test("a transaction that names a table is not advised to make a bucket beside it
   const { exit, err } = await kvorum(...transaction(name));
   expect([exit, err]).toEqual([2, expect.stringContaining(`operation 0: ${name} is a table`)]);
   expect(err).not.toContain("--consistent");
+  await kvorum("bucket", "tickets", "--consistent");
+  const operations = ["tickets", name].map((bucket) => ({ op: "get", bucket, key: "k" }));
+  expect(await (await doors.rest("POST", "/v1/transactions", { operations })).json()).toMatchObject({
+    type: "urn:kvorum:bad-parameter",
+    detail: expect.stringContaining(`operation 1: ${name} is a table`),
+  });
   // A bucket that has the name may be meant.
   await kvorum("put", name, "k", "v");
   expect((await kvorum(...transaction(name))).err).toContain("--consistent");

@@ -7,7 +7,6 @@ import type { KvorumApi, TransactionResult } from "../api.js";
 import { addClientCommand, addTimeoutOption, type Cli, type ClientOptions } from "../cli.js";
 import { oneLine, usageError } from "../exit.js";
 import { printable } from "../output.js";
-import { namingTable } from "../table-names.js";
 import { givenOrRead, withOwnKey } from "./data.js";
 
 interface TransactionOptions extends ClientOptions {
@@ -34,7 +33,7 @@ async function transact(
   const body = bodyOf(await givenOrRead(cli, text, "operations"));
   const answer = await withOwnKey(options, ({ idempotencyKey }) =>
     api.transact(body, { idempotencyKey, timeoutMs: options.timeout }),
-  ).catch((error: unknown) => namingTable(api, error));
+  );
   if (options.json === true) return await cli.printJson(answer);
   await cli.print(answer.results.map(lineOf).join(""));
 }

@@ -1,6 +1,6 @@
 /** `POST /v1/transactions`: operations on keys of consistent buckets, all or nothing. */
-import { entityTag, fail, refusalOfTransaction } from "@kvorum/core";
-import type { Operation, OperationResult, Outcome, Transacted } from "@kvorum/core";
+import { entityTag, fail, findBucketMeant, refusalOfTransaction } from "@kvorum/core";
+import type { Operation, OperationResult, Reply, Transacted } from "@kvorum/core";
 import type { z } from "zod";
 import { readBody } from "../../../http/body.js";
 import { matchOf } from "../keys/conditions.js";
@@ -36,7 +36,11 @@ function transact(exchange: Exchange, target: Target): void {
     authorize(exchange, operations);
     const command = { kind: "transact", operations, idempotencyKey, writer } as const;
     exchange.ask<Transacted>(
-      (reply) => door.node.transact(command, { door: "http", timeoutMs }, (outcome) => reply(forHttp(outcome))),
+      (reply) =>
+        door.node.transact(command, { door: "http", timeoutMs }, (outcome) => {
+          if (outcome.ok || outcome.failure.code !== "kind-fixed") reply(outcome);
+          else refuseKind(exchange, operations, outcome.failure.detail, timeoutMs, reply);
+        }),
       (transacted) => answer(exchange, transacted),
     );
   });
@@ -80,9 +84,24 @@ function authorize({ caller, door, request }: Exchange, operations: readonly Ope
   throw new ProblemError(why, detail);
 }
 
-/** An available bucket is a mistake in the request, as it is for `If-Match`. A 409 would invite a retry. */
-function forHttp(outcome: Outcome<Transacted>): Outcome<Transacted> {
-  return !outcome.ok && outcome.failure.code === "kind-fixed" ? fail("bad-parameter", outcome.failure.detail) : outcome;
+/**
+ * An available bucket is a mistake in the request, as it is for `If-Match`. A 409 would invite a retry.
+ * The node's `detail` advises to make the bucket consistent. With a table's name, that would make an empty bucket beside the table.
+ */
+function refuseKind(
+  { door }: Exchange,
+  operations: readonly Operation[],
+  detail: string,
+  timeoutMs: number,
+  reply: Reply<never>,
+): void {
+  const index = operations.findIndex(({ bucket }) => door.node.bucketConfig(bucket).consistency !== "consistent");
+  const bucket = operations[index]?.bucket;
+  const tableBucket = bucket && door.tables?.catalogue.find(bucket)?.bucket;
+  findBucketMeant(door.node, { bucket, tableBucket }, timeoutMs, (meant) => {
+    const ofTable = `operation ${index}: ${bucket} is a table, not a bucket: use TransactWriteItems or TransactGetItems of DynamoDB's API`;
+    reply(fail("bad-parameter", meant.ok && meant.value !== bucket ? ofTable : detail));
+  });
 }
 
 function answer(exchange: Exchange, { failed, results }: Transacted): void {
