@@ -6,8 +6,9 @@ import { ConnectionError } from "./http/connection-error.js";
 import { expect, problemOf } from "./http/replies.js";
 import { keyPath } from "./http/paths.js";
 import type { KvorumApi } from "./api.js";
-import { CliError, failedError } from "./exit.js";
+import { CliError, failedError, usageError } from "./exit.js";
 import type { HttpReply, HttpRequest } from "./http/messages.js";
+import { tableNamed } from "./table-names.js";
 
 /** A node that is up answers a renewal by its timeout. After a silent one, time must be left to ask another. */
 const SILENCE_PER_TIMEOUT = 1.2;
@@ -69,12 +70,15 @@ async function makeConsistent(api: KvorumApi, bucket: string): Promise<void> {
   const config = await api.bucket(bucket).catch((error: unknown) => {
     if (!(error instanceof CliError) || error.problem.status !== 403) throw error;
   });
-  if (config !== undefined && config.consistency !== "consistent")
-    await api.setBucket(bucket, { consistency: "consistent" }).catch((error: unknown) => {
-      if (!(error instanceof CliError) || error.problem.status !== 403) throw error;
-      const detail = `the bucket of the lock is not consistent yet, and the token lacks the right to configure; an operator can run ${consistentCommand(bucket)}`;
-      throw new CliError(error.exit, { ...error.problem, detail });
-    });
+  if (config === undefined || config.consistency === "consistent") return;
+  const table = await tableNamed(api, bucket);
+  if (table !== undefined && table.hasNamesake !== true)
+    throw usageError(`${bucket} is a table, not a bucket: give --bucket another name, or leave it out`);
+  await api.setBucket(bucket, { consistency: "consistent" }).catch((error: unknown) => {
+    if (!(error instanceof CliError) || error.problem.status !== 403) throw error;
+    const detail = `the bucket of the lock is not consistent yet, and the token lacks the right to configure; an operator can run ${consistentCommand(bucket)}`;
+    throw new CliError(error.exit, { ...error.problem, detail });
+  });
 }
 
 /** A node that stops refuses requests until its last one has ended, which can take longer than a lock lasts. */

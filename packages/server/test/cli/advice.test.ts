@@ -50,6 +50,15 @@ test("a transaction that names a table is not advised to make a bucket beside it
   expect((await kvorum(...transaction(name))).err).toContain("--consistent");
 });
 
+test("a lock makes no bucket beside a table, but uses one that is there", async () => {
+  const name = await doors.table();
+  const lock = () => kvorum("lock", "--bucket", name, "job", "--", process.execPath, "-e", "");
+  expect(await lock()).toMatchObject({ exit: 2, err: expect.stringContaining(`${name} is a table`) });
+  expect(await (await doors.rest("GET", `/v1/buckets/${name}`)).json()).toMatchObject({ consistency: "available" });
+  await kvorum("bucket", name, "--consistent");
+  expect(await lock()).toMatchObject({ exit: 0 });
+});
+
 test("a command or an SDK at another port of the node is told which one it needs", async () => {
   for (const command of ["get b k", "put b k v", "keys b", "status"]) {
     const { exit, err } = await kvorum(...command.split(" "), "--url", doors.url());
