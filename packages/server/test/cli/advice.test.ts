@@ -27,6 +27,27 @@ test.each([
   ["put", "--sort", "1", "--", "-orders", "k", "v"],
 ])("one advised command gives the bucket the kind that is needed: %s %s", (...refused) => follow(refused));
 
+test.each([
+  ["newest", "--conflicts", "lww"],
+  ["-quorums", "--r", "one", "--w", "all", "--changes", "off"],
+  ["merged", "--merge", "/Zoë's stock=sum", "--merge", "=set", "--merge", "/a=b=by:id"],
+])("one advised command resets all that keeps a bucket from being consistent: %s", async (bucket, ...settings) => {
+  expect(await kvorum("bucket", ...settings, "--", bucket)).toMatchObject({ exit: 0 });
+  await follow(["bucket", "--consistent", "--", bucket]);
+});
+
+test("the advised reset does all that was asked for, and leaves a bucket with keys as it is", async () => {
+  const advised = async (bucket: string) => {
+    await kvorum("bucket", bucket, "--conflicts", "lww");
+    const { err } = await kvorum("bucket", bucket, "--consistent", "--ordered", "--ttl", "1h");
+    await kvorum(...(/`kvorum ([^`]+)`/.exec(err)?.[1] ?? "").split(" "));
+    return (await kvorum("bucket", bucket, "--json")).json;
+  };
+  expect(await advised("vacant")).toMatchObject({ consistency: "consistent", ordered: true, ttl: 3600 });
+  await kvorum("put", "filled", "k", "v");
+  expect(await advised("filled")).toMatchObject({ consistency: "available", conflicts: "lww" });
+});
+
 test("the advised merge rule is added to those that the bucket has", async () => {
   await kvorum("bucket", "shop", "--merge", "/tags=set");
   await follow(["patch", "shop", "pen", JSON.stringify({ increment: { "/Zoë's stock": 1 } })]);

@@ -97,8 +97,7 @@ export class BucketAdmin {
     if (gained !== "" && bucket === SYSTEM_BUCKET)
       return fail("kind-fixed", `${SYSTEM_BUCKET} belongs to the cluster itself`);
     if (isConsistent || change.consistency === "consistent") {
-      const named = Object.entries(change).filter(([, value]) => value !== undefined);
-      const problem = consistentProblem({ ...config, ...Object.fromEntries(named) });
+      const problem = consistentProblem(bucket, config, change);
       if (problem !== undefined) return fail("bad-parameter", problem);
     }
     const doubtful = membership.memberTable.members().filter(({ instance }) => !facts.isCurrent(instance));

@@ -1,6 +1,8 @@
 /** The settings of a bucket, and their check for gossiped facts and for requests that do not use HTTP, which has its own. */
 import { keyKindOf, type KeyKind } from "../../base/key-id.js";
+import { bucketCommand } from "../../base/names.js";
 import { quorumArgProblem } from "../../base/quorum-arg.js";
+import { quoted } from "../../base/shell.js";
 import { ttlProblem } from "../../base/ttl.js";
 import { changesSettings, mergeRulesProblem } from "../../merging/rules.js";
 import { consistencies, type BucketChange, type BucketConfig } from "./api.js";
@@ -56,13 +58,35 @@ export function bucketChangeProblem(change: BucketChange, n?: number): string | 
   return ttl === undefined || ttl === null ? undefined : ttlProblem(ttl);
 }
 
-/** Says which of these settings a consistent bucket can't have. It can have the defaults, and any TTL. */
-export function consistentProblem({ r, w, conflicts, merge, changes }: BucketConfig): string | undefined {
-  if ((r ?? "quorum") !== "quorum" || (w ?? "quorum") !== "quorum")
-    return 'a consistent bucket always asks a majority of the owners, so its r and w are "quorum"';
+/** Says why the bucket can't be consistent after the change, and how to reset the settings in `config` that prevent it. */
+export function consistentProblem(bucket: string, config: BucketConfig, change: BucketChange): string | undefined {
+  const named = Object.entries(change).filter(([, value]) => value !== undefined);
+  const why = obstaclesOf({ ...config, ...Object.fromEntries(named) })[0]?.why;
+  const resets = obstaclesOf(config).map(({ reset }) => reset);
+  if (why === undefined || resets.length === 0) return why;
+  // One command for both, so that a bucket with keys is refused and keeps its settings.
+  const options = ["--consistent", ...resets];
+  if (change.ordered === true) options.push("--ordered");
+  if (change.ttl !== undefined) options.push(`--ttl ${change.ttl ?? "none"}`);
+  return `${why}; if the bucket is empty, ${bucketCommand(bucket, options.join(" "))} resets such settings and makes it consistent`;
+}
+
+/** The settings that a consistent bucket can't have, each with the option that resets it. It can have the defaults, and any TTL. */
+function obstaclesOf(config: BucketConfig): { readonly why: string; readonly reset: string }[] {
   const noConflicts = "a consistent bucket has no concurrent versions, so";
-  if (conflicts === "lww") return `${noConflicts} it can't have conflicts "lww"`;
-  if (Object.keys(merge ?? {}).length > 0) return `${noConflicts} it can't have merge rules`;
-  const usual = defaultBucketSettings.changes;
-  return (changes ?? usual) === usual ? undefined : `${noConflicts} changes must be left at "${usual}"`;
+  const majority = 'a consistent bucket always asks a majority of the owners, so its r and w are "quorum"';
+  const unlessUsual = (name: "r" | "w" | "conflicts" | "changes", why: string) => {
+    const usual = defaultBucketSettings[name];
+    return (config[name] ?? usual) === usual ? [] : [{ why, reset: `--${name} ${usual}` }];
+  };
+  return [
+    ...unlessUsual("r", majority),
+    ...unlessUsual("w", majority),
+    ...unlessUsual("conflicts", `${noConflicts} it can't have conflicts "lww"`),
+    ...Object.keys(config.merge ?? {}).map((path) => ({
+      why: `${noConflicts} it can't have merge rules`,
+      reset: `--merge ${quoted(`${path}=none`)}`,
+    })),
+    ...unlessUsual("changes", `${noConflicts} changes must be left at "${defaultBucketSettings.changes}"`),
+  ];
 }
