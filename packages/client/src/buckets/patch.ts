@@ -2,6 +2,7 @@
 import { MERGE_PATCH_TYPE, patchTypeFor } from "@kvorum/core/client";
 import type { Codec } from "../codecs/codec.js";
 import { JSON_TYPE, jsonCodec } from "../codecs/json-codec.js";
+import { withOwnBytes } from "../codecs/own-bytes.js";
 import { strictText } from "../codecs/utf8.js";
 import { contextText } from "../context-text.js";
 import { KvorumError, ValidationError } from "../errors.js";
@@ -70,7 +71,7 @@ export function patchBody<T>(
   patch: unknown,
   isMergePatch = false,
 ): { bytes: Uint8Array; type: string } {
-  const codecOfPatch = jsonCodec(true, true);
+  const codecOfPatch = withOwnBytes(jsonCodec(true, true));
   if (codecOfPatch.writes?.(ownTypeOf(codec)) !== true && codec.writes?.(JSON_TYPE) !== true) {
     throw new ValidationError("bad-parameter", `only JSON can be patched, and this codec writes ${ownTypeOf(codec)}`);
   }

@@ -3,7 +3,9 @@
  * them.
  */
 import type { Codec } from "../codecs/codec.js";
+import { givesOwnBytes } from "../codecs/own-bytes.js";
 import { encodeWith, readWith } from "../codecs/rounded.js";
+import { copyOf } from "../codecs/utf8.js";
 import { ConflictError, KvorumError, reasonOf, ResolverError, ValidationError } from "../errors.js";
 import { historyOf, type Conflicted } from "../merging/conflicted.js";
 import { Undecided, type Resolver } from "../resolvers/resolver.js";
@@ -21,15 +23,16 @@ export function encoded<T>(
   };
   try {
     const given = encodeWith(codec, value, readWith(context));
-    return isThenable(given) ? Promise.resolve(given).then(bytesOf).catch(refuse) : bytesOf(given);
+    if (givesOwnBytes(codec)) return given instanceof Promise ? given.catch(refuse) : given;
+    return isThenable(given) ? Promise.resolve(given).then(copiedBytes).catch(refuse) : copiedBytes(given);
   } catch (error) {
     return refuse(error);
   }
 }
 
 /** A codec in plain JavaScript may give anything. Unchecked, a string is stored as zeros, undefined deletes the key, and an ArrayBuffer ends an embedded node. */
-function bytesOf(given: unknown): Uint8Array {
-  if (given instanceof Uint8Array) return given;
+function copiedBytes(given: unknown): Uint8Array {
+  if (given instanceof Uint8Array) return copyOf(given);
   if (isByteList(given)) return Uint8Array.from(given);
   const kind = Object.prototype.toString.call(given).slice("[object ".length, -1);
   throw new TypeError(`the codec's encode must give a Uint8Array, such as Buffer.from(…), not ${kind}`);

@@ -15,7 +15,10 @@ export interface StoredForm {
 export interface Codec<T> {
   /** Stored with each value. */
   readonly contentType: string;
-  /** The client keeps the bytes until they are written, so do not use their memory again. */
+  /**
+   * The client copies the bytes as soon as it has them, so the next call may use the same memory. Calls that return a promise can overlap, and
+   * those must not share memory.
+   */
   encode(value: T): Uint8Array | Promise<Uint8Array>;
   decode(bytes: Uint8Array, form: StoredForm): T | Promise<T>;
   /** `true` if `decode` neither keeps nor modifies the bytes that it gets, nor a view of them. The client then skips a copy. */

@@ -4,6 +4,7 @@ import { warnOfUnknown } from "../buckets/known-options.js";
 import type { Codec } from "./codec.js";
 import { jsonCodec } from "./json-codec.js";
 import { msgpackCodec } from "./msgpack-codec.js";
+import { withOwnBytes } from "./own-bytes.js";
 import { isSchema, withSchema, type SchemaOptions } from "./schema.js";
 import { strictText, utf8 } from "./utf8.js";
 
@@ -31,7 +32,7 @@ export function json<In, Out extends In>(
   options?: SchemaOptions & NumberOptions,
 ): Codec<Out>;
 export function json(first?: unknown, options?: Options): Codec<unknown> {
-  return shaped((bigint) => jsonCodec(isSchema(first), bigint), first, options);
+  return withOwnBytes(shaped((bigint) => jsonCodec(isSchema(first), bigint), first, options));
 }
 
 /** Values as MessagePack, which also keeps bytes, dates and NaN. What would come back changed, such as a Map, is refused. For schemas, `bigint` and `T` see {@link json}. */
@@ -41,12 +42,12 @@ export function msgpack<In, Out extends In>(
   options?: SchemaOptions & NumberOptions,
 ): Codec<Out>;
 export function msgpack(first?: unknown, options?: Options): Codec<unknown> {
-  return shaped(msgpackCodec, first, options);
+  return withOwnBytes(shaped(msgpackCodec, first, options));
 }
 
 /** Strings as UTF-8. Reading bytes that are not valid UTF-8 fails. */
 export function text(): Codec<string> {
-  return {
+  return withOwnBytes({
     contentType: "text/plain; charset=utf-8",
     readsInPlace: true,
     writes: (contentType) => /^text\//i.test(contentType),
@@ -55,12 +56,12 @@ export function text(): Codec<string> {
       throw new TypeError(typeof value === "string" ? "it is not well-formed Unicode" : "it is not a string");
     },
     decode: (bytes) => strictText.decode(bytes),
-  };
+  });
 }
 
 /** Bytes without conversion. A write copies them. */
 export function bytes(contentType?: string): Codec<Uint8Array> {
-  return {
+  return withOwnBytes({
     contentType: contentType ?? "application/octet-stream",
     writes: contentType === undefined ? () => true : undefined,
     encode(value) {
@@ -68,7 +69,7 @@ export function bytes(contentType?: string): Codec<Uint8Array> {
       throw new TypeError("it is not a Uint8Array");
     },
     decode: (stored) => stored,
-  };
+  });
 }
 
 /** Any other object may be a schema of a kind that we can't use. To ignore it would store values unchecked. */

@@ -1,9 +1,10 @@
 /** How codecs write, check and refuse values, and how they report what a schema finds wrong. */
 import { runInNewContext } from "node:vm";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { bytes, json, msgpack, resolvers, text, ValidationError, type Codec, type StoredForm } from "@kvorum/client";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { z } from "zod";
+import { encoded } from "../../src/buckets/values.js";
 import { fake, rejection } from "./support.js";
 
 describe("a codec", () => {
@@ -163,6 +164,47 @@ describe("a codec of plain JavaScript", () => {
       await write(value);
       expect((await read())?.value).toEqual([1, 255]);
     }
+  });
+
+  test.each<[string, (encode: (value: number) => Uint8Array) => object]>([
+    ["at once", (encode) => ({ ...passing, encode })],
+    ["in a promise", (encode) => ({ ...passing, encode: (value: number) => Promise.resolve(encode(value)) })],
+    ["in a copy of bytes()", (encode) => ({ ...bytes(), decode: passing.decode, encode })],
+  ])("may use the memory again that it has given %s", async (_, codecOf) => {
+    const memory = Buffer.alloc(1);
+    const encode = (value: number): Uint8Array => {
+      setImmediate(() => memory.fill(0));
+      return memory.fill(value);
+    };
+    for (const { write, read } of await writers(codecOf(encode))) {
+      await write(7);
+      expect((await read())?.value).toEqual([7]);
+    }
+  });
+
+  test("may use the same memory for all values of a batch or a transaction", async () => {
+    const kv = await fake();
+    const memory = Buffer.alloc(1);
+    const codec: Codec<number[]> = { ...passing, encode: ([value = 0]) => memory.fill(value) };
+    const entries = [1, 2, 3].map((value) => ({ key: `k${value}`, value: [value] }));
+    const many = kv.bucket("many", { codec, resolve: resolvers.lww() });
+    const registers = kv.consistentBucket("registers", { codec });
+    await many.putMany(entries);
+    await kv.transaction((tx) => entries.forEach(({ key, value }) => tx.put(registers, key, value)));
+    for (const bucket of [many, registers])
+      for (const { key, value } of entries) expect((await bucket.get(key))?.value).toEqual(value);
+  });
+
+  test("has its bytes copied, unlike those of this client", () => {
+    const from = vi.spyOn(Buffer, "from");
+    onTestFinished(() => from.mockRestore());
+    const isCopied = (codec: object, value: unknown): boolean => {
+      from.mockClear();
+      void encoded(codec as Codec<unknown>, value, undefined);
+      return from.mock.calls.some(([given]) => given instanceof Uint8Array);
+    };
+    for (const codec of [json(), json(z.string()), msgpack(), text()]) expect(isCopied(codec, "a")).toBe(false);
+    expect([bytes(), passing].map((codec) => isCopied(codec, Uint8Array.of(1)))).toEqual([false, true]);
   });
 
   test("may name no content type, and then writes plain bytes", async () => {
