@@ -8,6 +8,7 @@
  * gave none.
  */
 import { CLIENT_GONE, fail, ok, type Failure, type Outcome } from "../../base/failure.js";
+import { contentTypeProblem } from "../../base/names.js";
 import { forwardedOperation, OPERATION_ID_BYTES } from "../../versions/operation.js";
 import type { TracedAnswer } from "../../base/trace.js";
 import type { GetCommand, Got, Message, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
@@ -70,6 +71,9 @@ export class Forwarding {
       operation === undefined
         ? command
         : { ...command, operation: again ? { ...operation, maybeRetry: true } : operation };
+    // An embedded node takes content types of any length, but an owner would close the connection over such a command.
+    const problem = contentTypeProblem(command.contentType);
+    if (problem !== undefined) return asFallback ? here(named(false), reply) : reply(fail("bad-parameter", problem));
     this.#tryInTurn({
       ...{ request, wanted: "put-done", isRepeatable: operation !== undefined && !isTraceless },
       message: (again) => ({ ...named(again), hops: 1 }),
