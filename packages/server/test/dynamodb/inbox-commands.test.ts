@@ -79,6 +79,19 @@ test("the dialog refuses at once a value that no attribute can have, and asks ag
   await doors.client().deleteTable({ TableName });
 });
 
+test("the dialog refuses an edited item that no table can have, and opens the editor again", async () => {
+  const { TableName, Key, decide } = await inboxOf(doors);
+  for (const more of [{ a: N(1) }, { b: N(2) }]) await decide(more);
+  const stdin = Object.assign(Readable.from(["e\n\n\n"]), { isTTY: true });
+  // The first edit makes a word of the number 1, and the second a number of that word.
+  const EDITOR = `sed -i -e 's/"five"/"5"/' -e '/"N"/s/"1"/"five"/'`;
+  const env = { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}`, EDITOR };
+  const { err } = await runCli(["resolve", TableName], { env, stdin });
+  expect(err).toMatch(/An item can't have that: .*five.*\nEnter opens it again/);
+  expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, a: N(5), b: N(2) });
+  await doors.client().deleteTable({ TableName });
+});
+
 test("the dialog names an item by its table also when it has saved a decision, or undone it", async () => {
   const { TableName, decide } = await inboxOf(doors);
   for (const state of [N(1), N(2)]) await decide({ state });
