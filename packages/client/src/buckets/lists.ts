@@ -61,7 +61,8 @@ export async function* keysOf(
   options: KeysOptions,
 ): AsyncGenerator<string, void, undefined> {
   checkOptions(taken("keys", options));
-  const { prefix = "" } = options;
+  // A member closes the connection on a huge message. What is left of such a prefix is still longer than any key.
+  const prefix = options.prefix?.slice(0, sharedLimits.orderedKeyBytesMax + 1) ?? "";
   yield* paged(bucket, options, async (page, each) => {
     const { keys, cursor } = await transport.listKeys(bucket, { prefix, ...page }, each);
     return [keys, cursor];

@@ -26,12 +26,6 @@ const isFunction: Check = (value, name) =>
 const isText: Check = (value, name) =>
   typeof value === "string" ? undefined : `${name} is a string, not ${shown(value)}`;
 
-/** A member closes the connection of a client whose message is too large. */
-const isPrefix: Check = (value, name) =>
-  typeof value === "string" && value.length > sharedLimits.orderedKeyBytesMax
-    ? `the prefix has ${value.length} characters, and no key is so long`
-    : isText(value, name);
-
 const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["signal", (value) => (isSignal(value) ? undefined : `signal is an AbortSignal, not ${shown(value)}`)],
   ["timeout", (value) => (isNumber(value, 1, sharedLimits.requestTimeoutMaxMs) ? undefined : timeoutWords(value))],
@@ -50,7 +44,7 @@ const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["ifAbsent", isFlag],
   ["writeBack", isFlag],
   ["resolve", isFunction],
-  ["prefix", isPrefix],
+  ["prefix", isText],
   ["name", (value) => writerProblem(value as string)],
   ["idempotencyKey", isText],
   ["ifVersion", isText],

@@ -1,5 +1,5 @@
 /** The lists that have values: the entries of a bucket, and a range of a key's items. They are the same for both kinds of bucket. */
-import { boundsProblem } from "@kvorum/core/client";
+import { boundsProblem, sharedLimits } from "@kvorum/core/client";
 import { KvorumError, ValidationError } from "../errors.js";
 import { itemKeyOf, shownKey, type ItemKey } from "../key.js";
 import type { ReadResult } from "../read-result.js";
@@ -31,6 +31,9 @@ export async function* entriesOf<Found extends object>(
 ): AsyncGenerator<Listed<Found>, void, undefined> {
   const { bucket, transport } = source;
   const { prefix = "" } = options;
+  // A member closes the connection on a huge message.
+  if (prefix.length > sharedLimits.orderedKeyBytesMax)
+    throw new ValidationError("bad-parameter", `the prefix has ${prefix.length} characters, and no key is so long`);
   const listed = paged(bucket, options, async (page, each) => {
     const { entries, cursor } = await transport.listEntries(bucket, { prefix, ...page }, each);
     return [entries, cursor];

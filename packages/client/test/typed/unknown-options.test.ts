@@ -115,3 +115,14 @@ test("null stands for nothing where it did in 0.1.0", async () => {
   await kv.injectConflict(bucket, "k", [2 as never], none);
   expect(await bucket.get("k")).toMatchObject({ value: 2, siblings: 2 });
 });
+
+test("a prefix that is longer than any key lists no keys, as in 0.1.0", async () => {
+  const kv = await fake();
+  await kv.configure("b", { ordered: true });
+  const bucket = kv.bucket("b", strings);
+  const longest = "k".repeat(4096);
+  await bucket.put(longest, "v", { prefix: `${longest}k` } as object);
+  expect(await collect(bucket.keys({ prefix: longest }))).toEqual([longest]);
+  for (const prefix of [`${longest}k`, longest.repeat(1000)])
+    expect(await collect(bucket.keys({ prefix }))).toEqual([]);
+});
