@@ -9,9 +9,7 @@ const units = { MiB: 1024 * 1024, KiB: 1024, B: 1 } as const;
 export function parseSize(text: string): number | undefined {
   const match = /^(\d{1,12}(?:\.\d{1,6})?)\s*(?:([kmg])i?b?|b|bytes?)?$/.exec(text.trim().toLowerCase());
   if (match === null) return undefined;
-  const bytes = Number(match[1]) * 1024 ** " kmg".indexOf(match[2] ?? " ");
-  // `1.024` may mean a thousand, and is no number of bytes.
-  return match[2] === undefined && !Number.isInteger(bytes) ? undefined : Math.round(bytes);
+  return Math.round(Number(match[1]) * 1024 ** " kmg".indexOf(match[2] ?? " "));
 }
 
 /** Uses the largest unit that needs no fraction: 1,048,576 is `1MiB`. */
