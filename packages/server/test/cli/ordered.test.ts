@@ -69,6 +69,16 @@ test.each(["", " --consistent"])("an export of an ordered bucket%s creates it ag
   expect((await kvorum(`export ${copy} --settings`)).out).toBe(out);
 });
 
+test("an import into another bucket names the lines with sort keys, and stores the others (I436)", async () => {
+  const lines = [{ key: "a", sort: "s" }, { key: "b" }, { key: "c", sort: "" }, { key: "d" }];
+  const input = lines.map((names) => `${JSON.stringify({ ...names, value: "v" })}\n`).join("");
+  const { exit, json } = await kvorum("import mixed - --json", input);
+  const failed = ["line 1", "line 3"].map((where) => ({ where, reason: expect.stringContaining("is not ordered") }));
+  expect([exit, json]).toMatchObject([1, { stored: 2, failed }]);
+  expect(json).not.toHaveProperty("stopped");
+  expect((await kvorum("keys mixed")).out.trim().split("\n").toSorted()).toEqual(["b", "d"]);
+});
+
 test.each(["who,day,id\nada,1/2,x\n", '{"who":"ada","day":"1/2","id":"x"}\n'])(
   "--sort names fields of %j",
   async (input) => {

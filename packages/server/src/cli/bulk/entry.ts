@@ -23,7 +23,8 @@ export interface Rejected {
   readonly kind: "skipped" | "failed";
 }
 
-export type SourceItem = { readonly progress: number } & (
+/** `line`: where an entry stands in a file of records. */
+export type SourceItem = { readonly progress: number; readonly line?: number } & (
   | { readonly entry: ImportEntry; readonly rejected?: never; readonly settings?: never }
   | { readonly rejected: Rejected; readonly entry?: never; readonly settings?: never }
   | { readonly settings: BucketChange; readonly entry?: never; readonly rejected?: never }
@@ -31,7 +32,7 @@ export type SourceItem = { readonly progress: number } & (
 
 /** `read`: the entry of a line, or the reason why it has none. */
 export function itemOf(read: ImportEntry | string, line: number): SourceItem {
-  if (typeof read !== "string") return { entry: read, progress: 0 };
+  if (typeof read !== "string") return { entry: read, progress: 0, line };
   return { rejected: { where: `line ${line}`, reason: read, kind: "failed" }, progress: 0 };
 }
 

@@ -24,10 +24,14 @@ export class ImportedBucket {
     if (config !== undefined) this.#learn(config);
   }
 
-  /** Call it for an entry with a sort key. @throws Error, because every further such entry would be refused too. */
-  checkOrdered(): void {
-    if (this.#isKindKnown && !this.isOrdered)
-      throw new Error(`the input has sort keys, and ${notOrderedText(this.name)}`);
+  /**
+   * Why the bucket refuses an entry with a sort key; undefined if it may take it.
+   * @throws Error unless `hasOthers`, because an input with such entries alone would give that reason for each.
+   */
+  sortProblem(hasOthers: boolean): string | undefined {
+    if (!this.#isKindKnown || this.isOrdered) return undefined;
+    if (!hasOthers) throw new Error(`the input has sort keys, and ${notOrderedText(this.name)}`);
+    return `has a sort key, and ${notOrderedText(this.name)}`;
   }
 
   #learn({ consistency, ordered = false }: BucketConfig): void {

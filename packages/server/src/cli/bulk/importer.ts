@@ -3,7 +3,15 @@ import { ByteWindow, KvorumError } from "@kvorum/client/internal";
 import { limits } from "@kvorum/core/checks";
 import { CliError, messageOf, problemLine } from "../exit.js";
 import { ConnectionError } from "../http/connection-error.js";
-import { shownItem, versionsOf, type ImportEntry, type ImportSource, type Rejected, type SourceItem } from "./entry.js";
+import {
+  itemOf,
+  shownItem,
+  versionsOf,
+  type ImportEntry,
+  type ImportSource,
+  type Rejected,
+  type SourceItem,
+} from "./entry.js";
 import type { ImportedBucket } from "./imported-bucket.js";
 import { KeyCount } from "./key-count.js";
 import { eachAtOnce } from "./pool.js";
@@ -92,12 +100,18 @@ async function* leftBy(
   importer: Importer,
 ): AsyncGenerator<SourceItem> {
   const { options, summary } = importer;
+  let hasUnsorted = false;
   for await (const items of source) {
+    hasUnsorted ||= items.some(({ entry }) => entry !== undefined && entry.sort === undefined);
     let gathered = 0;
     for (const item of items) {
       const { entry, settings } = item;
       if (settings !== undefined) await options.bucket?.configure(settings);
-      if (entry?.sort !== undefined) options.bucket?.checkOrdered();
+      const problem = entry?.sort === undefined ? undefined : options.bucket?.sortProblem(hasUnsorted);
+      if (problem !== undefined) {
+        yield { ...itemOf(problem, item.line ?? 0), progress: item.progress };
+        continue;
+      }
       // A gathered value would overtake an earlier one of its key that still waits.
       if (
         entry !== undefined &&
