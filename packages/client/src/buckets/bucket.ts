@@ -15,7 +15,7 @@ import { tell, writtenOf, type Resolved, type Siblings, type Written } from "./f
 import { keeping } from "./kept.js";
 import { taken } from "./known-options.js";
 import { conflictsOf, keysOf, type Conflict } from "./lists.js";
-import { forEachInOrder, forEachKey, keyedByEntry, optionsOfEntry, unknownOperation } from "./many.js";
+import { forEachInOrder, forEachKey, hasForeignSort, keyedByEntry, optionsOfEntry, unknownOperation } from "./many.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "./many.js";
 import { checkOptions } from "./option-check.js";
 import type {
@@ -138,8 +138,11 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * Paced like {@link getMany}. Small values of new keys share their messages and flushes. Entries of a long list begin when there is room: await the
    * result before you write their keys again. Under one `idempotencyKey`, each entry takes effect once.
    */
-  putMany(entries: Iterable<Entry<T>>, options: Omit<PutOptions, "context"> = {}): Promise<PutOutcome[]> {
-    const all = [...entries];
+  async putMany(entries: Iterable<Entry<T>>, options: Omit<PutOptions, "context"> = {}): Promise<PutOutcome[]> {
+    let all = [...entries];
+    // The rows of a program for 0.1.0 may have a field `sort` of their own. In an ordered bucket it is a mistake, which `put` refuses.
+    if (all.some(hasForeignSort) && !(await this.#mayBeOrdered(options ?? NO_OPTIONS)))
+      all = all.map((entry) => (hasForeignSort(entry) ? { ...entry, sort: undefined } : entry));
     // Two writes of one key must keep their order, which only single puts do.
     const paced = this.#paced({
       isWorthwhile:
@@ -305,6 +308,13 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
       consistent: false,
       foundOf: (key, read) => this.#versions.foundOf(key, read, resolve, this.#deadline(options)),
     };
+  }
+
+  #mayBeOrdered({ timeout = this.#options.timeout, signal }: CallOptions): Promise<boolean> {
+    return this.#transport.bucketConfig(this.name, { timeoutMs: timeout, signal }).then(
+      ({ ordered }) => ordered === true,
+      () => true,
+    );
   }
 
   /** The same bucket over a transport that limits how many calls of one batch run at once. */

@@ -71,6 +71,11 @@ export function forEachInOrder<K extends Key, R extends object>(
   });
 }
 
+/** Whether an entry has a field `sort` that cannot be a sort key. */
+export function hasForeignSort({ sort }: ItemKey): boolean {
+  return sort !== undefined && typeof sort !== "string";
+}
+
 /** The options of one write of many: those of the entry replace those of the call. An entry's expiry replaces both kinds of expiry. */
 export function optionsOfEntry<O extends object, E extends ItemKey>(
   options: O,
