@@ -76,9 +76,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   get(key: Key, options: ResolveOptions<T> & { readonly resolve: Resolver<T> }): Promise<Resolved<T> | undefined>;
   get(key: Key, options?: ResolveOptions<T>): Promise<Found | undefined>;
   async get(key: Key, options: ResolveOptions<T> = NO_OPTIONS): Promise<Resolved<T> | Siblings<T> | undefined> {
-    if (options !== NO_OPTIONS) options = taken("get", options);
     const deadline = this.#deadline(options);
     try {
+      if (options !== NO_OPTIONS) options = taken("get", options);
       const read = await this.#versions.read(key, options);
       tell(options, read.trace);
       const resolve = options.resolve ?? this.#options.resolve;
@@ -98,9 +98,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
 
   /** Returns all current versions without calling the resolver; undefined if the key has no value. */
   async getSiblings(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Siblings<T> | undefined> {
-    if (options !== NO_OPTIONS) options = taken("getSiblings", options);
     const deadline = this.#deadline(options);
     try {
+      if (options !== NO_OPTIONS) options = taken("getSiblings", options);
       const read = await this.#versions.read(key, options);
       tell(options, read.trace);
       this.#versions.remember(this.#versions.basisOf(read));
@@ -124,9 +124,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * others wrote; with `context: null` nothing at all. To change a value that depends on the old one, use `update`.
    */
   async put(key: Key, value: T, options: PutOptions = NO_OPTIONS): Promise<Written> {
-    if (options !== NO_OPTIONS) options = taken("put", options);
     const deadline = this.#deadline(options);
     try {
+      if (options !== NO_OPTIONS) options = taken("put", options);
       return writtenOf(options, await this.#versions.write(key, value, options, deadline));
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
@@ -189,8 +189,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * at the same time remains. It also takes the options that a `put` had.
    */
   async delete(key: Key, options: WriteOptions | PutOptions = NO_OPTIONS): Promise<Written> {
-    if (options !== NO_OPTIONS) options = taken("delete", options);
     try {
+      if (options !== NO_OPTIONS) options = taken("delete", options);
       return writtenOf(options, await this.#transport.delete(this.name, key, this.#versions.writing(options)));
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error);
@@ -208,9 +208,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     change: (current: T | undefined) => T | Promise<T>,
     options: UpdateOptions<T> = NO_OPTIONS,
   ): Promise<Resolved<T>> {
-    if (options !== NO_OPTIONS) options = taken("update", options);
     const deadline = this.#deadline(options);
     try {
+      if (options !== NO_OPTIONS) options = taken("update", options);
       checkOptions(options);
       return await this.#updates.update(key, change, options, deadline);
     } catch (error) {
@@ -225,9 +225,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * @throws ConflictError if the siblings cannot be merged, ValidationError if the patch does not fit the rules or the value.
    */
   async patch(key: Key, patch: Operations | MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Resolved<T>> {
-    if (options !== NO_OPTIONS) options = taken("patch", options);
     const deadline = this.#deadline(options);
     try {
+      if (options !== NO_OPTIONS) options = taken("patch", options);
       checkOptions(options);
       return await patched(this.#versions, key, patch, options, deadline);
     } catch (error) {
@@ -244,9 +244,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     ttl: number,
     options: Omit<UpdateOptions<T>, "ttl"> = NO_OPTIONS,
   ): Promise<Written | undefined> {
-    if (options !== NO_OPTIONS) options = taken("touch", options);
     const deadline = this.#deadline(options);
     try {
+      if (options !== NO_OPTIONS) options = taken("touch", options);
       checkOptions({ ...options, ttl });
       return await this.#updates.touch(key, ttl, options, deadline);
     } catch (error) {

@@ -36,8 +36,6 @@ const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ],
   // The cast is safe: `ttlProblem` reports everything that is not a whole number.
   ["ttl", (value) => ttlProblem(value as number)],
-  ["expires", (value) => expiresProblem(value as number)],
-  ["explain", (value, name) => (typeof value === "function" ? undefined : isFlag(value, name))],
   ["r", quorumOf],
   ["w", quorumOf],
   ["sloppy", isFlag],
@@ -45,17 +43,19 @@ const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["writeBack", isFlag],
   ["resolve", isFunction],
   ["prefix", isText],
-  ["name", (value) => writerProblem(value as string)],
   ["idempotencyKey", isText],
   ["ifVersion", isText],
+]);
+
+/** Options that a release did not have. Its programs may pass anything under these names to the calls that still do not have them. */
+const laterChecks: ReadonlyMap<string, Check> = new Map<string, Check>([
+  ["expires", (value) => expiresProblem(value as number)],
+  ["explain", (value, name) => (typeof value === "function" ? undefined : isFlag(value, name))],
+  ["name", (value) => writerProblem(value as string)],
   [
     "token",
     (value) => (tokenIdOf(String(value).trim()) === undefined ? "token is a text that begins with kvorum_" : undefined),
   ],
-]);
-
-/** Options that 0.1.0 did not have. Its programs may pass anything under these names to the calls that still do not have them. */
-const laterChecks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["mergePatch", isFlag],
   ["start", isText],
   ["end", isText],

@@ -136,3 +136,15 @@ test("an entry's sort that is no string is ignored as in 0.1.0, unless the bucke
   expect((await collect(plain.keys())).toSorted()).toEqual(["3", "null"]);
   expect((await ordered.putMany(rows)).map(({ ok }) => ok)).toEqual([false, false, true]);
 });
+
+test("a program's own name, token, expires and explain stop no call that lacks such an option", async () => {
+  const kv = await fake();
+  const own = { name: 5, token: "abc" } as object;
+  const all = { ...own, expires: "soon", explain: "why" } as object;
+  const bucket = kv.bucket("b", { ...strings, ...all });
+  await bucket.put("k", "v", own);
+  await bucket.update("k", (value) => `${value}!`, { ...own, expires: "soon" } as object);
+  expect(await bucket.get("k", { ...own, expires: "soon" } as object)).toMatchObject({ value: "v!" });
+  expect(await collect(bucket.keys(all))).toEqual(["k"]);
+  expect(String(await rejection(bucket.put("k", "v", all)))).toContain("b/k: an expiry is");
+});
