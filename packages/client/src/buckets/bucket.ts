@@ -13,7 +13,7 @@ import { collectionOf, type Collection } from "./collection.js";
 import { errorAt } from "./error-at.js";
 import { tell, writtenOf, type Resolved, type Siblings, type Written } from "./found.js";
 import { keeping } from "./kept.js";
-import { taken } from "./known-options.js";
+import { expiresOf, taken } from "./known-options.js";
 import { conflictsOf, keysOf, type Conflict } from "./lists.js";
 import { forEachInOrder, forEachKey, hasForeignSort, keyedByEntry, optionsOfEntry, unknownOperation } from "./many.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "./many.js";
@@ -152,8 +152,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     const optionsOf = keyedByEntry(this.name, options ?? NO_OPTIONS);
     return forEachKey(all, (entry) => {
       const { key, sort, value, context } = entry;
-      // The rows of a database have null where there is no expiry.
-      const [ttl, expires] = [entry.ttl ?? undefined, entry.expires ?? undefined];
+      const ttl = entry.ttl ?? undefined;
+      const expires = expiresOf(entry, ttl ?? options?.ttl);
       return paced.put(sort === undefined ? key : { key, sort }, value, {
         ...optionsOf(entry),
         context,

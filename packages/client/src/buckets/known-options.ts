@@ -130,14 +130,24 @@ function refuseSort(call: string, { sort }: { readonly sort?: unknown }, list: r
   throw new ValidationError("bad-parameter", `${call}() has no option sort: ${advice}`);
 }
 
+/**
+ * The `expires` that counts beside `ttl`. Programs spread the result of a read into a write for its context, and the expiry of the old value then yields to
+ * their `ttl`. The rows of a database have null where there is no expiry.
+ */
+export function expiresOf(given: { readonly expires?: number | null | undefined }, ttl: unknown): number | undefined {
+  return ttl !== undefined && "siblings" in given ? undefined : (given.expires ?? undefined);
+}
+
 /** Refuses conditions that the call does not have, warns of other unknown options, and returns the options in our own words. */
 export function taken<T extends object>(call: keyof typeof names, options: T): T {
   const list = known.get(call) as string[];
   refuseConditions(call, options, list);
   refuseSort(call, options, list);
+  const { expireIn, ttl, expires: given } = options as Record<string, unknown>;
+  const expires = expiresOf(options, ttl);
+  if (expires !== given) options = { ...options, expires };
   checkLaterOptions(options, list);
   warnOfUnknown(`${call}()`, options, list);
-  const { expireIn, ttl, expires } = options as Record<string, unknown>;
   if (expireIn === undefined || !list.includes("expireIn")) return options;
   // Only Deno KV has this name, for milliseconds. Its look-alikes count seconds, so they are not guessed at, and the warning names the unit.
   const isTaken = typeof expireIn === "number" && expireIn > 0 && expireIn < 1e12 && (ttl ?? expires) === undefined;

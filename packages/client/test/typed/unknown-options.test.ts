@@ -148,3 +148,16 @@ test("a program's own name, token, expires and explain stop no call that lacks s
   expect(await collect(bucket.keys(all))).toEqual(["k"]);
   expect(String(await rejection(bucket.put("k", "v", all)))).toContain("b/k: an expiry is");
 });
+
+test("the expiry of a read that is spread into a write yields to the program's ttl", async () => {
+  const { bucket, secondsOf } = await lives({});
+  const read = async (key: string) => {
+    await bucket.put(key, "old", { ttl: 120 });
+    return (await bucket.get(key))!;
+  };
+  await bucket.put("put", "new", { ...(await read("put")), ttl: 6000 });
+  await bucket.putMany([{ ...(await read("many")), key: "many" }], { ttl: 6000 });
+  await bucket.put("null", "new", { ttl: 6000, expires: null as never });
+  await bucket.putMany([{ ...(await read("kept")), key: "kept" }]);
+  expect(await Promise.all(["put", "many", "null", "kept"].map(secondsOf))).toEqual([6000, 6000, 6000, 120]);
+});
