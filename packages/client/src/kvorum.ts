@@ -241,7 +241,8 @@ export async function connect(
   const raw = RawClient.connect(typeof seeds === "string" ? [seeds] : seeds, {
     ...(name !== undefined && problem === undefined && { name }),
     ...(token !== undefined && { token: token.trim() }),
-    ...(tls !== undefined && { tls }),
+    // A program for b8fd16d may pass its own `tls: false`.
+    ...(tls !== undefined && (tls as unknown) !== false && { tls }),
     ...(timeout !== undefined && { timeoutMs: timeout }),
     ...(signal !== undefined && { signal }),
   });

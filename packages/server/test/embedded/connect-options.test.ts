@@ -20,3 +20,7 @@ test.each(["", "w".repeat(65), "a\nb", 5, null])("the name %j gives a warning, a
   expect(await writerWith({ name })).toBeUndefined();
   expect(warned).toHaveBeenCalledWith(expect.stringContaining("a writer's name is "), expect.anything());
 });
+
+test("tls: false means no TLS", async () => {
+  expect(await writerWith({ name: "shop", tls: false })).toBe("shop");
+});
