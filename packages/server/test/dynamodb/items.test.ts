@@ -274,6 +274,23 @@ describe("transactions", () => {
     expect(await call("TransactGetItems", { TransactItems: gets })).toEqual({ Responses: [{}, { Item }, {}] });
   });
 
+  it("keep at most 8 MB of the items that are shown for failed conditions", async () => {
+    // JSON takes six bytes for each of these characters.
+    const items = ["s1", "s2", "s3", "s4"].map((key) => ({ pk: S(key), v: S("\u0001".repeat(400_000)) }));
+    for (const Item of items) await call("PutItem", { TableName: "plain", Item });
+    const isNew = { ConditionExpression: "attribute_not_exists(pk)", ReturnValuesOnConditionCheckFailure: "ALL_OLD" };
+    const TransactItems = [
+      ...items.map(({ pk }) => ({ Delete: { ...at("plain", pk.S), ...isNew } })),
+      { ConditionCheck: { ...at("plain", "s5"), ...exists } },
+    ];
+    const reasons = (await call("TransactWriteItems", { TransactItems }))["CancellationReasons"] as object[];
+    expect(reasons.map((reason) => "Item" in reason)).toEqual([true, true, true, false, false]);
+    expect(reasons.slice(3)).toEqual([
+      { Code: "ValidationError", Message: "Payload in response is too large." },
+      { Code: "ConditionalCheckFailed", Message: "The conditional request failed" },
+    ]);
+  });
+
   it("tell plain errors from keys that do not fit", async () => {
     const beside = (Delete: object): Promise<Record<string, unknown>> =>
       call("TransactWriteItems", { TransactItems: [{ Update: adding("plain", "t3") }, { Delete }] });

@@ -41,8 +41,11 @@ const INNOCENT: Reason = { Code: "None" };
 const CONFLICT: Reason = { Code: "TransactionConflict", Message: "Transaction is ongoing for the item" };
 /** An item's JSON is larger than the size that Amazon counts, usually by a third at most. */
 const STORED_BYTES_MAX = 8 * TRANSACTION_BYTES_MAX;
+/** The JSON of the items in a cancellation. The transaction's record holds them all, as one value. */
+const SHOWN_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
 
 const TOO_LARGE = "Transaction payload size cannot exceed 4MB.";
+const ANSWER_TOO_LARGE = "Payload in response is too large.";
 
 export function cancelled(reasons: readonly Reason[]): DynamoError {
   const codes = reasons.map(({ Code }) => Code).join(", ");
@@ -122,9 +125,15 @@ function keptOf(invocation: string, outcomes: Outcomes): Kept {
   const results = outcomes.flatMap((outcome) => (outcome?.ok === true ? [outcome.value] : []));
   if (results.length === outcomes.length)
     return { invocation, usages: results.map((result) => writtenIn(result).usage ?? null) };
+  let shownBytes = 0;
   const reasons = outcomes.map((outcome) => {
     if (outcome === undefined) return CONFLICT;
-    return outcome.ok ? INNOCENT : reasonOf(errorIn(outcome.failure) as DynamoError);
+    if (outcome.ok) return INNOCENT;
+    const reason = reasonOf(errorIn(outcome.failure) as DynamoError);
+    if (reason.Item === undefined) return reason;
+    shownBytes += Buffer.byteLength(outcome.failure.detail);
+    // A failed condition without its item would say that there is none.
+    return shownBytes > SHOWN_BYTES_MAX ? reasonOf(invalid(ANSWER_TOO_LARGE)) : reason;
   });
   return { invocation, reasons };
 }
