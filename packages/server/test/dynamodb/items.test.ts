@@ -305,6 +305,21 @@ describe("transactions", () => {
     expect(codesOf(await call("TransactWriteItems", { TransactItems }))).toEqual(["ValidationError", "None"]);
   });
 
+  it("count the values of their conditions towards the 4 MB, at each use", async () => {
+    const comparing = (count: number): Promise<unknown> =>
+      call("TransactWriteItems", {
+        TransactItems: Array.from({ length: count }, (_, n) => ({
+          ConditionCheck: {
+            ...at("plain", `c${n}`),
+            ConditionExpression: "a <> :v AND NOT b IN (:v, :v)",
+            ExpressionAttributeValues: { ":v": S("x".repeat(400_000)) },
+          },
+        })),
+      });
+    expect(await comparing(3)).toEqual({});
+    expect(await comparing(4)).toEqual(invalid("cannot exceed 4MB. Payload Size: 4800016"));
+  });
+
   it("refuse an empty action, and a put's condition before its size", async () => {
     const only = (action: object): Promise<unknown> => call("TransactWriteItems", { TransactItems: [action] });
     expect(await only({})).toEqual(invalid("TransactWriteRequest should contain Delete or Put or Update request"));

@@ -71,10 +71,13 @@ export function valueAt(item: Item, path: Path): AttributeValue | undefined {
   return value;
 }
 
+export function operandsOf(condition: Condition): readonly Operand[] {
+  return "conditions" in condition ? condition.conditions.flatMap(operandsOf) : condition.operands;
+}
+
 /** The paths that a condition reads. */
 export function pathsOf(condition: Condition): Path[] {
-  if ("conditions" in condition) return condition.conditions.flatMap(pathsOf);
-  return condition.operands.flatMap((each) => ("value" in each ? [] : ["path" in each ? each.path : each.size]));
+  return operandsOf(condition).flatMap((each) => ("value" in each ? [] : ["path" in each ? each.path : each.size]));
 }
 
 /** Groups things by the step that their paths take at `depth`. */

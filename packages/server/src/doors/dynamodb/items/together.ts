@@ -1,6 +1,7 @@
 /** Writes or reads several items as one transaction. */
 import { canonicalJson, type Json, type Outcome } from "@kvorum/core";
 import { DynamoError, invalid, SchemaMismatch } from "../../../dynamodb/errors.js";
+import { operandsOf } from "../../../dynamodb/expressions/tree.js";
 import { broughtBytes } from "../../../dynamodb/expressions/update.js";
 import { readUnits, unitsOf, type Usage } from "../../../dynamodb/items/capacity.js";
 import { decodeItem, textOf } from "../../../dynamodb/items/stored.js";
@@ -8,7 +9,7 @@ import { errorIn, WRITE_ITEM, writtenIn } from "../../../dynamodb/items/write-fu
 import { needsConsistency, type PlannedWrite } from "../../../dynamodb/items/write.js";
 import { TRANSACTION_BYTES_MAX } from "../../../dynamodb/limits.js";
 import type { Table } from "../../../dynamodb/table.js";
-import { itemSize } from "../../../dynamodb/values/size.js";
+import { itemSize, valueSize } from "../../../dynamodb/values/size.js";
 import type { Item } from "../../../dynamodb/values/value.js";
 import { NodeFailure } from "../../../node-failure.js";
 import type { Context } from "../operation.js";
@@ -93,7 +94,10 @@ export async function writeTogether(
   const { node, primitives, accessKeyId } = context;
   const ids = idsOf(context, writes);
   const items = writes.map(({ given }) => given);
-  checkSize(items, broughtBytes(writes.flatMap(({ rules }) => rules.update ?? [])));
+  checkSize(
+    items,
+    writes.reduce((sum, write) => sum + expressionBytes(write), 0),
+  );
   const invocation = invocationOf(context).toString(16);
   const transaction = {
     token: token === undefined ? invocation : `${accessKeyId} ${token}`,
@@ -164,6 +168,12 @@ function idsOf(context: Context, items: readonly { readonly table: Table; readon
   const ids = items.map(({ table, key }) => itemId(context, table, key));
   if (!areDistinct(ids)) throw invalid("Transaction request cannot include multiple operations on one item");
   return ids;
+}
+
+/** What a write brings beside its item or key. */
+function expressionBytes({ rules: { condition, update = [] } }: PlannedWrite): number {
+  const operands = condition === undefined ? [] : operandsOf(condition);
+  return operands.reduce((sum, each) => sum + ("value" in each ? valueSize(each.value) : 0), broughtBytes(update));
 }
 
 /** No item is larger than its JSON, so most need not be parsed. */
