@@ -234,7 +234,7 @@ describe("batches", () => {
         TransactItems: Keys.slice(0, count).map((Key) => ({ Get: { TableName: "other", Key } })),
       });
     expect(await reading(10)).toHaveProperty("Responses.length", 10);
-    expect(await reading(11)).toEqual(invalid("cannot exceed 4MB. Payload Size: 4499"));
+    expect(await reading(11)).toEqual(invalid("Payload in response is too large."));
     // A write counts what it brings, and not the items that it changes.
     const TransactItems = Keys.slice(0, 11).map(({ pk }) => ({ Update: adding("other", pk.S) }));
     expect(await call("TransactWriteItems", { TransactItems })).toEqual({});

@@ -94,10 +94,11 @@ export async function writeTogether(
   const { node, primitives, accessKeyId } = context;
   const ids = idsOf(context, writes);
   const items = writes.map(({ given }) => given);
-  checkSize(
+  const bytes = oversizeOf(
     items,
     writes.reduce((sum, write) => sum + expressionBytes(write), 0),
   );
+  if (bytes !== undefined) throw invalid(`${TOO_LARGE} Payload Size: ${bytes}`);
   const invocation = invocationOf(context).toString(16);
   const transaction = {
     token: token === undefined ? invocation : `${accessKeyId} ${token}`,
@@ -157,8 +158,11 @@ export async function fetchTogether(
   const ids = idsOf(context, reads);
   const items = await held<readonly (Uint8Array | undefined)[]>(context, (reply) =>
     context.node.functions.readTogether(ids, STORED_BYTES_MAX, context.options("read"), reply),
-  ).catch((error: unknown) => rethrow(error, reads.length, false));
-  checkSize(items.filter((item) => item !== undefined));
+  ).catch((error: unknown) => {
+    if (error instanceof NodeFailure && error.problem.code === "too-large") throw invalid(ANSWER_TOO_LARGE);
+    return rethrow(error, reads.length, false);
+  });
+  if (oversizeOf(items.filter((item) => item !== undefined)) !== undefined) throw invalid(ANSWER_TOO_LARGE);
   return items;
 }
 
@@ -176,11 +180,11 @@ function expressionBytes({ rules: { condition, update = [] } }: PlannedWrite): n
   return operands.reduce((sum, each) => sum + ("value" in each ? valueSize(each.value) : 0), broughtBytes(update));
 }
 
-/** No item is larger than its JSON, so most need not be parsed. */
-function checkSize(items: readonly Uint8Array[], moreBytes = 0): void {
-  if (items.reduce((sum, { length }) => sum + length, moreBytes) <= TRANSACTION_BYTES_MAX) return;
+/** The size, if it is too much for a transaction. No item is larger than its JSON, so most need not be parsed. */
+function oversizeOf(items: readonly Uint8Array[], moreBytes = 0): number | undefined {
+  if (items.reduce((sum, { length }) => sum + length, moreBytes) <= TRANSACTION_BYTES_MAX) return undefined;
   const bytes = items.reduce((sum, item) => sum + itemSize(decodeItem(item)), moreBytes);
-  if (bytes > TRANSACTION_BYTES_MAX) throw invalid(`${TOO_LARGE} Payload Size: ${bytes}`);
+  return bytes > TRANSACTION_BYTES_MAX ? bytes : undefined;
 }
 
 function rethrow(error: unknown, steps: number, isRetry: boolean): never {
