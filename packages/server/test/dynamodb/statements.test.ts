@@ -263,6 +263,22 @@ test("a statement that does not fit its table is neither a read nor a write of i
   ]);
 });
 
+test("the units of batches and transactions name a table as their statements do", async () => {
+  const arn = (await doors.client().describeTable({ TableName: "songs" })).Table?.TableArn;
+  const other = await doors.table();
+  const metered = { ReturnConsumedCapacity: "TOTAL" } as const;
+  for (const verb of ["SELECT *", "DELETE"]) {
+    const statements = each(
+      `${verb} FROM "${arn}" WHERE album = 'none' AND track = 1`,
+      `${verb} FROM "${other}" WHERE pk = 'a' AND sk = 'b'`,
+    );
+    const batch = await db.batchExecuteStatement({ Statements: statements, ...metered });
+    const together = await db.executeTransaction({ TransactStatements: statements, ...metered });
+    for (const { ConsumedCapacity } of [batch, together])
+      expect(ConsumedCapacity).toMatchObject([{ TableName: arn }, { TableName: other }]);
+  }
+});
+
 test("a transaction is refused for its first wrong statement", async () => {
   const TransactStatements = each("SELECT * FROM songs", "DELETE FROM songs", "nonsense");
   await expect(db.executeTransaction({ TransactStatements })).rejects.toThrow("[0]: Select statements within");

@@ -150,7 +150,7 @@ function shownError({ type, message, members: more }: DynamoError): object {
 export const batchExecuteStatement: Operation = async (json, context) => {
   const { Statements, ReturnConsumedCapacity: metering } = readRequest(BATCH, json);
   const kinds = new Set<boolean>();
-  const steps = Statements.map((given): Step | { readonly refusal: object } => {
+  const steps = Statements.map((given): (Step & { readonly name: string }) | { readonly refusal: object } => {
     // Amazon names the table once a statement has become the request of an item operation.
     let TableName: string | undefined;
     try {
@@ -160,8 +160,10 @@ export const batchExecuteStatement: Operation = async (json, context) => {
       kinds.add(isSelect(statement));
       const key = isSelect(statement) ? keyOfSelect(table, statement, context.operation) : {};
       TableName = table.name;
-      if (isSelect(statement)) return readStep(context, table, key, statement, given);
-      return writeStep(context, plan(table, statement, given, metering));
+      const step = isSelect(statement)
+        ? readStep(context, table, key, statement, given)
+        : writeStep(context, plan(table, statement, given, metering));
+      return { ...step, name: statement.table };
     } catch (error) {
       return { refusal: { TableName, Error: shownError(ownError(error)) } };
     }
@@ -177,7 +179,7 @@ export const batchExecuteStatement: Operation = async (json, context) => {
     const TableName = step.table.name;
     const done = await step.run().catch(ownError);
     if (done instanceof DynamoError) return { TableName, Error: shownError(done) };
-    usages.push([TableName, done.usage]);
+    usages.push([step.name, done.usage]);
     return { TableName, Item: done.attributes };
   });
   return { Responses: await Promise.all(responses), ConsumedCapacity: consumedByTable(metering, usages) };
@@ -219,7 +221,7 @@ export const executeTransaction: Operation = async (json, context) => {
   const { usages, isReplayed } = await writeTogether(context, writes, request.ClientRequestToken).catch(
     (error: unknown) => rethrowNamingDuplicates(error, writes),
   );
-  const byTable = writes.map(({ table }, at) => [table.name, usages[at]] as const);
+  const byTable = statements.map(({ table }, at) => [table, usages[at]] as const);
   const kind = isReplayed ? "ReadCapacityUnits" : "WriteCapacityUnits";
   return { Responses: [], ConsumedCapacity: consumedByTable(metering, byTable, kind) };
 };
@@ -241,7 +243,7 @@ async function selectTogether(context: Context, selects: readonly Select[], mete
     return { table, key };
   });
   const items = await fetchTogether(context, reads);
-  const usages = reads.map(({ table }, at) => [table.name, unitsOf(2 * readUnits(sizeOf(items[at]), true))] as const);
+  const usages = selects.map(({ table }, at) => [table, unitsOf(2 * readUnits(sizeOf(items[at]), true))] as const);
   return {
     // Only here do paths keep their shape, as those of a ProjectionExpression do.
     Responses: selects.map(({ paths }, at) => {
