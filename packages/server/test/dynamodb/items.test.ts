@@ -196,6 +196,21 @@ describe("batches", () => {
     expect(await call("BatchGetItem", { RequestItems: asked })).toEqual({ Responses, UnprocessedKeys: {} });
   });
 
+  it("list the units in the order of a batch's statements, whichever ends first", async () => {
+    for (const names of [
+      ["plain", "other"],
+      ["other", "plain"],
+    ]) {
+      // Unlike a delete of a missing item, an insert has to write.
+      const Statements = [
+        { Statement: `INSERT INTO ${names[0]} VALUE {'pk': 'slow'}` },
+        { Statement: `DELETE FROM ${names[1]} WHERE pk = 'quick'` },
+      ];
+      const { ConsumedCapacity } = await call("BatchExecuteStatement", { Statements, ReturnConsumedCapacity: "TOTAL" });
+      expect(ConsumedCapacity).toEqual(names.map((TableName) => ({ TableName, CapacityUnits: 1 })));
+    }
+  });
+
   it("have empty collection metrics without a local index, as transactions do", async () => {
     const asking = { ReturnItemCollectionMetrics: "SIZE" };
     const batch = await call("BatchWriteItem", { RequestItems: { plain: [put("b3")] }, ...asking });

@@ -173,16 +173,19 @@ export const batchExecuteStatement: Operation = async (json, context) => {
     context,
     steps.filter((step) => "run" in step),
   );
+  const outcomes = await Promise.all(
+    steps.map(async (step) => ("refusal" in step ? step : { ...step, done: await step.run().catch(ownError) })),
+  );
   const usages: [string, Usage | undefined][] = [];
-  const responses = steps.map(async (step) => {
-    if ("refusal" in step) return step.refusal;
-    const TableName = step.table.name;
-    const done = await step.run().catch(ownError);
+  const Responses = outcomes.map((outcome) => {
+    if ("refusal" in outcome) return outcome.refusal;
+    const { table, name, done } = outcome;
+    const TableName = table.name;
     if (done instanceof DynamoError) return { TableName, Error: shownError(done) };
-    usages.push([step.name, done.usage]);
+    usages.push([name, done.usage]);
     return { TableName, Item: done.attributes };
   });
-  return { Responses: await Promise.all(responses), ConsumedCapacity: consumedByTable(metering, usages) };
+  return { Responses, ConsumedCapacity: consumedByTable(metering, usages) };
 };
 
 const inStatement = <T>(at: number, check: () => T): T =>
