@@ -18,6 +18,22 @@ function ownersOf(tables: VirtualTables, table: string, key: string): readonly s
   return node.place(node.keyOf(tables.catalogue.find(table)?.bucket ?? "", key).id).preferenceList;
 }
 
+it("a batch leaves the items unprocessed that lack a majority, and does the others", async () => {
+  const five = new VirtualTables(5);
+  five.define("five");
+  const down = ["n4", "n5"];
+  const keys = Array.from({ length: 25 }, (_, n) => ({ pk: S(`k${n}`) }));
+  const lost = keys.filter(({ pk }) => down.every((name) => ownersOf(five, "five", pk.S).includes(name)));
+  for (const name of down) five.cluster.kill(name);
+  await five.pass(20_000);
+  const puts = (items: object[]): object => ({ five: items.map((Item) => ({ PutRequest: { Item } })) });
+  expect(await five.call("BatchWriteItem", { RequestItems: puts(keys) })).toEqual({ UnprocessedItems: puts(lost) });
+  expect(await five.call("BatchGetItem", { RequestItems: { five: { Keys: keys } } })).toEqual({
+    Responses: { five: keys.filter((key) => !lost.includes(key)) },
+    UnprocessedKeys: { five: { Keys: lost } },
+  });
+});
+
 describe("I465: the attempts of one call", () => {
   const tables = new VirtualTables(4);
   const { cluster } = tables;
