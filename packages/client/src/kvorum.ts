@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** The client of a cluster. Connect once and share it in the whole program. */
-import { contentTypeProblem, writerProblem, type BucketChange, type BucketConfig } from "@kvorum/core/client";
+import { contentTypeProblem, type BucketChange, type BucketConfig } from "@kvorum/core/client";
 import { Bucket } from "./buckets/bucket.js";
 import { at } from "./buckets/error-at.js";
 import type { Resolved, Siblings } from "./buckets/found.js";
@@ -32,10 +32,9 @@ import { SessionTransport } from "./transports/session.js";
 import { TracedTransport } from "./transports/trace.js";
 import type { Transport } from "./transports/transport.js";
 import { keptAlive } from "./waits/keep-alive.js";
-import { warn } from "./warnings.js";
 
 export interface ConnectOptions extends ClientDefaults {
-  /** Names this program: 1-64 characters, stored with each version that it writes (`origin.writer`) and shown where versions are compared. Another name gives a warning, and is not used. */
+  /** Names this program: 1-64 characters, stored with each version that it writes (`origin.writer`) and shown where versions are compared. */
   readonly name?: string | undefined;
   /** A token, if the cluster asks for one: `kvorum token create` gives it. */
   readonly token?: string | undefined;
@@ -236,10 +235,8 @@ export async function connect(
   checkOptions(taken("connect", options));
   const { name, timeout, token, tls, signal } = options;
   warnOfUnknown("tls", tls ?? {}, ["ca", "cert", "key"]);
-  const problem = name === undefined ? undefined : writerProblem(name);
-  if (problem !== undefined) warn("KVORUM_UNKNOWN_OPTION", `connect() ignores this name: ${problem}`);
   const raw = RawClient.connect(typeof seeds === "string" ? [seeds] : seeds, {
-    ...(name !== undefined && problem === undefined && { name }),
+    ...(name !== undefined && { name }),
     ...(token !== undefined && { token: token.trim() }),
     // A program for b8fd16d may pass its own `tls: false`.
     ...(tls !== undefined && (tls as unknown) !== false && { tls }),

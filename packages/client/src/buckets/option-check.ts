@@ -3,7 +3,14 @@
  * without this check `w: 0` would be a write that no replica has to store, and a value that the protocol cannot encode would break a
  * connection that other calls share.
  */
-import { expiresProblem, sharedLimits, quorumArgProblem, tokenIdOf, ttlProblem } from "@kvorum/core/client";
+import {
+  expiresProblem,
+  sharedLimits,
+  quorumArgProblem,
+  tokenIdOf,
+  ttlProblem,
+  writerProblem,
+} from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
 
 type Check = (value: unknown, name: string) => string | undefined;
@@ -44,6 +51,7 @@ const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
 const laterChecks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["expires", (value) => expiresProblem(value as number)],
   ["explain", (value, name) => (typeof value === "function" ? undefined : isFlag(value, name))],
+  ["name", (value) => writerProblem(value as string)],
   [
     "token",
     (value) => (tokenIdOf(String(value).trim()) === undefined ? "token is a text that begins with kvorum_" : undefined),

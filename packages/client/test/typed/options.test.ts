@@ -2,7 +2,7 @@
  * The options of a call are checked before anything is sent, because plain JavaScript has no compiler that would do it.
  */
 import { expect, test } from "vitest";
-import { json, resolvers, ValidationError, type BucketChange } from "@kvorum/client";
+import { connect, json, resolvers, ValidationError, type BucketChange } from "@kvorum/client";
 import { Kvorum, RawClient } from "@kvorum/client/internal";
 import { got, startNodes } from "../fake-node.js";
 import { openFake } from "@kvorum/client/testing";
@@ -41,6 +41,12 @@ test.each(refusedWrites)("a write with %o fails, and nothing is written", async 
   expect(error).toBeInstanceOf(ValidationError);
   expect(error).toMatchObject({ effect: "none" });
   expect(await bucket.get("k")).toBeUndefined();
+});
+
+test.each(["", "w".repeat(65), "a\nb", 5])("a client with the name %j is refused", async (name) => {
+  const error = await rejection(connect("127.0.0.1:1", { name: name as string }));
+  expect(error).toMatchObject({ code: "bad-parameter", effect: "none" });
+  expect((error as Error).message).toContain("a writer's name is ");
 });
 
 test("keys and bucket names that are not strings are refused, and so are invalid options of lists", async () => {

@@ -1,5 +1,5 @@
 /** Options that a program for commit b8fd16d may give to `connect`. */
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { connect, text } from "kvorum";
 import { useDoors } from "../dynamodb/door.js";
 
@@ -13,13 +13,6 @@ async function writerWith(options: object): Promise<string | undefined> {
   await bucket.put(key, "v");
   return (await bucket.get(key))!.siblings[0]!.origin.writer;
 }
-
-test.each(["", "w".repeat(65), "a\nb", 5, null])("the name %j gives a warning, and is not stored", async (name) => {
-  const warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => warned.mockRestore());
-  expect(await writerWith({ name })).toBeUndefined();
-  expect(warned).toHaveBeenCalledWith(expect.stringContaining("a writer's name is "), expect.anything());
-});
 
 test("tls: false means no TLS", async () => {
   expect(await writerWith({ name: "shop", tls: false })).toBe("shop");
