@@ -9,6 +9,8 @@ const units = { MiB: 1024 * 1024, KiB: 1024, B: 1 } as const;
 export function parseSize(text: string): number | undefined {
   const match = /^(\d{1,12}(?:\.\d{1,6})?)\s*(?:([kmg])i?b?|b|bytes?)?$/.exec(text.trim().toLowerCase());
   if (match === null) return undefined;
+  // `512.000` may mean thousands of bytes. Other fractions come from scripts that compute a size.
+  if (match[2] === undefined && /^\d{1,3}\.\d{3}$/.test(match[1] as string)) return undefined;
   return Math.round(Number(match[1]) * 1024 ** " kmg".indexOf(match[2] ?? " "));
 }
 

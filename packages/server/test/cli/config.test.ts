@@ -291,8 +291,9 @@ test("sizes such as 16MiB are parsed and formatted", () => {
   expect([parseSize("4096"), parseSize("1.5MiB"), parseSize("1 KiB")]).toEqual([4096, 1.5 * 1024 * 1024, 1024]);
   for (const text of ["4Mi", "4mb", "4M", "4096 kB"]) expect(parseSize(text)).toBe(4 * 1024 * 1024);
   // A script that computes a size may pass a fraction, which 0.1.0 rounded.
-  expect(["1.024", "699050.67", "2048.5B"].map((text) => parseSize(text))).toEqual([1, 699_051, 2049]);
-  for (const text of ["", "MiB", "-1", "1e3", "1,5MB", "4Mbit"]) expect(parseSize(text)).toBeUndefined();
+  expect(["699050.67", "2048.5B"].map((text) => parseSize(text))).toEqual([699_051, 2049]);
+  for (const text of ["", "MiB", "-1", "1e3", "1.024", "512.000", "1,5MB", "4Mbit"])
+    expect(parseSize(text)).toBeUndefined();
 });
 
 test("durations such as 200ms are parsed and formatted", () => {
