@@ -68,6 +68,13 @@ it.each([
   expect((await http().get(kv("t", "untouched"))).status).toBe(404);
 });
 
+it("I348: a put of the command line is the same write when it is repeated over HTTP", async () => {
+  const first = await run("put", "t", "once", "v", "--content-type", "a/b", "--idempotency-key", "put", "--json");
+  const { version } = JSON.parse(first.stdout.toString()) as { version: string };
+  const again = await http(1).send("PUT", kv("t", "once"), { "content-type": "a/b", "idempotency-key": "put" }, "v");
+  expect([again.status, again.headers.etag]).toEqual([204, `"${version}"`]);
+});
+
 it("clients that transfer between the same accounts keep their sum, and 4 MiB fit in one transaction", async () => {
   const clients = await Promise.all(cluster().nodes.map(({ peer }) => connect(peer, { timeout: 50_000 })));
   onTestFinished(async () => void (await Promise.all(clients.map((client) => client.close()))));

@@ -1,5 +1,6 @@
 /** Identifies a write across its retries: the same idempotency key gives the same tag at every attempt (known disaster 6). */
 import { Writer } from "../base/bytes.js";
+import { isRegister } from "../base/key-id.js";
 import type { Primitives } from "../base/primitives.js";
 import { scratchFor } from "../base/scratch.js";
 import type { OperationTag, PutCommand } from "./messages.js";
@@ -10,6 +11,7 @@ type Write = Pick<
 >;
 
 const NO_KEY = new Uint8Array();
+const NO_CONTEXT = new Uint8Array();
 /** Larger values are hashed in a buffer of their own, so that the shared one stays small. */
 const SCRATCH_VALUE_BYTES = 16 * 1024;
 
@@ -43,7 +45,8 @@ function checkOf(primitives: Primitives, write: Write): bigint {
   const { id, value, contentType, ttlSeconds, expiresAtMs, context } = write;
   const writer = (value?.length ?? 0) > SCRATCH_VALUE_BYTES ? new Writer(primitives.text) : scratchFor(primitives.text);
   writer.blob(id);
-  writer.blob(context);
+  // A register takes no context but `current`, which means the same there as none.
+  writer.blob(isRegister(id) ? NO_CONTEXT : context);
   writer.string(contentType);
   writer.u8(Number(value !== undefined));
   if (value !== undefined) writer.blob(value);
