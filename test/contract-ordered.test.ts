@@ -1,6 +1,6 @@
 /** Sort keys, ranges, entries and batches on real processes: over HTTP, and through the client and the command line. */
 import { readFile } from "node:fs/promises";
-import { connect, text } from "kvorum";
+import { connect, text, type Kvorum } from "kvorum";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { useContractCluster } from "./support/cluster.js";
 import { jsonOf, kv, type Headers, type Http, type Sibling } from "./support/http.js";
@@ -25,6 +25,14 @@ const item = (bucket: string, key: string, sort: string): string =>
 async function batch(operations: readonly object[], headers: Headers = {}, node = 0): Promise<Item[]> {
   const reply = await http(node).send("POST", "/v1/batch?timeout=50000", headers, JSON.stringify({ operations }));
   return jsonOf<{ results: Item[] }>(reply).results;
+}
+
+async function connected(): Promise<Kvorum> {
+  const { isSecure, authority, nodes } = cluster();
+  const secure = isSecure && { token: http().token, tls: { ca: await readFile(authority) } };
+  const client = await connect(nodes[3]?.peer ?? "", { timeout: 50_000, ...secure });
+  onTestFinished(() => client.close());
+  return client;
 }
 
 /** Asks another node for each page. */
@@ -110,12 +118,19 @@ it("every route refuses a sort key in a bucket that is not ordered (I436)", asyn
     expect(jsonOf(reply)).toMatchObject({ status: 400, detail: expect.stringContaining("is not ordered") });
 });
 
+it.each(["available", "consistent"])("%s: a retry may name the empty sort key or leave it out", async (name) => {
+  const client = await connected();
+  const bucket =
+    name === "available" ? client.bucket(name, { codec: text() }) : client.consistentBucket(name, { codec: text() });
+  const first = await bucket.put("alone", "v", { idempotencyKey: name });
+  expect(await bucket.put({ key: "alone", sort: "" }, "v", { idempotencyKey: name })).toEqual(first);
+  await http().delete(kv(name, "alone"));
+});
+
 it("the client, an import and an export reach the same items over the peer protocol", async () => {
-  const { isSecure, authority, nodes } = cluster();
+  const { isSecure, authority } = cluster();
   const { token, url } = http();
-  const secure = isSecure && { token, tls: { ca: await readFile(authority) } };
-  const client = await connect(nodes[3]?.peer ?? "", { timeout: 50_000, ...secure });
-  onTestFinished(() => client.close());
+  const client = await connected();
   const env = { KVORUM_URL: url, ...(isSecure && { KVORUM_TOKEN: token as string, KVORUM_TLS: authority }) };
   const bucket = client.bucket("available", { codec: text(), resolve: () => "siblings" });
   const entries = Array.from({ length: 40 }, (_, at) => ({ key: "many", sort: `${100 + at}`, value: `${at}` }));

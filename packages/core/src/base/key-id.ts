@@ -96,6 +96,14 @@ export function firstItemOf(primitives: Primitives, id: Uint8Array): Uint8Array 
   return idOf(primitives, bucket, key, kindOfId(id), "");
 }
 
+/** The reverse of {@link firstItemOf}. Any id but that of an item with the empty sort key is returned as it is. */
+export function keyAloneOf(id: Uint8Array): Uint8Array {
+  if (id[id.length - 1] !== KEY_END || sortStartOf(id) !== id.length) return id;
+  const slash = slashOf(id);
+  const mark = isRegister(id) ? [KIND_BASE + CONSISTENT] : [];
+  return Uint8Array.from([...id.subarray(0, slash + 1), ...mark, ...id.subarray(slash + 2, -1)]);
+}
+
 /** What the ids of all keys that begin with `prefix` begin with. */
 export function idPrefixOf(primitives: Primitives, bucket: string, prefix: string, kind: KeyKind): Uint8Array {
   const id = idOf(primitives, bucket, prefix, kind);

@@ -1,6 +1,6 @@
 /** Identifies a write across its retries: the same idempotency key gives the same tag at every attempt (known disaster 6). */
 import { Writer } from "../base/bytes.js";
-import { isRegister } from "../base/key-id.js";
+import { isRegister, keyAloneOf } from "../base/key-id.js";
 import type { Primitives } from "../base/primitives.js";
 import { scratchFor } from "../base/scratch.js";
 import type { OperationTag, PutCommand } from "./messages.js";
@@ -44,7 +44,8 @@ export function operationTagOf(
 function checkOf(primitives: Primitives, write: Write): bigint {
   const { id, value, contentType, ttlSeconds, expiresAtMs, context } = write;
   const writer = (value?.length ?? 0) > SCRATCH_VALUE_BYTES ? new Writer(primitives.text) : scratchFor(primitives.text);
-  writer.blob(id);
+  // A client does not know whether a bucket is ordered, and there a key alone means the empty sort key.
+  writer.blob(keyAloneOf(id));
   // A register takes no context but `current`, which means the same there as none.
   writer.blob(isRegister(id) ? NO_CONTEXT : context);
   writer.string(contentType);
