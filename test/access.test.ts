@@ -8,7 +8,7 @@ import { Agent } from "node:https";
 import { join } from "node:path";
 import { connect as dial, type SecureContextOptions } from "node:tls";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
-import { connect, text, type ConnectOptions, type Kvorum, type TlsOptions } from "@kvorum/client";
+import { connect, json, text, type ConnectOptions, type Kvorum, type TlsOptions } from "@kvorum/client";
 import { describe, expect, it } from "vitest";
 import { useCluster, type ClusterView } from "./support/cluster.js";
 import { Http, jsonOf, kv, type Reply } from "./support/http.js";
@@ -309,6 +309,20 @@ describe("with TLS", () => {
     await (await seatsOf("planning", ["read", "configure"])).get("1");
     await feed.put("1", "ada", { ifAbsent: true });
     expect(await booking.get("1")).toMatchObject({ value: "ada" });
+  });
+
+  it("I348: counts a token's increment once at all entrances, and that of another token under the same key too", async () => {
+    const [first, second] = [await create("gate-1", ALL, "visits"), await create("gate-2", ALL, "visits")];
+    const patch = { increment: { "/n": 1 } };
+    const byClient = async (token: string): Promise<unknown> => {
+      await using program = await connectWith({ token });
+      const visits = program.consistentBucket("visits", { codec: json() });
+      return (await visits.patch("k", patch, { idempotencyKey: "same" })).value;
+    };
+    expect(await byClient(first)).toEqual({ n: 1 });
+    const again = await run(["patch", "visits", "k", JSON.stringify(patch), "--idempotency-key", "same"], first);
+    expect(JSON.parse(again.stdout)).toEqual({ n: 1 });
+    expect(await byClient(second)).toEqual({ n: 2 });
   });
 
   it("serves DynamoDB's SDK with an access key, also if the SDK's clock is wrong", async () => {

@@ -11,9 +11,10 @@ import {
   type Needs,
 } from "../../access/rights.js";
 import { fail, type Outcome } from "../../base/failure.js";
-import { BucketNames, SLASH } from "../../base/key-id.js";
+import { BucketNames, isRegister, SLASH } from "../../base/key-id.js";
 import type { Log } from "../../ports/log.js";
 import type { Link } from "../../ports/network.js";
+import { callersTag } from "../../wire/operation-tag.js";
 import { rightsFor } from "../../wire/put-messages.js";
 import { descriptors, type Hello, type Message } from "../../wire/messages.js";
 import { rightsToWatch } from "../../wire/watch-messages.js";
@@ -24,6 +25,7 @@ export class ClientGate {
   readonly #access: AccessControl;
   readonly #buckets: BucketNames;
   readonly #log: Log;
+  readonly #primitives: Environment["primitives"];
   /** By the greeting of their connection. */
   readonly #callers = new WeakMap<Hello, Caller>();
 
@@ -31,6 +33,7 @@ export class ClientGate {
     this.#access = access;
     this.#buckets = new BucketNames(primitives);
     this.#log = log;
+    this.#primitives = primitives;
   }
 
   /**
@@ -63,6 +66,8 @@ export class ClientGate {
     // As over HTTP, idempotency keys belong to their sender.
     if (message.kind === "transact" && message.idempotencyKey !== undefined)
       return { ...message, idempotencyKey: `${caller?.name}\n${message.idempotencyKey}` };
+    if (caller !== undefined && message.kind === "put" && message.operation !== undefined && isRegister(message.id))
+      return { ...message, operation: callersTag(this.#primitives, caller.name, message.operation) };
     return message;
   }
 

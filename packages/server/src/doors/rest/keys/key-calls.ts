@@ -1,5 +1,6 @@
 /** Prepares a read or a write of one key, from a request of its own or from a batch. */
-import type { Got, PutCommand, PutDone, Reply } from "@kvorum/core";
+import { callersTag, isRegister } from "@kvorum/core";
+import type { Got, OperationTag, PutCommand, PutDone, Reply } from "@kvorum/core";
 import { ownKey } from "../credentials.js";
 import type { Exchange } from "../exchange.js";
 import type { QuorumParameters } from "../parameters.js";
@@ -65,8 +66,7 @@ export function writing(
     explain,
     operation: undefined,
   };
-  const operation =
-    idempotencyKey === undefined ? undefined : node.operationOf(ownKey(exchange, idempotencyKey), write, attempt);
+  const operation = idempotencyKey === undefined ? undefined : tagOf(exchange, idempotencyKey, write, attempt);
   const asked = node.request(id, {
     door: "http",
     timeoutMs,
@@ -75,4 +75,11 @@ export function writing(
     caller: exchange.caller.name,
   });
   return (reply) => node.put(asked, operation === undefined ? write : { ...write, operation }, reply);
+}
+
+/** A write of an available bucket keeps the tag that a member of release 0.1 gives its retry. */
+function tagOf(exchange: Exchange, idempotencyKey: string, write: PutCommand, attempt?: number): OperationTag {
+  const { node, primitives } = exchange.door;
+  if (!isRegister(write.id)) return node.operationOf(ownKey(exchange, idempotencyKey), write, attempt);
+  return callersTag(primitives, exchange.caller.name, node.operationOf(idempotencyKey, write, attempt));
 }
