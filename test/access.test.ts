@@ -311,19 +311,26 @@ describe("with TLS", () => {
     expect(await booking.get("1")).toMatchObject({ value: "ada" });
   });
 
-  it("I348: counts a token's increment once at all entrances, and that of another token under the same key too", async () => {
-    const [first, second] = [await create("gate-1", ALL, "visits"), await create("gate-2", ALL, "visits")];
-    const patch = { increment: { "/n": 1 } };
-    const byClient = async (token: string): Promise<unknown> => {
-      await using program = await connectWith({ token });
-      const visits = program.consistentBucket("visits", { codec: json() });
-      return (await visits.patch("k", patch, { idempotencyKey: "same" })).value;
-    };
-    expect(await byClient(first)).toEqual({ n: 1 });
-    const again = await run(["patch", "visits", "k", JSON.stringify(patch), "--idempotency-key", "same"], first);
-    expect(JSON.parse(again.stdout)).toEqual({ n: 1 });
-    expect(await byClient(second)).toEqual({ n: 2 });
-  });
+  it.each(["consistent", "available"] as const)(
+    "I348: counts an increment once for each token, at all entrances (%s)",
+    async (kind) => {
+      const bucket = `visits-${kind}`;
+      const [first, second] = [await create(`${kind}-1`, ALL, bucket), await create(`${kind}-2`, ALL, bucket)];
+      const patch = { increment: { "/n": 1 } };
+      const byClient = async (token: string): Promise<unknown> => {
+        await using program = await connectWith({ token });
+        if (kind === "available") await program.configure(bucket, { merge: { "/n": "sum" } });
+        const options = { codec: json() };
+        const visits =
+          kind === "available" ? program.bucket(bucket, options) : program.consistentBucket(bucket, options);
+        return (await visits.patch("k", patch, { idempotencyKey: "same" })).value;
+      };
+      expect(await byClient(first)).toEqual({ n: 1 });
+      const again = await run(["patch", bucket, "k", JSON.stringify(patch), "--idempotency-key", "same"], first);
+      expect(JSON.parse(again.stdout)).toEqual({ n: 1 });
+      expect(await byClient(second)).toEqual({ n: 2 });
+    },
+  );
 
   it("serves DynamoDB's SDK with an access key, also if the SDK's clock is wrong", async () => {
     const made = await run(["token", "create", "sdk", "--dynamodb", "--json"], admin());

@@ -40,8 +40,13 @@ export function operationTagOf(
   return { id, check: checkOf(primitives, write), maybeRetry: attempt !== 1 };
 }
 
+/** Whether the write takes a {@link callersTag}. Release 0.1 knows all others, and a retry may reach one of its members. */
+export function takesCallersTag({ id, patch }: PutCommand): boolean {
+  return patch !== undefined || isRegister(id);
+}
+
 /**
- * The tag of a register's write as one of the token `caller`, which is empty if the cluster asks for none. The node
+ * The tag of a write as one of the token `caller`, which is empty if the cluster asks for none. The node
  * derives it from the sender's tag, because a client sends only a hash of its idempotency key.
  */
 export function callersTag(primitives: Primitives, caller: string, tag: OperationTag): OperationTag {

@@ -11,10 +11,10 @@ import {
   type Needs,
 } from "../../access/rights.js";
 import { fail, type Outcome } from "../../base/failure.js";
-import { BucketNames, isRegister, SLASH } from "../../base/key-id.js";
+import { BucketNames, SLASH } from "../../base/key-id.js";
 import type { Log } from "../../ports/log.js";
 import type { Link } from "../../ports/network.js";
-import { callersTag } from "../../wire/operation-tag.js";
+import { callersTag, takesCallersTag } from "../../wire/operation-tag.js";
 import { rightsFor } from "../../wire/put-messages.js";
 import { descriptors, type Hello, type Message } from "../../wire/messages.js";
 import { rightsToWatch } from "../../wire/watch-messages.js";
@@ -66,7 +66,7 @@ export class ClientGate {
     // As over HTTP, idempotency keys belong to their sender.
     if (message.kind === "transact" && message.idempotencyKey !== undefined)
       return { ...message, idempotencyKey: `${caller?.name}\n${message.idempotencyKey}` };
-    if (caller !== undefined && message.kind === "put" && message.operation !== undefined && isRegister(message.id))
+    if (caller !== undefined && message.kind === "put" && message.operation !== undefined && takesCallersTag(message))
       return { ...message, operation: callersTag(this.#primitives, caller.name, message.operation) };
     return message;
   }

@@ -1,5 +1,5 @@
 /** Prepares a read or a write of one key, from a request of its own or from a batch. */
-import { callersTag, isRegister } from "@kvorum/core";
+import { callersTag, takesCallersTag } from "@kvorum/core";
 import type { Got, OperationTag, PutCommand, PutDone, Reply } from "@kvorum/core";
 import { ownKey } from "../credentials.js";
 import type { Exchange } from "../exchange.js";
@@ -77,9 +77,8 @@ export function writing(
   return (reply) => node.put(asked, operation === undefined ? write : { ...write, operation }, reply);
 }
 
-/** A write of an available bucket keeps the tag that a member of release 0.1 gives its retry. */
 function tagOf(exchange: Exchange, idempotencyKey: string, write: PutCommand, attempt?: number): OperationTag {
   const { node, primitives } = exchange.door;
-  if (!isRegister(write.id)) return node.operationOf(ownKey(exchange, idempotencyKey), write, attempt);
+  if (!takesCallersTag(write)) return node.operationOf(ownKey(exchange, idempotencyKey), write, attempt);
   return callersTag(primitives, exchange.caller.name, node.operationOf(idempotencyKey, write, attempt));
 }
