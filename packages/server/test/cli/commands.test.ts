@@ -368,6 +368,21 @@ describe("commands for the cluster", () => {
     fake.documents.set("/v1/conflicts", { conflicts: [], cursor: null, total: 0 });
     expect(await kvorum(["conflicts"])).toMatchObject({ exit: 0, out: "", err: "no key has siblings\n" });
   });
+
+  test("conflicts lists a key without its context if too few of its owners answer", async () => {
+    const conflicts = ["cut-off", "k"].map((key) => ({ bucket: "b", key, siblings: 2, since: 0 }));
+    fake.documents.set("/v1/conflicts", { conflicts, cursor: null, total: 2 });
+    for (const value of ["one", "two"]) fake.add("b", "k", value);
+    let refusal: [number, string] = [503, "quorum-not-met"];
+    fake.fault = ({ url }, response) => {
+      if (url === "/v1/kv/b/cut-off") problem(response, ...refusal, "no");
+      return url === "/v1/kv/b/cut-off";
+    };
+    const { exit, json } = await kvorum(["conflicts", "--json"]);
+    expect([exit, json]).toMatchObject([0, { conflicts: [{ context: null }, { context: "ctx2" }] }]);
+    refusal = [403, "forbidden"];
+    expect((await kvorum(["conflicts", "--json"])).exit).toBe(1);
+  });
 });
 
 test("delete says when there was nothing to delete", async () => {

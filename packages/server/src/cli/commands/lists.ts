@@ -8,6 +8,7 @@ import type { Command } from "commander";
 import type { KvorumApi } from "../api.js";
 import { eachAtOnce } from "../bulk/pool.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
+import { CliError } from "../exit.js";
 import type { Name } from "../inbox/inbox-api.js";
 import { formatTime, keyLine, plural, printable } from "../output.js";
 import { columns } from "../table.js";
@@ -89,7 +90,12 @@ async function listConflicts(
   }
   const contexts = new Map<object, string | null>();
   await eachAtOnce(found, CONTEXTS_AT_ONCE, async (each) => {
-    contexts.set(each, (await api.context(each.bucket, each)) ?? null);
+    try {
+      contexts.set(each, (await api.context(each.bucket, each)) ?? null);
+    } catch (error) {
+      // One owner is enough to list a key, but its context needs a quorum.
+      if (!(error instanceof CliError && error.problem.status === 503)) throw error;
+    }
   });
   const conflicts = found.map((each) => ({ ...each, context: contexts.get(each) ?? null }));
   if (json === true) return await cli.printJson({ conflicts, cursor, total });
