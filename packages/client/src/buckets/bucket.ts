@@ -1,7 +1,7 @@
 /** A typed bucket: its codec converts values to bytes, and its resolver merges conflicting versions in the client (Dynamo §4.4). */
 import { sharedLimits } from "@kvorum/core/client";
 import { contextText } from "../context-text.js";
-import { nameOf, shownKey, type Key } from "../key.js";
+import { nameOf, shownKey, type ItemKey, type Key } from "../key.js";
 import type { PutGroup } from "../request-options.js";
 import type { LwwAdvice } from "../resolvers/lww.js";
 import type { Resolver } from "../resolvers/resolver.js";
@@ -138,8 +138,11 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * Paced like {@link getMany}. Small values of new keys share their messages and flushes. Entries of a long list begin when there is room: await the
    * result before you write their keys again. Under one `idempotencyKey`, each entry takes effect once.
    */
-  async putMany(entries: Iterable<Entry<T>>, options: Omit<PutOptions, "context"> = {}): Promise<PutOutcome[]> {
-    let all = [...entries];
+  async putMany(
+    entries: Iterable<Entry<T> | (Entry<T> & ItemKey)>,
+    options: Omit<PutOptions, "context"> = {},
+  ): Promise<PutOutcome[]> {
+    let all: (Entry<T> & ItemKey)[] = [...entries];
     // The rows of a program for 0.1.0 may have a field `sort` of their own. In an ordered bucket it is a mistake, which `put` refuses.
     if (all.some(hasForeignSort) && !(await this.#mayBeOrdered(options ?? NO_OPTIONS)))
       all = all.map((entry) => (hasForeignSort(entry) ? { ...entry, sort: undefined } : entry));

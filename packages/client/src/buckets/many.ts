@@ -18,8 +18,11 @@ export type GetOutcome<Found> = Outcome<{ readonly found: Found | undefined }>;
 /** The result for one entry of `putMany`. */
 export type PutOutcome = Outcome<Written>;
 
-/** One key to write with `putMany`. */
-export interface Entry<T> extends ItemKey {
+/**
+ * One key to write with `putMany`. An item of an ordered bucket is an `Entry<T> & ItemKey`: the rows of other buckets may have a field `sort` of their own.
+ */
+export interface Entry<T> {
+  readonly key: string;
   readonly value: T;
   /** As for `put`. */
   readonly context?: string | null | undefined;
@@ -31,7 +34,7 @@ export interface Entry<T> extends ItemKey {
 /** One operation of a bucket's `batch`. */
 export type BatchOperation<T> =
   | ({ readonly op: "get" } & ItemKey)
-  | ({ readonly op: "put"; readonly ifAbsent?: boolean | undefined } & Entry<T>)
+  | ({ readonly op: "put"; readonly ifAbsent?: boolean | undefined } & Entry<T> & ItemKey)
   | ({ readonly op: "delete"; readonly context?: string | undefined } & ItemKey);
 
 /** The results of a `batch`: for each operation, the one of `Results` that its `op` names. */

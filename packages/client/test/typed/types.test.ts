@@ -10,6 +10,7 @@ import {
   type Bucket,
   type Codec,
   type Counter,
+  type Entry,
   type Kvorum,
   type Resolved,
   type Resolver,
@@ -153,5 +154,20 @@ test("options have types", () => {
     const mine: Codec<number> = { contentType: "x/y", encode: () => new Uint8Array(), decode: () => 1 };
     const resolver: Resolver<number> = (siblings) => siblings.length;
     expectTypeOf(kv.bucket("n", { codec: mine, resolve: resolver })).toEqualTypeOf<Bucket<number>>();
+  });
+});
+
+test("the rows of putMany may have a field `sort` of their own, but a sort key is a string", () => {
+  interface Row extends Entry<number> {
+    readonly sort: number;
+  }
+  compiled(() => {
+    const counts = kv.bucket("counts", { codec: json<number>() });
+    const rows: Row[] = [{ key: "k", value: 1, sort: 3 }];
+    void counts.putMany(rows);
+    void counts.putMany([{ key: "k", value: 1, sort: "a" }]);
+    void counts.batch([{ op: "put", key: "k", value: 1, sort: "a" }]);
+    // @ts-expect-error a sort key is a string
+    void counts.putMany([{ key: "k", value: 1, sort: 3 }]);
   });
 });
