@@ -22,6 +22,8 @@ export interface Entry extends Named {
   readonly dropped: Table | undefined;
   /** The ids of the last changes, so that a retry finds its first attempt (I447). */
   readonly receipts: readonly string[];
+  /** The id of the cluster that has written it. A restored cluster has another one. */
+  readonly cluster?: string;
 }
 
 export interface Errand {
@@ -63,9 +65,11 @@ const NOTHING = new Uint8Array();
 
 export class Registry {
   readonly #options: RegistryOptions;
+  readonly #cluster: string;
 
   constructor(options: RegistryOptions) {
     this.#options = options;
+    this.#cluster = options.node.cluster().cluster;
   }
 
   read(name: string, errand: Errand): Promise<Entry> {
@@ -94,7 +98,7 @@ export class Registry {
   /** @throws NodeFailure if no member could publish it */
   #following(before: Entry, { table, tags }: Named, id: string): Entry {
     const { tableBuckets } = this.#options.node;
-    const next = { ...before, tags, receipts: [...before.receipts, id].slice(-RECEIPTS_MAX) };
+    const next = { ...before, cluster: this.#cluster, tags, receipts: [...before.receipts, id].slice(-RECEIPTS_MAX) };
     if (table === before.table) return next;
     const revision = tableBuckets.revisionAfter(revisionOf(before));
     if (table === undefined) return { ...next, table, dropped: before.table && { ...before.table, revision } };
@@ -131,9 +135,14 @@ export class Registry {
     );
     const [stored] = body.length === 0 ? [] : valued(decodeState(new Reader(primitives.text, body)));
     const entry = { ...NO_ENTRY, ...(stored && (JSON.parse(Buffer.from(stored.value).toString()) as Entry)) };
-    // A register that was lost, or restored from an older backup, must not cost a table its items.
-    const isLost = known !== undefined && known.revision > revisionOf(entry) && catalogue.find(name) === known;
-    return { entry: isLost ? { ...entry, table: known } : entry, version };
+    const isLost = known !== undefined && known.revision > revisionOf(entry);
+    // Members are backed up at different moments, so a restored register may be behind the facts or ahead of them.
+    const isRestoredApart = entry.cluster !== this.#cluster && known?.revision !== entry.table?.revision;
+    if (!isLost && !isRestoredApart) return { entry, version };
+    // Then the facts count, because clients have been using the table that these define (I408).
+    await asked((reply) => node.tableBuckets.learn(reply));
+    const table = catalogue.find(name);
+    return { entry: { ...NO_ENTRY, table, tags: table?.bucket === entry.table?.bucket ? entry.tags : [] }, version };
   }
 
   async #write(name: string, entry: Entry, version: string | undefined): Promise<void> {

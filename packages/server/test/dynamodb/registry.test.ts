@@ -1,6 +1,6 @@
 /** Changes of tables in virtual time: with members that die or hang, and very many of them. */
 import { randomUUID } from "node:crypto";
-import { HASH_MAX, limits } from "@kvorum/core";
+import { HASH_MAX, limits, ok } from "@kvorum/core";
 import { describe, expect, test } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
@@ -206,6 +206,64 @@ test("a table whose register was lost keeps its items, and can still be deleted"
   expect((await change("orders", creating("orders"))).table?.id).toBe("orders");
   await change("orders", dropping);
   expect(catalogue.all()).toEqual([]);
+});
+
+describe("I408: in a cluster that is restored from moments before and after a change", () => {
+  const tags = [["team", "shop"]] as const;
+
+  /** `apart` changes the register or the facts alone. The door that is returned belongs to a cluster with another id. */
+  async function restored(apart: (world: VirtualTables, table: Table) => unknown) {
+    const world = new VirtualTables();
+    const { table } = await doorOf(world, "n1").change("orders", () => ({ table: tableOf("orders"), tags }));
+    await apart(world, table as Table);
+    const node = world.cluster.node("n2");
+    const view = node.cluster();
+    node.cluster = () => ({ ...view, cluster: "restored" });
+    return { world, table, ...doorOf(world, "n2") };
+  }
+
+  const dropFact = ({ cluster }: VirtualTables, { bucket, revision }: Table) =>
+    cluster.wait((done) => cluster.node("n1").tableBuckets.drop(bucket, revision, done));
+
+  test.each([0, 300])("the name of a deleted table is free after %i seconds", async (seconds) => {
+    const { world, table, change, catalogue } = await restored(dropFact);
+    world.cluster.timeline.run(seconds * 1_000);
+    const { table: next } = await change("orders", creating("orders"));
+    expect(next?.id).not.toBe(table?.id);
+    expect(catalogue.all()).toEqual([next]);
+  });
+
+  test("a table does not have the tags of an earlier one", async () => {
+    const { change } = await restored((world, table) => {
+      dropFact(world, table);
+      world.define("orders");
+    });
+    expect(await change("orders", (before) => before)).toMatchObject({ table: { id: "orders" }, tags: [] });
+  });
+
+  test("a table that has come back is not deleted by its next change", async () => {
+    const { table, change, catalogue } = await restored(async (world) => {
+      world.cluster.node("n1").tableBuckets.drop = (_bucket, _revision, reply) => reply(ok(true));
+      await doorOf(world, "n1").change("orders", dropping);
+    });
+    await change("orders", (before) => ({ table: before.table, tags }));
+    expect(catalogue.all()).toEqual([table]);
+  });
+
+  test("a member that has not heard of a table yet does not take its name for free", async () => {
+    const world = new VirtualTables();
+    const { cluster } = world;
+    const node = cluster.node("n3");
+    const { membership } = node;
+    const [view, receive] = [node.cluster(), membership.receive.bind(membership)];
+    node.cluster = () => ({ ...view, cluster: "restored" });
+    membership.receive = () => {};
+    const created = await doorOf(world, "n1").change("orders", () => ({ table: tableOf("orders"), tags }));
+    const { change, catalogue } = doorOf(world, "n3");
+    expect(catalogue.all()).toEqual([]);
+    world.clock.after(500, () => (membership.receive = receive));
+    expect(await change("orders", creating("orders"))).toMatchObject({ table: { id: created.table?.id }, tags });
+  });
 });
 
 test("a table whose definition has no more room can still lose its protection", async () => {

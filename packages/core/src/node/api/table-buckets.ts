@@ -18,6 +18,8 @@ export type DefinitionWatcher = (bucket: string, definition: string | undefined)
 export interface TableBuckets {
   /** Tells the watcher all definitions now, and then each change. */
   follow(watcher: DefinitionWatcher): void;
+  /** Answers when the watchers have been told of each definition and deletion that a majority of the members has. */
+  learn(reply: Reply<unknown>): void;
   /** A revision above `last`: a stamp of this node's clock. */
   revisionAfter(last: number): number;
   /** Why {@link define} would be refused, as far as this node knows. */
