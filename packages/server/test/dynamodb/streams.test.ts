@@ -160,6 +160,17 @@ it("keeps a disabled stream readable, and a new one begins empty", async () => {
   expect(second.LastEvaluatedStreamArn).toBeUndefined();
 });
 
+it("keeps the last ten streams of a table", async () => {
+  const { db, TableName, iterator } = await streamed();
+  for (let more = 0; more < 10; more++) {
+    await iterator();
+    await db.updateTable({ TableName, StreamSpecification: { StreamEnabled: false } });
+    await db.updateTable({ TableName, StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } });
+  }
+  expect((await streams.listStreams({ TableName })).Streams).toHaveLength(10);
+  await expect(iterator()).rejects.toThrow("not found");
+});
+
 it("refuses what names no stream, shard or place", async () => {
   const { db, TableName, StreamArn, iterator } = await streamed();
   const ShardIterator = await iterator();
