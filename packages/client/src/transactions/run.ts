@@ -71,6 +71,7 @@ export class Run implements Transaction {
   #reading: Promise<void> = Promise.resolve();
   /** The calls of `get` that have not settled. */
   readonly #getting = new Set<Promise<unknown>>();
+  #hasReturned = false;
   #hasEnded = false;
   #isUsedLate = false;
 
@@ -141,14 +142,18 @@ export class Run implements Transaction {
     this.#hasEnded = true;
   }
 
-  /** Ends a run whose function has returned. Writes that follow a read which it has not awaited would be missing from the commit, so they fail the run. */
+  /**
+   * Ends a run whose function has returned. Calls that follow a read which it has not awaited fail the run. They do not throw themselves: the program
+   * has dropped their promise, so that would end the process.
+   */
   async finish(): Promise<void> {
-    this.end();
-    if (this.#getting.size > 0) {
+    this.#hasReturned = true;
+    do {
       await Promise.all(this.#getting);
       await nextTurn();
-      if (this.#isUsedLate) refuse(ENDED);
-    }
+    } while (this.#getting.size > 0);
+    this.end();
+    if (this.#isUsedLate) refuse(ENDED);
     // Their sort key may be in no other request, and a bucket that is not ordered must refuse it (SPEC, I436).
     if (this.#twiceNamed.size > 0) await this.#options.send([...this.#twiceNamed.values()].map(checkOf));
   }
@@ -172,8 +177,8 @@ export class Run implements Transaction {
         "bad-parameter",
         "a transaction takes buckets that its client's consistentBucket() gave",
       );
-    this.#isUsedLate = this.#hasEnded;
-    if (this.#isUsedLate) refuse(ENDED);
+    if (this.#hasEnded) refuse(ENDED);
+    this.#isUsedLate = this.#hasReturned;
     const item = "key" in place ? itemOf(place.key, key as string) : itemKeyOf(key);
     const names = { bucket: registers.name, ...item };
     refuse(keyNamesProblem(names));

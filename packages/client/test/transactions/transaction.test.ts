@@ -310,3 +310,22 @@ test("I350: the requests of one transaction ask for one coordinator, and those o
   const [read, commit, next] = transact.mock.calls.map(([, { affinity }]) => affinity);
   expect([commit === read, next === read]).toEqual([true, false]);
 });
+
+test.each(["new", "known"])(
+  "work on %s keys that was not awaited fails the transaction, and nothing else",
+  async (keys) => {
+    const { kv, accounts, amounts } = await bank();
+    const balance = async (tx: Transaction, key: string): Promise<number> => (await tx.get(accounts, key)) ?? 0;
+    const addInterest = async (tx: Transaction): Promise<void> => {
+      for (const key of ["a", "b"]) tx.put(accounts, key, (await balance(tx, key)) + 1);
+    };
+    let dropped: Promise<unknown> | undefined;
+    const forgetful = kv.transaction(async (tx) => {
+      if (keys === "known") await Promise.all([balance(tx, "a"), balance(tx, "b")]);
+      tx.put(accounts, "paid", 1);
+      dropped = addInterest(tx).catch(String);
+    });
+    await expect(forgetful).rejects.toThrow(/await all that uses `tx`/);
+    expect([await dropped, await accounts.get("paid"), await amounts()]).toEqual([undefined, undefined, [100, 100]]);
+  },
+);
