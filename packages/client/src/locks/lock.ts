@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** A lock that this program holds: a key of a consistent bucket, which expires unless its holder renews it (decision 70). */
+import { errorAt } from "../buckets/error-at.js";
 import { KvorumError, reasonOf } from "../errors.js";
 import { onEnd } from "../waits/aborts.js";
 import type { LockKeys } from "./lock-keys.js";
@@ -121,7 +122,9 @@ export class Lock implements AsyncDisposable {
 
   #lose(why = `it was not renewed in time${this.#trouble}`): void {
     this.#stop();
-    this.#lost.abort(new KvorumError("lock-lost", `the lock ${this.name} is lost: ${why}`));
+    // Each call that the signal aborts rejects with this one error. So it must name none of them, and a write among them may have taken effect.
+    const reason = new KvorumError("lock-lost", why, { effect: "unknown" });
+    this.#lost.abort(errorAt(`the lock ${this.name} is lost`, reason));
   }
 
   #stop(): void {

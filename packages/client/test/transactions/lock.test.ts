@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { LockKeys } from "../../src/locks/lock-keys.js";
 import { tryLock, waitForLock } from "../../src/locks/take-lock.js";
-import type { Lock } from "../../src/index.js";
+import { text, type Lock } from "../../src/index.js";
 import { openFake } from "../../src/testing.js";
 
 test("one holder at a time, each with a greater token", async () => {
@@ -25,6 +25,25 @@ test("one holder at a time, each with a greater token", async () => {
   const last = await kv.lock("job");
   await kv.close();
   expect(last.signal.reason).toMatchObject({ code: "lock-lost" });
+});
+
+test("a write that a lost lock's signal aborts has an unknown effect, and leaves the reason as it is", async () => {
+  const [kv, holder] = await Promise.all([openFake({ timeout: 60_000 }), openFake({ timeout: 60_000 })]);
+  onTestFinished(() => kv.close());
+  const { signal } = await holder.lock("job", { ttl: 600 });
+  const notes = kv.consistentBucket("notes", { codec: text() });
+  const { transport } = notes.registers;
+  const send = transport.transact.bind(transport);
+  vi.spyOn(transport, "transact").mockImplementationOnce(async (...commit) => {
+    await send(...commit);
+    await holder.close();
+    throw signal.reason;
+  });
+  await expect(kv.transaction((tx) => tx.put(notes, "n", "done"), { signal })).rejects.toMatchObject({
+    message: "the lock job is lost: the client was closed",
+    effect: "unknown",
+  });
+  expect((await notes.get("n"))?.value).toBe("done");
 });
 
 describe("a lock with a TTL of ten seconds", () => {
