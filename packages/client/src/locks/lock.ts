@@ -55,13 +55,13 @@ export class Lock implements AsyncDisposable {
 
   /** Aborted when the lock is lost, with a KvorumError `lock-lost`: it could not be renewed in time, or its key was changed. A release does not abort it. */
   get signal(): AbortSignal {
-    // After a pause of the process, the program may come here before the timer fires.
-    if (this.#releasing === undefined && leftOf(this.#lease) <= 0) this.#lose();
+    this.#noteLapse();
     return this.#lost.signal;
   }
 
   /** Frees the lock, unless another holder has it by now. If this fails, the lock is free when its TTL is over. */
   release(): Promise<void> {
+    this.#noteLapse();
     this.#stop();
     return (this.#releasing ??= this.#release());
   }
@@ -118,6 +118,11 @@ export class Lock implements AsyncDisposable {
       version = found.version;
     }
     return true;
+  }
+
+  /** After a pause of the process, the program may use the lock before the timer fires. */
+  #noteLapse(): void {
+    if (this.#releasing === undefined && leftOf(this.#lease) <= 0) this.#lose();
   }
 
   #lose(why = `it was not renewed in time${this.#trouble}`): void {

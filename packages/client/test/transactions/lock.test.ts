@@ -139,6 +139,14 @@ describe("a lock with a TTL of ten seconds", () => {
     expect(String(lock.signal.reason)).toMatch(/the lock job is lost: it was not renewed in time: no majority/);
   });
 
+  test("signals a loss during a pause of the process, also if its release comes before any timer", async () => {
+    const { lock } = await held();
+    const { signal } = lock;
+    const paused = vi.spyOn(performance, "now").mockReturnValue(performance.now() + 11_000);
+    await lock.release().finally(() => paused.mockRestore());
+    expect(signal.reason).toMatchObject({ code: "lock-lost" });
+  });
+
   test("is lost when another holder has the key, and its release leaves that one alone", async () => {
     const { key, lock } = await held();
     key.value = { holder: "other", version: "v9" };
