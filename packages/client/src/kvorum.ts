@@ -130,16 +130,23 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
    * at any moment, so protect what matters with its `token`.
    * @throws TimeoutError if another holder still has it after `timeout`.
    */
-  async lock(name: string, options: LockWaitOptions = {}): Promise<Lock> {
-    return at("lock", waitForLock(this.#locks(options), name, taken("lock", options)));
+  async lock(name: string, options: LockWaitOptions = {}, ...more: []): Promise<Lock> {
+    return at("lock", waitForLock(this.#locks(options, more), name, taken("lock", options)));
   }
 
   /** Like {@link lock}, but resolves with undefined if another holder has it. */
-  async tryLock(name: string, options: LockOptions = {}): Promise<Lock | undefined> {
-    return at("tryLock", tryLock(this.#locks(options), name, taken("tryLock", options)));
+  async tryLock(name: string, options: LockOptions = {}, ...more: []): Promise<Lock | undefined> {
+    return at("tryLock", tryLock(this.#locks(options, more), name, taken("tryLock", options)));
   }
 
-  #locks({ bucket = LOCKS_BUCKET }: LockOptions): LockKeys {
+  /** Other libraries take a function to run under the lock, or a time. Ignored, the function would never run, and the lock never be released. */
+  #locks(options: LockOptions, more: readonly unknown[]): LockKeys {
+    if (typeof options !== "object" || more.some((each) => typeof each === "function"))
+      throw new ValidationError(
+        "bad-parameter",
+        "a lock takes a name and options such as { ttl: 30 }, and runs no function: do the work, then call its release()",
+      );
+    const { bucket = LOCKS_BUCKET } = options;
     return lockKeysIn(this.consistentBucket(bucket, { codec: bytes() }));
   }
 

@@ -27,6 +27,13 @@ test("one holder at a time, each with a greater token", async () => {
   expect(last.signal.reason).toMatchObject({ code: "lock-lost" });
 });
 
+test.each(["lock", "tryLock"] as const)("%s refuses a function, or a number in place of options", async (call) => {
+  const kv = await openFake({ timeout: 60_000 });
+  onTestFinished(() => kv.close());
+  for (const [at, rest] of [[() => {}], [{ ttl: 5 }, () => {}], [5_000]].entries())
+    await expect(Reflect.apply(kv[call], kv, [`job-${at}`, ...rest])).rejects.toThrow(/takes a name and options/);
+});
+
 test("a write that a lost lock's signal aborts has an unknown effect, and leaves the reason as it is", async () => {
   const [kv, holder] = await Promise.all([openFake({ timeout: 60_000 }), openFake({ timeout: 60_000 })]);
   onTestFinished(() => kv.close());
