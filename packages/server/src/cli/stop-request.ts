@@ -7,6 +7,8 @@ const LOOK_MS = 500;
 export class StopRequest {
   /** Resolves when the command shall stop. */
   readonly requested: Promise<undefined>;
+  /** If set, a second signal calls it, and does not end the process. */
+  onRepeat: (() => void) | undefined;
   readonly #io: Io;
   readonly #forget: () => void;
   #request!: () => void;
@@ -19,8 +21,7 @@ export class StopRequest {
       this.#request = () => resolve(undefined);
     });
     this.#forget = io.onSignal(() => {
-      // A second signal ends the process immediately.
-      if (this.#asked) return io.exitNow(STOPPED_AT_ONCE);
+      if (this.#asked) return this.onRepeat === undefined ? io.exitNow(STOPPED_AT_ONCE) : this.onRepeat();
       this.#asked = true;
       this.#request();
     });

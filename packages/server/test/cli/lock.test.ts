@@ -119,3 +119,18 @@ test("a signal reaches the programs of a script, and the lock is held until they
   holder.signals.send();
   expect([(await holder.done).exit, hadEnded]).toEqual([143, true]);
 });
+
+test("a second signal kills a command that ignores the first, and does not leave it running without the lock", async () => {
+  const folder = await mkdtemp(join(tmpdir(), "kvorum-lock-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const [fake] = await members();
+  const script = `cd "$0"; trap "" TERM; touch begun; while [ -e begun ]; do sleep 0.05; done`;
+  const holder = new CliProcess(["lock", "job", "--url", fake.url, "--", "sh", "-c", script, folder], {
+    env: { PATH: process.env["PATH"] ?? "" },
+  });
+  await until(() => existsSync(join(folder, "begun")));
+  holder.signals.send();
+  holder.signals.send();
+  expect(holder.signals.exits).toEqual([]);
+  expect([(await holder.done).exit, fake.seen.at(-1)?.method]).toEqual([137, "DELETE"]);
+});

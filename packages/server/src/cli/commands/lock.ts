@@ -22,7 +22,7 @@ interface LockOptions extends ClientOptions {
   readonly try?: boolean;
 }
 
-/** How long a command has to end after the lock was lost, before it is killed. */
+/** How long a command has to end after the lock was lost, or after a second signal, before it is killed. */
 const GRACE_MS = 5_000;
 
 export function addLockCommand(program: Command, cli: Cli): void {
@@ -94,7 +94,7 @@ async function hold(
   try {
     const [program, ...args] = command;
     let exit: ExitCode | undefined;
-    if (program !== undefined) exit = await run(cli, program, args, lock.token, stop.requested, lost);
+    if (program !== undefined) exit = await run(cli, program, args, lock.token, stop, lost);
     else {
       await (json === true ? cli.printJson({ token: lock.token }) : cli.print(`${lock.token}\n`));
       // Neither a signal's listener nor the lock's timers keep the process alive.
@@ -116,17 +116,20 @@ async function run(
   program: string,
   args: readonly string[],
   token: string,
-  stopped: Promise<unknown>,
+  stop: StopRequest,
   lost: Promise<unknown>,
 ): Promise<ExitCode> {
   const child = spawn(program, args, { stdio: "inherit", env: { ...cli.io.env, KVORUM_LOCK_TOKEN: token } });
   const tree = new ProcessTree(child);
   let isStopped = false;
-  void Promise.race([stopped, lost]).then(() => {
+  void Promise.race([stop.requested, lost]).then(() => {
     isStopped = true;
     tree.signal("SIGTERM");
   });
-  void lost.then(() => setTimeout(() => tree.signal("SIGKILL"), GRACE_MS).unref());
+  const killSoon = (): void => void setTimeout(() => tree.signal("SIGKILL"), GRACE_MS).unref();
+  void lost.then(killSoon);
+  // If this process ended at a second signal, the command would go on without the lock.
+  stop.onRepeat = killSoon;
   try {
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
     // A shell ends at once, while its programs may still be finishing their work under the lock.
@@ -139,6 +142,7 @@ async function run(
       `cannot run ${printable(program)}: ${messageOf(error)}`,
     );
   } finally {
+    stop.onRepeat = undefined;
     tree.forget();
   }
 }
