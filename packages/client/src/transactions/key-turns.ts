@@ -1,5 +1,5 @@
 /**
- * Lets the transactions of one client that have collided take turns, first come first served. Running at once, all but one would lose again. No
+ * Lets the transactions of one client that need the same keys take turns, first come first served. Running at once, all but one would lose again. No
  * guarantee depends on a turn, so it lapses when its holder is slow: a function that hangs delays the others only briefly.
  */
 

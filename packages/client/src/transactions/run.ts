@@ -134,6 +134,10 @@ export class Run implements Transaction {
     this.#given.set(nameOf(names), undefined);
   }
 
+  get hasReads(): boolean {
+    return this.#reads.size > 0;
+  }
+
   get hasWrites(): boolean {
     return this.#writes.size > 0;
   }

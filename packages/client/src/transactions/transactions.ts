@@ -37,6 +37,7 @@ export class Transactions {
     let earlier: Run | undefined;
     let turn: KeyTurn | undefined;
     let isWriter = false;
+    let losses = 0;
     const ordered = new Set<string>();
     // Each member has to find out for itself that a proposer has died. With one coordinator, a transaction waits for that only once.
     const affinity = Math.random();
@@ -44,8 +45,19 @@ export class Transactions {
       (naming: Naming, reservation?: Reservation): Send =>
       (operations) =>
         this.#send(operations, deadline, reservation?.naming(operations) ?? { ...naming, affinity }, ordered);
+    // Commits that meet at a key keep the members busy with waits and aborts. So those of one client go one after the other.
+    const mayCommit = async (run: Run): Promise<boolean> => {
+      if (turn !== undefined) return true;
+      const names = [...run.named.keys()];
+      const isTaken = this.#turns.isTaken(names);
+      turn = this.#turns.take(names);
+      // The earlier turns are likely to change what it has read.
+      if (isTaken && run.hasReads) return false;
+      if (isTaken) await deadline.within("turn", turn.begun);
+      return true;
+    };
     try {
-      for (let losses = 0; ; losses++) {
+      for (; ; losses++) {
         const runBegunMs = performance.now();
         const run = new Run({ deadline, closed, ordered, send: sender({}) });
         // Quicker writers could come between its reads and its commit for ever. A reservation makes them wait.
@@ -54,7 +66,7 @@ export class Transactions {
         try {
           if (earlier !== undefined) await run.preload(earlier, sender({}, reservation));
           const commit = sender({ idempotencyKey: randomUUID() }, reservation);
-          const ended = await this.#attempt(run, work, deadline, earlier === undefined, commit);
+          const ended = await this.#attempt(run, work, deadline, mayCommit, commit);
           if (ended !== undefined) return ended.result;
         } finally {
           reservation?.release();
@@ -68,9 +80,9 @@ export class Transactions {
         else await pause(contentionPauseMs(losses, nowMs - runBegunMs, nowMs - begunMs, timeoutMs), deadline.ends);
       }
     } catch (error) {
-      if (!(error instanceof TimeoutError) || earlier === undefined || performance.now() < deadline.endMs - 1)
-        throw error;
-      const message = `its time of ${timeoutMs} ms is over; other transactions or writes changed its keys first again and again`;
+      if (!(error instanceof TimeoutError) || performance.now() < deadline.endMs - 1) throw error;
+      if (losses === 0 && error.waitedFor !== "turn") throw error;
+      const message = `its time of ${timeoutMs} ms is over in run ${losses + 1} of its function; other transactions or writes of its keys came first`;
       throw new TimeoutError(message, timeoutMs, { effect: error.effect });
     } finally {
       turn?.end();
@@ -82,7 +94,7 @@ export class Transactions {
     run: Run,
     work: Work<R>,
     deadline: Deadline,
-    isFirst: boolean,
+    mayCommit: (run: Run) => Promise<boolean>,
     commit: Send,
   ): Promise<{ result: R } | undefined> {
     let result: R;
@@ -98,8 +110,7 @@ export class Transactions {
     if (run.isOutdated) return undefined;
     const operations = await run.operations();
     if (operations.length === 0) return { result };
-    // It would overtake transactions of this client that have lost already.
-    if (isFirst && this.#turns.isTaken([...run.named.keys()])) return undefined;
+    if (!(await mayCommit(run))) return undefined;
     const { failed } = await commit(operations);
     return failed.length === 0 ? { result } : undefined;
   }

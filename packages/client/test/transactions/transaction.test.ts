@@ -329,3 +329,34 @@ test.each(["new", "known"])(
     expect([await dropped, await accounts.get("paid"), await amounts()]).toEqual([undefined, undefined, [100, 100]]);
   },
 );
+
+test("the commits of one client take turns at their keys, and a function that reads nothing runs once", async () => {
+  const { kv, accounts } = await bank();
+  const { transport } = accounts.registers;
+  const send = transport.transact.bind(transport);
+  let open = (): void => {};
+  const opened = new Promise<void>((resolve) => (open = resolve));
+  const transact = vi
+    .spyOn(transport, "transact")
+    .mockImplementation((...commit) => opened.then(() => send(...commit)));
+  const work = vi.fn((tx: Transaction, key: string) => tx.put(accounts, key, 1));
+  const all = Promise.all(["a", "a", "a", "b"].map((key) => kv.transaction((tx) => work(tx, key))));
+  const sent = (): unknown[] => transact.mock.calls.map(([[first]]) => first?.key);
+  await vi.waitUntil(() => sent().includes("b"), { timeout: 30_000, interval: 1 });
+  open();
+  await all;
+  expect([sent(), work.mock.calls.length]).toEqual([["a", "b", "a", "a"], 4]);
+});
+
+test("a timeout after a lost run tells how many runs there were", async () => {
+  const { kv, accounts } = await bank();
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  let runs = 0;
+  const slow = kv.transaction(async (tx) => {
+    if (runs++ > 0) await vi.advanceTimersByTimeAsync(60_000);
+    tx.put(accounts, "b", (await tx.get(accounts, "a")) ?? 0);
+    await accounts.put("a", runs);
+  });
+  await expect(slow).rejects.toThrow("its time of 60000 ms is over in run 2 of its function");
+});
