@@ -1,4 +1,7 @@
-/** Repeats a commit whose outcome is unknown for as long as its transaction has time. Its idempotency key makes that safe (SPEC, I379). */
+/**
+ * Repeats a request for as long as its transaction has time, if other transactions have held its keys, or if it is a commit whose outcome is unknown.
+ * The commit's idempotency key makes that safe (SPEC, I379).
+ */
 import { KvorumError, TimeoutError } from "../errors.js";
 import { isPassing } from "../passing.js";
 import { pause } from "../waits/aborts.js";
@@ -7,17 +10,28 @@ import type { Deadline } from "../waits/deadline.js";
 /** Half the time for which the cluster remembers a commit. After that time a repetition could write again. */
 const SETTLING_MAX_MS = 5 * 60_000;
 const PAUSE_MS = 20;
+/** The longest pause after a conflict, as a multiple of the time that the last try took. */
+const CROWD_PAUSE_REQUESTS = 2;
 
-export async function settled<T>(commit: () => Promise<T>, deadline: Deadline): Promise<T> {
+export async function settled<T>(send: () => Promise<T>, deadline: Deadline, wait: "read" | "write"): Promise<T> {
   const endMs = Math.min(deadline.endMs, performance.now() + SETTLING_MAX_MS);
-  for (let isInDoubt = false; ; isInDoubt = true) {
+  let isInDoubt = false;
+  for (let pauseMs = 0; ;) {
+    const sentMs = performance.now();
     try {
-      if (isInDoubt) await pause(PAUSE_MS, deadline.ends);
-      return await commit();
+      if (pauseMs > 0) await pause(pauseMs, deadline.ends);
+      return await send();
     } catch (error) {
       if (!(error instanceof KvorumError) || error === deadline.ends.signal?.reason) throw error;
-      if (!isInDoubt && error.effect === "none") throw error;
-      if (isPassing(error) && performance.now() + 2 * PAUSE_MS < endMs) continue;
+      isInDoubt ||= wait === "write" && error.effect !== "none";
+      const isConflict = error.code === "transaction-conflict";
+      const nowMs = performance.now();
+      // The members get through a crowd of transactions only if some of them stay away for a while.
+      pauseMs =
+        PAUSE_MS +
+        (isConflict ? Math.random() * Math.min(CROWD_PAUSE_REQUESTS * (nowMs - sentMs), (endMs - nowMs) / 2) : 0);
+      if ((isInDoubt || isConflict) && isPassing(error) && nowMs + 2 * PAUSE_MS < endMs) continue;
+      if (!isInDoubt) throw error;
       // A later request that has had no effect says nothing about the first.
       const last = error instanceof TimeoutError ? deadline.over("write") : error;
       throw Object.defineProperty(last, "effect", { value: "unknown" });

@@ -30,5 +30,5 @@ export interface TransactionPutOptions {
   readonly expires?: number | undefined;
 }
 
-/** `timeout` covers all runs of the function, and is 30,000 ms by default. Each request in it has at most the client's timeout, but a commit with an unknown outcome is repeated. */
+/** `timeout` covers all runs of the function, and is 30,000 ms by default. Each request in it has at most the client's timeout, but is repeated if other transactions have held its keys, or if its outcome is unknown. */
 export interface TransactionOptions extends CallOptions {}

@@ -121,16 +121,16 @@ export class Transactions {
     options: Naming,
     ordered: ReadonlySet<string>,
   ): Promise<Transacted> {
-    const writes = operations.some(isWrite);
+    const wait = operations.some(isWrite) ? "write" : "read";
     let send = (): Promise<Transacted> => {
-      const timeoutMs = Math.min(deadline.left(writes ? "write" : "read"), this.requestTimeoutMs);
+      const timeoutMs = Math.min(deadline.left(wait), this.requestTimeoutMs);
       return this.transport.transact(operations, { timeoutMs, signal: deadline.ends.signal, ...options });
     };
     for (const name of new Set(operations.map(({ bucket }) => bucket))) {
       const inner = send;
       send = () => this.kinds.using(name, ordered.has(name), deadline, inner);
     }
-    return (writes ? settled(send, deadline) : send()).catch((error: unknown) => {
+    return settled(send, deadline, wait).catch((error: unknown) => {
       throw withKeyNamed(error, operations);
     });
   }

@@ -158,12 +158,16 @@ export class RetryingTransport extends TransportAround {
   async #runAgain<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, failure: unknown): Promise<T> {
     let error = failure;
     let mayHaveArrived = false;
+    let conflict: KvorumError | undefined;
     for (let attempt = 2; ; attempt++) {
       if (!(error instanceof KvorumError)) throw error;
       mayHaveArrived ||= error.effect === "unknown";
       const pauseMs = pauseAfter(error, attempt - 1);
       const leftMs = call.endMs - performance.now() - pauseMs;
-      if (!isPassing(error) || leftMs < LEFT_MIN_MS) throw said(error, mayHaveArrived, call);
+      if (error.code === "transaction-conflict") conflict = error;
+      if (!isPassing(error)) throw said(error, mayHaveArrived, call);
+      // The last attempt has the least time. Among many transactions it can end within any step, and its error then blames the owners.
+      if (leftMs < LEFT_MIN_MS) throw said(conflict ?? error, mayHaveArrived, call);
       if (options.trace !== undefined) options.trace.retries++;
       try {
         await pause(pauseMs, { signal: options.signal, closed: this.closed });

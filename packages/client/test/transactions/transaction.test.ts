@@ -2,6 +2,8 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { json, KvorumError, text, TimeoutError, UnreachableError, type Transaction } from "../../src/index.js";
 import { openFake } from "../../src/testing.js";
+import { RetryingTransport } from "../../src/transports/retrying.js";
+import type { Transport } from "../../src/transports/transport.js";
 
 async function bank() {
   const kv = await openFake({ timeout: 60_000 });
@@ -359,4 +361,29 @@ test("a timeout after a lost run tells how many runs there were", async () => {
     await accounts.put("a", runs);
   });
   await expect(slow).rejects.toThrow("its time of 60000 ms is over in run 2 of its function");
+});
+
+test("a read or a commit whose keys others have held for a request's whole time is repeated", async () => {
+  const { accounts, transfer, amounts } = await bank();
+  const { transport } = accounts.registers;
+  const send = transport.transact.bind(transport);
+  let requests = 0;
+  vi.spyOn(transport, "transact").mockImplementation((...request) =>
+    requests++ % 2 === 0 ? Promise.reject(new KvorumError("transaction-conflict", "held")) : send(...request),
+  );
+  await transfer("a", "b", 10);
+  expect(await amounts()).toEqual([90, 110]);
+});
+
+test("a request that has met other transactions says so, although its last attempt ran out of time", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const transact = vi
+    .fn<Transport["transact"]>()
+    .mockRejectedValueOnce(new KvorumError("transaction-conflict", "held"))
+    .mockRejectedValue(new KvorumError("quorum-not-met", "too few answered in time", { effect: "unknown" }));
+  const retrying = new RetryingTransport({ transact, closed: new AbortController().signal } as never);
+  const failed = retrying.transact([], {}).catch((error: unknown) => error);
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(await failed).toMatchObject({ code: "transaction-conflict", effect: "unknown" });
 });
