@@ -2,6 +2,7 @@
  * Coordinates one transaction: begins an attempt in its record, claims all keys, and decides. Any number of nodes may do
  * this for the same transaction at once. They share the pending attempt, and all give the answer of its first decision (I373).
  */
+import { compareBytes } from "../../base/bytes.js";
 import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import type { RegisterFunction } from "../../consensus/operation.js";
@@ -96,7 +97,7 @@ export class TwoPhaseCommit<Argument> {
         // After a refusal the other steps still run, so that the answer names each condition that fails.
         ended(resultBytes <= resultBytesMax && (isRefused || failure === undefined));
       });
-    eachOf(steps, claim, () => {
+    inOrderOf(record, steps, claim, () => {
       if (failure !== undefined && !isRefused) return this.#giveUp(record, failure);
       const { answer, commits } = this.plan.answerOf(outcomes);
       const isCommit = commits && !isRefused;
@@ -186,4 +187,20 @@ export class TwoPhaseCommit<Argument> {
     if (failure.code === "transaction-conflict") this.intents.stats.conflicts++;
     this.done({ ok: false, failure: { ...failure, effect: this.#mayCommit ? "unknown" : "none" } });
   }
+}
+
+/**
+ * A first attempt claims its keys together. A later one has met other transactions, so it claims the least key before the others: transactions over
+ * the same keys then wait in line at that one. Otherwise each holds some keys, and they abort each other until none ends in time.
+ */
+function inOrderOf<Step extends { readonly id: Uint8Array }>(
+  { attempts }: TransactionRecord,
+  steps: readonly Step[],
+  claim: (step: Step, index: number, ended: (goesOn: boolean) => void) => void,
+  done: () => void,
+): void {
+  const [least] = attempts === 1 ? [] : steps.toSorted((a, b) => compareBytes(a.id, b.id));
+  if (least === undefined) return eachOf(steps, claim, done);
+  const claimOther: typeof claim = (step, index, ended) => (step === least ? ended(true) : claim(step, index, ended));
+  claim(least, steps.indexOf(least), (goesOn) => (goesOn ? eachOf(steps, claimOther, done) : done()));
 }

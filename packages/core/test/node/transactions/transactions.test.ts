@@ -258,3 +258,15 @@ test("tries to finish a transaction whose keys lack a majority do not count as t
   cluster.settle();
   cluster.timeline.until(() => bank.total("takeovers") > 0, 60_000, "the takeovers", 100);
 });
+
+test.each([1, 2, 3])("35 transactions over ten keys in opposite orders all commit in time: seed %i (I376)", (seed) => {
+  const bank = new Bank(3, seed);
+  const failures: string[] = [];
+  for (let at = 0; at < 35; at++) {
+    const writes = keys(10).map((key) => put(key, at));
+    const ordered = at % 2 === 0 ? writes : writes.toReversed();
+    bank.begin(`n${1 + (at % 3)}`, ordered, (outcome) => failures.push(failureOf(outcome)));
+  }
+  bank.cluster.timeline.until(() => failures.length === 35, 60_000, "all answers");
+  expect(failures.filter(Boolean)).toEqual([]);
+});
