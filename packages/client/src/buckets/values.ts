@@ -52,7 +52,8 @@ export function decoded<T>(
 ): T | Promise<T> {
   const { contentType } = raw;
   const refuse = (cause: unknown): never => {
-    const what = `version ${raw.dot}, stored as ${contentType}, can't be read`;
+    // A transaction's own write has no version yet.
+    const what = `${raw.dot === "" ? "the value" : `version ${raw.dot}`}, stored as ${contentType}, can't be read`;
     throw new ValidationError("bad-value", `${what}: ${reasonOf(cause)}`, { cause });
   };
   try {

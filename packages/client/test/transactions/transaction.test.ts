@@ -387,3 +387,12 @@ test("a request that has met other transactions says so, although its last attem
   await vi.advanceTimersByTimeAsync(5_000);
   expect(await failed).toMatchObject({ code: "transaction-conflict", effect: "unknown" });
 });
+
+test("a write of the run that another codec cannot read is not called a version", async () => {
+  const { kv, accounts } = await bank();
+  const mixed = kv.transaction((tx) => {
+    tx.put(kv.consistentBucket("accounts", { codec: text() }), "a", "none");
+    return tx.get(accounts, "a");
+  });
+  await expect(mixed).rejects.toThrow("accounts/a: the value, stored as text/plain");
+});
