@@ -134,3 +134,10 @@ test("a second signal kills a command that ignores the first, and does not leave
   expect(holder.signals.exits).toEqual([]);
   expect([(await holder.done).exit, fake.seen.at(-1)?.method]).toEqual([137, "DELETE"]);
 });
+
+test("says that a program is not found, and releases the lock", async () => {
+  const [fake] = await members();
+  const { exit, err } = await new CliProcess(["lock", "job", "--url", fake.url, "--", "echo hello"]).done;
+  expect([exit, fake.seen.at(-1)?.method]).toEqual([1, "DELETE"]);
+  expect(err).toContain("cannot run echo hello: there is no such program");
+});

@@ -136,11 +136,9 @@ async function run(
     if (isStopped) await tree.ended();
     return (code ?? 128 + constants.signals[signal ?? "SIGKILL"]) as ExitCode;
   } catch (error) {
-    throw failedError(
-      "command-failed",
-      "The command did not start",
-      `cannot run ${printable(program)}: ${messageOf(error)}`,
-    );
+    const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
+    const why = isMissing ? "there is no such program; for a line of the shell, use -- sh -c '…'" : messageOf(error);
+    throw failedError("command-failed", "The command did not start", `cannot run ${printable(program)}: ${why}`);
   } finally {
     stop.onRepeat = undefined;
     tree.forget();
