@@ -14,7 +14,7 @@ test("a long content type is stored whole, and no owner closes its connection ov
     encode: () => Uint8Array.of(1),
     decode: (_: unknown, form: StoredForm) => form.contentType,
   };
-  // Each key has one owner, so one of the two members is none.
+  // Each key has one owner, so one of the two members does not own it.
   const buckets = doors.nodes.map((node) =>
     new EmbeddedKvorum({ ...node, valueBytesMax: limits.valueBytesMax }, {}).bucket("b", {
       codec,

@@ -137,7 +137,7 @@ function keptOf(invocation: string, outcomes: Outcomes): Kept {
     const reason = reasonOf(errorIn(outcome.failure) as DynamoError);
     if (reason.Item === undefined) return reason;
     shownBytes += Buffer.byteLength(outcome.failure.detail);
-    // A failed condition without its item would say that there is none.
+    // If the reason only left its item out, the client would conclude that the item does not exist.
     return shownBytes > SHOWN_BYTES_MAX ? reasonOf(invalid(ANSWER_TOO_LARGE)) : reason;
   });
   return { invocation, reasons };
