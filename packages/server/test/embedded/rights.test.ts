@@ -1,6 +1,7 @@
 /** The rights of an embedded program's token (I156), through the transport that its calls take. */
 import { NodeTransport } from "@kvorum/client/internal";
 import { expect, onTestFinished, test } from "vitest";
+import { Kvorum, text } from "@kvorum/client";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
 import { guardedApi } from "../../src/doors/embedded/guarded-api.js";
 
@@ -30,4 +31,25 @@ test.each(Object.entries(calls))("I156: an embedded program's %s needs its right
     await expect(call(withRights(others))).rejects.toMatchObject({ code: "forbidden" });
   }
   await expect(call(withRights(needed))).resolves.toBeDefined();
+});
+
+test("I348: an embedded program's idempotency keys belong to its token", async () => {
+  const { node, primitives, close } = await memoryNode();
+  onTestFinished(close);
+  const of = (name: string) => {
+    const access = { identify: () => ({ name, isValid: true, may: () => true }) };
+    const api = guardedApi(node, { access, primitives, token: "token" });
+    return new NodeTransport({ api, primitives, timeoutMs: 60_000, close });
+  };
+  await of("a").setBucketConfig("b", { consistency: "consistent" }, {});
+  const options = { idempotencyKey: "same" };
+  const put = async (name: string) =>
+    (await Kvorum.over(of(name), {}).consistentBucket("b", { codec: text() }).put("k", "v", options)).version;
+  const operations = [{ op: "put", bucket: "b", key: "t", value: new Uint8Array(1) }];
+  const transact = async (name: string) => (await of(name).transact(operations, options)).results[0].version;
+  for (const write of [put, transact]) {
+    const first = await write("a");
+    expect(await write("a")).toBe(first);
+    expect(await write("b")).not.toBe(first);
+  }
 });

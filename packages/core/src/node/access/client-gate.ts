@@ -14,12 +14,12 @@ import { fail, type Outcome } from "../../base/failure.js";
 import { BucketNames, SLASH } from "../../base/key-id.js";
 import type { Log } from "../../ports/log.js";
 import type { Link } from "../../ports/network.js";
-import { callersTag, takesCallersTag } from "../../wire/operation-tag.js";
 import { rightsFor } from "../../wire/put-messages.js";
 import { descriptors, type Hello, type Message } from "../../wire/messages.js";
 import { rightsToWatch } from "../../wire/watch-messages.js";
 import type { Environment } from "../environment.js";
 import { credentialOf } from "./access.js";
+import { callersPut, callersTransaction } from "./own-keys.js";
 
 export class ClientGate {
   readonly #access: AccessControl;
@@ -63,11 +63,8 @@ export class ClientGate {
     if (refusal !== undefined) return this.#refuse(refusal, message, from, refusalText(refusal, needed));
     if (message.kind === "client-set-bucket" || message.kind === "client-delete-bucket")
       this.#log("info", "audit", { door: "peer", by: caller?.name, name: from.name, message: message.kind, bucket });
-    // As over HTTP, idempotency keys belong to their sender.
-    if (message.kind === "transact" && message.idempotencyKey !== undefined)
-      return { ...message, idempotencyKey: `${caller?.name}\n${message.idempotencyKey}` };
-    if (caller !== undefined && message.kind === "put" && message.operation !== undefined && takesCallersTag(message))
-      return { ...message, operation: callersTag(this.#primitives, caller.name, message.operation) };
+    if (message.kind === "transact") return callersTransaction(caller?.name ?? "", message);
+    if (message.kind === "put") return callersPut(this.#primitives, caller?.name ?? "", message);
     return message;
   }
 

@@ -2,6 +2,8 @@
 import type { EmbeddedApi } from "@kvorum/client/internal";
 import {
   ALL_BUCKETS,
+  callersPut,
+  callersTransaction,
   everyone,
   fail,
   listConflictsIn,
@@ -36,6 +38,7 @@ export function guardedApi(
     if (refusal === undefined) run();
     else reply(fail(refusal, refusalText(refusal, needs)));
   };
+  const callerName = (): string => access.identify({ token })?.name ?? "";
   const bucketOf = (id: Uint8Array): string => primitives.text.decode(id, 0, id.indexOf(SLASH));
   return {
     cluster: () => api.cluster(),
@@ -46,11 +49,13 @@ export function guardedApi(
       guard("read", bucketOf(command.id), reply, () => api.get(request, command, reply));
     },
     put: (request, command, reply) => {
-      guard(rightsFor(command), bucketOf(command.id), reply, () => api.put(request, command, reply));
+      guard(rightsFor(command), bucketOf(command.id), reply, () =>
+        api.put(request, callersPut(primitives, callerName(), command), reply),
+      );
     },
     transact: (command, options, reply) => {
       const refused = refusalOfTransaction(access.identify({ token }), command.operations);
-      if (refused === undefined) api.transact(command, options, reply);
+      if (refused === undefined) api.transact(callersTransaction(callerName(), command), options, reply);
       else reply(fail(refused.code, refused.detail));
     },
     watches: {
