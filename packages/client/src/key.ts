@@ -16,6 +16,11 @@ export function itemKeyOf(key: Key): ItemKey {
   return key.sort === undefined ? { key: key.key } : { key: key.key, sort: key.sort };
 }
 
+/** What a call keeps of its key: the program may change its object for the next call while this one waits. */
+export function copyOfKey(key: Key): Key {
+  return typeof key === "string" ? key : itemKeyOf(key);
+}
+
 /** For a call that must have a sort key. @throws ValidationError, because a missing one would name another item. */
 export function itemOf(key: string, sort: string): ItemKey {
   if (sort === undefined) throw new ValidationError("bad-parameter", sortProblem(sort) as string);

@@ -1,7 +1,7 @@
 /** A typed bucket: its codec converts values to bytes, and its resolver merges conflicting versions in the client (Dynamo §4.4). */
 import { sharedLimits } from "@kvorum/core/client";
 import { contextText } from "../context-text.js";
-import { nameOf, shownKey, type ItemKey, type Key } from "../key.js";
+import { copyOfKey, nameOf, shownKey, type ItemKey, type Key } from "../key.js";
 import type { PutGroup } from "../request-options.js";
 import type { LwwAdvice } from "../resolvers/lww.js";
 import type { Resolver } from "../resolvers/resolver.js";
@@ -76,6 +76,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   get(key: Key, options: ResolveOptions<T> & { readonly resolve: Resolver<T> }): Promise<Resolved<T> | undefined>;
   get(key: Key, options?: ResolveOptions<T>): Promise<Found | undefined>;
   async get(key: Key, options: ResolveOptions<T> = NO_OPTIONS): Promise<Resolved<T> | Siblings<T> | undefined> {
+    key = copyOfKey(key);
     const deadline = this.#deadline(options);
     try {
       if (options !== NO_OPTIONS) options = taken("get", options);
@@ -98,6 +99,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
 
   /** Returns all current versions without calling the resolver; undefined if the key has no value. */
   async getSiblings(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Siblings<T> | undefined> {
+    key = copyOfKey(key);
     const deadline = this.#deadline(options);
     try {
       if (options !== NO_OPTIONS) options = taken("getSiblings", options);
@@ -124,6 +126,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * others wrote; with `context: null` nothing at all. To change a value that depends on the old one, use `update`.
    */
   async put(key: Key, value: T, options: PutOptions = NO_OPTIONS): Promise<Written> {
+    key = copyOfKey(key);
     const deadline = this.#deadline(options);
     try {
       if (options !== NO_OPTIONS) options = taken("put", options);
@@ -192,6 +195,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * at the same time remains. It also takes the options that a `put` had.
    */
   async delete(key: Key, options: WriteOptions | PutOptions = NO_OPTIONS): Promise<Written> {
+    key = copyOfKey(key);
     try {
       if (options !== NO_OPTIONS) options = taken("delete", options);
       return writtenOf(options, await this.#transport.delete(this.name, key, this.#versions.writing(options)));
@@ -211,6 +215,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     change: (current: T | undefined) => T | Promise<T>,
     options: UpdateOptions<T> = NO_OPTIONS,
   ): Promise<Resolved<T>> {
+    key = copyOfKey(key);
     const deadline = this.#deadline(options);
     try {
       if (options !== NO_OPTIONS) options = taken("update", options);
@@ -228,6 +233,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * @throws ConflictError if the siblings cannot be merged, ValidationError if the patch does not fit the rules or the value.
    */
   async patch(key: Key, patch: Operations | MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Resolved<T>> {
+    key = copyOfKey(key);
     const deadline = this.#deadline(options);
     try {
       if (options !== NO_OPTIONS) options = taken("patch", options);
@@ -247,6 +253,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     ttl: number,
     options: Omit<UpdateOptions<T>, "ttl"> = NO_OPTIONS,
   ): Promise<Written | undefined> {
+    key = copyOfKey(key);
     const deadline = this.#deadline(options);
     try {
       if (options !== NO_OPTIONS) options = taken("touch", options);

@@ -14,7 +14,7 @@ import { entriesOf, type Listed } from "../buckets/value-lists.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../buckets/watch.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { KvorumError } from "../errors.js";
-import { shownKey, type Key } from "../key.js";
+import { copyOfKey, shownKey, type Key } from "../key.js";
 import { PacedTransport } from "../transports/paced.js";
 import type { Deadline } from "../waits/deadline.js";
 import { consistentCollectionOf, type ConsistentCollection } from "./collection.js";
@@ -55,7 +55,7 @@ export class ConsistentBucket<T> {
 
   /** Reads a key, and sees every write that was answered before. Returns undefined if it has no value. */
   get(key: Key, options: ConsistentReadOptions = NO_OPTIONS): Promise<Versioned<T> | undefined> {
-    return this.#call("get", key, options, async (each, deadline) => {
+    return this.#call("get", key, options, async (key, each, deadline) => {
       const read = await this.registers.read(key, each, deadline);
       tell(each, read.trace);
       return this.registers.foundOf(read, deadline);
@@ -77,7 +77,7 @@ export class ConsistentBucket<T> {
    */
   put(key: Key, value: T, options: ConsistentPutOptions = NO_OPTIONS): Promise<VersionWritten> {
     const { registers } = this;
-    return this.#call("put", key, options, async (each, deadline) => {
+    return this.#call("put", key, options, async (key, each, deadline) => {
       const given = registers.encoded(value, each.ifVersion, deadline);
       const bytes = given instanceof Promise ? await given : given;
       return versionWritten(each, await registers.write(key, bytes, ownTypeOf(registers.codec), each, deadline));
@@ -123,7 +123,7 @@ export class ConsistentBucket<T> {
 
   /** Deletes the value, if there is one. @throws ConditionFailedError if `ifVersion` does not hold, also if the key has no value. */
   delete(key: Key, options: ConsistentDeleteOptions = NO_OPTIONS): Promise<void> {
-    return this.#call("delete", key, options, async (each, deadline) => {
+    return this.#call("delete", key, options, async (key, each, deadline) => {
       tell(each, (await this.registers.write(key, undefined, "", each, deadline)).trace);
     });
   }
@@ -138,7 +138,7 @@ export class ConsistentBucket<T> {
     change: (current: T | undefined) => T | Promise<T>,
     options: ConsistentUpdateOptions = NO_OPTIONS,
   ): Promise<Versioned<T>> {
-    return this.#call("update", key, options, (each, deadline) =>
+    return this.#call("update", key, options, (key, each, deadline) =>
       this.#lines.update(new Update(this.registers, key, change, each, deadline)),
     );
   }
@@ -154,7 +154,7 @@ export class ConsistentBucket<T> {
     options: ConsistentPatchOptions = NO_OPTIONS,
   ): Promise<Versioned<T>> {
     const { registers } = this;
-    return this.#call("patch", key, options, async (each, deadline) => {
+    return this.#call("patch", key, options, async (key, each, deadline) => {
       const { bytes, type } = patchBody(registers.codec, patch, each.mergePatch);
       const written = await registers.write(key, bytes, type, { ...each, patch: { r: undefined } }, deadline);
       const { version, trace } = versionWritten(each, written);
@@ -169,7 +169,7 @@ export class ConsistentBucket<T> {
     ttl: number,
     options: Omit<ConsistentUpdateOptions, "ttl"> = NO_OPTIONS,
   ): Promise<VersionWritten | undefined> {
-    return this.#call("touch", key, options, (each, deadline) => {
+    return this.#call("touch", key, options, (key, each, deadline) => {
       checkOptions({ ttl: ttl ?? null });
       return this.registers.write(key, NO_BYTES, "", { ...each, ttl, keepsValue: true }, deadline).then(
         (written) => versionWritten(each, written),
@@ -207,18 +207,19 @@ export class ConsistentBucket<T> {
     return consistentCollectionOf(this, key);
   }
 
-  /** Checks the options, starts the call's time, and names the key in errors. */
+  /** Copies the key, checks the options, starts the call's time, and names the key in errors. */
   async #call<O extends CallOptions, R>(
     call: "get" | "put" | "delete" | "update" | "patch" | "touch",
     key: Key,
     options: O,
-    work: (options: O, deadline: Deadline) => Promise<R>,
+    work: (key: Key, options: O, deadline: Deadline) => Promise<R>,
   ): Promise<R> {
+    key = copyOfKey(key);
     let deadline: Deadline | undefined;
     try {
       if (options !== NO_OPTIONS) checkOptions((options = taken(`consistent ${call}`, options)));
       deadline = this.registers.deadline(options);
-      return await work(options, deadline);
+      return await work(key, options, deadline);
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error, deadline?.timeoutMs);
     }

@@ -50,6 +50,30 @@ test.each(["available", "consistent"] as const)("%s: calls at the same time keep
   expect(await bucket.getMany(names)).toMatchObject(names.map((name, at) => ({ ...name, found: { value: at + 2 } })));
 });
 
+test.each(["available", "consistent"] as const)("%s: one key object may serve many waiting calls", async (kind) => {
+  const { kv } = await both();
+  const numbers = json<{ n: number }>();
+  const codec = { ...numbers, encode: async (value: { n: number }) => await numbers.encode(value) };
+  const bucket =
+    kind === "available"
+      ? kv.bucket(kind, { codec, resolve: resolvers.lww() })
+      : kv.consistentBucket(kind, { codec, ordered: true });
+  const key = { key: "k", sort: "" };
+  const forEach = <R>(sorts: string[], call: (at: number) => Promise<R>): Promise<R[]> =>
+    Promise.all(sorts.map((sort, at) => ((key.sort = sort), call(at))));
+  await forEach(["a", "b", "c", "d"], (n) => bucket.put(key, { n }));
+  await forEach(["a", "b"], () => bucket.update(key, (value) => ({ n: value!.n + 10 })));
+  await forEach(["a", "d"], () => bucket.touch(key, 600));
+  await forEach(["c", "none"], () => bucket.delete(key));
+  const found = await forEach(["a", "b", "c", "d"], () => bucket.get(key));
+  expect(found.map((each) => each && [each.value.n, "expires" in each])).toEqual([
+    [10, true],
+    [11, false],
+    undefined,
+    [3, true],
+  ]);
+});
+
 test.each(["available", "consistent"] as const)(
   "%s: updates with an empty sort key count only if it is ordered",
   async (kind) => {
