@@ -14,13 +14,19 @@ export interface KeyTurn {
 export class KeyTurns {
   /** For each key, the end of its last turn. */
   readonly #last = new Map<string, Promise<void>>();
+  /** For each key, the end of the last turn that may write it. */
+  readonly #lastWrite = new Map<string, Promise<void>>();
 
   isTaken(names: readonly string[]): boolean {
     return names.some((name) => this.#last.has(name));
   }
 
-  /** Queues for all keys in one step, so no two turns can wait for each other. */
-  take(names: readonly string[]): KeyTurn {
+  mayChange(names: readonly string[]): boolean {
+    return names.some((name) => this.#lastWrite.has(name));
+  }
+
+  /** Queues for all keys in one step, so no two turns can wait for each other. `written`: those of them that the turn may write. */
+  take(names: readonly string[], written = names): KeyTurn {
     let end = (): void => {};
     const given = new Promise<void>((resolve) => (end = resolve));
     const begun = Promise.all(names.flatMap((name) => this.#last.get(name) ?? [])).then(() => {});
@@ -28,9 +34,11 @@ export class KeyTurns {
       const lapse = setTimeout(end, TURN_MS).unref();
       await given;
       clearTimeout(lapse);
-      for (const name of names) if (this.#last.get(name) === ended) this.#last.delete(name);
+      for (const ends of [this.#last, this.#lastWrite])
+        for (const name of names) if (ends.get(name) === ended) ends.delete(name);
     });
     for (const name of names) this.#last.set(name, ended);
+    for (const name of written) this.#lastWrite.set(name, ended);
     return { begun, end };
   }
 }

@@ -134,12 +134,12 @@ export class Run implements Transaction {
     this.#given.set(nameOf(names), undefined);
   }
 
-  get hasReads(): boolean {
-    return this.#reads.size > 0;
+  get namesRead(): string[] {
+    return [...this.#reads.keys()];
   }
 
-  get hasWrites(): boolean {
-    return this.#writes.size > 0;
+  get namesWritten(): string[] {
+    return [...this.#writes.keys()];
   }
 
   end(): void {

@@ -50,9 +50,10 @@ export class Transactions {
       if (turn !== undefined) return true;
       const names = [...run.named.keys()];
       const isTaken = this.#turns.isTaken(names);
-      turn = this.#turns.take(names);
-      // The earlier turns are likely to change what it has read.
-      if (isTaken && run.hasReads) return false;
+      const wouldLose = this.#turns.mayChange(run.namesRead);
+      // A run that is repeated may write other keys.
+      turn = this.#turns.take(names, wouldLose ? names : run.namesWritten);
+      if (wouldLose) return false;
       if (isTaken) await deadline.within("turn", turn.begun);
       return true;
     };
@@ -72,7 +73,7 @@ export class Transactions {
           reservation?.release();
         }
         earlier = run;
-        isWriter ||= run.hasWrites;
+        isWriter ||= run.namesWritten.length > 0;
         turn ??= this.#turns.take([...run.named.keys()]);
         // The first loss may be to a transaction of this client, later ones are to other clients.
         const nowMs = performance.now();

@@ -350,6 +350,15 @@ test("the commits of one client take turns at their keys, and a function that re
   expect([sent(), work.mock.calls.length]).toEqual([["a", "b", "a", "a"], 4]);
 });
 
+test("transactions of one client that only read a common key run their functions once", async () => {
+  const { kv, accounts } = await bank();
+  const copy = vi.fn(async (tx: Transaction, key: string) => tx.put(accounts, key, (await tx.get(accounts, "a"))!));
+  const keys = ["c", "d", "e", "f"];
+  await Promise.all(keys.map((key) => kv.transaction((tx) => copy(tx, key))));
+  expect(await accounts.getMany(keys)).toMatchObject(keys.map(() => ({ found: { value: 100 } })));
+  expect(copy).toHaveBeenCalledTimes(4);
+});
+
 test("a timeout after a lost run tells how many runs there were", async () => {
   const { kv, accounts } = await bank();
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
