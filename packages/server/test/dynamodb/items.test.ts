@@ -218,6 +218,16 @@ describe("batches", () => {
     expect([batch["ItemCollectionMetrics"], together["ItemCollectionMetrics"]]).toEqual([{}, {}]);
   });
 
+  it("list collection metrics under a table's ARN if the request has it, as transactions do", async () => {
+    const TableArn = "arn:aws:dynamodb:local:000000000000:table/indexed";
+    const [asking, Key] = [{ ReturnItemCollectionMetrics: "SIZE" }, { pk: S("arn"), sk: N(1) }];
+    const batch = await call("BatchWriteItem", { RequestItems: { [TableArn]: [put("arn", Key)] }, ...asking });
+    const TransactItems = [{ Delete: { TableName: TableArn, Key } }];
+    const together = await call("TransactWriteItems", { TransactItems, ...asking });
+    const metrics = { [TableArn]: [{ ItemCollectionKey: { pk: S("arn") }, SizeEstimateRangeGB: [0, 1] }] };
+    expect([batch["ItemCollectionMetrics"], together["ItemCollectionMetrics"]]).toEqual([metrics, metrics]);
+  });
+
   it("are checked whole before anything is written", async () => {
     const many = Array.from({ length: 25 }, (_, n) => put(`n${n}`));
     const refused = (other: object[]): Promise<unknown> =>

@@ -4,6 +4,7 @@ import { TestCluster } from "../../../core/test/node/cluster.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { type Context, type Operation, perform } from "../../src/doors/dynamodb/operation.js";
 import { operations, streamOperations } from "../../src/doors/dynamodb/operations/all.js";
+import { parseArn } from "../../src/dynamodb/arn.js";
 import { DynamoError } from "../../src/dynamodb/errors.js";
 import { indexDefinitionsOf } from "../../src/dynamodb/items/index-keys.js";
 import { ITEM_RULES } from "../../src/dynamodb/items/merging.js";
@@ -116,7 +117,7 @@ export class VirtualTables {
       options: () => ({ door: "dynamodb", timeoutMs: limits.requestTimeoutMs }),
       ...{ region: "local", account: "0".repeat(12), allowed: (name: string) => name },
       table(name) {
-        const table = catalogue.find(name);
+        const table = catalogue.find(parseArn(name)?.table ?? name);
         if (table === undefined) throw new DynamoError("ResourceNotFoundException", "Requested resource not found");
         return table;
       },

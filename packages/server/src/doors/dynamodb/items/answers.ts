@@ -29,13 +29,12 @@ export function collectionMetrics({ table, key }: PlannedWrite): object | undefi
   return { ItemCollectionKey: keyOf({ hash: table.key.hash, range: [] }, key), SizeEstimateRangeGB: [0, 1] };
 }
 
-/** The same for several writes: by table, each collection once. */
-export function collectionMetricsByTable(writes: readonly PlannedWrite[]): object {
+/** The same for several writes: each collection once, under the name or ARN that the request has for its table. */
+export function collectionMetricsByTable(writes: readonly { name: string; write: PlannedWrite }[]): object {
   const tables = new Map<string, Map<string, object>>();
-  for (const write of writes) {
+  for (const { name, write } of writes) {
     const metrics = collectionMetrics(write);
     if (metrics === undefined || write.rules.action === "check") continue;
-    const { name } = write.table;
     tables.set(name, (tables.get(name) ?? new Map<string, object>()).set(JSON.stringify(metrics), metrics));
   }
   return Object.fromEntries([...tables].map(([name, all]) => [name, [...all.values()]]));

@@ -110,8 +110,7 @@ export const batchWriteItem: Operation = async (json, context) => {
   return {
     UnprocessedItems: Object.fromEntries(unprocessed),
     ConsumedCapacity: consumedByTable(metering, usages),
-    ItemCollectionMetrics:
-      ReturnItemCollectionMetrics === "SIZE" ? collectionMetricsByTable(writes.map(({ write }) => write)) : undefined,
+    ItemCollectionMetrics: ReturnItemCollectionMetrics === "SIZE" ? collectionMetricsByTable(writes) : undefined,
   };
 };
 

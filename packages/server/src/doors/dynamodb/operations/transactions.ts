@@ -48,15 +48,16 @@ export const transactWriteItems: Operation = async (json, context) => {
   const actions = request.TransactItems.map((action) => actionOf(context, action, isMetered(metering)));
   const steps = actions.map(({ name, change }) => {
     const rights = change.action === "check" ? "read" : rightsToWrite(change);
-    return { table: context.table(name, rights), change };
+    return { name, table: context.table(name, rights), change };
   });
-  const writes = planEach(steps, "first", ({ table, change }) => planWrite(table, change));
+  const planned = planEach(steps, "first", ({ name, table, change }) => ({ name, write: planWrite(table, change) }));
+  const writes = planned.map(({ write }) => write);
   const { usages, isReplayed } = await writeTogether(context, writes, request.ClientRequestToken);
   const byTable = actions.map(({ name }, at) => [name, usages[at]] as const);
   return {
     ConsumedCapacity: consumedByTable(metering, byTable, isReplayed ? "ReadCapacityUnits" : "WriteCapacityUnits"),
     ItemCollectionMetrics:
-      request.ReturnItemCollectionMetrics === "SIZE" ? collectionMetricsByTable(writes) : undefined,
+      request.ReturnItemCollectionMetrics === "SIZE" ? collectionMetricsByTable(planned) : undefined,
   };
 };
 
