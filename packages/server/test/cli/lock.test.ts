@@ -138,6 +138,8 @@ test("a second signal kills a command that ignores the first, and does not leave
 test("says that a program is not found, and releases the lock", async () => {
   const [fake] = await members();
   const { exit, err } = await new CliProcess(["lock", "job", "--url", fake.url, "--", "echo hello"]).done;
-  expect([exit, fake.seen.at(-1)?.method]).toEqual([1, "DELETE"]);
+  expect([exit, fake.seen.at(-1)?.method]).toEqual([127, "DELETE"]);
   expect(err).toContain("cannot run echo hello: there is no such program");
+  const folder = await new CliProcess(["lock", "job", "--url", fake.url, "--", import.meta.dirname]).done;
+  expect([folder.exit, fake.seen.at(-1)?.method]).toEqual([126, "DELETE"]);
 });

@@ -138,7 +138,10 @@ async function run(
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
     const why = isMissing ? "there is no such program; for a line of the shell, use -- sh -c '…'" : messageOf(error);
-    throw failedError("command-failed", "The command did not start", `cannot run ${printable(program)}: ${why}`);
+    const detail = `cannot run ${printable(program)}: ${why}`;
+    // As in a shell. With exit code 1, a script would conclude that another holder is doing the work.
+    const exit = (isMissing ? 127 : 126) as ExitCode;
+    throw new CliError(exit, failedError("command-failed", "The command did not start", detail).problem);
   } finally {
     stop.onRepeat = undefined;
     tree.forget();
