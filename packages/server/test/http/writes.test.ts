@@ -294,6 +294,7 @@ test.each([
   ["new value", "text/plain; charset=utf-8"],
   ['{"book":1}', "application/json"],
   ["{book}", "text/plain; charset=utf-8"],
+  ["\0\0\0\x07", "application/octet-stream"],
   [Uint8Array.of(0xff), "application/octet-stream"],
 ])("curl -d names a form whatever it sends: %j is stored as %s", async (body, contentType) => {
   const headers = { "content-type": "application/x-www-form-urlencoded", "user-agent": "curl/8.5.0" };

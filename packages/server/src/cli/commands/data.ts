@@ -1,9 +1,9 @@
 /** `put`, `patch`, `get`, `delete`: one key. Values pass through unchanged on stdin and stdout; messages go to stderr. */
 import type { ItemKey } from "@kvorum/client";
-import { isUtf8 } from "node:buffer";
 import { randomUUID } from "node:crypto";
 import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE, patchTypeFor, quoted } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
+import { guessedType } from "../../content-type.js";
 import type { KvorumApi } from "../api.js";
 import { keyPath } from "../http/paths.js";
 import type { Stored } from "../http/replies.js";
@@ -211,24 +211,6 @@ export async function told(
   cli.say(`${what}${beside}${next ?? ""}`);
 }
 
-/**
- * The type of a value without one. A JSON object or list is stored as JSON, so that the console can compare and merge its fields. Undefined for bytes, which
- * the server stores as such.
- */
-function typeOf(body: Buffer): string | undefined {
-  if (!isUtf8(body) || body.includes(0)) return undefined;
-  const value = body.toString("utf8");
-  if (/^\s*[{[]/.test(value)) {
-    try {
-      JSON.parse(value);
-      return "application/json";
-    } catch {
-      // It only begins like JSON.
-    }
-  }
-  return "text/plain; charset=utf-8";
-}
-
 async function putValue(
   cli: Cli,
   api: KvorumApi,
@@ -238,7 +220,7 @@ async function putValue(
   options: DataOptions,
 ): Promise<void> {
   const body = await givenOrRead(cli, value, "value");
-  const { ifAbsent = false, blind = false, contentType = typeOf(body) } = options;
+  const { ifAbsent = false, blind = false, contentType = guessedType(body) } = options;
   if (blind && (await api.isConsistent(bucket)))
     throw usageError(
       `the bucket ${bucket} is consistent, so a write cannot leave a value as its sibling: use --if-absent`,

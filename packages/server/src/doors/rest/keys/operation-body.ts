@@ -1,9 +1,10 @@
 /** What the operations of a transaction and of a batch have in common: values as JSON, and conditions of their own. */
 import type { IncomingHttpHeaders } from "node:http";
 import { z } from "zod";
+import { guessedType } from "../../../content-type.js";
 import { readDocument } from "../json-body.js";
 import { ProblemError } from "../problem.js";
-import { guessedType, isContentType } from "./write-headers.js";
+import { isContentType } from "./write-headers.js";
 
 const EXAMPLE = '{"operations":[{"op":"get","bucket":"accounts","key":"ada"}]}';
 /** Not `z.array`, which would look at each of millions of elements before their number is refused. */

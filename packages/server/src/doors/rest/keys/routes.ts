@@ -4,6 +4,7 @@ import { mergeText } from "@kvorum/client/internal";
 import { entityTag, isRegister, mergeVersions, NO_VERSIONS, patchTypes, shownNames, stampMs } from "@kvorum/core";
 import type { Got, KeyNames, Merge, PutDone, Sibling } from "@kvorum/core";
 import { lastExpiry } from "@kvorum/core/checks";
+import { DEFAULT_CONTENT_TYPE, guessedType } from "../../../content-type.js";
 import { readBody } from "../../../http/body.js";
 import { conditionsOf, statusOfRead, type Conditions } from "./conditions.js";
 import { ENVELOPE_TYPE, contextText, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
@@ -17,11 +18,9 @@ import { PROBLEM_TYPE, ProblemError, problemDocument } from "../problem.js";
 import type { Route } from "../routes.js";
 import type { Target } from "../target.js";
 import {
-  DEFAULT_CONTENT_TYPE,
   changesOf,
   contentTypeOf,
   expiryOf,
-  guessedType,
   isContentType,
   patchTypeOf,
   refuseContext,

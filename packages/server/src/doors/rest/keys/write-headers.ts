@@ -4,6 +4,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, NO_CHANGES, patchTypes, writerProblem } from "@kvorum/core";
 import type { PatchType, PutCommand } from "@kvorum/core";
 import { parseLifetime } from "@kvorum/core/checks";
+import { DEFAULT_CONTENT_TYPE } from "../../../content-type.js";
 import type { HttpLimits } from "../../../http/context.js";
 import { ProblemError } from "../problem.js";
 
@@ -19,8 +20,6 @@ export interface WriteHeaders {
   /** The writer's name; undefined if the client does not say. */
   readonly writer: string | undefined;
 }
-
-export const DEFAULT_CONTENT_TYPE = "application/octet-stream";
 
 const NO_CONTEXT = new Uint8Array(0);
 const PRINTABLE = /^[\x20-\x7e]+$/;
@@ -75,18 +74,6 @@ export function patchTypeOf(headers: IncomingHttpHeaders): PatchType | undefined
 export function refuseContext(headers: IncomingHttpHeaders): void {
   if (headers["kvorum-context"] === undefined || headers["kvorum-context"] === "current") return;
   throw new ProblemError("bad-parameter", "a PATCH changes the value that stands now, and takes no Kvorum-Context");
-}
-
-/** For a value whose writer gave no type: JSON objects and lists, text, or bytes. */
-export function guessedType(value: Uint8Array): string {
-  if (!isUtf8(value)) return DEFAULT_CONTENT_TYPE;
-  const text = Buffer.from(value).toString("utf8");
-  try {
-    if (/^\s*[{[]/.test(text) && typeof JSON.parse(text) === "object") return "application/json";
-  } catch {
-    // It only begins like JSON.
-  }
-  return "text/plain; charset=utf-8";
 }
 
 /** When the value expires; empty if the bucket's setting applies. */
