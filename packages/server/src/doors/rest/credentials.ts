@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { certifiedBy } from "@kvorum/client/internal";
-import { ALL_BUCKETS, everyone, refusalTexts, scopeOf, type Credential, type Right, type Scope } from "@kvorum/core";
+import { ALL_BUCKETS, refusalTexts, scopeOf, type Credential, type Right, type Scope } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 
@@ -37,11 +37,6 @@ export function scoped(exchange: Exchange, needs: readonly Right[], named: strin
   const scope = scopeOf(exchange.caller, needs, named);
   if (scope === undefined) throw new ProblemError("forbidden", refusalTexts.forbidden);
   return scope;
-}
-
-/** Idempotency keys belong to their sender: a client that guesses another one's neither disturbs it nor learns of its writes. */
-export function ownKey({ caller }: Exchange, idempotencyKey: string): string {
-  return caller === everyone ? idempotencyKey : `${caller.name}\n${idempotencyKey}`;
 }
 
 /** For requests that show or change keys of any bucket. @throws ProblemError if the client has rights on some buckets only */

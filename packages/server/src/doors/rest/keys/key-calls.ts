@@ -1,7 +1,6 @@
 /** Prepares a read or a write of one key, from a request of its own or from a batch. */
-import { callersTag, takesCallersTag } from "@kvorum/core";
+import { callersKey, callersTag, takesCallersTag } from "@kvorum/core";
 import type { Got, OperationTag, PutCommand, PutDone, Reply } from "@kvorum/core";
-import { ownKey } from "../credentials.js";
 import type { Exchange } from "../exchange.js";
 import type { QuorumParameters } from "../parameters.js";
 import type { Conditions } from "./conditions.js";
@@ -79,6 +78,7 @@ export function writing(
 
 function tagOf(exchange: Exchange, idempotencyKey: string, write: PutCommand, attempt?: number): OperationTag {
   const { node, primitives } = exchange.door;
-  if (!takesCallersTag(write)) return node.operationOf(ownKey(exchange, idempotencyKey), write, attempt);
+  if (!takesCallersTag(write))
+    return node.operationOf(callersKey(exchange.caller.name, idempotencyKey), write, attempt);
   return callersTag(primitives, exchange.caller.name, node.operationOf(idempotencyKey, write, attempt));
 }

@@ -1,10 +1,9 @@
 /** `POST /v1/transactions`: operations on keys of consistent buckets, all or nothing. */
-import { entityTag, fail, findBucketMeant, refusalOfTransaction } from "@kvorum/core";
+import { callersTransaction, entityTag, fail, findBucketMeant, refusalOfTransaction } from "@kvorum/core";
 import type { Operation, OperationResult, Reply, Transacted } from "@kvorum/core";
 import type { z } from "zod";
 import { readBody } from "../../../http/body.js";
 import { matchOf } from "../keys/conditions.js";
-import { ownKey } from "../credentials.js";
 import { valueDocument } from "../../../value-document.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument } from "../json-body.js";
@@ -24,17 +23,16 @@ export const transactionRoutes: readonly Route[] = [
 ];
 
 function transact(exchange: Exchange, target: Target): void {
-  const { door, request } = exchange;
+  const { caller, door, request } = exchange;
   const timeoutMs = timeoutOf(exchange, parseQuery(target.query, ["timeout"]));
-  const key = idempotencyKeyOf(request.headers["idempotency-key"], door.limits);
-  const idempotencyKey = key && ownKey(exchange, key);
+  const idempotencyKey = idempotencyKeyOf(request.headers["idempotency-key"], door.limits);
   const writer = writerOf(request.headers["kvorum-writer"]);
   refuseHeadersOfOneKey(request.headers);
   // Base64 and JSON's escapes make values longer.
   readBody(exchange, 2 * door.limits.clientFrameBytesMax, (body) => {
     const operations = transactionIn(body, door.limits.transactionKeysMax);
     authorize(exchange, operations);
-    const command = { kind: "transact", operations, idempotencyKey, writer } as const;
+    const command = callersTransaction(caller.name, { kind: "transact", operations, idempotencyKey, writer } as const);
     exchange.ask<Transacted>(
       (reply) =>
         door.node.transact(command, { door: "http", timeoutMs }, (outcome) => {
