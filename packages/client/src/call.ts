@@ -2,7 +2,7 @@
  * One call of a client. It asks one member after another until one answers, the deadline passes, or a repetition might apply a write
  * twice.
  */
-import { FOREIGN_CLUSTER, isWrite, refusalTexts, UNAUTHORIZED, type Failure, type Message } from "@kvorum/core/client";
+import { FOREIGN_CLUSTER, refusalTexts, UNAUTHORIZED, type Failure, type Message } from "@kvorum/core/client";
 import { laterFeatureOf } from "./earlier-release.js";
 import {
   ClosedError,
@@ -13,6 +13,7 @@ import {
   UnreachableError,
   ValidationError,
 } from "./errors.js";
+import { mayWrite } from "./may-write.js";
 import { isPassing } from "./passing.js";
 import type { Member } from "./member.js";
 import type { Waiter } from "./member-connection.js";
@@ -129,7 +130,7 @@ export class Call<T> implements Waiter {
     this.dispatcher.doubtRing();
     this.#mayHaveArrived = true;
     const { timeoutMs } = this.asked;
-    const wait = this.#isWrite ? "write" : "read";
+    const wait = mayWrite(this.#message) ? "write" : "read";
     this.fail(new TimeoutError(wait, timeoutMs, { effect: this.#effect() }));
   }
 
@@ -201,15 +202,8 @@ export class Call<T> implements Waiter {
     this.#dispatch(leftMs);
   }
 
-  get #isWrite(): boolean {
-    const message = this.#message;
-    return message.kind === "transact"
-      ? message.operations.some(isWrite)
-      : message.kind === "put" || message.kind === "client-puts";
-  }
-
   #effect(): "none" | "unknown" {
-    return this.#mayHaveArrived && this.#isWrite ? "unknown" : "none";
+    return this.#mayHaveArrived && mayWrite(this.#message) ? "unknown" : "none";
   }
 
   #error(code: "protocol", message: string): KvorumError {

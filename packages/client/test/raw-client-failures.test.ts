@@ -37,6 +37,25 @@ describe("when a member fails", () => {
     expect(inboxOf(nodes).arrivals).toEqual([]);
   });
 
+  test.each(["client-set-bucket", "client-delete-bucket"] as const)(
+    'a %s has the effect "unknown" if the member says so, or has not answered',
+    async (kind) => {
+      const nodes = await cluster(1);
+      const client = await connected(nodes);
+      const change = (): Promise<unknown> =>
+        rejection(kind === "client-set-bucket" ? client.setBucketConfig("b", { ttl: 60 }) : client.deleteBucket("b"));
+      for (const effect of ["none", "unknown"] as const) {
+        const refused = change();
+        (await inboxOf(nodes).take(kind)).fail({ code: "quorum-not-met", effect });
+        expect(await refused).toMatchObject({ code: "quorum-not-met", effect });
+      }
+      const unanswered = change();
+      await inboxOf(nodes).take(kind);
+      await client.close();
+      expect(await unanswered).toMatchObject({ code: "closed", effect: "unknown" });
+    },
+  );
+
   test("a write with an idempotency key is repeated, and marked as a possible retry", async () => {
     const nodes = await cluster(2);
     const client = await connected(nodes);
