@@ -204,7 +204,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     await at(bucket, this.#transport.deleteBucket(bucket, { timeoutMs: timeout, signal }));
   }
 
-  /** Closes all connections. Calls that still wait reject with a ClosedError. */
+  /** Closes all connections. Calls that still wait reject with a ClosedError, whose `effect` is "unknown" if their write was sent. */
   close(): Promise<void> {
     return this.#transport.close();
   }

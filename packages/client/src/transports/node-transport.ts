@@ -34,6 +34,7 @@ import {
 } from "../commands.js";
 import { ClosedError, errorOf, ValidationError } from "../errors.js";
 import type { Key } from "../key.js";
+import { mayWrite, type RequestKind } from "../may-write.js";
 import { NodeEndedError } from "../passing.js";
 import type {
   CallOptions,
@@ -85,7 +86,8 @@ export interface NodeTransportOptions {
 
 export class NodeTransport implements Transport {
   readonly #options: NodeTransportOptions;
-  readonly #waiting = new Set<(reason: unknown) => void>();
+  /** How to reject each call that the node has, and its request if that may write. */
+  readonly #waiting = new Map<(reason: unknown) => void, RequestKind | undefined>();
   readonly #keepAlive = new KeepAlive(() => this.#waiting.size > 0);
   readonly #end = new AbortController();
   /** Those of the watches that wait for a page. */
@@ -136,8 +138,10 @@ export class NodeTransport implements Transport {
   async transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
     const { idempotencyKey, reservation } = options;
     const command = { kind: "transact", operations, idempotencyKey, reservation } as const;
-    return this.#ask(options, (timeoutMs, reply) =>
-      this.#options.api.transact(command, { door: "embedded", timeoutMs }, reply),
+    return this.#ask(
+      options,
+      (timeoutMs, reply) => this.#options.api.transact(command, { door: "embedded", timeoutMs }, reply),
+      command,
     );
   }
 
@@ -206,18 +210,22 @@ export class NodeTransport implements Transport {
     const { api } = this.#options;
     const problem = bucketChangeProblem(change, api.bucketConfig(bucket).n);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    return this.#ask(options, (_, reply) => api.setBucketConfig(bucket, change, reply));
+    return this.#ask(options, (_, reply) => api.setBucketConfig(bucket, change, reply), { kind: "client-set-bucket" });
   }
 
   async deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig> {
     checkBucket(bucket);
-    return this.#ask(options, (_, reply) => this.#options.api.deleteBucket(bucket, reply));
+    return this.#ask(options, (_, reply) => this.#options.api.deleteBucket(bucket, reply), {
+      kind: "client-delete-bucket",
+    });
   }
 
   close(): Promise<void> {
     if (this.#closing === undefined) {
       this.#end.abort();
-      for (const reject of this.#waiting) reject(new ClosedError());
+      // The node goes on with the writes that it has, and other members may have them already.
+      for (const [reject, request] of this.#waiting)
+        reject(new ClosedError({ effect: request !== undefined && mayWrite(request) ? "unknown" : "none" }));
       this.#closing = keptAlive(this.#options.close());
     }
     return this.#closing;
@@ -235,17 +243,21 @@ export class NodeTransport implements Transport {
     const write = { value, contentType, ...expiryOf(options), context: options.context ?? NO_CONTEXT };
     const command = putCommandOf(this.#options.primitives, id, write, options);
     const { explain = false } = options;
-    return this.#ask(options, (timeoutMs, reply) =>
-      api.put(api.request(id, { door: "embedded", timeoutMs, explain }), command, (outcome) =>
-        reply(outcome.ok ? { ok: true, value: writeResult(outcome.value) } : outcome),
-      ),
+    return this.#ask(
+      options,
+      (timeoutMs, reply) =>
+        api.put(api.request(id, { door: "embedded", timeoutMs, explain }), command, (outcome) =>
+          reply(outcome.ok ? { ok: true, value: writeResult(outcome.value) } : outcome),
+        ),
+      command,
     );
   }
 
-  /** Sends one request to the node and returns its answer. The node itself watches the deadline. */
+  /** Sends one request to the node and returns its answer. The node itself watches the deadline. Reads may leave `request` out. */
   #ask<T>(
     { timeoutMs, signal, trace }: CallOptions,
     run: (timeoutMs: number, reply: (outcome: Outcome<T>) => void) => void,
+    request?: RequestKind,
   ): Promise<T> {
     const leftMs = timeoutMs === undefined ? this.#options.timeoutMs : checkTimeout(timeoutMs);
     if (trace !== undefined) trace.target = "embedded";
@@ -261,7 +273,7 @@ export class NodeTransport implements Transport {
         reject(reason);
       };
       const forget = signal && onAbort(signal, () => fail(signal.reason));
-      this.#waiting.add(fail);
+      this.#waiting.set(fail, request);
       this.#keepAlive.begin();
       run(leftMs, (outcome) => {
         settle();

@@ -25,6 +25,27 @@ test("the embedded transport takes a bucket's configuration from readBucketConfi
   expect(await transport.bucketConfig("b", {})).toMatchObject({ ttl: 60 });
 });
 
+test('closing an embedded node gives the effect "unknown" to the writes that the node has, and to no other call', async () => {
+  const { node, primitives, close } = await memoryNode();
+  const transport = new NodeTransport({ api: node, primitives, timeoutMs: 60_000, close });
+  node.get = node.put = node.transact = node.setBucketConfig = node.deleteBucket = (): void => {};
+  const value = new Uint8Array(1);
+  const writes = [
+    transport.put("b", "k", value, {}),
+    transport.delete("b", "k", {}),
+    transport.transact([{ op: "put", bucket: "b", key: "k", value }], {}),
+    transport.setBucketConfig("b", { ttl: 60 }, {}),
+    transport.deleteBucket("b", {}),
+  ].map(rejection);
+  const others = [transport.get("b", "k", {}), transport.transact([{ op: "get", bucket: "b", key: "k" }], {})].map(
+    rejection,
+  );
+  await transport.close();
+  others.push(rejection(transport.put("b", "k", value, {})));
+  for (const error of await Promise.all(writes)) expect(error).toMatchObject({ code: "closed", effect: "unknown" });
+  for (const error of await Promise.all(others)) expect(error).toMatchObject({ code: "closed", effect: "none" });
+});
+
 describe("a call that fails", () => {
   test("for a reason that passes is repeated until it succeeds, without an error for the caller", async () => {
     const kv = await fake();
