@@ -2,7 +2,7 @@
  * Ends the waits of a call when the caller aborts it or the client is closed. All calls that share a signal share one listener: Node
  * warns of a memory leak at more than ten, and a batch would add one for each key.
  */
-import { ClosedError } from "../errors.js";
+import { ClosedError, type KvorumErrorDetails } from "../errors.js";
 
 export interface CallEnds {
   readonly signal?: AbortSignal | undefined;
@@ -41,13 +41,20 @@ function listenTo(signal: AbortSignal): Listener {
   return listener;
 }
 
-/** Calls `end` once with the error for the caller, immediately if the call has already ended. The returned function cancels this. */
-export function onEnd({ signal, closed }: CallEnds, end: (reason: unknown) => void): () => void {
+/**
+ * Calls `end` once with the error for the caller, immediately if the call has already ended. The returned function cancels this.
+ * `details`: those of the error if the client is closed.
+ */
+export function onEnd(
+  { signal, closed }: CallEnds,
+  end: (reason: unknown) => void,
+  details?: KvorumErrorDetails,
+): () => void {
   if (signal?.aborted === true || closed.aborted) {
-    end(signal?.aborted === true ? signal.reason : new ClosedError());
+    end(signal?.aborted === true ? signal.reason : new ClosedError(details));
     return () => {};
   }
-  const forgetClosed = onAbort(closed, () => end(new ClosedError()));
+  const forgetClosed = onAbort(closed, () => end(new ClosedError(details)));
   const forgetSignal = signal && onAbort(signal, () => end(signal.reason));
   return () => {
     forgetClosed();

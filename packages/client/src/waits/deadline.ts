@@ -38,7 +38,7 @@ export class Deadline {
         settle();
         reject(reason);
       };
-      forget = onEnd(this.ends, end);
+      forget = onEnd(this.ends, end, details);
       work.then((value) => {
         settle();
         resolve(value);

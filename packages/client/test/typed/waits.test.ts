@@ -109,6 +109,20 @@ test.each(["turn", "change", "codec"] as const)(
   },
 );
 
+test('updates that share a write have the effect "unknown" if the client is closed before its answer', async () => {
+  const kv = await fake();
+  const numbers = numbersOf(kv);
+  await numbers.put("n", 0);
+  const first = numbers.update("n", (n = 0) => n + 1);
+  let changes = 0;
+  const sharing = [1, 2].map(() => rejection(numbers.update("n", () => ++changes)));
+  await first;
+  kv.injectFailure({ how: "lost-answer", operation: "put", times: Infinity });
+  while ((await numbers.get("n"))?.value !== 2) await sleep(1);
+  await kv.close();
+  for (const error of await Promise.all(sharing)) expect(error).toMatchObject({ code: "closed", effect: "unknown" });
+});
+
 test("fifty calls with one signal cause no warning about a memory leak, and all end when it is aborted", async () => {
   const warnings: Error[] = [];
   const warned = (warning: Error): void => void warnings.push(warning);
