@@ -47,6 +47,7 @@ import type {
 } from "../request-options.js";
 import { ReadResult } from "../read-result.js";
 import { onAbort } from "../waits/aborts.js";
+import { Deadline } from "../waits/deadline.js";
 import { KeepAlive, keptAlive } from "../waits/keep-alive.js";
 import { changePageOf } from "./change-page.js";
 import type { ChangePage, ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
@@ -210,14 +211,14 @@ export class NodeTransport implements Transport {
     const { api } = this.#options;
     const problem = bucketChangeProblem(change, api.bucketConfig(bucket).n);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    return this.#ask(options, (_, reply) => api.setBucketConfig(bucket, change, reply), { kind: "client-set-bucket" });
+    return this.#changeBucket("client-set-bucket", options, (reply) => api.setBucketConfig(bucket, change, reply));
   }
 
   async deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig> {
     checkBucket(bucket);
-    return this.#ask(options, (_, reply) => this.#options.api.deleteBucket(bucket, reply), {
-      kind: "client-delete-bucket",
-    });
+    return this.#changeBucket("client-delete-bucket", options, (reply) =>
+      this.#options.api.deleteBucket(bucket, reply),
+    );
   }
 
   close(): Promise<void> {
@@ -251,6 +252,18 @@ export class NodeTransport implements Transport {
         ),
       command,
     );
+  }
+
+  /** The node has its own time for such a change, so the call's time is watched here. */
+  #changeBucket(
+    kind: "client-set-bucket" | "client-delete-bucket",
+    options: CallOptions,
+    run: (reply: (outcome: Outcome<BucketConfig>) => void) => void,
+  ): Promise<BucketConfig> {
+    const asked = this.#ask<BucketConfig>(options, (_, reply) => run(reply), { kind });
+    if (this.closed.aborted) return asked;
+    const deadline = new Deadline(options.timeoutMs ?? this.#options.timeoutMs, { closed: this.closed });
+    return deadline.within("write", asked, { effect: "unknown" });
   }
 
   /** Sends one request to the node and returns its answer. The node itself watches the deadline. Reads may leave `request` out. */

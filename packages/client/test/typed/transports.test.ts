@@ -46,6 +46,17 @@ test('closing an embedded node gives the effect "unknown" to the writes that the
   for (const error of await Promise.all(others)) expect(error).toMatchObject({ code: "closed", effect: "none" });
 });
 
+test("a change of a bucket through an embedded node ends with the call's timeout", async () => {
+  const { node, primitives, close } = await memoryNode();
+  const transport = new NodeTransport({ api: node, primitives, timeoutMs: 60_000, close });
+  onTestFinished(() => transport.close());
+  node.setBucketConfig = node.deleteBucket = (): void => {};
+  const time = { timeoutMs: 20 };
+  const changes = [transport.setBucketConfig("b", { ttl: 60 }, time), transport.deleteBucket("b", time)];
+  for (const error of await Promise.all(changes.map(rejection)))
+    expect(error).toMatchObject({ code: "timeout", effect: "unknown" });
+});
+
 describe("a call that fails", () => {
   test("for a reason that passes is repeated until it succeeds, without an error for the caller", async () => {
     const kv = await fake();
