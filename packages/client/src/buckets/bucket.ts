@@ -163,6 +163,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
       return paced.put(sort === undefined ? key : { key, sort }, value, {
         ...optionsOf(entry),
         context,
+        ...(entry.ifAbsent === true && { ifAbsent: true }),
         // So that `put` refuses it.
         ...("ifVersion" in entry && { ifVersion: entry.ifVersion }),
         ...((ttl ?? expires) !== undefined && { ttl, expires }),

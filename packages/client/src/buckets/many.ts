@@ -26,6 +26,8 @@ export interface Entry<T> {
   readonly value: T;
   /** As for `put`. */
   readonly context?: string | null | undefined;
+  /** `true`: as for `put`, also if the call does not have it. */
+  readonly ifAbsent?: boolean | undefined;
   /** As for `put`. They replace those of the call. */
   readonly ttl?: number | undefined;
   readonly expires?: number | undefined;
@@ -34,7 +36,7 @@ export interface Entry<T> {
 /** One operation of a bucket's `batch`. */
 export type BatchOperation<T> =
   | ({ readonly op: "get" } & ItemKey)
-  | ({ readonly op: "put"; readonly ifAbsent?: boolean | undefined } & Entry<T> & ItemKey)
+  | ({ readonly op: "put" } & Entry<T> & ItemKey)
   | ({ readonly op: "delete"; readonly context?: string | undefined } & ItemKey);
 
 /** The results of a `batch`: for each operation, the one of `Results` that its `op` names. */

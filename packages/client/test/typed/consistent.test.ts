@@ -106,6 +106,17 @@ test("a condition that a call cannot honour is refused (I382)", async () => {
   expect([await plain.get("k"), await names.get("k")]).toEqual([undefined, undefined]);
 });
 
+test("ifAbsent of an entry of putMany counts in an available bucket too (I382)", async () => {
+  const carts = (await fake()).bucket("carts", { codec, resolve: resolvers.max<string>() });
+  await carts.put("ada", "first");
+  // So many that they share their messages.
+  const keys = ["ada", ...Array.from({ length: 20 }, (_, at) => `new-${at}`)];
+  const [taken, ...free] = await carts.putMany(keys.map((key) => ({ key, value: "second", ifAbsent: true })));
+  expect(taken).toMatchObject({ ok: false, error: { code: "exists", effect: "none" } });
+  expect(free.filter(({ ok }) => !ok)).toEqual([]);
+  expect(await carts.get("ada")).toMatchObject({ value: "first", siblings: 1 });
+});
+
 test("ifVersion takes an ETag with its quotes, as HTTP and the command line do", async () => {
   const texts = (await fake()).consistentBucket("texts", { codec: text() });
   const etag = `"${(await texts.put("k", "a")).version}"`;
