@@ -13,7 +13,7 @@ import { collectionOf, type Collection } from "./collection.js";
 import { errorAt } from "./error-at.js";
 import { tell, writtenOf, type Resolved, type Siblings, type Written } from "./found.js";
 import { keeping } from "./kept.js";
-import { expiresOf, taken } from "./known-options.js";
+import { expiresOf, refuseConditionsOfOperation, taken } from "./known-options.js";
 import { conflictsOf, keysOf, type Conflict } from "./lists.js";
 import { forEachInOrder, forEachKey, hasForeignSort, keyedByEntry, optionsOfEntry, unknownOperation } from "./many.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "./many.js";
@@ -183,11 +183,11 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     const { r, w, signal, timeout, sloppy } = options;
     const paced = this.#paced();
     return (await forEachInOrder<BatchOperation<T>, object>([...operations], async (each) => {
+      if (!["get", "put", "delete"].includes(each.op)) throw unknownOperation(each);
+      refuseConditionsOfOperation(each);
       if (each.op === "get") return { found: await paced.get(each, { signal, timeout, sloppy, r }) };
       const writing = optionsOfEntry({ signal, timeout, sloppy, w }, each);
-      if (each.op === "put") return paced.put(each, each.value, writing);
-      if (each.op === "delete") return paced.delete(each, writing);
-      throw unknownOperation(each);
+      return each.op === "put" ? paced.put(each, each.value, writing) : paced.delete(each, writing);
     })) as never;
   }
 

@@ -1,6 +1,6 @@
 /**
  * Which options each call has. Plain JavaScript may pass others, from a typing mistake or from another store's API. They never stop the program, which
- * may pass its whole configuration: each gives one warning. Only a condition or a sort key is never ignored.
+ * may pass its whole configuration: each gives one warning. Conditions and sort keys are refused instead.
  */
 import { closest } from "@kvorum/core/checks";
 import { ValidationError } from "../errors.js";
@@ -106,20 +106,31 @@ function isConsistent(call: string): boolean {
   return call.startsWith("consistent") || call.startsWith("tx.");
 }
 
-/** What a program may take for a condition of a consistent bucket's call. */
+/** What a program may take for a condition. */
 const CONDITION = /^(if|onlyif|nx$|version|etag|context)/i;
 
+/** Release 0.1.0 lacks these calls. Its own ignored what they did not know, and its programs may share one object of options among them. */
+const LATER_CALLS = ["patch", "batch", "transaction"];
+
 /** @throws ValidationError for a condition that the call cannot honour (SPEC, I382). */
-function refuseConditions(call: string, options: object, list: readonly string[]): void {
+function refuseConditions(call: string, options: object, list: readonly string[], isStrict: boolean): void {
   for (const name in options) {
-    const isCondition = isConsistent(call) ? CONDITION.test(name) : name === "ifVersion";
+    const isCondition = isStrict ? CONDITION.test(name) : name === "ifVersion";
     if (!isCondition || list.includes(name) || (options as Record<string, unknown>)[name] === undefined) continue;
     const own = list.filter((each) => CONDITION.test(each));
-    const advice = isConsistent(call)
-      ? `it takes ${own.join(" or ") || "no condition"}`
-      : "only the keys of kv.consistentBucket() have versions";
+    const advice =
+      name === "ifVersion" && !isConsistent(call) && call !== "transaction"
+        ? "only the keys of kv.consistentBucket() have versions"
+        : `it takes ${own.join(" or ") || "no condition"}`;
     throw new ValidationError("bad-parameter", `${call}() cannot honour ${name}: ${advice}`);
   }
+}
+
+const conditionsOfOperations = { get: [], put: ["context", "ifAbsent"], delete: ["context"] };
+
+/** For an operation of an available bucket's `batch`, which is stricter than the call that carries it out. @throws ValidationError */
+export function refuseConditionsOfOperation(operation: { readonly op: "get" | "put" | "delete" }): void {
+  refuseConditions(operation.op, operation, conditionsOfOperations[operation.op], true);
 }
 
 /** @throws ValidationError, because the call would read or replace another item (SPEC, I436). */
@@ -141,7 +152,7 @@ export function expiresOf(given: { readonly expires?: number | null | undefined 
 /** Refuses conditions that the call does not have, warns of other unknown options, and returns the options in our own words. */
 export function taken<T extends object>(call: keyof typeof names, options: T): T {
   const list = known.get(call) as string[];
-  refuseConditions(call, options, list);
+  refuseConditions(call, options, list, isConsistent(call) || LATER_CALLS.includes(call));
   refuseSort(call, options, list);
   const { expireIn, ttl, expires: given } = options as Record<string, unknown>;
   const expires = expiresOf(options, ttl);

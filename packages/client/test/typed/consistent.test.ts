@@ -106,6 +106,27 @@ test("a condition that a call cannot honour is refused (I382)", async () => {
   expect([await plain.get("k"), await names.get("k")]).toEqual([undefined, undefined]);
 });
 
+test("patches, batches and transactions refuse the conditions that they lack (I382)", async () => {
+  const kv = await fake();
+  const carts = kv.bucket("carts", { codec: json<object>(), resolve: resolvers.threeWay() });
+  const names = kv.consistentBucket("names", { codec });
+  const { context } = await carts.put("k", { a: 1 });
+  const put = { op: "put", key: "k", value: { a: 2 } } as const;
+  const refusal = { code: "bad-parameter", effect: "none", message: expect.stringContaining("cannot honour") };
+  for (const condition of [{ ifAbsent: true }, { ifMatch: "1" }, { context }] as object[]) {
+    expect(await rejection(carts.patch("k", { a: 2 }, condition))).toMatchObject(refusal);
+    expect(await rejection(carts.batch([put], condition))).toMatchObject(refusal);
+    expect(await rejection(kv.transaction((tx) => tx.put(names, "k", "v"), condition))).toMatchObject(refusal);
+  }
+  const operations = [
+    { ...put, ifMatch: "1" },
+    { op: "delete", key: "k", ifMatch: "1" },
+    { op: "get", key: "k", ifVersion: "1" },
+  ] as const;
+  expect(await carts.batch(operations)).toMatchObject(operations.map(() => ({ ok: false, error: refusal })));
+  expect([(await carts.get("k"))?.value, await names.get("k")]).toEqual([{ a: 1 }, undefined]);
+});
+
 test("ifAbsent of an entry of putMany counts in an available bucket too (I382)", async () => {
   const carts = (await fake()).bucket("carts", { codec, resolve: resolvers.max<string>() });
   await carts.put("ada", "first");
