@@ -1,8 +1,9 @@
 /**
  * Which options each call has. Plain JavaScript may pass others, from a typing mistake or from another store's API. They never stop the program, which
- * may pass its whole configuration: each gives one warning. Conditions and sort keys are refused instead.
+ * may pass its whole configuration: each gives one warning. Conditions, sort keys and a consistent bucket's quorums are refused instead.
  */
 import { closest } from "@kvorum/core/checks";
+import { quorumProblem, type QuorumArg } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
 import { warn } from "../warnings.js";
 import { checkLaterOptions } from "./option-check.js";
@@ -133,6 +134,15 @@ export function refuseConditionsOfOperation(operation: { readonly op: "get" | "p
   refuseConditions(operation.op, operation, conditionsOfOperations[operation.op], true);
 }
 
+/** The calls of a consistent bucket send no quorums, so the node cannot refuse them. @throws ValidationError (SPEC, I352) */
+function refuseQuorums({ r, w, sloppy }: { r?: QuorumArg; w?: QuorumArg; sloppy?: unknown }): void {
+  const problem =
+    sloppy === true
+      ? "a consistent bucket has no fallbacks: leave out sloppy"
+      : (quorumProblem("r", r) ?? quorumProblem("w", w));
+  if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
+}
+
 /** @throws ValidationError, because the call would read or replace another item (SPEC, I436). */
 function refuseSort(call: string, { sort }: { readonly sort?: unknown }, list: readonly string[]): void {
   const isOfKey = list.includes("explain") || call.startsWith("tx.");
@@ -154,6 +164,7 @@ export function taken<T extends object>(call: keyof typeof names, options: T): T
   const list = known.get(call) as string[];
   refuseConditions(call, options, list, isConsistent(call) || LATER_CALLS.includes(call));
   refuseSort(call, options, list);
+  if (isConsistent(call) || call === "transaction") refuseQuorums(options);
   const { expireIn, ttl, expires: given } = options as Record<string, unknown>;
   const expires = expiresOf(options, ttl);
   if (expires !== given) options = { ...options, expires };

@@ -127,6 +127,21 @@ test("patches, batches and transactions refuse the conditions that they lack (I3
   expect([(await carts.get("k"))?.value, await names.get("k")]).toEqual([{ a: 1 }, undefined]);
 });
 
+test.each<object>([{ w: "all" }, { r: 1 }, { sloppy: true }])("%j is refused, as over HTTP (I352)", async (quorum) => {
+  const kv = await fake();
+  const names = kv.consistentBucket("names", { codec });
+  const calls = [
+    async () => kv.consistentBucket("names", { codec, ...quorum }),
+    () => names.get("k", quorum),
+    () => names.put("k", "v", quorum),
+    () => names.update("k", () => "v", quorum),
+    () => names.batch([{ op: "put", key: "k", value: "v" }], quorum),
+    () => kv.transaction((tx) => tx.put(names, "k", "v"), quorum),
+  ];
+  for (const call of calls) expect(await rejection(call())).toMatchObject({ code: "bad-parameter", effect: "none" });
+  expect(await names.get("k", { r: "quorum", sloppy: false } as object)).toBeUndefined();
+});
+
 test("ifAbsent of an entry of putMany counts in an available bucket too (I382)", async () => {
   const carts = (await fake()).bucket("carts", { codec, resolve: resolvers.max<string>() });
   await carts.put("ada", "first");

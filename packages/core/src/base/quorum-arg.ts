@@ -25,3 +25,9 @@ export function quorumArgProblem(name: string, quorum: unknown, n?: number): str
   const given = typeof quorum === "string" ? JSON.stringify(quorum) : String(quorum);
   return `${name} is 1 to ${n ?? "n"}, "one", "quorum" or "all", not ${given}`;
 }
+
+/** For a request in a consistent bucket. */
+export function quorumProblem(name: "r" | "w", quorum: QuorumArg | undefined): string | undefined {
+  if (quorum === undefined || quorum === "quorum") return undefined;
+  return `a consistent bucket always asks a majority of the key's owners, so ${name} cannot be ${quorum}`;
+}

@@ -4,13 +4,13 @@ import { isConsistentKind, type KeyKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem } from "../../base/names.js";
 import { quorumArgProblem } from "../../base/quorum-arg.js";
+import { quorumProblem } from "../../base/quorum-arg.js";
 import { cutBehind, restAt, restOf, type ByteBounds } from "../../ordering/span.js";
 import type { Reply } from "../api/api.js";
 import type { Bounds, ItemPage, PageQuery, Segment } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Intake } from "../requests/intake.js";
-import { quorumProblem } from "../requests/write-plan.js";
 import { PageRead, type PageOrder, type PageReadParts } from "./page-read.js";
 
 export interface PageIntakeParts extends PageReadParts {

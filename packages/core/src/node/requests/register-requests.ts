@@ -2,6 +2,7 @@
 import { joined, low32 } from "../../base/bytes.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import { quorumProblem } from "../../base/quorum-arg.js";
 import { compareBallots } from "../../consensus/ballot.js";
 import type { Condition, Versions } from "../../consensus/conditions.js";
 import { PATCH, TOUCH, WRITE } from "../../consensus/functions.js";
@@ -18,7 +19,7 @@ import { agreedExpiry } from "./clock-check.js";
 import type { RegisterParts } from "./collaborators.js";
 import { parsedPatch } from "./patch-check.js";
 import { UpdateTurns } from "./update-turns.js";
-import { quorumProblem, type RegisterPlan } from "./write-plan.js";
+import type { RegisterPlan } from "./write-plan.js";
 
 const NOTHING = new Uint8Array();
 const NO_CONDITION: Condition = { match: undefined, noneMatch: undefined };

@@ -5,7 +5,7 @@ import type { Handled } from "../../base/handled.js";
 import { isRegister, SLASH } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
-import type { QuorumArg } from "../../base/quorum-arg.js";
+import { quorumProblem, type QuorumArg } from "../../base/quorum-arg.js";
 import { isCurrentContext } from "../../versions/context-token.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import { isJsonOrText } from "../../versions/reading/conflict.js";
@@ -119,12 +119,6 @@ function registerProblem(command: PutCommand): string | undefined {
   if (listed > limits.conditionVersionsMax)
     return `the condition lists ${listed} versions, and the limit is ${limits.conditionVersionsMax}`;
   return quorumProblem("w", command.w) ?? quorumProblem("r", command.patch?.r);
-}
-
-/** For a request in a consistent bucket. */
-export function quorumProblem(name: "r" | "w", quorum: QuorumArg | undefined): string | undefined {
-  if (quorum === undefined || quorum === "quorum") return undefined;
-  return `a consistent bucket always asks a majority of the key's owners, so ${name} cannot be ${quorum}`;
 }
 
 function changesOf({
