@@ -86,6 +86,25 @@ test.each(["if-match", "if-none-match"])(
   },
 );
 
+test("no change is made on the condition of a date (I382)", async () => {
+  await ask("PUT", "dated/k");
+  const operations = [{ op: "put", bucket: "seats", key: "dated", value: "1" }];
+  const changes = [
+    ["PUT", "/v1/kv/dated/k", 2],
+    ["POST", "/v1/batch", { operations }],
+    ["POST", "/v1/transactions", { operations }],
+    ["POST", "/v1/conflicts/dated/k/resolve", { context: null, value: "2" }],
+    ["POST", "/v1/buckets/dated/empty", {}],
+  ] as const;
+  const headers = { "if-unmodified-since": "Sat, 29 Oct 1994 19:43:31 GMT" };
+  for (const [method, path, body] of changes) {
+    const answer = await door.ask(method, path, { headers, body: JSON.stringify(body) });
+    expect(answer.json()).toMatchObject({ status: 400, effect: "none", detail: expect.stringContaining("dates") });
+  }
+  expect((await door.ask("DELETE", "/v1/buckets/dated", { headers })).status).toBe(400);
+  expect([(await ask("GET", "dated/k")).json(), (await ask("GET", "seats/dated")).status]).toEqual([{ a: 1 }, 404]);
+});
+
 test("a transaction tells a value's expiry, and can write it back", async () => {
   const transact = (operation: object): Promise<Answer> => {
     const body = JSON.stringify({ operations: [{ bucket: "seats", key: "held", ...operation }] });

@@ -50,8 +50,17 @@ function admit(exchange: Exchange, entry: Entry, isOfKey: boolean, step: (exchan
   const { request, operation } = exchange;
   authorize(exchange, entry);
   refuseChangedPath(request);
+  refuseDate(request);
   if (!isOfKey && operation !== "transaction" && operation !== "batch") refuseConditions(request);
   step(exchange);
+}
+
+/** No change can depend on a date, whatever it changes (I382). */
+function refuseDate({ method, headers }: IncomingMessage): void {
+  if (method === "GET" || method === "HEAD" || headers["if-unmodified-since"] === undefined) return;
+  const advice =
+    "writes are ordered by causality, not by dates: send a Kvorum-Context, or in a consistent bucket If-Match";
+  throw new ProblemError("bad-parameter", `the header if-unmodified-since is not taken: ${advice}`);
 }
 
 /** Only keys have versions. Ignoring a condition would carry out a request that its client did not mean (I382). */

@@ -29,10 +29,6 @@ const PRINTABLE = /^[\x20-\x7e]+$/;
  * effect.
  */
 const REFUSED: readonly (readonly [keyof IncomingHttpHeaders, string])[] = [
-  [
-    "if-unmodified-since",
-    "writes are ordered by causality, not by dates: send a Kvorum-Context, or in a consistent bucket If-Match",
-  ],
   ["content-range", "a value is written whole"],
   ["content-encoding", "a value is kept as it comes, with its Content-Type and nothing else: name the coding there"],
 ];
