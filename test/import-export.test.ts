@@ -45,6 +45,19 @@ it("siblings, expiries, types and settings come back, also from a second import"
   });
 });
 
+it("a line with only some settings is applied, or stops the import before a key is stored", async () => {
+  const dump = (key: string) => lines({ settings: { consistency: "consistent" } }, { key, value: "1" });
+  expect(await run(["import", "handles", "-"], dump("ada"))).toMatchObject({ code: 0 });
+  expect(JSON.parse((await run(["bucket", "handles", "--json"])).out)).toMatchObject({ consistency: "consistent" });
+
+  await run(["put", "filled", "ada", "1"]);
+  expect(await run(["import", "filled", "-"], dump("bob"))).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("only an empty bucket"),
+  });
+  expect((await run(["keys", "filled"])).out).toBe("ada\n");
+});
+
 it("an expired line and one in seconds leave the live value, and a key counts once", async () => {
   await run(["import", "live", "-"], lines({ key: "a", value: "old" }, { key: "b", value: "old" }));
   const input = lines(

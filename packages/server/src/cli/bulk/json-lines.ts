@@ -89,10 +89,13 @@ function decode(value: string, encoding: unknown): Buffer | string {
   return bytes.toString("base64").replace(/=+$/, "") === plain ? bytes : `has a "value" that is not base64`;
 }
 
+/** A line that somebody has written or edited may have only some of them. */
+const SETTINGS = ["consistency", "ordered", "conflicts", "r", "w", "ttl", "merge", "changes"];
+
 /** Undefined if the line is not one of settings. The server checks their values. */
 export function settingsOf(fields: Fields): BucketChange | undefined {
   const { settings } = fields;
-  return isObject(settings) && "conflicts" in settings && Object.keys(fields).length === 1
+  return isObject(settings) && SETTINGS.some((name) => name in settings) && Object.keys(fields).length === 1
     ? (settings as BucketChange)
     : undefined;
 }
