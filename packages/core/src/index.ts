@@ -61,7 +61,7 @@ export { verdictLevels, type Verdict } from "./replication/verdict.js";
 export { assignmentProblem } from "./ring/assignment-check.js";
 export { decodeAssignments } from "./ring/assignment-codec.js";
 export type { CausalContext } from "./versions/context.js";
-export { asCounting, asRestoring, isRestoring } from "./versions/operation.js";
+export { asCounting, asExpiring, asRestoring, isRestoring } from "./versions/operation.js";
 export {
   conflictReasons,
   conflictStory,

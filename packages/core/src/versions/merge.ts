@@ -8,7 +8,7 @@ import type { Operation } from "./operation.js";
 import { mergeSorted, sameItems } from "./order.js";
 import type { PastOperation } from "./past-operation.js";
 import { withoutReplacedDuplicates } from "./retries.js";
-import { compareAge, compareSiblings } from "./sibling.js";
+import { compareSiblings, compareStamps } from "./sibling.js";
 import type { Sibling } from "./sibling.js";
 import { withoutDeletedTouches } from "./touch.js";
 
@@ -78,7 +78,7 @@ function wasReplaced(state: KeyState, { dot }: Sibling): boolean {
 function newest(siblings: readonly Sibling[]): readonly Sibling[] {
   let best: Sibling[] = [];
   for (const sibling of siblings) {
-    const order = best[0] === undefined ? 1 : compareAge(sibling, best[0]);
+    const order = best[0] === undefined ? 1 : compareStamps(sibling, best[0]);
     if (order > 0) best = [sibling];
     else if (order === 0) best.push(sibling);
   }

@@ -13,6 +13,7 @@ export interface Operation {
 /** Upper halves of a `check` that say what kind of write it is. Every release passes a check on as it is. */
 const RESTORING = 0x756e646fn;
 const COUNTING = 0x636e7472n;
+const EXPIRING = 0x65787079n;
 
 function marked<O extends Operation>(operation: O, mark: bigint): O {
   return { ...operation, check: (mark << 32n) | BigInt.asUintN(32, operation.check) };
@@ -37,6 +38,15 @@ export function asCounting<O extends Operation>(operation: O): O {
 
 export function isCounting({ check }: Operation): boolean {
   return check >> 32n === COUNTING;
+}
+
+/** The operation as that of a delete which no client has asked for: the value that it has read was due. */
+export function asExpiring<O extends Operation>(operation: O): O {
+  return marked(operation, EXPIRING);
+}
+
+export function isExpiring(operation: Operation | undefined): boolean {
+  return operation !== undefined && operation.check >> 32n === EXPIRING;
 }
 
 export const OPERATION_ID_BYTES = 16;

@@ -3,7 +3,7 @@ import { compareBytes, equalBytes } from "../base/bytes.js";
 import type { Stamp } from "../base/hlc.js";
 import type { Dot } from "./actor.js";
 import { compareDots } from "./actor.js";
-import { compareOperations } from "./operation.js";
+import { compareOperations, isExpiring } from "./operation.js";
 import type { Operation } from "./operation.js";
 import { compareBooleans, compareNumbers, compareStrings } from "./order.js";
 import { orderVectors } from "./version-vector.js";
@@ -87,8 +87,20 @@ export function valueStamp({ touch, stamp }: Sibling): Stamp {
 }
 
 /** The order of last-write-wins: by the value's stamp, then by the version's own, then by dot. */
-export function compareAge(a: Sibling, b: Sibling): number {
+export function compareStamps(a: Sibling, b: Sibling): number {
   return compareNumbers(valueStamp(a), valueStamp(b)) || compareNumbers(a.stamp, b.stamp) || compareDots(a.dot, b.dot);
+}
+
+/**
+ * The order in which readers take versions: that of their stamps, except that an expiry comes first. A write that it
+ * has not seen may have renewed the value, however long before (I472).
+ */
+export function compareAge(a: Sibling, b: Sibling): number {
+  return compareBooleans(isExpiry(b), isExpiry(a)) || compareStamps(a, b);
+}
+
+function isExpiry({ deleted, operation }: Sibling): boolean {
+  return deleted && isExpiring(operation);
 }
 
 /**

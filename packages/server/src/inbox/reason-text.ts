@@ -50,11 +50,13 @@ function summaryOf({ versions, reason, bases }: ConflictStory): string {
 
 /** Compares two versions. If there are more, their times are shown next to them. */
 function detailOf(versions: readonly Sibling[]): string {
-  const [first, second] = versions;
+  // An expiry is listed first, also if it came later.
+  const [first, second] = versions.toSorted((a, b) => a.stamp - b.stamp);
   if (first === undefined || second === undefined || versions.length > 2) return "";
+  const name = (version: Sibling): string => nameOf(versions, versions.indexOf(version));
   const did = second.deleted ? "deleted it" : "saved";
   const gap = gapText(stampMs(second.stamp) - stampMs(first.stamp));
-  return `${capital(nameOf(versions, 1))} ${did} ${gap} ${nameOf(versions, 0)}, and had not seen its change.`;
+  return `${capital(name(second))} ${did} ${gap} ${name(first)}, and had not seen its change.`;
 }
 
 /** The writer's name. If it is unknown, or several versions have the same writer, the version's letter says who is meant. */

@@ -1,8 +1,11 @@
 /** What a split hides from SDKs in an available table waits in the inbox (I486). */
 import type { BucketCount, Outcome } from "@kvorum/core";
 import { describe, expect, test } from "vitest";
+import { testPrimitives as primitives } from "../../../core/test/primitives.js";
+import { Expirer } from "../../src/doors/dynamodb/items/expirer.js";
 import { applyRule } from "../../src/inbox/bulk.js";
 import { countOpen, showConflict } from "../../src/inbox/inbox.js";
+import { reasonText } from "../../src/inbox/reason-text.js";
 import { resolve } from "../../src/inbox/resolve.js";
 import { undo } from "../../src/inbox/undo.js";
 import { virtualInbox } from "./virtual-inbox.js";
@@ -21,6 +24,34 @@ test("a table's count leaves out an item whose delete has won against a change",
   expect(await tables.call("Scan", { TableName: "carts" })).toMatchObject({ Items: [{ pk: S("stays") }] });
   const counted = cluster.wait<Outcome<readonly BucketCount[]>>((done) => cluster.node("n1").listBuckets(1_000, done));
   expect(counted).toMatchObject({ value: [{ total: 1 }] });
+});
+
+test("an expiry that a renewal has outlived waits in the inbox, and an undo does not let it hide the item", async () => {
+  const { tables, cluster, keys, name } = virtualInbox();
+  const { clock, catalogue } = tables;
+  tables.define("carts", { ttlAttribute: "ends" });
+  for (const member of ["n2", "n3"])
+    new Expirer({ node: cluster.node(member), primitives, clock, catalogue, log: () => {}, timeoutMs: 5_000 }).start();
+  const endingIn = (seconds: number) => ({ pk: S("a"), ends: N(Math.floor(clock.wallMs() / 1000) + seconds) });
+  await tables.call("PutItem", { TableName: "carts", Item: endingIn(10) });
+  for (const other of ["n2", "n3"]) cluster.cut("n1", other);
+  const Item = endingIn(3_600);
+  await tables.call("PutItem", { TableName: "carts", Item });
+  await tables.pass(15_000);
+  for (const other of ["n2", "n3"]) cluster.heal("n1", other);
+  const state = async () => {
+    await tables.pass(5_000);
+    return [(await tables.call("GetItem", at("carts", "a")))["Item"], await tables.wait(countOpen(keys))];
+  };
+  cluster.timeline.run(15_000);
+  expect(await state()).toEqual([Item, 1]);
+
+  const { context, story } = await tables.wait(showConflict(keys, name));
+  expect(reasonText(story).detail).toMatch(/deleted it \d+ seconds after/);
+  const result = { value: JSON.stringify(Item), encoding: "utf8" } as const;
+  const { resolution } = await tables.wait(resolve(keys, name, { context, result, how: "", by: undefined }));
+  await tables.wait(undo(keys, name, resolution.id, undefined));
+  expect(await state()).toEqual([Item, 1]);
 });
 
 test.each([

@@ -376,4 +376,23 @@ describe("I472: expiry", () => {
     await tables.pass(20_000);
     expect(await tables.call("GetItem", at("split", "a"))).toEqual({});
   });
+
+  it("yields to a renewal that it has not seen, in an available table", async () => {
+    tables.define("renewed", { isAvailable: true, ttlAttribute: "ends" });
+    const now = Math.floor(clock.wallMs() / 1000);
+    const keys = ["moved", "removed", "changed"];
+    for (const key of keys) await tables.call("UpdateItem", setting("renewed", key, "ends", N(now + 25)));
+    const items = (node: string): Promise<unknown[]> =>
+      tables.wait(Promise.all(keys.map((key) => tables.begin("GetItem", at("renewed", key), { at: node }))));
+    for (const other of ["n2", "n3"]) cluster.cut("n1", other);
+    await tables.call("UpdateItem", setting("renewed", "moved", "ends", N(now + 3_600)));
+    await tables.call("UpdateItem", { ...at("renewed", "removed"), UpdateExpression: "REMOVE ends" });
+    await tables.call("UpdateItem", setting("renewed", "changed", "note", S("as due as before")));
+    await tables.pass(30_000);
+    expect(await items("n2")).toEqual([{}, {}, {}]);
+    for (const other of ["n2", "n3"]) cluster.heal("n1", other);
+    await tables.pass(20_000);
+    const [moved, removed] = [{ pk: S("moved"), ends: N(now + 3_600) }, { pk: S("removed") }];
+    for (const node of NODES) expect(await items(node)).toEqual([{ Item: moved }, { Item: removed }, {}]);
+  });
 });

@@ -4,6 +4,7 @@
  */
 import {
   asCounting,
+  asExpiring,
   conflictStory,
   EMPTY_STATE,
   equalBytes,
@@ -136,7 +137,7 @@ export async function writeAvailable(
   const changes = value && changesOf(primitives, replaced, value, update, operationId.subarray(0, 8));
   // Attempts may differ in what they have read. Then the coordinator takes the second for another write, and refuses it.
   const tag = node.operationOf(key, put, 1);
-  const operation = hasIncrement(update) ? asCounting(tag) : tag;
+  const operation = action === "expire" ? asExpiring(tag) : hasIncrement(update) ? asCounting(tag) : tag;
   try {
     await heldFor<PutDone>(context, write.table, undefined, (reply) => {
       const options = context.options("write");
