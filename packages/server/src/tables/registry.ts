@@ -47,6 +47,7 @@ const RECEIPTS_MAX = 64;
 /** A register without a table is kept for retries, and then goes. */
 const DROPPED_SECONDS = 600;
 const PAUSE_MS_MAX = 50;
+const FINISH_AGAIN_MS = 1_000;
 /** A lost race for the register, or a cluster that may recover. */
 const PASSING: readonly FailureCode[] = [
   "exists",
@@ -66,6 +67,8 @@ const NOTHING = new Uint8Array();
 export class Registry {
   readonly #options: RegistryOptions;
   readonly #cluster: string;
+  /** The names with a change that this node may have decided, and could not publish. */
+  readonly #unfinished = new Set<string>();
 
   constructor(options: RegistryOptions) {
     this.#options = options;
@@ -80,18 +83,50 @@ export class Registry {
    * Applies `edit` to the newest state of the name, and resolves when all members that are up know the result. `edit`
    * may run several times. It may throw to refuse, or return its argument to change nothing.
    */
-  change(name: string, errand: Errand, edit: (before: Named) => Named): Promise<Entry> {
+  async change(name: string, errand: Errand, edit: (before: Named) => Named): Promise<Entry> {
     const id = errand.id ?? randomUUID();
-    return this.#held(errand, async () => {
+    let mayBeDecided = false;
+    const attempt = async (): Promise<Entry> => {
       const { entry, version } = await this.#read(name);
-      if (entry.receipts.includes(id)) return await this.#publish(entry, entry.table, entry.dropped);
+      if (entry.receipts.includes(id)) {
+        mayBeDecided = true;
+        return await this.#publish(entry, entry.table, entry.dropped);
+      }
       await this.#finish(name, entry);
       const edited = edit(entry);
       if (edited === entry) return entry;
       const next = this.#following(entry, edited, id);
-      await this.#write(name, next, version);
       const [isDefined, isDropped] = [next.table !== entry.table, next.dropped !== entry.dropped];
+      // Two owners of the name can decide on the smaller side of a split, where nothing can be published.
+      if (isDefined) await asked((reply) => this.#options.node.tableBuckets.learn(reply));
+      await this.#write(name, next, version).catch((error: unknown) => {
+        mayBeDecided ||= error instanceof NodeFailure && error.problem.effect === "unknown";
+        throw error;
+      });
+      mayBeDecided = true;
       return await this.#publish(next, isDefined ? next.table : undefined, isDropped ? next.dropped : undefined);
+    };
+    try {
+      return await this.#held(errand, attempt);
+    } catch (error) {
+      if (!mayBeDecided || !(error instanceof NodeFailure)) throw error;
+      this.#finishSoon(name);
+      // The failure may say that nothing was changed, which is true only of its own step.
+      const cause = error.problem.code === "quorum-not-met" ? "too few members have answered" : error.message;
+      const detail = `the change of the table ${name} may be decided, and then takes effect as soon as it can: ${cause}`;
+      throw new NodeFailure({ ...error.problem, detail, effect: "unknown" });
+    }
+  }
+
+  /** Otherwise a change that has failed would take effect with the next one of its name, perhaps months later. */
+  #finishSoon(name: string): void {
+    if (this.#unfinished.has(name)) return;
+    this.#unfinished.add(name);
+    this.#options.clock.after(FINISH_AGAIN_MS, () => {
+      this.#unfinished.delete(name);
+      this.#read(name)
+        .then(({ entry }) => this.#finish(name, entry))
+        .catch((error: unknown) => isPassing(error) && this.#finishSoon(name));
     });
   }
 
@@ -172,12 +207,15 @@ export class Registry {
       try {
         return await attempt();
       } catch (error) {
-        const isPassing = error instanceof NodeFailure && PASSING.includes(error.problem.code);
-        if (!isPassing || clock.monotonicMs() >= deadlineAtMs) throw error;
+        if (!isPassing(error) || clock.monotonicMs() >= deadlineAtMs) throw error;
         await new Promise<void>((resolve) => clock.after(randomInt(PAUSE_MS_MAX), resolve));
       }
     }
   }
+}
+
+function isPassing(error: unknown): boolean {
+  return error instanceof NodeFailure && PASSING.includes(error.problem.code);
 }
 
 function revisionOf({ table, dropped }: Entry): number {

@@ -1,6 +1,6 @@
 /** Changes of tables in virtual time: with members that die or hang, and very many of them. */
 import { randomUUID } from "node:crypto";
-import { HASH_MAX, limits, ok } from "@kvorum/core";
+import { HASH_MAX, limits, ok, SYSTEM_BUCKET } from "@kvorum/core";
 import { describe, expect, test } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
@@ -73,6 +73,49 @@ test("I446: what a member has decided but not published, the next change of the 
   const { table: next } = await second.change("orders", creating("orders"));
   expect(next?.id).not.toBe(table?.id);
   expect(first.catalogue.allNamed("orders")).toEqual([next]);
+});
+
+describe("I446: a change that fails in a split", () => {
+  /** The table `orders` on five members. `split` cuts off two owners of its name, at one of which `door` is. */
+  async function ofFive() {
+    const world = new VirtualTables(5);
+    const { cluster } = world;
+    const n1 = cluster.node("n1");
+    const few = n1.place(n1.keyOf(SYSTEM_BUCKET, "table/orders", "consistent").id).preferenceList.slice(0, 2);
+    const many = [...cluster.members.keys()].filter((name) => !few.includes(name));
+    const [door, other] = [doorOf(world, few[0] as string), doorOf(world, many[0] as string)];
+    await door.change("orders", creating("orders"));
+    const links = (how: "cut" | "heal") => () => few.forEach((a) => many.forEach((b) => cluster[how](a, b)));
+    const { tableBuckets } = cluster.node(few[0] as string);
+    return { world, door, other, tableBuckets, split: links("cut"), heal: links("heal") };
+  }
+
+  test("has no effect later, if it says that nothing was changed", async () => {
+    const { world, door, other, split, heal } = await ofFive();
+    split();
+    const refused = { problem: { effect: "none", detail: expect.stringContaining("nothing was changed") } };
+    await expect(door.change("orders", dropping)).rejects.toMatchObject(refused);
+    heal();
+    await world.pass(5_000);
+    await other.change("orders", ({ table }) => ({ table, tags: [["team", "shop"]] }));
+    expect(other.catalogue.find("orders")).toBeDefined();
+  });
+
+  test("says so if it may be decided, and then does not wait for the next change of the name", async () => {
+    const { world, door, other, tableBuckets, split, heal } = await ofFive();
+    const drop = tableBuckets.drop.bind(tableBuckets);
+    tableBuckets.drop = (...all) => {
+      tableBuckets.drop = drop;
+      split();
+      drop(...all);
+    };
+    const open = { problem: { effect: "unknown", detail: expect.not.stringContaining("nothing was changed") } };
+    await expect(door.change("orders", dropping)).rejects.toMatchObject(open);
+    await world.pass(10_000);
+    heal();
+    await world.pass(10_000);
+    expect(other.catalogue.all()).toEqual([]);
+  });
 });
 
 test("I446: a definition that is published late neither undoes a change nor brings a table back", async () => {

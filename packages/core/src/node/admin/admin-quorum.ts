@@ -4,7 +4,7 @@
  * Afterwards it does so again, until a majority has the new fact on disk, and the members that are up apply it.
  */
 import { Writer } from "../../base/bytes.js";
-import { fail, type Effect, type Outcome } from "../../base/failure.js";
+import { fail, ok, type Effect, type Outcome } from "../../base/failure.js";
 import { NO_STAMP, stampAt, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { encodeGossip } from "../../gossip/codec.js";
@@ -104,6 +104,15 @@ export class AdminQuorum {
         );
       });
     });
+  }
+
+  /** The first half of a change: answers when this member knows each change that was acknowledged. */
+  hearMajority(reply: Reply<true>): void {
+    this.#wait(
+      () => true,
+      () => false,
+      (tally) => reply(tally.received >= tally.needed ? ok(true) : notMet(tally, "none")),
+    );
   }
 
   /** Tells whether every member has all facts of this one on disk. */

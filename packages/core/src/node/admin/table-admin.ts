@@ -1,5 +1,5 @@
 /** Creates, changes and deletes the buckets of tables, each time on a majority of the members (decision 75). */
-import { fail, ok, type Outcome } from "../../base/failure.js";
+import { fail, type Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
 import type { Reply } from "../api/api.js";
 import type { DefinitionWatcher, TableBucket, TableBuckets } from "../api/table-buckets.js";
@@ -34,7 +34,7 @@ export class TableAdmin implements TableBuckets {
   learn(reply: Reply<unknown>): void {
     const { intake, quorum } = this.#options;
     const answer = intake.enter(reply);
-    if (answer !== undefined) quorum.change<true>((done) => done(ok(true)), answer);
+    if (answer !== undefined) quorum.hearMajority(answer);
   }
 
   revisionAfter(last: number): number {
