@@ -1,8 +1,18 @@
 /** Makes a bucket consistent when a client first uses it as such, and says why if it cannot be. */
 import { consistentCommand } from "@kvorum/core/client";
 import { KvorumError, TimeoutError } from "../errors.js";
+import { isPassing } from "../passing.js";
 import type { Transport } from "../transports/transport.js";
 import type { Deadline } from "../waits/deadline.js";
+
+/** A call asks again after a shared question only if it has this much more time than the call that asked. */
+const MORE_TIME_MS = 100;
+
+/** A question that is under way, and when the time of the call that has asked it ends. */
+interface Asking {
+  readonly answered: Promise<void>;
+  readonly endMs: number;
+}
 
 /** One for each client. The members refuse registers in other buckets, so no guarantee depends on what it remembers. */
 export class ConsistentKinds {
@@ -10,7 +20,7 @@ export class ConsistentKinds {
   /** The buckets that are taken to be consistent, each with whether the token may read its settings. */
   readonly #known = new Map<string, boolean>();
   /** Calls that begin together share one question. */
-  readonly #asking = new Map<string, Promise<void>>();
+  readonly #asking = new Map<string, Asking>();
 
   constructor(transport: Transport) {
     this.#transport = transport;
@@ -36,10 +46,16 @@ export class ConsistentKinds {
     if (this.#known.has(bucket)) return;
     let asking = this.#asking.get(bucket);
     if (asking === undefined) {
-      asking = this.#create(bucket, isOrdered, deadline.shared()).finally(() => this.#asking.delete(bucket));
+      const answered = this.#create(bucket, isOrdered, deadline.shared()).finally(() => this.#asking.delete(bucket));
+      asking = { answered, endMs: deadline.endMs };
       this.#asking.set(bucket, asking);
     }
-    await deadline.within("read", asking).catch((error: unknown) => {
+    const { answered, endMs } = asking;
+    await deadline.within("read", answered).catch((error: unknown) => {
+      if (!(error instanceof KvorumError) || error === deadline.ends.signal?.reason) throw error;
+      // The short timeout of one call must not end the others.
+      if (isPassing(error) && deadline.endMs - Math.max(endMs, performance.now()) > MORE_TIME_MS)
+        return this.ensure(bucket, isOrdered, deadline);
       if (!(error instanceof TimeoutError)) throw error;
       const message = `no member said within ${deadline.timeoutMs} ms that the bucket is consistent; creating it needs a majority of the members`;
       throw new TimeoutError(message, deadline.timeoutMs);

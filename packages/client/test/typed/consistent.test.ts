@@ -1,6 +1,9 @@
 /** `consistentBucket` on a real node in memory: conditions, the kind of the bucket, and expiry. */
 import { describe, expect, expectTypeOf, test } from "vitest";
-import { ConditionFailedError, json, resolvers, text, type Versioned } from "@kvorum/client";
+import { ConditionFailedError, json, resolvers, text, TimeoutError, type Versioned } from "@kvorum/client";
+import { ConsistentKinds } from "../../src/consistent/kinds.js";
+import type { Transport } from "../../src/transports/transport.js";
+import { Deadline } from "../../src/waits/deadline.js";
 import { collect, fake, rejection } from "./support.js";
 
 const codec = text();
@@ -64,6 +67,24 @@ describe("the kind of a bucket (I383)", () => {
     await kv.deleteBucket("names");
     await names.put("ada", "1");
     expect(await kv.configuration("names")).toMatchObject({ consistency: "consistent" });
+  });
+
+  test("is asked for again by a call that has more time than the one whose question it shared", async () => {
+    let questions = 0;
+    const bucketConfig = async (): Promise<object> => {
+      if (questions++ === 0) throw new TimeoutError("read", 60_000);
+      return { consistency: "consistent" };
+    };
+    const kinds = new ConsistentKinds({ bucketConfig } as unknown as Transport);
+    const closed = new AbortController().signal;
+    const calls = [60_000, 120_000, 120_000].map((ms) => kinds.ensure("names", false, new Deadline(ms, { closed })));
+    const outcomes = await Promise.allSettled(calls);
+    expect(outcomes).toMatchObject([
+      { reason: { timeoutMs: 60_000 } },
+      { status: "fulfilled" },
+      { status: "fulfilled" },
+    ]);
+    expect(questions).toBe(2);
   });
 
   test("keeps `bucket` away from registers, and `consistentBucket` from other keys", async () => {
