@@ -12,7 +12,7 @@ import { expiryOf } from "../commands.js";
 import type { ConsistentCollection } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import { heldFrom, type Expiry, type Registers } from "../consistent/registers.js";
-import { KvorumError, ValidationError } from "../errors.js";
+import { KvorumError, ValidationError, type Wait } from "../errors.js";
 import { itemKeyOf, itemOf, nameOf as nameOfKey, shownKey, type Key } from "../key.js";
 import type { Deadline } from "../waits/deadline.js";
 import type { Transaction, TransactionPutOptions } from "./transaction.js";
@@ -71,6 +71,7 @@ export class Run implements Transaction {
   #reading: Promise<void> = Promise.resolve();
   /** The calls of `get` that have not settled. */
   readonly #getting = new Set<Promise<unknown>>();
+  #isFetching = false;
   #hasReturned = false;
   #hasEnded = false;
   #isUsedLate = false;
@@ -132,6 +133,11 @@ export class Run implements Transaction {
     const { names } = this.#name(place, key);
     this.#writes.set(nameOf(names), Promise.resolve({ op: "delete", ...names }));
     this.#given.set(nameOf(names), undefined);
+  }
+
+  /** A function that waits for the cluster is not to blame for a timeout. */
+  get waitsFor(): Wait {
+    return this.#isFetching ? "read" : "change";
   }
 
   get namesRead(): string[] {
@@ -223,7 +229,9 @@ export class Run implements Transaction {
     // The answer shows a later moment, at which these may have changed.
     this.#spare.clear();
     const gets = wanted.map((names): Operation => ({ op: "get", ...names }));
-    const { failed, results } = await this.#options.send([...gets, ...[...this.#reads.values()].map(checkOf)]);
+    const sent = this.#options.send([...gets, ...[...this.#reads.values()].map(checkOf)]);
+    this.#isFetching = true;
+    const { failed, results } = await sent.finally(() => (this.#isFetching = false));
     this.isOutdated ||= failed.length > 0;
     if (this.isOutdated)
       throw new KvorumError("transaction-conflict", "a key has changed since it was read, so the function runs again");

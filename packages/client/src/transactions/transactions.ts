@@ -100,7 +100,7 @@ export class Transactions {
   ): Promise<{ result: R } | undefined> {
     let result: R;
     try {
-      result = await deadline.within("change", (async () => work(run))());
+      result = await deadline.within(() => run.waitsFor, (async () => work(run))());
       await run.finish();
     } catch (error) {
       if (run.isOutdated) return undefined;

@@ -25,11 +25,14 @@ export class Deadline {
     return leftMs;
   }
 
-  /** Returns the result of `work`, or rejects if the call ends first; the result of `work` is then ignored. */
-  within<T>(wait: Wait, work: PromiseLike<T>, details?: KvorumErrorDetails): Promise<T> {
+  /** Returns the result of `work`, or rejects if the call ends first; the result of `work` is then ignored. `wait` is a function if it changes meanwhile. */
+  within<T>(wait: Wait | (() => Wait), work: PromiseLike<T>, details?: KvorumErrorDetails): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       let forget = (): void => {};
-      const timer = setTimeout(() => end(this.over(wait, details)), Math.max(0, this.endMs - performance.now()));
+      const timer = setTimeout(
+        () => end(this.over(typeof wait === "function" ? wait() : wait, details)),
+        Math.max(0, this.endMs - performance.now()),
+      );
       const settle = (): void => {
         clearTimeout(timer);
         forget();

@@ -405,3 +405,14 @@ test("a write of the run that another codec cannot read is not called a version"
   });
   await expect(mixed).rejects.toThrow("accounts/a: the value, stored as text/plain");
 });
+
+test("a timeout blames the function only if it was not waiting for a read", async () => {
+  const { kv, accounts } = await bank();
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  kv.injectFailure({ operation: "get", how: "timeout", after: 120_000 });
+  const works = [(tx: Transaction) => tx.get(accounts, "a"), () => new Promise(() => {})];
+  const ended = Promise.allSettled(works.map((work) => kv.transaction<unknown>(work, { timeout: 20_000 })));
+  await vi.advanceTimersByTimeAsync(20_000);
+  expect(await ended).toMatchObject([{ reason: { waitedFor: "read" } }, { reason: { waitedFor: "change" } }]);
+});
