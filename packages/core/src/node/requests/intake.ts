@@ -36,6 +36,9 @@ export interface IntakeOptions {
 }
 
 const PAGE_RETRY_MS = 1_000;
+const PAGE_TOO_LATE = fail("overloaded", "other lists took all of this one's time; try again", "none", {
+  retryAfterMs: PAGE_RETRY_MS,
+});
 const TOO_MANY_BYTES = fail(
   "overloaded",
   "this node works on too many bytes of writes; try again shortly, or ask another node",
@@ -169,17 +172,21 @@ export class Intake {
         // In a turn of its own, so that reads and writes come between two pages.
         if (this.#waitingPages.length > 0) clock.after(0, () => this.#nextPage());
       };
-      this.#waitingPages.push(() => {
+      let cancel: (() => void) | undefined;
+      const run = (): void => {
+        cancel?.();
         const nowMs = clock.monotonicMs();
         if (nowMs < untilMs) begin(untilMs - nowMs, end);
-        else
-          end(
-            fail("overloaded", "other lists took all of this one's time; try again", "none", {
-              retryAfterMs: PAGE_RETRY_MS,
-            }),
-          );
-      });
+        else end(PAGE_TOO_LATE);
+      };
+      this.#waitingPages.push(run);
       this.#nextPage();
+      if (!this.#waitingPages.includes(run)) return;
+      // The pages before it may have much more time than this one.
+      cancel = clock.after(leftMs, () => {
+        this.#waitingPages.splice(this.#waitingPages.indexOf(run), 1);
+        answer(PAGE_TOO_LATE);
+      });
     });
   }
 

@@ -95,6 +95,21 @@ describe("lists that many clients ask for at once", () => {
     expect(codes.filter((code) => code === "ok")).toHaveLength(most);
     expect(cluster.node("n1").requestsInFlight).toBe(0);
   });
+
+  it("end at their own timeout, also while lists with more time keep them waiting", () => {
+    const cluster = TestCluster.of(3);
+    cluster.put("n1", "k", "v", { w: "all" });
+    for (const name of ["n2", "n3"]) cluster.member(name).alive = false;
+    const node = cluster.node("n1");
+    const query = { bucket: "b", prefix: "", limit: 10 };
+    for (let i = 0; i < limits.pagesAtOnceMax; i++) node.listKeys(query, 60_000, () => {});
+    const heard: Outcome<unknown>[] = [];
+    node.listKeys(query, 100, (outcome) => heard.push(outcome));
+    cluster.timeline.run(101);
+    expect(heard).toMatchObject([{ failure: { code: "overloaded" } }]);
+    cluster.timeline.run(60_000);
+    expect([heard.length, node.requestsInFlight]).toEqual([1, 0]);
+  });
 });
 
 describe("after their answer, reads that wait for further replies for read repair", () => {
