@@ -39,8 +39,8 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
   };
   return {
     closed,
-    async get(name) {
-      const reply = expect(await send({ method: "GET", path: keyPath(bucket, name) }), 200, 404);
+    async get(name, signal) {
+      const reply = expect(await unlessAborted(send({ method: "GET", path: keyPath(bucket, name) }), signal), 200, 404);
       return reply.status === 404 ? undefined : { holder: reply.body.toString(), version: versionOf(reply) };
     },
     async put(name, holder, { ifVersion, ttl, timeout }) {
@@ -63,6 +63,17 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
     isPassing: (error) =>
       error instanceof ConnectionError || (error instanceof CliError && [429, 503].includes(error.problem.status ?? 0)),
   };
+}
+
+/** Ends the wait for `work`, and ignores its result. Only for requests that cannot take the lock. */
+export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return work;
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal.reason);
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort);
+    void work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+  });
 }
 
 async function makeConsistent(api: KvorumApi, bucket: string): Promise<void> {

@@ -143,3 +143,16 @@ test("says that a program is not found, and releases the lock", async () => {
   const folder = await new CliProcess(["lock", "job", "--url", fake.url, "--", import.meta.dirname]).done;
   expect([folder.exit, fake.seen.at(-1)?.method]).toEqual([126, "DELETE"]);
 });
+
+test.each(["/v1/cluster", "/v1/buckets/_locks", "/v1/kv/_locks/job"])(
+  "a signal ends the wait for a node that does not answer %s",
+  async (path) => {
+    const [fake] = await members();
+    fake.fault = ({ url }) => url === path;
+    const waiter = new CliProcess(["lock", "job", "--url", fake.url]);
+    await until(() => fake.seen.some(({ url }) => url === path));
+    waiter.signals.send();
+    const { exit, err } = await waiter.done;
+    expect([exit, err]).toEqual([1, "kvorum lock: stopped while waiting for the lock\n"]);
+  },
+);

@@ -8,7 +8,7 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, duration, type Cli, type ClientOptions } from "../cli.js";
 import { CliError, failedError, messageOf, type ExitCode } from "../exit.js";
-import { httpLockKeys } from "../http-lock-keys.js";
+import { httpLockKeys, unlessAborted } from "../http-lock-keys.js";
 import { printable } from "../output.js";
 import { ProcessTree } from "../process-tree.js";
 import { StopRequest } from "../stop-request.js";
@@ -43,8 +43,7 @@ export function addLockCommand(program: Command, cli: Cli): void {
         const stop = new StopRequest(cli.io);
         const ended = new AbortController();
         try {
-          await cli.keepToCluster(api);
-          const lock = await take(api, name, options, stop, ended.signal);
+          const lock = await take(cli, api, name, options, stop, ended.signal);
           return await hold(cli, lock, command, options, stop);
         } finally {
           ended.abort();
@@ -61,6 +60,7 @@ function seconds(text: string): number {
 }
 
 async function take(
+  cli: Cli,
   api: KvorumApi,
   name: string,
   options: LockOptions,
@@ -71,7 +71,8 @@ async function take(
   void stop.requested.then(() =>
     stopped.abort(failedError("interrupted", "Interrupted", "stopped while waiting for the lock")),
   );
-  const keys = await httpLockKeys(api, options.bucket, ended);
+  await unlessAborted(cli.keepToCluster(api), stopped.signal);
+  const keys = await unlessAborted(httpLockKeys(api, options.bucket, ended), stopped.signal);
   const timeout = options.try === true ? 0 : options.wait;
   return waitForLock(keys, name, { ttl: options.ttl, timeout, signal: stopped.signal }).catch((error: unknown) => {
     if (error instanceof CliError && error.problem.status === 403) {
