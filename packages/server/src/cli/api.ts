@@ -23,11 +23,18 @@ import type {
 import { problemError } from "./exit.js";
 import { readAll } from "./io.js";
 import type { HttpClient } from "./http/http-client.js";
-import type { HttpReply, LazyBody } from "./http/messages.js";
+import type { HttpReply, HttpRequest, LazyBody } from "./http/messages.js";
 import { downloadSnapshot } from "./snapshot-download.js";
 import { envelopeType, isEnvelope, envelopeOf, type Envelope, type Entry } from "./http/envelope.js";
 import { bucketSegment, keyPath, namesPath, itemOf, query, type Parameters } from "./http/paths.js";
-import { readQuery, writeQuery, writeHeaders, type ReadOptions, type WriteOptions } from "./http/request-options.js";
+import {
+  readQuery,
+  silenceAfter,
+  writeQuery,
+  writeHeaders,
+  type ReadOptions,
+  type WriteOptions,
+} from "./http/request-options.js";
 import { contextHeader, storedOf, expect, problemOf, jsonOf, type Stored } from "./http/replies.js";
 
 /** What a transaction answers for one operation. */
@@ -47,7 +54,7 @@ export class KvorumApi {
   /** The plain GET: 200 with the value, or 300 with the envelope of all siblings. Any other status throws. */
   async get(bucket: string, key: Key, options: ReadOptions = {}): Promise<HttpReply> {
     const path = keyPath(bucket, key, "", readQuery(options));
-    return expect(await this.http.send({ method: "GET", path }), 200, 300);
+    return expect(await this.#timed({ method: "GET", path }, options), 200, 300);
   }
 
   /** All siblings of the key; none if the key has no value. */
@@ -57,7 +64,7 @@ export class KvorumApi {
     options: ReadOptions = {},
   ): Promise<{ readonly envelope: Envelope; readonly reply: HttpReply }> {
     const path = keyPath(bucket, key, "", readQuery(options));
-    const reply = await this.http.send({ method: "GET", path, headers: { accept: envelopeType } });
+    const reply = await this.#timed({ method: "GET", path, headers: { accept: envelopeType } }, options);
     if (reply.status === 404 && !isEnvelope(reply)) throw problemError(problemOf(reply), 404);
     return { envelope: envelopeOf(expect(reply, 200, 300, 404)), reply };
   }
@@ -75,8 +82,9 @@ export class KvorumApi {
   }
 
   /** Whether a quorum sees a value. True if it can't be asked. */
-  async exists(bucket: string, key: Key): Promise<boolean> {
-    return (await this.http.send({ method: "HEAD", path: keyPath(bucket, key) })).status !== 404;
+  async exists(bucket: string, key: Key, timeoutMs?: number): Promise<boolean> {
+    const path = keyPath(bucket, key, "", { timeout: timeoutMs });
+    return (await this.#timed({ method: "HEAD", path }, { timeoutMs })).status !== 404;
   }
 
   async put(bucket: string, key: Key, body: Uint8Array | LazyBody, options: WriteOptions = {}): Promise<Stored> {
@@ -84,20 +92,20 @@ export class KvorumApi {
     const headers = { "content-type": contentType, ...writeHeaders(options, this.writer) };
     const path = keyPath(bucket, key, "", writeQuery(options));
     const offer = options.offer ?? false;
-    return storedOf(expect(await this.http.send({ method: "PUT", path, headers, body, offer }), 204));
+    return storedOf(expect(await this.#timed({ method: "PUT", path, headers, body, offer }, options), 204));
   }
 
   /** Returns the new value, too. */
   async patch(bucket: string, key: Key, body: Uint8Array, options: WriteOptions): Promise<Stored & { value: Buffer }> {
     const headers = { "content-type": options.contentType ?? "", ...writeHeaders(options, this.writer) };
     const path = keyPath(bucket, key, "", writeQuery(options));
-    const reply = expect(await this.http.send({ method: "PATCH", path, headers, body }), 200);
+    const reply = expect(await this.#timed({ method: "PATCH", path, headers, body }, options), 200);
     return { ...storedOf(reply), value: reply.body };
   }
 
   async delete(bucket: string, key: Key, options: WriteOptions = {}): Promise<Stored> {
     const path = keyPath(bucket, key, "", writeQuery(options));
-    const reply = await this.http.send({ method: "DELETE", path, headers: writeHeaders(options, this.writer) });
+    const reply = await this.#timed({ method: "DELETE", path, headers: writeHeaders(options, this.writer) }, options);
     return storedOf(expect(reply, 204));
   }
 
@@ -111,7 +119,7 @@ export class KvorumApi {
       ...writeHeaders({ idempotencyKey: options.idempotencyKey }, this.writer),
     };
     const path = `/v1/transactions${query({ timeout: options.timeoutMs })}`;
-    const reply = await this.http.send({ method: "POST", path, headers, body });
+    const reply = await this.#timed({ method: "POST", path, headers, body }, options);
     return jsonOf(expect(reply, 200)) as { results: TransactionResult[] };
   }
 
@@ -270,5 +278,10 @@ export class KvorumApi {
     const headers = { "content-type": "application/json", ...writeHeaders({}, this.writer) };
     const body = Buffer.from(JSON.stringify(document));
     return jsonOf(expect(await this.http.send({ method, path, headers, body, patienceMs }), status)) as T;
+  }
+
+  /** Sends a request whose path may name a timeout. A node that hangs cannot keep that, so it is kept here too. */
+  #timed(request: HttpRequest, { timeoutMs }: { readonly timeoutMs?: number | undefined }): Promise<HttpReply> {
+    return this.http.send(timeoutMs === undefined ? request : { ...request, silenceMs: silenceAfter(timeoutMs) });
   }
 }

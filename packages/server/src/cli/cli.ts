@@ -14,6 +14,7 @@ import { KvorumApi } from "./api.js";
 import { exitCodes, type ExitCode } from "./exit.js";
 import { ConnectionError } from "./http/connection-error.js";
 import { HttpClient } from "./http/http-client.js";
+import { silenceAfter } from "./http/request-options.js";
 import { widthOf, write, type Io } from "./io.js";
 import { clusterOf, memberUrls, type KnownCluster } from "./known-members.js";
 import { coloursFor, printable, type Colours } from "./output.js";
@@ -116,7 +117,9 @@ export class Cli {
 
   /** The API of the node that the options name. The caller closes its client. */
   apiOf(options: ClientOptions, connections: number): KvorumApi {
-    const silenceMs = SILENCE_MS + (options.timeout ?? 0);
+    const { timeout } = options;
+    // Some requests of a command, such as that for a table's name, take no timeout and get the node's.
+    const silenceMs = timeout === undefined ? SILENCE_MS : silenceAfter(Math.max(timeout, limits.requestTimeoutMs));
     const credentials = this.credentials(options);
     // With --url the user asks this very node.
     const findOther =

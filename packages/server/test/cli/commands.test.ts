@@ -97,6 +97,22 @@ describe("put, get, delete", () => {
     expect(fake.seen[1]?.url).toBe("/v1/kv/b/k?r=one&local=true");
   });
 
+  test("--timeout also holds for a node that hangs, and for the read before a delete", async () => {
+    fake.fault = () => true;
+    const commands = [
+      ["get", "b", "k"],
+      ["get", "b", "k", "--json"],
+      ["put", "b", "k", "v"],
+      ["patch", "b", "k", "{}"],
+      ["delete", "b", "k"],
+      ["delete", "b", "k", "--json"],
+      ["transaction", "[]"],
+    ];
+    for (const { exit, err } of await Promise.all(commands.map((args) => kvorum([...args, "--timeout", "100ms"]))))
+      expect([exit, err]).toEqual([1, expect.stringContaining("silent for 2.1 seconds")]);
+    expect(fake.seen.filter(({ url }) => !url.endsWith("timeout=100"))).toEqual([]);
+  });
+
   test.each(["..", ".", "a/b", "a b", "ü", "%2e%2e", "?x#y;z+", "__proto__", "\n"])(
     "the key %j is sent unchanged",
     async (key) => {

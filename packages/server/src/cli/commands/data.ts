@@ -154,7 +154,8 @@ export function addDataCommands(program: Command, cli: Cli): void {
     onKey(bucket, key, options, async (api) => {
       // Only to say it: the answer to a DELETE does not tell.
       const { json = false, sort, context, ifVersion } = options;
-      const isThere = json || (context ?? ifVersion) !== undefined || (await api.exists(bucket, { key, sort }));
+      const isThere =
+        json || (context ?? ifVersion) !== undefined || (await api.exists(bucket, { key, sort }, options.timeout));
       const stored = await written(options, ifVersion !== undefined, (each) =>
         api.delete(bucket, { key, sort }, { ...each, context }),
       );

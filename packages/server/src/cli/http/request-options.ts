@@ -44,6 +44,14 @@ export interface WriteOptions extends QuorumOptions {
   readonly offer?: boolean;
 }
 
+/** A node that is up answers when a request's time is over. This much is added for the network and for a busy machine. */
+const ANSWER_MARGIN_MS = 2_000;
+
+/** For how long a node may be silent after a request with this timeout. */
+export function silenceAfter(timeoutMs: number): number {
+  return timeoutMs + ANSWER_MARGIN_MS;
+}
+
 export function readQuery({ r, strict, timeoutMs, local, merge }: ReadOptions): Parameters {
   const asked = { local: local || undefined, siblings: merge === true ? "merge" : undefined };
   return { r, sloppy: strict === true ? false : undefined, timeout: timeoutMs, ...asked };
