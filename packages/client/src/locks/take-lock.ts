@@ -16,7 +16,7 @@ export interface LockOptions {
 }
 
 export interface LockWaitOptions extends LockOptions {
-  /** Milliseconds to wait while another holder has the lock; by default without end. */
+  /** Milliseconds to wait while another holder has the lock; by default without end. A try that has begun may outlast it. */
   readonly timeout?: number | undefined;
 }
 
