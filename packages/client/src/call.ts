@@ -225,7 +225,10 @@ export class Call<T> implements Waiter {
     }
     if (this.#isUnauthorized)
       return new KvorumError("unauthorized", refusalTexts.unauthorized, { effect: this.#effect() });
-    return new UnreachableError(`no member took the request${reasons}`, { effect: this.#effect() });
+    const effect = this.#effect();
+    return new UnreachableError(`no member ${effect === "none" ? "took" : "answered"} the request${reasons}`, {
+      effect,
+    });
   }
 
   #overloaded(): OverloadedError {
