@@ -3,7 +3,9 @@
  * only when it is sent, so calls at the end of a long batch do not time out while they wait.
  */
 import { sharedLimits } from "@kvorum/core/client";
+import { KvorumError } from "../errors.js";
 import type { Key } from "../key.js";
+import { isPassing } from "../passing.js";
 import type { ReadResult } from "../read-result.js";
 import type { GetOptions, PutGroup, PutOptions, WriteResult } from "../request-options.js";
 import { ByteWindow } from "../waits/byte-window.js";
@@ -12,6 +14,8 @@ import type { Transport } from "./transport.js";
 
 /** Number of parallel reads until the first answer tells how large the values are. Each may have 16 MiB. */
 const FIRST_READS = 2;
+/** During an outage no answer comes, and reads in pairs would each use up a timeout. So each failure lets this many times as many begin. */
+const OUTAGE_GROWTH = 4;
 /** Values differ in size, so each read reserves this many times the mean size. */
 const READ_MARGIN = 2;
 
@@ -20,6 +24,7 @@ export class PacedTransport extends TransportAround {
   /** Number of answered reads. */
   #reads = 0;
   #readBytes = 0;
+  #firstReads = FIRST_READS;
 
   constructor(
     inner: Transport,
@@ -32,10 +37,16 @@ export class PacedTransport extends TransportAround {
 
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     return this.#paced(this.#expected, async () => {
-      const read = await this.inner.get(bucket, key, options);
-      this.#reads++;
-      this.#readBytes += read.body.length;
-      return read;
+      try {
+        const read = await this.inner.get(bucket, key, options);
+        this.#reads++;
+        this.#readBytes += read.body.length;
+        return read;
+      } catch (error) {
+        if (error instanceof KvorumError && isPassing(error))
+          this.#firstReads = Math.min(sharedLimits.clientBatchInFlightMax, this.#firstReads * OUTAGE_GROWTH);
+        throw error;
+      }
     });
   }
 
@@ -48,7 +59,7 @@ export class PacedTransport extends TransportAround {
 
   readonly #expected = (): number => {
     const { bytesMax } = this.#window;
-    if (this.#reads === 0) return bytesMax / FIRST_READS;
+    if (this.#reads === 0) return bytesMax / this.#firstReads;
     return Math.min(bytesMax, (READ_MARGIN * this.#readBytes) / this.#reads);
   };
 

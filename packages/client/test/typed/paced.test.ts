@@ -1,13 +1,15 @@
 /** A call for many keys limits the bytes that are sent at once, so that other calls do not wait behind megabytes. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { bytes, resolvers } from "@kvorum/client";
+import { bytes, resolvers, UnreachableError } from "@kvorum/client";
 import { Kvorum } from "@kvorum/client/internal";
 import { limits } from "@kvorum/core";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { TransportAround } from "../../src/transports/around.js";
 import type { ReadResult } from "../../src/read-result.js";
 import type { GetOptions, PutOptions, WriteResult } from "../../src/request-options.js";
+import { PacedTransport } from "../../src/transports/paced.js";
+import type { Transport } from "../../src/transports/transport.js";
 import { ByteWindow } from "../../src/waits/byte-window.js";
 
 /** Counts the calls and bytes that are in flight at the same time. */
@@ -57,6 +59,21 @@ test.each([
   expect(counting.mostBytes).toBeLessThanOrEqual(limits.clientBatchBytesMax);
   // Small values must still be sent many at a time.
   if (size < 100) expect(counting.mostCalls).toBeGreaterThan(100);
+});
+
+test("during an outage, 1,000 reads of one call use up a few timeouts, and not one for each pair", async () => {
+  const waiting: (() => void)[] = [];
+  const get = () => new Promise((_, reject) => waiting.push(() => reject(new UnreachableError("all are down"))));
+  const paced = new PacedTransport({ get } as unknown as Transport);
+  const reads = Promise.allSettled(Array.from({ length: 1_000 }, (_, at) => paced.get("b", `k${at}`, {})));
+  const rounds: number[] = [];
+  while (waiting.length > 0) {
+    rounds.push(waiting.length);
+    for (const timeOut of waiting.splice(0)) timeOut();
+    await sleep(0);
+  }
+  expect(await reads).toHaveLength(1_000);
+  expect(rounds).toEqual([2, 32, 256, 256, 256, 198]);
 });
 
 test("a value larger than the limit is sent alone, and later values wait for it", async () => {
