@@ -4,6 +4,7 @@
  */
 import type { Reader, Writer } from "../base/bytes.js";
 import type { Failure } from "../base/failure.js";
+import type { Stamp } from "../base/hlc.js";
 import type { Primitives } from "../base/primitives.js";
 import type { Ballot } from "./ballot.js";
 import type { OperationName } from "./receipts.js";
@@ -16,6 +17,8 @@ export interface Occasion {
   readonly ballot: Ballot;
   /** The proposer's time, in milliseconds since the epoch. */
   readonly nowMs: number;
+  /** Of the versions that the round makes. */
+  readonly stamp: Stamp;
   readonly primitives: Primitives;
   readonly injectedBugs: ReadonlySet<string>;
 }
@@ -31,6 +34,8 @@ export type Step =
   | {
       readonly kind: "done";
       readonly next?: Content | undefined;
+      /** If `next` has a version that an earlier round has made, its stamp. */
+      readonly stamp?: Stamp | undefined;
       readonly result?: Uint8Array | undefined;
       readonly shows?: true;
       /** These changes leave the outbox. */

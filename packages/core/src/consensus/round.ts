@@ -114,11 +114,11 @@ export class Round {
   apply(attempt: Attempt): Answer {
     const { operation, isRetry } = attempt;
     const { name } = operation;
-    const { wallMs: nowMs, earliestMs, latestMs, primitives, injectedBugs } = this.setting;
+    const { wallMs: nowMs, earliestMs, latestMs, stamp, primitives, injectedBugs } = this.setting;
     if (hasExpired(this.#content, earliestMs))
       this.#change({ version: this.#next(), value: undefined, intent: undefined }, true);
     const ballot = this.#next();
-    const occasion = { ballot, nowMs, primitives, injectedBugs };
+    const occasion = { ballot, nowMs, stamp, primitives, injectedBugs };
     const repeated = name && this.#repeated(name);
     if (repeated !== undefined) {
       this.repeats++;
@@ -132,7 +132,7 @@ export class Round {
     const step = operation.function.apply(this.#content, operation.argument, occasion);
     if (step.kind === "done" && step.next !== undefined) {
       if (!this.#hasRoomFor(step.next)) return { kind: "refused", failure: OUTBOX_FULL };
-      this.#change(step.next, step.isExpiry === true);
+      this.#change(step.next, step.isExpiry === true, step.stamp);
     }
     if (step.kind === "done" && step.published !== undefined) this.#outbox = without(this.#outbox, step.published);
     if (name !== undefined) this.#note(name, isRetry, ballot, step);
@@ -167,12 +167,12 @@ export class Round {
     return (this.#ballot = this.setting.nextBallot());
   }
 
-  #change(next: Content, isExpiry: boolean): void {
+  #change(next: Content, isExpiry: boolean, earlierStamp?: Stamp): void {
     const before = this.#content;
     this.#content = next;
     if (next.version === before.version) return;
     const { stamp, recorder, floorOf } = this.setting;
-    this.#stamp = stamp;
+    this.#stamp = earlierStamp || stamp;
     const record = recorder?.recordOf(before.value?.bytes, next.value?.bytes, isExpiry);
     if (recorder === undefined || record === undefined) return;
     const { shard } = recorder;

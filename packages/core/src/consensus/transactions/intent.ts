@@ -3,7 +3,9 @@
  * transaction commits (docs/formats/transaction.md).
  */
 import { equalBytes, MalformedError, Reader, Writer, type TextCodec } from "../../base/bytes.js";
+import { NO_STAMP, readStamp, type Stamp } from "../../base/hlc.js";
 import { compareBallots, readBallot, writeBallot, type Ballot } from "../ballot.js";
+import type { Seen } from "../operation.js";
 import { readValue, writeValue, type Content, type Value } from "../register.js";
 
 export const TRANSACTION_NAME_BYTES = 16;
@@ -20,6 +22,11 @@ export interface Intent {
   readonly attempt: Attempt;
   /** The ballot of the operation that stored the intent. It becomes the version of the change. */
   readonly ballot: Ballot;
+  /**
+   * Of the round that stored the intent. It becomes the stamp of the change. The client is answered before the intent is
+   * resolved, so with a later stamp the change could outlive a deletion of its bucket that follows the answer (I233).
+   */
+  readonly stamp: Stamp;
   /** `none`: the key is only read or checked. */
   readonly change: "none" | "delete" | Value;
 }
@@ -43,16 +50,24 @@ export function resolved(content: Content, intent: Intent, applies: Ballot | und
   return { version: ballot, value: change === "delete" ? undefined : change, intent: undefined };
 }
 
-const FORMAT = 1;
+/** Like {@link resolved}, with the stamp of the version that stands then. */
+export function seenResolved({ content, stamp }: Seen, intent: Intent, applies: Ballot | undefined): Seen {
+  const next = resolved(content, intent, applies);
+  return { content: next, stamp: (next.version !== content.version && intent.stamp) || stamp };
+}
+
+const FORMAT_WITHOUT_STAMP = 1;
+const FORMAT = 2;
 const NONE = 0;
 const DELETE = 1;
 const PUT = 2;
 
-export function encodeIntent(text: TextCodec, { attempt, ballot, change }: Intent): Uint8Array {
+export function encodeIntent(text: TextCodec, { attempt, ballot, stamp, change }: Intent): Uint8Array {
   const writer = new Writer(text);
   writer.u8(FORMAT);
   writeAttempt(writer, attempt);
   writeBallot(writer, ballot);
+  writer.uvarint(stamp);
   writer.u8(change === "none" ? NONE : change === "delete" ? DELETE : PUT);
   if (typeof change !== "string") {
     writer.uvarint(change.expiresAtMs ?? 0);
@@ -64,14 +79,16 @@ export function encodeIntent(text: TextCodec, { attempt, ballot, change }: Inten
 /** @throws MalformedError */
 export function decodeIntent(text: TextCodec, bytes: Uint8Array): Intent {
   const reader = new Reader(text, bytes);
-  if (reader.u8() !== FORMAT) throw new MalformedError("not an intent");
+  const format = reader.u8();
+  if (format !== FORMAT && format !== FORMAT_WITHOUT_STAMP) throw new MalformedError("not an intent");
   const attempt = readAttempt(reader);
   const ballot = readBallot(reader);
+  const stamp = format === FORMAT ? readStamp(reader) : NO_STAMP;
   const kind = reader.u8();
   if (kind > PUT) throw new MalformedError(`an intent of the kind ${kind}`);
   const change = kind === NONE ? "none" : kind === DELETE ? "delete" : readValue(reader, reader.uvarint() || undefined);
   reader.finish();
-  return { attempt, ballot, change };
+  return { attempt, ballot, stamp, change };
 }
 
 export function writeAttempt(writer: Writer, { name, begun }: Attempt): void {

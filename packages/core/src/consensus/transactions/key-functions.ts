@@ -4,7 +4,7 @@ import { compareBallots, readBallot, writeBallot, type Ballot } from "../ballot.
 import type { Occasion, RegisterFunction, Step } from "../operation.js";
 import { hasExpired, type Content } from "../register.js";
 import { decodeIntent, encodeIntent, isSameAttempt, readAttempt, readVerdict, resolved } from "./intent.js";
-import { writeAttempt, writeVerdict, type Attempt, type Verdict } from "./intent.js";
+import { writeAttempt, writeVerdict, type Attempt, type Intent, type Verdict } from "./intent.js";
 
 export interface Claim<Argument> {
   readonly attempt: Attempt;
@@ -29,7 +29,12 @@ export interface Claimed {
 export function claiming<Argument>(inner: RegisterFunction<Argument>): RegisterFunction<Claim<Argument>> {
   return {
     name: `claim-${inner.name}`,
-    apply: (content, claim, occasion) => applyClaim(inner, content, claim, occasion),
+    apply(content, claim, occasion) {
+      const met = content.intent && decodeIntent(occasion.primitives.text, content.intent);
+      const step = applyClaim(inner, content, met, claim, occasion);
+      // A claim makes no version of its own, but may apply the intent that was in its way.
+      return step.kind === "done" && met !== undefined ? { ...step, stamp: met.stamp } : step;
+    },
     write(writer, { attempt, argument, verdict }) {
       writeAttempt(writer, attempt);
       writer.u8(verdict === undefined ? 0 : 1);
@@ -47,12 +52,12 @@ export function claiming<Argument>(inner: RegisterFunction<Argument>): RegisterF
 function applyClaim<Argument>(
   inner: RegisterFunction<Argument>,
   content: Content,
+  met: Intent | undefined,
   { attempt, argument, verdict }: Claim<Argument>,
   occasion: Occasion,
 ): Step {
   const { text } = occasion.primitives;
   const run = (on: Content, ballot = occasion.ballot): Step => inner.apply(on, argument, { ...occasion, ballot });
-  const met = content.intent && decodeIntent(text, content.intent);
   let free = content;
   if (met !== undefined) {
     const before = resolved(content, met, undefined);
@@ -73,9 +78,9 @@ function applyClaim<Argument>(
   const step = run(free);
   if (step.kind !== "done") return step;
   const change = step.next === undefined ? "none" : (step.next.value ?? "delete");
-  const { ballot, injectedBugs } = occasion;
+  const { ballot, stamp, injectedBugs } = occasion;
   if (change === "none" && injectedBugs.has("checked-key-without-intent")) return claimed(text, step, ballot, free);
-  return claimed(text, step, ballot, { ...free, intent: encodeIntent(text, { attempt, ballot, change }) });
+  return claimed(text, step, ballot, { ...free, intent: encodeIntent(text, { attempt, ballot, stamp, change }) });
 }
 
 /** Whether `a` is an earlier attempt of the same transaction. It was aborted, or `b` could not have begun. */
@@ -113,7 +118,7 @@ export const RESOLVE: RegisterFunction<Verdict> = {
   apply(content, verdict, { primitives }) {
     const met = content.intent && decodeIntent(primitives.text, content.intent);
     if (met === undefined || !covers(verdict, met.attempt)) return { kind: "done" };
-    return { kind: "done", next: resolved(content, met, verdict.applies) };
+    return { kind: "done", next: resolved(content, met, verdict.applies), stamp: met.stamp };
   },
   write: writeVerdict,
   read: readVerdict,

@@ -6,7 +6,7 @@ import { SYSTEM_BUCKET } from "../../base/names.js";
 import { compareBallots } from "../../consensus/ballot.js";
 import type { Seen } from "../../consensus/operation.js";
 import { hasExpired, type Content } from "../../consensus/register.js";
-import { decodeIntent, resolved, type Intent, type Verdict } from "../../consensus/transactions/intent.js";
+import { decodeIntent, seenResolved, type Intent, type Verdict } from "../../consensus/transactions/intent.js";
 import { ABORTED, fateOf, isSenior, patienceMsOf, recordIn } from "../../consensus/transactions/record.js";
 import type { Fate, Seniority, TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Reply } from "../api/api.js";
@@ -58,8 +58,8 @@ export class MetIntents implements Intents {
       const fate = fateOf(read.value, id, intent, this.environment.injectedBugs);
       const verdict = verdictOf(fate, intent);
       if (fate === "over") return this.#dropIfStill(id, intent, deadlineAtMs, done);
-      const content = resolved(seen.content, intent, verdict.applies);
-      if (!hasExpired(content, this.environment.clock.wallMs())) return done(ok({ content, stamp: seen.stamp }));
+      const shown = seenResolved(seen, intent, verdict.applies);
+      if (!hasExpired(shown.content, this.environment.clock.wallMs())) return done(ok(shown));
       // Only a round may delete it, and none does while the intent is there.
       this.waitFor(id, seen.content, { deadlineAtMs }, (decided) =>
         decided.ok ? this.records.resolve(id, decided.value, deadlineAtMs, readAgain) : done(decided),

@@ -7,6 +7,7 @@ import type { Operation } from "../../../src/base/transaction.js";
 import type { KeyPage } from "../../../src/node/api/api.js";
 import type { Transacted } from "../../../src/wire/messages.js";
 import { count } from "../../counts.js";
+import { valueOf } from "../consensus/register-cluster.js";
 import { Bank, committed, get, put, valuesOf } from "./bank.js";
 
 const failureOf = (outcome: Outcome<unknown>): string =>
@@ -93,6 +94,48 @@ describe("on a healthy cluster", () => {
     expect(bank.run("n2", [put("x", 2, { ifAbsent: true }), put("y", 2, { ifAbsent: true })])).toMatchObject({
       value: { failed: [1] },
     });
+  });
+
+  test("a bucket that is deleted right after the answer keeps none of the writes (I372)", () => {
+    const bank = new Bank();
+    const { cluster } = bank;
+    // So many that some intents are resolved while the members hear of the deletion.
+    const puts = keys(100).map((key) => put(key, 1));
+    committed(bank.run("n1", puts));
+    valueOf(cluster.wait<Outcome<unknown>>((done) => cluster.node("n2").deleteBucket("a", done)));
+    cluster.timeline.run(1_000);
+    const change = { consistency: "consistent" } as const;
+    valueOf(cluster.wait<Outcome<unknown>>((done) => cluster.node("n1").setBucketConfig("a", change, done)));
+    expect(valuesOf(bank.run("n3", keys(100).map(get))).filter(Boolean)).toEqual([]);
+  });
+
+  test("a value has the same timestamp before and after its intent is resolved, by a claim or the background (I372)", () => {
+    for (const isClaimed of [true, false]) {
+      const bank = new Bank(5);
+      const { cluster } = bank;
+      const { id } = cluster.node("n1").keyOf("a", "x");
+      const owners = cluster.node("n1").place(id).preferenceList;
+      const [owner] = owners as [string];
+      const coordinator = [...cluster.members.keys()].find((name) => !owners.includes(name)) as string;
+      const stamp = (): number | undefined => cluster.stateOf(cluster.get(owner, "x", { id })).siblings[0]?.stamp;
+      committed(bank.run(owner, [put("x", 1)]));
+      cluster.timeline.run(1_000);
+      const old = stamp() as number;
+      cluster.wait<true>((done) =>
+        bank.begin(coordinator, [put("x", 2)], (outcome) => {
+          committed(outcome);
+          // This loses the message that would resolve the intent.
+          for (const name of owners) cluster.cut(coordinator, name);
+          cluster.kill(coordinator);
+          done(true);
+        }),
+      );
+      const shown = stamp();
+      expect(shown).toBeGreaterThan(old);
+      if (isClaimed) committed(bank.run(owner, [get("x")], "claims"));
+      cluster.timeline.run(10_000);
+      expect(stamp()).toBe(shown);
+    }
   });
 
   test("bad input names the operation and the cause (I378)", () => {
