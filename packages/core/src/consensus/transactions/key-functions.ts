@@ -65,9 +65,12 @@ function applyClaim<Argument>(
     if (verdict !== undefined && covers(verdict, met.attempt)) free = resolved(content, met, verdict.applies);
     else if (isEarlier(met.attempt, attempt)) free = before;
     else {
+      const after = resolved(content, met, met.ballot);
+      // No condition is judged on a value that only the intent keeps from being deleted.
+      if (hasExpired(before, occasion.nowMs) || hasExpired(after, occasion.nowMs)) return { kind: "blocked" };
       // A condition that fails in the same way however the other transaction ends need not wait for it.
       const step = run(before);
-      const other = step.kind === "refused" ? run(resolved(content, met, met.ballot)) : step;
+      const other = step.kind === "refused" ? run(after) : step;
       const failsAnyway =
         step.kind === "refused" && other.kind === "refused" && other.failure.detail === step.failure.detail;
       return failsAnyway ? step : { kind: "blocked" };

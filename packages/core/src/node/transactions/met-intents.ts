@@ -48,7 +48,7 @@ export class MetIntents implements Intents {
     readonly stats: TransactionStats,
   ) {}
 
-  /** A reader never waits for a transaction: until the commit it gets the old value, and then the new one (I372). */
+  /** Until the commit a reader gets the old value, and then the new one (I372). It waits only if that has expired. */
   view(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<Seen>): void {
     const intent = this.#intentIn(seen.content);
     if (intent === undefined) return done(ok(seen));

@@ -96,6 +96,21 @@ describe("on a healthy cluster", () => {
     });
   });
 
+  test("no condition fails on a value that has expired under the intent of a client that is gone", () => {
+    const bank = new Bank();
+    const { cluster } = bank;
+    const puts = keys(2).map((key) => put(key, 1, { ttlSeconds: 2 }));
+    committed(bank.run("n1", puts));
+    cluster.timeline.run(1_800);
+    const operations = keys(2).map(get);
+    const reserve = { kind: "transact", operations, idempotencyKey: "gone", reservation: "make" } as const;
+    committed(cluster.wait((done) => cluster.node("n1").transact(reserve, { door: "client", timeoutMs: 1_000 }, done)));
+    expect(bank.run("n2", [put("k0", 2, { ifAbsent: true })])).toMatchObject({ value: { failed: [0] } });
+    cluster.timeline.run(400);
+    committed(bank.run("n2", [put("k0", 2, { ifAbsent: true })]));
+    expect(valuesOf(bank.run("n3", operations))).toEqual(["2", undefined]);
+  });
+
   test("a bucket that is deleted right after the answer keeps none of the writes (I372)", () => {
     const bank = new Bank();
     const { cluster } = bank;
