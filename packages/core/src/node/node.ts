@@ -249,7 +249,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   transact(command: Transact, options: RequestOptions, reply: api.Reply<Transacted>): void {
     this.#intake.takeTransaction(command, options, reply, (leftMs, answer) =>
-      this.#transactions.run(command, leftMs, answer),
+      this.#transactions.run(command, leftMs, options.maybeRetry === true, answer),
     );
   }
 

@@ -112,12 +112,9 @@ export class KvorumApi {
   /** `body` is sent as it is, so that the server tells what is wrong with it. */
   async transact(
     body: Uint8Array,
-    options: { readonly idempotencyKey: string; readonly timeoutMs: number | undefined },
+    options: { readonly idempotencyKey: string; readonly attempt?: number; readonly timeoutMs: number | undefined },
   ): Promise<{ readonly results: readonly TransactionResult[] }> {
-    const headers = {
-      "content-type": "application/json",
-      ...writeHeaders({ idempotencyKey: options.idempotencyKey }, this.writer),
-    };
+    const headers = { "content-type": "application/json", ...writeHeaders(options, this.writer) };
     const path = `/v1/transactions${query({ timeout: options.timeoutMs })}`;
     const reply = await this.#timed({ method: "POST", path, headers, body }, options);
     return jsonOf(expect(reply, 200)) as { results: TransactionResult[] };

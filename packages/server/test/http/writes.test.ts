@@ -1,7 +1,7 @@
 /** PUT and DELETE on a key: contexts, idempotency keys and conditions, and whether a failed write may have happened. */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { CURRENT_CONTEXT, fail, failureCodes, ok } from "@kvorum/core";
-import type { FailureCode } from "@kvorum/core";
+import type { FailureCode, NodeApi } from "@kvorum/core";
 import { problem } from "../../src/doors/rest/openapi/schemas.js";
 import { done } from "./fake-node.js";
 import { openDoor } from "./harness.js";
@@ -302,4 +302,17 @@ test.each([
   expect(lastPut().command.contentType).toBe(contentType);
   await door.ask("PUT", KEY, { body, headers: { ...headers, "user-agent": "a browser" } });
   expect(lastPut().command.contentType).toBe("application/x-www-form-urlencoded");
+});
+
+test("a transaction may be a retry unless Kvorum-Attempt says that it is the first", async () => {
+  const retries: unknown[] = [];
+  const transact: NodeApi["transact"] = (_, { maybeRetry }, reply) => {
+    retries.push(maybeRetry);
+    reply(ok({ kind: "transacted", failed: [], results: [{}] }));
+  };
+  Object.assign(door.node, { transact });
+  const body = JSON.stringify({ operations: [{ op: "delete", bucket: "seats", key: "k" }] });
+  for (const more of [{}, { "kvorum-attempt": "1" }, { "kvorum-attempt": "2" }])
+    await door.ask("POST", "/v1/transactions", { body, headers: { "idempotency-key": "one", ...more } });
+  expect(retries).toEqual([true, false, true]);
 });

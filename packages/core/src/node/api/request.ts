@@ -25,6 +25,11 @@ export interface RequestOptions {
   readonly caller?: string | undefined;
   /** For a read: it stops when this happens. A write is always completed. */
   readonly hangup?: Hangup | undefined;
+  /**
+   * For a transaction: whether an earlier request with its idempotency key may have committed. A client that repeats its
+   * own requests leaves this out, because it knows the effect of each.
+   */
+  readonly maybeRetry?: boolean;
 }
 
 /**

@@ -62,15 +62,16 @@ export class Transactions {
     return this.intents.records.finishing > 0;
   }
 
-  run(command: Transact, timeoutMs: number, reply: Reply<Transacted>): void {
+  run(command: Transact, timeoutMs: number, maybeRetry: boolean, reply: Reply<Transacted>): void {
     const { environment } = this.#options;
     const { operations, idempotencyKey } = command;
     const planned = this.#refusalOf(command) ?? this.#stepsOf(command);
     if (!planned.ok) return reply(planned);
     const deadlineAtMs = environment.clock.monotonicMs() + timeoutMs;
     // Only a record can give a retry the same answer.
-    const snapshots = idempotencyKey !== undefined || operations.some(isWrite) ? 0 : SNAPSHOTS_MAX;
-    this.#read(command, planned.value, snapshots, deadlineAtMs, reply);
+    if (idempotencyKey === undefined && !operations.some(isWrite))
+      this.#read(command, planned.value, SNAPSHOTS_MAX, deadlineAtMs, reply);
+    else this.#commit(command, planned.value, maybeRetry, deadlineAtMs, reply);
   }
 
   /** Tries so many snapshots. Writers could come between the reads for ever, so then intents keep them out. */
@@ -81,7 +82,7 @@ export class Transactions {
     deadlineAtMs: number,
     reply: Reply<Transacted>,
   ): void {
-    if (snapshots === 0) return this.#commit(command, steps, deadlineAtMs, reply);
+    if (snapshots === 0) return this.#commit(command, steps, false, deadlineAtMs, reply);
     readSnapshot(
       { intents: this.intents, epochs: this.#options.epochs },
       steps,
@@ -157,6 +158,7 @@ export class Transactions {
   #commit(
     command: Transact,
     steps: readonly KeyStep<KeyOperation>[],
+    maybeRetry: boolean,
     deadlineAtMs: number,
     reply: Reply<Transacted>,
   ): void {
@@ -170,6 +172,7 @@ export class Transactions {
     const plan: Plan<KeyOperation> = {
       name: recordNameOf(environment, idempotencyKey, reservation === "make" ? "reservation" : "transaction"),
       isReservation: reservation === "make",
+      mayHaveCommitted: maybeRetry && isNamed && operations.some(isWrite),
       verdict: reserved && droppingAll(reserved),
       request: isNamed ? primitives.hash64(this.#encode({ kind: "transact", operations })) : 0n,
       steps,

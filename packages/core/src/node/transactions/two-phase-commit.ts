@@ -31,6 +31,8 @@ export interface Plan<Argument> {
   readonly steps: readonly KeyStep<Argument>[];
   /** It never commits: it answers while it is pending, so that its keys stay claimed. */
   readonly isReservation: boolean;
+  /** Whether an earlier request may have committed it. Only its record can tell. */
+  readonly mayHaveCommitted?: boolean;
   /** On the reservation whose keys it takes over. */
   readonly verdict: Verdict | undefined;
   /** When the results are larger, no further step begins, and the transaction is refused. */
@@ -53,7 +55,7 @@ const FORGOTTEN = fail(
 
 export class TwoPhaseCommit<Argument> {
   /** Whether a commit may be on its way, from this node or another. Until then a failure has had no effect. */
-  #mayCommit = false;
+  #mayCommit: boolean;
 
   /** `done` gets the answer that the record has. */
   constructor(
@@ -61,7 +63,9 @@ export class TwoPhaseCommit<Argument> {
     readonly plan: Plan<Argument>,
     readonly deadlineAtMs: number,
     readonly done: Reply<Uint8Array>,
-  ) {}
+  ) {
+    this.#mayCommit = plan.mayHaveCommitted === true;
+  }
 
   begin(): void {
     const { name, request, steps } = this.plan;

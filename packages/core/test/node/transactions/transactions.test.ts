@@ -304,6 +304,23 @@ test("under contention every transfer, reader and single writer gets through, an
   expect(bank.total("conflicts")).toBe(0);
 });
 
+test("a retry that cannot reach its record is not told that nothing was written", () => {
+  const bank = new Bank();
+  const { cluster } = bank;
+  const send = (operations: Operation[], idempotencyKey: string | undefined, maybeRetry: boolean): Outcome<unknown> =>
+    cluster.wait((done) =>
+      cluster
+        .node("n3")
+        .transact({ kind: "transact", operations, idempotencyKey }, { door: "http", timeoutMs: 500, maybeRetry }, done),
+    );
+  committed(bank.run("n1", [put("x", 1)], "paid"));
+  for (const name of ["n1", "n2"]) cluster.cut("n3", name);
+  expect(send([put("x", 1)], "paid", true)).toMatchObject({ failure: { effect: "unknown" } });
+  expect(send([put("x", 1)], "first", false)).toMatchObject({ failure: { effect: "none" } });
+  expect(send([put("x", 1)], undefined, true)).toMatchObject({ failure: { effect: "none" } });
+  expect(send([get("x")], "read", true)).toMatchObject({ failure: { effect: "none" } });
+});
+
 test("tries to finish a transaction whose keys lack a majority do not count as takeovers", () => {
   const bank = new Bank(5);
   const { cluster } = bank;

@@ -31,9 +31,7 @@ async function transact(
   options: TransactionOptions,
 ): Promise<void> {
   const body = bodyOf(await givenOrRead(cli, text, "operations"));
-  const answer = await withOwnKey(options, ({ idempotencyKey }) =>
-    api.transact(body, { idempotencyKey, timeoutMs: options.timeout }),
-  );
+  const answer = await withOwnKey(options, (named) => api.transact(body, { ...named, timeoutMs: options.timeout }));
   if (options.json === true) return await cli.printJson(answer);
   await cli.print(answer.results.map(lineOf).join(""));
 }

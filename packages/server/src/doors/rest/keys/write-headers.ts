@@ -157,7 +157,7 @@ function percentDecoded(text: string): string {
   }
 }
 
-function attemptOf(attempt: string | readonly string[] | undefined): number | undefined {
+export function attemptOf(attempt: string | readonly string[] | undefined): number | undefined {
   if (attempt === undefined) return undefined;
   if (typeof attempt === "string" && /^[1-9]\d{0,8}$/.test(attempt)) return Number(attempt);
   throw new ProblemError(

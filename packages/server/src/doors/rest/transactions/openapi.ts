@@ -9,7 +9,10 @@ export const transactionOperations: readonly OperationDescription[] = [
     operationId: "transact",
     tags: ["keys"],
     summary: "Read, check, write and delete keys of consistent buckets: all at one moment, or none",
-    parameters: [timeout, ...writeHeaders.filter(({ name }) => name === "Idempotency-Key" || name === "Kvorum-Writer")],
+    parameters: [
+      timeout,
+      ...writeHeaders.filter(({ name }) => ["Idempotency-Key", "Kvorum-Attempt", "Kvorum-Writer"].includes(name)),
+    ],
     requestBody: { required: true, content: jsonContent("Transaction") },
     responses: {
       "200": json("TransactionResults", "The transaction is committed"),

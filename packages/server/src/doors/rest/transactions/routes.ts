@@ -13,7 +13,7 @@ import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { parseQuery, type Target } from "../target.js";
 import { transactionOperation } from "./schemas.js";
-import { idempotencyKeyOf, writerOf } from "../keys/write-headers.js";
+import { attemptOf, idempotencyKeyOf, writerOf } from "../keys/write-headers.js";
 
 const PATH = "/v1/transactions";
 
@@ -26,6 +26,7 @@ function transact(exchange: Exchange, target: Target): void {
   const { caller, door, request } = exchange;
   const timeoutMs = timeoutOf(exchange, parseQuery(target.query, ["timeout"]));
   const idempotencyKey = idempotencyKeyOf(request.headers["idempotency-key"], door.limits);
+  const maybeRetry = attemptOf(request.headers["kvorum-attempt"]) !== 1;
   const writer = writerOf(request.headers["kvorum-writer"]);
   refuseHeadersOfOneKey(request.headers);
   // Base64 and JSON's escapes make values longer.
@@ -35,7 +36,7 @@ function transact(exchange: Exchange, target: Target): void {
     const command = callersTransaction(caller.name, { kind: "transact", operations, idempotencyKey, writer } as const);
     exchange.ask<Transacted>(
       (reply) =>
-        door.node.transact(command, { door: "http", timeoutMs }, (outcome) => {
+        door.node.transact(command, { door: "http", timeoutMs, maybeRetry }, (outcome) => {
           if (outcome.ok || outcome.failure.code !== "kind-fixed") reply(outcome);
           else refuseKind(exchange, operations, outcome.failure.detail, timeoutMs, reply);
         }),
