@@ -112,7 +112,7 @@ export class KvorumApi {
   /** `body` is sent as it is, so that the server tells what is wrong with it. */
   async transact(
     body: Uint8Array,
-    options: { readonly idempotencyKey: string; readonly attempt?: number; readonly timeoutMs: number | undefined },
+    options: Pick<WriteOptions, "idempotencyKey" | "attempt" | "timeoutMs">,
   ): Promise<{ readonly results: readonly TransactionResult[] }> {
     const headers = { "content-type": "application/json", ...writeHeaders(options, this.writer) };
     const path = `/v1/transactions${query({ timeout: options.timeoutMs })}`;

@@ -12,7 +12,7 @@ export interface QuorumOptions {
   readonly r?: string;
   readonly w?: string;
   readonly strict?: boolean;
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
 }
 
 export interface ReadOptions extends QuorumOptions {
