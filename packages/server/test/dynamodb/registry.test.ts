@@ -154,6 +154,26 @@ test("I445: a member that was paused while a table was replaced writes to the ne
   expect(await world.call("GetItem", { TableName: "orders", Key: ITEM })).toEqual({ Item: ITEM });
 });
 
+test("I445: a member whose disk is full follows the changes of tables, and takes none back when it has room", async () => {
+  const world = new VirtualTables();
+  world.define("old");
+  const catalogue = world.catalogueAt("n3");
+  const seen: unknown[] = [];
+  catalogue.watch((table) => seen.push(table?.ttlAttribute));
+  world.cluster.member("n3").storage.full = true;
+  for (const ttlAttribute of ["a", "b"]) world.define("old", { ttlAttribute });
+  world.define("new", { ttlAttribute: "c" });
+  expect(seen).toEqual(["a", "b", "c"]);
+  world.cluster.member("n3").storage.full = false;
+  await world.pass(2_000);
+  expect(seen).toEqual(["a", "b", "c"]);
+  world.cluster.kill("n3");
+  for (const other of ["n1", "n2"]) world.cluster.kill(other);
+  world.cluster.restart("n3");
+  await world.pass(2_000);
+  expect(world.catalogueAt("n3").all()).toEqual(catalogue.all());
+});
+
 test("a request is not held for a table or an index that is deleted while it runs", async () => {
   const world = new VirtualTables();
   const { cluster, catalogue, clock } = world;

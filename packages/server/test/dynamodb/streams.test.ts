@@ -9,7 +9,7 @@ import {
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { iteratorText, readIterator } from "../../src/dynamodb/streams/positions.js";
 import { eventually, useDoors } from "./door.js";
-import { S, VirtualTables } from "./virtual-tables.js";
+import { adding, S, VirtualTables } from "./virtual-tables.js";
 
 const doors = useDoors();
 let streams: DynamoDBStreams;
@@ -246,4 +246,28 @@ it("ends the shard of a disabled stream after its last record, and lets iterator
   expect(await rest()).toEqual({ Records: [] });
   tables.cluster.timeline.run(15 * 60_000);
   expect(await rest()).toMatchObject({ error: "ExpiredIteratorException" });
+});
+
+const STREAM = { label: "2023-11-14T22:13:20.000", viewType: "KEYS_ONLY", createdAtMs: 1_700_000_000_000 } as const;
+
+async function recordsOf(tables: VirtualTables): Promise<unknown> {
+  const iterator = await tables.call("GetShardIterator", {
+    StreamArn: `arn:aws:dynamodb:local:000000000000:table/orders-01/stream/${STREAM.label}`,
+    ...{ ShardId: "shardId-00000001700000000000-orders-0", ShardIteratorType: "TRIM_HORIZON" },
+  });
+  return (await tables.call("GetRecords", iterator))["Records"];
+}
+
+it("I445: has the changes that a member proposes whose disk was full when the stream was enabled", async () => {
+  const tables = new VirtualTables();
+  tables.define("orders-01");
+  tables.catalogueAt("n3");
+  const keys = Array.from({ length: 30 }, (_, n) => `k${n}`);
+  for (const key of keys) await tables.call("UpdateItem", adding("orders-01", key));
+  tables.cluster.member("n3").storage.full = true;
+  tables.define("orders-01", { streams: [STREAM] });
+  for (const at of ["n1", "n3"])
+    for (const key of keys) expect(await tables.call("UpdateItem", adding("orders-01", key), { at })).toEqual({});
+  await tables.pass(10_000);
+  expect(await recordsOf(tables)).toHaveLength(2 * keys.length);
 });

@@ -28,20 +28,28 @@ const HELD_MS = 20_000;
 
 export class VirtualTables {
   readonly cluster = new TestCluster(1);
-  /** All nodes learn of a table before its creation is answered, so here they share n1's catalogue. */
+  /** All nodes learn of a table before its creation is answered, so here they share n1's catalogue, until {@link catalogueAt}. */
   readonly catalogue = new Catalogue();
   readonly clock: Clock;
+  readonly #catalogues = new Map<string, Catalogue>();
   #revision = 0;
 
   constructor(members = 3) {
     const { cluster, catalogue } = this;
     const { timeline } = cluster;
-    cluster.more = {
-      functions: tableFunctions,
-      recorderOf: (bucket) => recorderOf(catalogue.ofBucket(bucket)),
-      indexesOf: (bucket) => indexDefinitionsOf(catalogue.ofBucket(bucket)),
+    const optionsOf = (member: string): TestCluster["more"] => {
+      const tableOf = (bucket: string) => (this.#catalogues.get(member) ?? catalogue).ofBucket(bucket);
+      return {
+        functions: tableFunctions,
+        recorderOf: (bucket) => recorderOf(tableOf(bucket)),
+        indexesOf: (bucket) => indexDefinitionsOf(tableOf(bucket)),
+      };
     };
-    for (let n = 1; n <= members; n++) cluster.start(`n${n}`);
+    for (let n = 1; n <= members; n++) {
+      cluster.more = optionsOf(`n${n}`);
+      cluster.start(`n${n}`);
+    }
+    cluster.more = optionsOf("");
     cluster.settle();
     catalogue.follow(cluster.node("n1").tableBuckets, () => {});
     this.clock = {
@@ -49,6 +57,14 @@ export class VirtualTables {
       wallMs: () => 1_700_000_000_000 + timeline.nowMs,
       after: (delayMs, run) => timeline.after(delayMs, run),
     };
+  }
+
+  /** Gives a member's streams and indexes a catalogue of its own, until it is restarted. */
+  catalogueAt(member: string): Catalogue {
+    const catalogue = new Catalogue();
+    catalogue.follow(this.cluster.node(member).tableBuckets, () => {});
+    this.#catalogues.set(member, catalogue);
+    return catalogue;
   }
 
   /** Creates the table, with the key `pk` by default, or changes it. */

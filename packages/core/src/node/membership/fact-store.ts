@@ -1,6 +1,6 @@
 /**
  * The gossip state, with its durable facts on disk. This node writes its own facts to disk before it gossips them, and facts of others
- * before it acts on them. Both are there again after a restart, which is why a restart needs no seeds (I26).
+ * before it acts on them, except the urgent ones that a full disk refuses. Both are there again after a restart, which is why a restart needs no seeds (I26).
  */
 import { assert } from "../../base/assert.js";
 import { MalformedError, Reader, Writer } from "../../base/bytes.js";
@@ -33,14 +33,23 @@ export interface FactStoreOptions {
 
 /** Durable facts that arrived by gossip and are being written to disk. `done` then uses them. */
 interface News {
+  /** Rises in the order of arrival. */
+  readonly number: number;
+  readonly facts: readonly Change[];
   readonly instances: ReadonlySet<number>;
   /** The names of the facts, as `instance/key`. */
   readonly names: readonly string[];
   readonly done: () => void;
 }
 
+interface Watch {
+  readonly prefix: string;
+  readonly changed: (change: Change) => void;
+  readonly isUrgent: ((change: Change) => boolean) | undefined;
+}
+
 export class FactStore {
-  readonly #watches: { readonly prefix: string; readonly changed: (change: Change) => void }[] = [];
+  readonly #watches: Watch[] = [];
   readonly #ackWatches: ((from: number, ack: Ack) => void)[] = [];
   /**
    * The names of facts that are not on disk yet. They are not used: otherwise a restart could return to an older ring.
@@ -48,6 +57,9 @@ export class FactStore {
   readonly #unkept = new Set<string>();
   /** Facts that could not be written because the disk was full. They are written together with the next ones. */
   #waiting: readonly News[] = [];
+  #newsCount = 0;
+  /** By the name of a fact, the last news of it that was reported before it was on disk. Neither that nor an earlier one is reported again. */
+  readonly #toldEarly = new Map<string, number>();
 
   private constructor(
     readonly options: FactStoreOptions,
@@ -133,9 +145,9 @@ export class FactStore {
     this.gossip.set(key, value);
   }
 
-  /** Reports each durable fact of other members whose key begins with `prefix`, when it is on disk. */
-  watch(prefix: string, changed: (change: Change) => void): void {
-    this.#watches.push({ prefix, changed });
+  /** Reports each durable fact of other members whose key begins with `prefix`, when it is on disk; an urgent one also when the disk is full. */
+  watch(prefix: string, changed: Watch["changed"], isUrgent?: Watch["isUrgent"]): void {
+    this.#watches.push({ prefix, changed, isUrgent });
   }
 
   /** Reports each answer to a round of gossip that this node has begun, once it is taken. */
@@ -166,7 +178,7 @@ export class FactStore {
     const received = this.gossip.receive(message, from);
     const facts = received.changes.filter(({ key }) => key.startsWith(factPrefix));
     const instances = new Set(facts.map(({ instance }) => instance));
-    const news = { instances, names: facts.map(nameOf), done: () => this.#tell(facts, () => done(received)) };
+    const news = { number: ++this.#newsCount, facts, instances, names: facts.map(nameOf), done: () => done(received) };
     for (const name of news.names) this.#unkept.add(name);
     if (facts.length === 0) done(received);
     if (facts.length > 0 || this.#waiting.length > 0) this.#keep(facts.length > 0 ? [news] : []);
@@ -174,10 +186,17 @@ export class FactStore {
     return received;
   }
 
-  #tell(facts: readonly Change[], done: () => void): void {
+  #tell(facts: readonly Change[]): void {
     for (const { prefix, changed } of this.#watches)
       for (const change of facts) if (change.key.startsWith(prefix)) changed(change);
-    done();
+  }
+
+  #tellUrgent({ number, facts }: News): void {
+    const urgent = facts.filter((change) =>
+      this.#watches.some(({ prefix, isUrgent }) => change.key.startsWith(prefix) && isUrgent?.(change) === true),
+    );
+    for (const change of urgent) this.#toldEarly.set(nameOf(change), number);
+    this.#tell(urgent);
   }
 
   snapshots(): OriginSnapshot[] {
@@ -210,11 +229,13 @@ export class FactStore {
       if (error === "failed") return;
       if (error === "full") this.#waiting = [...all, ...this.#waiting];
       else for (const news of all) this.#kept(news);
+      if (error === "full") for (const news of more) this.#tellUrgent(news);
     });
   }
 
-  #kept({ names, done }: News): void {
+  #kept({ number, facts, names, done }: News): void {
     for (const name of names) this.#unkept.delete(name);
+    this.#tell(facts.filter((change) => number > (this.#toldEarly.get(nameOf(change)) ?? 0)));
     done();
   }
 }
