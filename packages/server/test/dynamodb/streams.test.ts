@@ -271,3 +271,13 @@ it("I445: has the changes that a member proposes whose disk was full when the st
   await tables.pass(10_000);
   expect(await recordsOf(tables)).toHaveLength(2 * keys.length);
 });
+
+it("I477: has all changes of a transaction that was answered just before the stream was disabled", async () => {
+  const tables = new VirtualTables();
+  tables.define("orders-01", { streams: [STREAM] });
+  const TransactItems = Array.from({ length: 100 }, (_, n) => ({ Update: adding("orders-01", `k${n}`) }));
+  expect(await tables.call("TransactWriteItems", { TransactItems })).toEqual({});
+  tables.define("orders-01", { streams: [{ ...STREAM, disabledAtMs: tables.clock.wallMs() }] });
+  await tables.pass(1_000);
+  expect(await recordsOf(tables)).toHaveLength(100);
+});

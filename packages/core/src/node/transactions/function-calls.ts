@@ -109,7 +109,7 @@ export class FunctionCalls implements Functions {
     { timeoutMs }: RequestOptions,
     reply: Reply<Uint8Array>,
   ): void {
-    const { intake, intents } = this.#options;
+    const { intake, intents, registers } = this.#options;
     const claim = claiming(transaction.function);
     const plan: Plan<Argument> = {
       name: recordNameOf(intents.environment, transaction.token, "functions"),
@@ -118,6 +118,7 @@ export class FunctionCalls implements Functions {
       isReservation: false,
       verdict: undefined,
       resultBytesMax: Infinity,
+      isStreamed: transaction.steps.some(({ id }) => registers.outboxes.recorderOf(id) !== undefined),
       isRefusal: ({ code }) => code === "condition-failed" || code === "unpatchable",
       answerOf: (outcomes) => ({ answer: transaction.answerOf(outcomes), commits: true }),
     };

@@ -85,9 +85,14 @@ export class Records {
 
   /**
    * Ends an attempt in the background: aborts it if it is pending, resolves its intents, and notes that in the record. If
-   * any of this fails, the search for intents comes back to it (I374).
+   * any of this fails, the search for intents comes back to it (I374). `onResolved` is called before the note, when each key has been tried.
    */
-  finish(name: Uint8Array, record: TransactionRecord, done: (isFinished: boolean) => void): void {
+  finish(
+    name: Uint8Array,
+    record: TransactionRecord,
+    done: (isFinished: boolean) => void,
+    onResolved?: () => void,
+  ): void {
     const deadlineAtMs = this.clock.monotonicMs() + limits.requestTimeoutMs;
     const attempt: Attempt = { name, begun: record.begun };
     if (record.state === "pending") {
@@ -104,6 +109,7 @@ export class Records {
         ended(true);
       });
     eachOf(record.keys, resolveKey, () => {
+      onResolved?.();
       if (!isResolved) return done(false);
       this.registers.run(this.#idOf(name), { function: FINISH, argument: attempt }, deadlineAtMs, (noted) =>
         done(noted.ok),
@@ -111,9 +117,9 @@ export class Records {
     });
   }
 
-  finishOwn(name: Uint8Array, record: TransactionRecord): void {
+  finishOwn(name: Uint8Array, record: TransactionRecord, onResolved?: () => void): void {
     this.finishing++;
-    this.finish(name, record, () => this.finishing--);
+    this.finish(name, record, () => this.finishing--, onResolved);
   }
 
   /** Ends a reservation, so that those who wait for it go on. */

@@ -37,6 +37,8 @@ export interface Plan<Argument> {
   readonly verdict: Verdict | undefined;
   /** When the results are larger, no further step begins, and the transaction is refused. */
   readonly resultBytesMax: number;
+  /** Whether a key's bucket has a stream. */
+  readonly isStreamed?: boolean;
   /** Whether a step's function has said this. Other failures, such as `clock-skew`, decide nothing. */
   isRefusal(failure: Failure): boolean;
   /** The answer that the record keeps for retries. It is called before each decision. */
@@ -178,8 +180,24 @@ export class TwoPhaseCommit<Argument> {
 
   /** The client need not wait for the intents to be resolved: a request that meets one asks the record. */
   #answer(record: TransactionRecord): void {
+    const isUnrecorded = this.plan.isStreamed === true && record.state === "committed" && record.keys.length > 0;
+    if (isUnrecorded) return this.#answerWhenResolved(record);
     this.intents.records.finishOwn(this.plan.name, record);
     this.done(ok(record.answer));
+  }
+
+  /** A change is recorded when its intent is resolved. A client that has its answer may disable the stream at once (I477). */
+  #answerWhenResolved(record: TransactionRecord): void {
+    const { clock } = this.intents.environment;
+    let isAnswered = false;
+    const answer = (): void => {
+      if (isAnswered) return;
+      isAnswered = true;
+      cancel();
+      this.done(ok(record.answer));
+    };
+    const cancel = clock.after(Math.max(0, this.deadlineAtMs - clock.monotonicMs()), answer);
+    this.intents.records.finishOwn(this.plan.name, record, answer);
   }
 
   #giveUp(record: TransactionRecord, failure: Failure): void {
