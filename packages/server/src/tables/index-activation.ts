@@ -14,6 +14,8 @@ export interface IndexActivationOptions {
 }
 
 const LOOK_MS = 200;
+/** The first member may be alive and yet unable, as with a full disk. So the others ask too, at every so many looks. */
+const LOOKS_OF_OTHERS = 25;
 const ASK_MS = 2_000;
 
 const isBuilding = ({ status }: GlobalIndex): boolean => status === "CREATING";
@@ -23,15 +25,18 @@ export function activateIndexes(options: IndexActivationOptions): () => void {
   const { node, clock, log, catalogue } = options;
   let cancel: (() => void) | undefined;
   let isStopped = false;
+  let looks = 0;
   const building = (): Table[] => catalogue.all().filter(({ globalIndexes }) => globalIndexes.some(isBuilding));
   const look = async (): Promise<void> => {
-    for (const table of isFirstAlive(node) ? building() : [])
+    const isDue = ++looks % LOOKS_OF_OTHERS === 0 || isFirstAlive(node);
+    for (const table of isDue ? building() : [])
       await activate(options, table).catch((error: unknown) => {
         // The next look tries again.
         if (!(error instanceof NodeFailure)) log("error", "an index can't be activated", { why: String(error) });
       });
     cancel = undefined;
     if (building().length > 0) lookSoon();
+    else looks = 0;
   };
   const lookSoon = (): void => {
     if (!isStopped) cancel ??= clock.after(LOOK_MS, () => void look());

@@ -9,6 +9,7 @@ import { named, newTable } from "../../src/dynamodb/tables/create.js";
 import { describeTable } from "../../src/dynamodb/tables/describe.js";
 import type { CreateTable } from "../../src/dynamodb/tables/members.js";
 import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
+import { activateIndexes } from "../../src/tables/index-activation.js";
 import { Registry, type Named } from "../../src/tables/registry.js";
 import { TableSizes } from "../../src/tables/sizes.js";
 import { tableInput } from "./door.js";
@@ -172,6 +173,27 @@ test("I445: a member whose disk is full follows the changes of tables, and takes
   world.cluster.restart("n3");
   await world.pass(2_000);
   expect(world.catalogueAt("n3").all()).toEqual(catalogue.all());
+});
+
+test("a new index becomes active while the disk of the first member is full", async () => {
+  const world = new VirtualTables();
+  const { clock, cluster } = world;
+  world.define("orders");
+  for (const member of MEMBERS) {
+    const [node, catalogue] = [cluster.node(member), world.catalogueAt(member)];
+    const registry = new Registry({ node, primitives, clock, catalogue, timeoutMs: limits.requestTimeoutMs });
+    activateIndexes({ node, clock, log: () => {}, catalogue, registry });
+  }
+  cluster.member("n1").storage.full = true;
+  const key = { hash: [{ name: "n", type: "N" }], range: [] } as const;
+  const index = { name: "byN", id: "byN", key, projection: { type: "ALL", attributes: [] }, capacity: {} } as const;
+  const { catalogue, change } = doorOf(world, "n2");
+  await change("orders", ({ table, tags }) => ({
+    table: table && { ...table, globalIndexes: [{ ...index, status: "CREATING" }] },
+    tags,
+  }));
+  await world.pass(10_000);
+  expect(catalogue.find("orders")?.globalIndexes).toMatchObject([{ status: "ACTIVE" }]);
 });
 
 test("a request is not held for a table or an index that is deleted while it runs", async () => {
