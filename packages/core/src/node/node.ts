@@ -366,11 +366,16 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   ready(): boolean {
-    const { boot, clock, membership, storage } = this.#parts;
+    const isWriting = this.#parts.storage.stalledMs < limits.diskStallMs && !this.#admin.roomWatch.shouldStepAside;
+    return isWriting && this.canCoordinate();
+  }
+
+  /** {@link ready}, whatever the state of this member's own disk: the other owners can store what it coordinates. */
+  canCoordinate(): boolean {
+    const { boot, clock, membership } = this.#parts;
     const { memberTable } = membership;
     const isKnown = memberTable.isMember(this.self) && !memberTable.isIncomplete && !boot.isInQuestion && clock.isKnown;
-    const isWriting = storage.stalledMs < limits.diskStallMs && !this.#admin.roomWatch.shouldStepAside;
-    return this.#refusal() === undefined && isKnown && isWriting && this.isCaughtUp();
+    return this.#refusal() === undefined && isKnown && this.isCaughtUp();
   }
 
   /** Requests of clients that have not been answered yet. */

@@ -364,6 +364,80 @@ describe("I472: expiry", () => {
     },
   );
 
+  describe("goes on with the other items", () => {
+    /** A table whose items are due in ten seconds. `left` names those of `among` that are still there. */
+    async function expiring(members: number, items: number) {
+      const world = new VirtualTables(members);
+      world.define("due", { ttlAttribute: "ends" });
+      const options = { primitives, clock: world.clock, log: () => {}, timeoutMs: 5_000 };
+      const expirers = new Map(
+        [...world.cluster.members.keys()].map((name) => {
+          const expirer = new Expirer({
+            node: world.cluster.node(name),
+            catalogue: world.catalogueAt(name),
+            ...options,
+          });
+          expirer.start();
+          return [name, expirer];
+        }),
+      );
+      const keys = Array.from({ length: items }, (_, n) => `k${n}`);
+      const ends = N(Math.floor(world.clock.wallMs() / 1000) + 10);
+      await world.wait(Promise.all(keys.map((key) => world.begin("UpdateItem", setting("due", key, "ends", ends)))));
+      return {
+        ...{ world, keys },
+        fill: (name: string) => void (world.cluster.member(name).storage.full = true),
+        kill: (name: string) => (expirers.get(name)?.stop(), world.cluster.kill(name)),
+        spared: (lost: readonly string[]) =>
+          keys.filter((key) => ownersOf(world, "due", key).filter((name) => lost.includes(name)).length < 2),
+        left: async (among: readonly string[]): Promise<string[]> => {
+          await world.pass(25_000);
+          const sent = { at: [...world.cluster.members.values()].find(({ alive }) => alive)?.name ?? "" };
+          const answers = await world.wait(
+            Promise.all(among.map((key) => world.begin("GetItem", at("due", key), sent))),
+          );
+          return among.filter((_, n) => Object.keys(answers[n] ?? {}).length > 0);
+        },
+      };
+    }
+    const attendantsOf = (world: VirtualTables): readonly string[] => ownersOf(world, "due", "ttl");
+
+    it("while the disk of the member that attends to the table is full", async () => {
+      const { world, keys, fill, left } = await expiring(3, 5);
+      fill(attendantsOf(world)[0] as string);
+      await world.call("UpdateItem", adding("due", "other"));
+      expect(await left(keys)).toEqual([]);
+    });
+
+    it("while all members that would attend to it are down", async () => {
+      const { world, kill, spared, left } = await expiring(7, 10);
+      const down = attendantsOf(world);
+      const reached = spared(down);
+      down.forEach(kill);
+      expect([reached.length > 0, await left(reached)]).toEqual([true, []]);
+    });
+
+    it("while more than a page of items can't be deleted for full disks", async () => {
+      const { world, keys, fill, spared, left } = await expiring(4, 180);
+      const full = attendantsOf(world).slice(1);
+      expect(keys.length - spared(full).length).toBeGreaterThan(64);
+      full.forEach(fill);
+      expect(await left(spared(full))).toEqual([]);
+    });
+
+    it("while some can't be read, because the owners of their transactions' records have died", async () => {
+      const { world, kill, spared, left } = await expiring(5, 60);
+      const down = ["n4", "n5"];
+      const [busy, others] = [spared(down).slice(0, 20), spared(down).slice(20)];
+      for (const id of busy)
+        void world.begin("TransactWriteItems", { TransactItems: [{ Update: adding("due", id) }] }, { id });
+      await world.pass(12);
+      down.forEach(kill);
+      expect(await left(others)).toEqual([]);
+      expect(await left(busy)).not.toEqual([]);
+    });
+  });
+
   it("waits on the smaller side of a split, also in an available table", async () => {
     tables.define("split", { isAvailable: true, ttlAttribute: "ends" });
     await tables.pass(2_000);

@@ -67,7 +67,7 @@ export interface IndexQuery extends PageQuery, Bounds {
   readonly equal: readonly string[];
   readonly segment?: Segment | undefined;
   readonly after?: (ItemNames & { readonly indexKey: readonly string[] }) | undefined;
-  /** Leaves out the partitions that have too many owners down, instead of failing. For work that is repeated anyway. */
+  /** Leaves out the partitions that have too many owners down, and the items that can't be read, instead of failing. For work that is repeated anyway. */
   readonly skipsUnreached?: boolean | undefined;
 }
 

@@ -230,7 +230,7 @@ export class PageRead {
       reads--;
       open++;
       readAlone(id, this.#r, this.leftMs, (outcome) => {
-        if (!outcome.ok) failure ??= outcome;
+        if (!outcome.ok && this.order.query.skipsUnreached !== true) failure ??= outcome;
         const item = outcome.ok ? Item.of(states, id, outcome.value) : null;
         if (item !== null && source.confirms(candidate, item)) {
           items[at - from] = item;

@@ -1,6 +1,6 @@
 /**
  * Deletes the expired items of tables in the background (I472). Every node runs it, also one without the door, and
- * attends to the tables for which it is the first owner that seems alive. Two nodes that both do so do no harm.
+ * attends to the tables for which it is the first member that seems alive. Two nodes that both do so do no harm.
  */
 import type { ItemPage, RequestOptions } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/errors.js";
@@ -20,6 +20,8 @@ export interface ExpirerOptions extends Pick<Context, "node" | "primitives" | "c
 const LOOK_MS = 1_000;
 /** So many are deleted at once. Then it is the next table's turn. */
 const PAGE_ITEMS = 64;
+/** The pause between pages of which nothing could be deleted, so that full disks don't keep the members busy. */
+const STUCK_MS = 100;
 const NO_BODY = new Uint8Array();
 
 export class Expirer {
@@ -27,6 +29,8 @@ export class Expirer {
   /** By bucket, where the search goes on in the tables whose last page was not the last. */
   #cursors = new Map<string, string>();
   #cancel: (() => void) | undefined;
+  /** Whether the last look has deleted an item, or found it renewed. */
+  #hasAdvanced = false;
   #isStopped = false;
 
   constructor(options: ExpirerOptions) {
@@ -34,7 +38,7 @@ export class Expirer {
   }
 
   start(): void {
-    const pauseMs = this.#cursors.size > 0 ? 0 : LOOK_MS;
+    const pauseMs = this.#cursors.size === 0 ? LOOK_MS : this.#hasAdvanced ? 0 : STUCK_MS;
     if (!this.#isStopped) this.#cancel = this.#options.clock.after(pauseMs, () => void this.#look());
   }
 
@@ -44,9 +48,10 @@ export class Expirer {
   }
 
   async #look(): Promise<void> {
-    const { catalogue, log } = this.#options;
+    const { catalogue } = this.#options;
+    this.#hasAdvanced = false;
     const cursors = new Map<string, string>();
-    for (const { bucket, name } of catalogue.all()) {
+    for (const { bucket } of catalogue.all()) {
       // Looked up again, because the tables before may have taken long.
       const table = catalogue.ofBucket(bucket);
       if (table?.ttlAttribute === undefined || this.#isStopped || !this.#attendsTo(table)) continue;
@@ -54,21 +59,26 @@ export class Expirer {
         const cursor = await this.#deletePage(table, table.ttlAttribute, this.#cursors.get(bucket));
         if (cursor !== null) cursors.set(bucket, cursor);
       } catch (error) {
-        const level = error instanceof NodeFailure || catalogue.ofBucket(bucket) === undefined ? "debug" : "error";
-        log(level, "expired items wait for the next attempt", { table: name, why: (error as Error).message });
+        this.#report(table, error);
       }
     }
     this.#cursors = cursors;
     this.start();
   }
 
+  #report({ bucket, name }: Table, error: unknown): void {
+    const { catalogue, log } = this.#options;
+    const level = error instanceof NodeFailure || catalogue.ofBucket(bucket) === undefined ? "debug" : "error";
+    log(level, "expired items wait for the next attempt", { table: name, why: (error as Error).message });
+  }
+
+  /** The others rely on a member for as long as it seems alive, so its own full disk is no reason to leave the work. */
   #attendsTo({ bucket }: Table): boolean {
     const { node } = this.#options;
     const { preferenceList } = node.place(node.keyOf(bucket, "ttl").id);
-    return (
-      node.ready() &&
-      preferenceList.find((name) => name === node.self || node.membership.seemsAlive(name)) === node.self
-    );
+    const isAlive = (name: string): boolean => name === node.self || node.membership.seemsAlive(name);
+    const members = node.membership.memberTable.members().map(({ name }) => name);
+    return node.canCoordinate() && (preferenceList.find(isAlive) ?? members.sort().find(isAlive)) === node.self;
   }
 
   async #deletePage(table: Table, attribute: string, cursor: string | undefined): Promise<string | null> {
@@ -80,12 +90,16 @@ export class Expirer {
     const page = await held<ItemPage>(search, (reply) => node.indexes.query(query, search.options(), reply));
     if (catalogue.ofBucket(table.bucket)?.ttlAttribute !== attribute) return null;
     const calling = this.#calling();
-    await Promise.all(
+    const outcomes = await Promise.allSettled(
       page.items.map((names) => {
         const write = planWrite(table, { action: "expire", key: keyOfNames(table.key, names), condition });
         return writeItem(calling, write).catch(unlessRenewed);
       }),
     );
+    // The search goes on behind the items that stay. Otherwise a page of them would hide all later ones.
+    const failed = outcomes.find((outcome) => outcome.status === "rejected");
+    if (failed !== undefined) this.#report(table, failed.reason);
+    this.#hasAdvanced ||= outcomes.some(({ status }) => status === "fulfilled");
     return page.cursor;
   }
 
