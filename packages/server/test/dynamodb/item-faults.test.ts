@@ -1,6 +1,6 @@
 /** Items when answers are lost, members die, the network splits and time passes. */
 import { describe, expect, it, vi } from "vitest";
-import { versionsOf, type ConflictViews, type Node, type Outcome } from "@kvorum/core";
+import { fail, versionsOf, type ConflictViews, type Node, type Outcome } from "@kvorum/core";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { Expirer } from "../../src/doors/dynamodb/items/expirer.js";
 import { inTurn } from "../../src/doors/dynamodb/items/turns.js";
@@ -31,6 +31,35 @@ it("a batch leaves the items unprocessed that lack a majority, and does the othe
   expect(await five.call("BatchGetItem", { RequestItems: { five: { Keys: keys } } })).toEqual({
     Responses: { five: keys.filter((key) => !lost.includes(key)) },
     UnprocessedKeys: { five: { Keys: lost } },
+  });
+});
+
+describe("a batch with an item that transactions hold until its deadline", () => {
+  /** Writes of the item `held` get a conflict, and those of `open` no answer from a majority. */
+  function contended(): VirtualTables {
+    const tables = new VirtualTables();
+    tables.define("hot");
+    const { functions } = tables.cluster.node("n1");
+    const run = functions.run.bind(functions);
+    functions.run = (request, operation, ageMs, reply) => {
+      const id = Buffer.from(request.key.id);
+      if (id.includes("held")) reply(fail("transaction-conflict", "held", "none"));
+      else if (id.includes("open")) reply(fail("quorum-not-met", "open", "unknown"));
+      else run(request, operation, ageMs, reply);
+    };
+    return tables;
+  }
+
+  it("names the statement that has failed, since the others have run", async () => {
+    const Statements = ["held", "free"].map((key) => ({ Statement: `INSERT INTO hot VALUE {'pk': '${key}'}` }));
+    expect(await contended().call("BatchExecuteStatement", { Statements })).toEqual({
+      Responses: [{ TableName: "hot", Error: { Code: "TransactionConflict", Message: "held" } }, { TableName: "hot" }],
+    });
+  });
+
+  it("does not say that nothing was written, if another item may have been", async () => {
+    const hot = ["held", "open"].map((key) => ({ PutRequest: { Item: { pk: S(key) } } }));
+    expect(await contended().call("BatchWriteItem", { RequestItems: { hot } })).toMatchObject({ effect: "unknown" });
   });
 });
 

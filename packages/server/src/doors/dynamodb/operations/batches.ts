@@ -145,7 +145,10 @@ function mayHaveRun(context: Context, error: unknown): boolean {
 async function someOf<T>(calls: readonly Promise<T>[]): Promise<PromiseSettledResult<T>[]> {
   const outcomes = await Promise.allSettled(calls);
   const failed = outcomes.filter((outcome) => outcome.status === "rejected");
-  const fatal = failed.find(({ reason }) => failed.length === calls.length || !(reason instanceof NodeFailure));
+  const fatal = failed.find(({ reason }) => !(reason instanceof NodeFailure));
   if (fatal !== undefined) throw fatal.reason;
-  return outcomes;
+  if (failed.length < calls.length) return outcomes;
+  // The error stands for all items, so it must not say that nothing was written if one may have been.
+  const reasons = failed.map(({ reason }) => reason as NodeFailure);
+  throw reasons.find(({ problem }) => problem.effect === "unknown") ?? (reasons[0] as NodeFailure);
 }

@@ -16,6 +16,7 @@ import { boolean, integer, list, readRequest, required, structure, text } from "
 import type { Structure } from "../../../dynamodb/shapes.js";
 import type { Table } from "../../../dynamodb/table.js";
 import type { AttributeValue, Item } from "../../../dynamodb/values/value.js";
+import { NodeFailure } from "../../../node-failure.js";
 import { rightsToWrite, sizeOf } from "../items/answers.js";
 import { checkDistinct } from "../items/ids.js";
 import { fetchItem, writeItem } from "../items/single.js";
@@ -139,6 +140,9 @@ function readStep(context: Context, table: Table, key: Item, select: Select, giv
 /** A statement's own error. A failure of the cluster ends the batch: the SDK repeats it, and no write runs twice. */
 function ownError(error: unknown): DynamoError {
   if (error instanceof DynamoError && error.status === 400 && error.type !== "SerializationException") return error;
+  // No SDK repeats a batch after a conflict, and the application would take it that no statement has run.
+  if (error instanceof NodeFailure && error.problem.code === "transaction-conflict" && error.problem.effect === "none")
+    return new DynamoError("TransactionConflictException", error.problem.detail);
   throw error;
 }
 
