@@ -66,7 +66,12 @@ export class Access implements AccessControl, TokenAdmin {
     this.#audit = new ThrottledLog(options.log, options.monotonicMs);
     this.#isRequired = options.isWanted;
     for (const { key, value } of options.facts.entries(accessPrefix)) this.#learn(key, value);
-    options.facts.watch(accessPrefix, ({ key, value }) => this.#heard(key, value));
+    // A member whose disk is full still serves reads, so a revocation must not wait for room.
+    options.facts.watch(
+      accessPrefix,
+      ({ key, value }) => this.#heard(key, value),
+      ({ key, value }) => value !== undefined && (this.#tokenIn(key, value)?.revokedAtMs ?? 0) > 0,
+    );
   }
 
   get isRequired(): boolean {
@@ -238,11 +243,15 @@ export class Access implements AccessControl, TokenAdmin {
   #learn(key: string, value: Uint8Array): void {
     if (value[0] !== FACT_VERSION) return;
     if (key === requiredKey) this.#isRequired = true;
-    if (!key.startsWith(tokenPrefix)) return;
-    const id = key.slice(tokenPrefix.length);
-    const record = readToken(new Reader(this.#options.primitives.text, value, 1), id);
-    const known = this.#records.get(id);
-    this.#records.set(id, known === undefined ? record : mergeTokens(known, record));
+    const record = this.#tokenIn(key, value);
+    if (record === undefined) return;
+    const known = this.#records.get(record.id);
+    this.#records.set(record.id, known === undefined ? record : mergeTokens(known, record));
+  }
+
+  #tokenIn(key: string, value: Uint8Array): TokenRecord | undefined {
+    if (value[0] !== FACT_VERSION || !key.startsWith(tokenPrefix)) return undefined;
+    return readToken(new Reader(this.#options.primitives.text, value, 1), key.slice(tokenPrefix.length));
   }
 
   /**

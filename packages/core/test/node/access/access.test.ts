@@ -28,6 +28,15 @@ describe("a token", () => {
     expect(mayRead(cluster, "n3", token)).toBe(false);
   });
 
+  it("is revoked also on a member whose disk is full", () => {
+    const cluster = guarded(3);
+    const token = create(cluster, "n1", "shop");
+    cluster.member("n3").storage.full = true;
+    expect(mayRead(cluster, "n3", token)).toBe(true);
+    cluster.wait<Outcome<number>>((reply) => cluster.member("n2").access?.revokeTokens("shop", reply));
+    expect(mayRead(cluster, "n3", token)).toBe(false);
+  });
+
   it("stays revoked, also if the member that revoked it starts from an old copy of its folder", () => {
     const cluster = guarded(3);
     const token = create(cluster, "n1", "shop");
