@@ -107,10 +107,10 @@ function isConsistent(call: string): boolean {
   return call.startsWith("consistent") || call.startsWith("tx.");
 }
 
-/** What a program may take for a condition. */
+/** Names of options that a program may mean as a condition. */
 const CONDITION = /^(if|onlyif|nx$|version|etag|context)/i;
 
-/** Release 0.1.0 lacks these calls. Its own ignored what they did not know, and its programs may share one object of options among them. */
+/** Calls that are newer than 0.1.0, and so can be strict. The older calls ignored unknown options, and programs may pass one object to all of them. */
 const LATER_CALLS = ["patch", "batch", "transaction"];
 
 /** @throws ValidationError for a condition that the call cannot honour (SPEC, I382). */

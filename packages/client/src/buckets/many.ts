@@ -26,7 +26,7 @@ export interface Entry<T> {
   readonly value: T;
   /** As for `put`. */
   readonly context?: string | null | undefined;
-  /** `true`: as for `put`, also if the call does not have it. */
+  /** As for `put`. `true` counts for this entry, also if the call's options lack it. */
   readonly ifAbsent?: boolean | undefined;
   /** As for `put`. They replace those of the call. */
   readonly ttl?: number | undefined;

@@ -254,7 +254,7 @@ export class NodeTransport implements Transport {
     );
   }
 
-  /** The node has its own time for such a change, so the call's time is watched here. */
+  /** The node takes no timeout for a change of a bucket, so the call's timeout is enforced here. */
   #changeBucket(
     kind: "client-set-bucket" | "client-delete-bucket",
     options: CallOptions,

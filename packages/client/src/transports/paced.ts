@@ -14,7 +14,7 @@ import type { Transport } from "./transport.js";
 
 /** Number of parallel reads until the first answer tells how large the values are. Each may have 16 MiB. */
 const FIRST_READS = 2;
-/** During an outage no answer comes, and reads in pairs would each use up a timeout. So each failure lets this many times as many begin. */
+/** During an outage no answer comes, and each pair of reads would use up a timeout. So each failure multiplies the parallel reads by this. */
 const OUTAGE_GROWTH = 4;
 /** Values differ in size, so each read reserves this many times the mean size. */
 const READ_MARGIN = 2;

@@ -26,7 +26,7 @@ export function quorumArgProblem(name: string, quorum: unknown, n?: number): str
   return `${name} is 1 to ${n ?? "n"}, "one", "quorum" or "all", not ${given}`;
 }
 
-/** For a request in a consistent bucket. */
+/** Why a consistent bucket refuses this quorum, if it does. */
 export function quorumProblem(name: "r" | "w", quorum: QuorumArg | undefined): string | undefined {
   if (quorum === undefined || quorum === "quorum") return undefined;
   return `a consistent bucket always asks a majority of the key's owners, so ${name} cannot be ${quorum}`;

@@ -17,7 +17,7 @@ export interface Occasion {
   readonly ballot: Ballot;
   /** The proposer's time, in milliseconds since the epoch. */
   readonly nowMs: number;
-  /** Of the versions that the round makes. */
+  /** The timestamp of the versions that the round makes. */
   readonly stamp: Stamp;
   readonly primitives: Primitives;
   readonly injectedBugs: ReadonlySet<string>;

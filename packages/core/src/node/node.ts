@@ -370,7 +370,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return isWriting && this.canCoordinate();
   }
 
-  /** {@link ready}, whatever the state of this member's own disk: the other owners can store what it coordinates. */
+  /** Like {@link ready}, but ignores this member's own disk: the other owners can store what it coordinates. */
   canCoordinate(): boolean {
     const { boot, clock, membership } = this.#parts;
     const { memberTable } = membership;

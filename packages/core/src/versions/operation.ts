@@ -40,7 +40,7 @@ export function isCounting({ check }: Operation): boolean {
   return check >> 32n === COUNTING;
 }
 
-/** The operation as that of a delete which no client has asked for: the value that it has read was due. */
+/** Marks the operation as an expiry: a delete that no client has asked for. */
 export function asExpiring<O extends Operation>(operation: O): O {
   return marked(operation, EXPIRING);
 }

@@ -92,7 +92,7 @@ export function compareStamps(a: Sibling, b: Sibling): number {
 }
 
 /**
- * The order in which readers take versions: that of their stamps, except that an expiry comes first. A write that it
+ * The order of versions for readers: by their stamps, except that an expiry comes first. A write that it
  * has not seen may have renewed the value, however long before (I472).
  */
 export function compareAge(a: Sibling, b: Sibling): number {

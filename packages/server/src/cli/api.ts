@@ -277,7 +277,7 @@ export class KvorumApi {
     return jsonOf(expect(await this.http.send({ method, path, headers, body, patienceMs }), status)) as T;
   }
 
-  /** Sends a request whose path may name a timeout. A node that hangs cannot keep that, so it is kept here too. */
+  /** Sends a request that may have a timeout. A node that hangs cannot enforce it, so the command does too. */
   #timed(request: HttpRequest, { timeoutMs }: { readonly timeoutMs?: number | undefined }): Promise<HttpReply> {
     return this.http.send(timeoutMs === undefined ? request : { ...request, silenceMs: silenceAfter(timeoutMs) });
   }

@@ -14,7 +14,7 @@ export interface IndexActivationOptions {
 }
 
 const LOOK_MS = 200;
-/** The first member may be alive and yet unable, as with a full disk. So the others ask too, at every so many looks. */
+/** The first member may be alive but unable to activate an index, as with a full disk. So the others try too, once in so many looks. */
 const LOOKS_OF_OTHERS = 25;
 const ASK_MS = 2_000;
 

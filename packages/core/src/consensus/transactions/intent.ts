@@ -23,7 +23,7 @@ export interface Intent {
   /** The ballot of the operation that stored the intent. It becomes the version of the change. */
   readonly ballot: Ballot;
   /**
-   * Of the round that stored the intent. It becomes the stamp of the change. The client is answered before the intent is
+   * The timestamp of the round that stored the intent, which the change keeps. The client is answered before the intent is
    * resolved, so with a later stamp the change could outlive a deletion of its bucket that follows the answer (I233).
    */
   readonly stamp: Stamp;

@@ -58,7 +58,7 @@ export class FactStore {
   /** Facts that could not be written because the disk was full. They are written together with the next ones. */
   #waiting: readonly News[] = [];
   #newsCount = 0;
-  /** By the name of a fact, the last news of it that was reported before it was on disk. Neither that nor an earlier one is reported again. */
+  /** For each fact that was reported before it was on disk, the `number` of that news. News up to that number is not reported again. */
   readonly #toldEarly = new Map<string, number>();
 
   private constructor(

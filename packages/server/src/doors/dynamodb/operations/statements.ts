@@ -140,7 +140,7 @@ function readStep(context: Context, table: Table, key: Item, select: Select, giv
 /** A statement's own error. A failure of the cluster ends the batch: the SDK repeats it, and no write runs twice. */
 function ownError(error: unknown): DynamoError {
   if (error instanceof DynamoError && error.status === 400 && error.type !== "SerializationException") return error;
-  // No SDK repeats a batch after a conflict, and the application would take it that no statement has run.
+  // No SDK repeats a batch after a conflict, and the application would conclude that no statement has run.
   if (error instanceof NodeFailure && error.problem.code === "transaction-conflict" && error.problem.effect === "none")
     return new DynamoError("TransactionConflictException", error.problem.detail);
   throw error;
