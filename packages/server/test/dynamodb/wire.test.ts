@@ -5,6 +5,7 @@ import { Node, type TokenRecord } from "@kvorum/core";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { openConfigOf } from "../../src/config/open-options.js";
 import { accessKeyOf } from "../../src/dynamodb/access-keys.js";
+import { Connection } from "../../src/http/connections.js";
 import type { NodeInProcess } from "../../src/runtime/running-node.js";
 import { tableInput, useDoors } from "./door.js";
 
@@ -42,6 +43,20 @@ describe("without tokens", () => {
     expect(await typeOf("ListTables", gzipSync(huge), gzip)).toBe("413 ValidationException");
     expect(await typeOf("ListTables", huge)).toBe("413 ValidationException");
     expect((await doors.raw("ListTables", gzipSync("{}"), gzip)).status).toBe(200);
+  });
+
+  test("I100: a body counts as used memory while it is unpacked, and not only afterwards", async () => {
+    const received = vi.spyOn(Connection.prototype, "received");
+    onTestFinished(() => received.mockRestore());
+    const plain = "{}".padEnd(8 * 1024 * 1024);
+    const packed = gzipSync(plain);
+    const gzip = { "content-encoding": "gzip" };
+    expect((await doors.raw("ListTables", packed, gzip)).status).toBe(200);
+    const counted = received.mock.calls.map(([bytes]) => bytes);
+    expect(counted.reduce((sum, bytes) => sum + bytes)).toBe(packed.length + plain.length);
+    expect(Math.max(...counted)).toBeLessThanOrEqual(64 * 1024);
+    received.mockImplementation((bytes) => bytes <= packed.length);
+    expect(await typeOf("ListTables", packed, gzip)).toBe("400 ThrottlingException");
   });
 
   test("an answer has a checksum, and a large one is compressed only on request", async () => {

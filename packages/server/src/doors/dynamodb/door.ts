@@ -1,7 +1,6 @@
 /** DynamoDB's API: every request is a POST of JSON, and a header names its operation. */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { promisify } from "node:util";
-import { gunzip } from "node:zlib";
+import { createGunzip } from "node:zlib";
 import type { Clock } from "@kvorum/core";
 import { accountOf } from "../../dynamodb/arn.js";
 import { DynamoError, echo } from "../../dynamodb/errors.js";
@@ -101,13 +100,20 @@ function unknown(target: string): DynamoError {
   return new DynamoError("UnknownOperationException", message);
 }
 
-/** The result counts towards the connection's memory, like a body that has arrived at that size. */
+/** Each piece counts towards the connection's memory at once: many small bodies may be growing at the same time (I100). */
 async function unpacked(exchange: Exchange, encoding: string, body: Uint8Array): Promise<Uint8Array> {
   if (encoding !== "gzip") throw unreadable(`The Content-Encoding ${echo(encoding)} is not supported`);
-  const plain = await promisify(gunzip)(body, { maxOutputLength: REQUEST_BYTES_MAX }).catch((error: unknown) => {
-    if (error instanceof RangeError) throw new Refusal("too-large", exchange.tooLarge("more", REQUEST_BYTES_MAX));
-    throw unreadable("The request's body is not gzip");
-  });
-  exchange.received(plain.length);
-  return plain;
+  const pieces: Buffer[] = [];
+  let length = 0;
+  try {
+    for await (const piece of createGunzip().end(body) as AsyncIterable<Buffer>) {
+      length += piece.length;
+      if (length > REQUEST_BYTES_MAX) throw new Refusal("too-large", exchange.tooLarge("more", REQUEST_BYTES_MAX));
+      exchange.received(piece.length);
+      pieces.push(piece);
+    }
+  } catch (error) {
+    throw error instanceof Refusal ? error : unreadable("The request's body is not gzip");
+  }
+  return Buffer.concat(pieces, length);
 }
