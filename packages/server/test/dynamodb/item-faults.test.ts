@@ -63,6 +63,21 @@ describe("a batch with an item that transactions hold until its deadline", () =>
   });
 });
 
+it("a batch whose table is deleted meanwhile does not hide its writes to another table", async () => {
+  const tables = new VirtualTables();
+  for (const name of ["kept", "gone"]) tables.define(name);
+  const { functions } = tables.cluster.node("n1");
+  const run = functions.run.bind(functions);
+  functions.run = (request, operation, ageMs, reply) => {
+    if (Buffer.from(request.key.id).includes("gone")) reply(fail("kind-fixed", "deleted"));
+    else run(request, operation, ageMs, reply);
+  };
+  const puts = [{ PutRequest: { Item: { pk: S("a") } } }];
+  const write = (RequestItems: object) => tables.call("BatchWriteItem", { RequestItems });
+  expect(await write({ kept: puts, gone: puts })).toEqual({ UnprocessedItems: { gone: puts } });
+  expect(await write({ gone: puts })).toMatchObject({ error: "ResourceNotFoundException" });
+});
+
 describe("I465: the attempts of one call", () => {
   const tables = new VirtualTables(4);
   const { cluster } = tables;

@@ -1,5 +1,5 @@
 /** BatchGetItem and BatchWriteItem. A batch is checked whole, and then each item is read or written by itself. */
-import { type DynamoError, invalid } from "../../../dynamodb/errors.js";
+import { DynamoError, invalid } from "../../../dynamodb/errors.js";
 import { project } from "../../../dynamodb/expressions/project.js";
 import { checkCombination, readExpressions } from "../../../dynamodb/expressions/read.js";
 import { consumedByTable, isMetered, readUnits, unitsOf, type Usage } from "../../../dynamodb/items/capacity.js";
@@ -138,17 +138,24 @@ function planned(table: Table, change: WriteRequest): PlannedWrite {
 }
 
 function mayHaveRun(context: Context, error: unknown): boolean {
+  if (isTableGone(error)) return false;
   return (error as NodeFailure).problem.effect === "unknown" || earlierAttemptsMs(context) !== undefined;
+}
+
+/** The table was deleted while the batch ran. Its items stay unprocessed: the error would deny the writes to other tables. */
+function isTableGone(error: unknown): boolean {
+  return error instanceof DynamoError && error.type === "ResourceNotFoundException";
 }
 
 /** Waits for all. Throws if none has succeeded, or if one has failed for another reason than the cluster's state. */
 async function someOf<T>(calls: readonly Promise<T>[]): Promise<PromiseSettledResult<T>[]> {
   const outcomes = await Promise.allSettled(calls);
   const failed = outcomes.filter((outcome) => outcome.status === "rejected");
-  const fatal = failed.find(({ reason }) => !(reason instanceof NodeFailure));
+  const fatal = failed.find(({ reason }) => !(reason instanceof NodeFailure) && !isTableGone(reason));
   if (fatal !== undefined) throw fatal.reason;
   if (failed.length < calls.length) return outcomes;
   // The error stands for all items, so it must not say that nothing was written if one may have been.
-  const reasons = failed.map(({ reason }) => reason as NodeFailure);
-  throw reasons.find(({ problem }) => problem.effect === "unknown") ?? (reasons[0] as NodeFailure);
+  const reasons = failed.map(({ reason }) => reason as Error);
+  const failures = reasons.filter((reason) => reason instanceof NodeFailure);
+  throw failures.find(({ problem }) => problem.effect === "unknown") ?? (reasons[0] as Error);
 }
