@@ -115,6 +115,11 @@ export class Connections {
     });
   }
 
+  /** Answers the requests that are still running, so that their clients get a reason before their connections are cut. */
+  giveUp(): void {
+    for (const { running } of this.#open.values()) running?.giveUp();
+  }
+
   /**
    * Accepts a connection. If there is no memory left for it, another connection that waits for its client is closed. So
    * health checks and ordinary clients are served even if thousands of connections send nothing.
@@ -151,6 +156,8 @@ export class Connection {
   readonly #waiting: Begin[] = [];
   #isBusy = false;
   readonly hangup = new Hangup();
+  /** The request that has begun and is not answered. */
+  running: { giveUp(): void } | undefined;
 
   constructor(
     readonly socket: Socket,
@@ -189,6 +196,7 @@ export class Connection {
    * memory of this request and its answer, are free again.
    */
   answered(response: ServerResponse, heldBytes: number): void {
+    this.running = undefined;
     const unreadBytes = response.writableLength;
     if (unreadBytes === 0 && this.#waiting.length === 0) return this.#end(heldBytes);
     // From now on the node waits for the client to read the answer, whose memory is already counted.

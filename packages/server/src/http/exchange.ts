@@ -30,6 +30,12 @@ const NO_ROOM: HttpProblem = {
   effect: "none",
 };
 
+const NO_TIME: HttpProblem = {
+  code: "stopping",
+  detail: "this node has stopped before the request was finished; ask another one",
+  effect: "unknown",
+};
+
 /** Ids that are safe in a header and in a log. Others are replaced. */
 const REQUEST_ID = /^[\w.:/+=-]{1,128}$/;
 /** Another one in each process, so that ids of several nodes differ. */
@@ -78,6 +84,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
     this.#startedMs = door.clock.monotonicMs();
     this.#awaitsContinue = request.headers.expect?.toLowerCase() === "100-continue";
     door.connections.requests++;
+    connection.running = this;
     if (operation !== undefined) door.connections.askedAtMs = this.#startedMs;
     const given = request.headers["x-request-id"];
     this.id = typeof given === "string" && REQUEST_ID.test(given) ? given : `${FIRST_ID}-${(nextId++).toString(36)}`;
@@ -212,6 +219,11 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
       this.#close(error === undefined || error === null ? "ok" : "aborted");
       done();
     });
+  }
+
+  /** The node stops, and waits no longer for this request. An answer that has begun can only be cut off. */
+  giveUp(): void {
+    if (!this.response.headersSent) this.fail(NO_TIME);
   }
 
   /** The client disconnected before it sent the whole request, so no answer can reach it. */

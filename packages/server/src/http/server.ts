@@ -41,6 +41,9 @@ export interface HttpDoor {
   answerTo(problem: HttpProblem): Answer;
 }
 
+/** How long the errors of the requests that a stopping node has given up may take to leave. */
+const LAST_ANSWERS_MS = 100;
+
 export class HttpServer {
   readonly context: HttpContext;
   readonly #secure: HttpServerOptions["secure"];
@@ -92,9 +95,11 @@ export class HttpServer {
     const { limits, connections, groups } = this.context;
     groups.beginAll();
     await connections.drain(limits.httpStopGraceMs);
+    connections.giveUp();
+    await connections.drain(LAST_ANSWERS_MS);
     const closing = this.#listeners.splice(0).map((server) => {
       const closed = new Promise((resolve) => server.close(resolve));
-      // Requests that have not ended within the grace period are cut off: a client could keep one open forever.
+      // Answers that have not left by now are cut off: a client could keep one open forever.
       server.closeAllConnections();
       return closed;
     });
