@@ -4,7 +4,7 @@
  */
 import { randomInt, randomUUID } from "node:crypto";
 import { Reader, SYSTEM_BUCKET, decodeState, valued } from "@kvorum/core";
-import type { Clock, FailureCode, Got, Node, Primitives, PutDone, Reply, TableBucket } from "@kvorum/core";
+import type { Clock, Failure, FailureCode, Got, Node, Primitives, PutDone, Reply, TableBucket } from "@kvorum/core";
 import { ITEM_RULES } from "../dynamodb/items/merging.js";
 import type { Table } from "../dynamodb/table.js";
 import type { Tags } from "../dynamodb/tables/tags.js";
@@ -31,6 +31,8 @@ export interface Errand {
   readonly id?: string | undefined;
   /** Until then, on the monotonic clock, failures that may pass are waited out. */
   readonly deadlineAtMs: number;
+  /** Ends that waiting earlier, with the failure that it returns. */
+  readonly obstacle?: (() => Failure | undefined) | undefined;
 }
 
 export interface RegistryOptions {
@@ -201,7 +203,7 @@ export class Registry {
     return asked<T>((reply) => question(node.request(id, { door: "node", timeoutMs }), id, reply));
   }
 
-  async #held<T>({ deadlineAtMs }: Errand, attempt: () => Promise<T>): Promise<T> {
+  async #held<T>({ deadlineAtMs, obstacle }: Errand, attempt: () => Promise<T>): Promise<T> {
     const { clock } = this.#options;
     for (;;) {
       try {
@@ -209,6 +211,8 @@ export class Registry {
       } catch (error) {
         if (!isPassing(error) || clock.monotonicMs() >= deadlineAtMs) throw error;
         await new Promise<void>((resolve) => clock.after(randomInt(PAUSE_MS_MAX), resolve));
+        const failure = obstacle?.();
+        if (failure !== undefined) throw new NodeFailure(failure);
       }
     }
   }

@@ -35,7 +35,7 @@ it("a batch leaves the items unprocessed that lack a majority, and does the othe
 });
 
 describe("a batch with an item that transactions hold until its deadline", () => {
-  /** Writes of the item `held` get a conflict, and those of `open` no answer from a majority. */
+  /** Writes of the item `held` get a conflict, those of `open` no answer from a majority, and `late` meets a revocation. */
   function contended(): VirtualTables {
     const tables = new VirtualTables();
     tables.define("hot");
@@ -45,6 +45,7 @@ describe("a batch with an item that transactions hold until its deadline", () =>
       const id = Buffer.from(request.key.id);
       if (id.includes("held")) reply(fail("transaction-conflict", "held", "none"));
       else if (id.includes("open")) reply(fail("quorum-not-met", "open", "unknown"));
+      else if (id.includes("late")) reply(fail("unauthorized", "revoked", "none"));
       else run(request, operation, ageMs, reply);
     };
     return tables;
@@ -55,6 +56,11 @@ describe("a batch with an item that transactions hold until its deadline", () =>
     expect(await contended().call("BatchExecuteStatement", { Statements })).toEqual({
       Responses: [{ TableName: "hot", Error: { Code: "TransactionConflict", Message: "held" } }, { TableName: "hot" }],
     });
+  });
+
+  it("does not say that no statement has run, if one ends the batch", async () => {
+    const Statements = ["late", "free"].map((key) => ({ Statement: `INSERT INTO hot VALUE {'pk': '${key}'}` }));
+    expect(await contended().call("BatchExecuteStatement", { Statements })).toMatchObject({ effect: "unknown" });
   });
 
   it("does not say that nothing was written, if another item may have been", async () => {

@@ -1,5 +1,5 @@
 /** The {@link Context} of one request. */
-import { refusalOf, type RequestOptions, type Right } from "@kvorum/core";
+import { fail, refusalOf, type Failure, type RequestOptions, type Right } from "@kvorum/core";
 import { parseArn, tableArn } from "../../dynamodb/arn.js";
 import { DynamoError, echo, invalid, noSuchTable } from "../../dynamodb/errors.js";
 import type { Table } from "../../dynamodb/table.js";
@@ -10,6 +10,8 @@ import type { Context, Served } from "./operation.js";
 /** A request is held for so many timeouts of the node: a member that hangs takes one, and must be noticed. */
 const TIMEOUTS_HELD = 4;
 const ATTEMPT = /attempt=(\d{1,6})/;
+const REVOKED = fail("unauthorized", "the token has been revoked or has expired while the request was held").failure;
+const UNAWAITED = fail("stopping", "the client waits for no answer any more").failure;
 
 export function contextOf(
   served: Served,
@@ -30,6 +32,12 @@ export function contextOf(
     caller: caller.name === "" ? undefined : caller.name,
     hangup: kind === "read" ? exchange.connection.hangup : undefined,
   });
+
+  // The body of a client that is gone counts towards no budget, and its write would come long after it has given up.
+  const obstacle = (): Failure | undefined => {
+    if (!caller.isValid) return REVOKED;
+    return socket.destroyed || !exchange.open ? UNAWAITED : undefined;
+  };
 
   const allowed = (nameOrArn: string, needs: Right | readonly Right[]): string => {
     const arn = nameOrArn.startsWith("arn:") ? parseArn(nameOrArn) : { table: nameOrArn, account, part: undefined };
@@ -59,7 +67,7 @@ export function contextOf(
   // prettier-ignore
   return {
     node, primitives, clock, log, catalogue, registry, sizes, account, region, caller, accessKeyId, operation, body,
-    deadlineAtMs, options, allowed, table,
+    deadlineAtMs, obstacle, options, allowed, table,
     hotKeys: metrics.hotKeys,
     host: headers.host ?? "",
     invocationId: headers["amz-sdk-invocation-id"] as string | undefined,

@@ -72,11 +72,11 @@ export function answerTo(problem: Problem): Answer {
 }
 
 function errorOf(problem: Problem): DynamoError {
-  const { code, detail } = problem;
-  // A conflict tells the application that nothing was written, so it must not stand for a write that may have been.
-  if (code === "transaction-conflict" && "effect" in problem && problem.effect === "unknown")
-    return new DynamoError("ServiceUnavailable", detail);
-  return new DynamoError(ERROR_TYPES[code] ?? "InternalServerError", detail);
+  const { code, detail, effect } = problem;
+  const error = new DynamoError(ERROR_TYPES[code] ?? "InternalServerError", detail);
+  // An error that SDKs do not retry says that nothing was written, so it must not stand for a write that may have been.
+  const isRetried = error.status >= 500 || error.type === "ThrottlingException";
+  return isRetried || effect === "none" ? error : new DynamoError("ServiceUnavailable", detail);
 }
 
 function errorAnswer(error: DynamoError): Answer {

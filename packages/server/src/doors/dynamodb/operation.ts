@@ -1,5 +1,5 @@
 /** An operation of DynamoDB's API, and what it knows of its request beside the members. */
-import type { AccessControl, Caller, Clock, Log, Node, Primitives, RequestOptions, Right } from "@kvorum/core";
+import type { AccessControl, Caller, Clock, Failure, Log, Node, Primitives, RequestOptions, Right } from "@kvorum/core";
 import type { Home } from "../../dynamodb/arn.js";
 import type { Table } from "../../dynamodb/table.js";
 import type { HotKeys } from "../../observability/traffic/hot-keys.js";
@@ -54,6 +54,8 @@ export interface Context extends Home, Omit<Served, "access"> {
   readonly body: Uint8Array;
   /** Until when the request may be held, on the monotonic clock. That is several timeouts of the node. */
   readonly deadlineAtMs: number;
+  /** Why the request must not be tried again, although it has time left. */
+  readonly obstacle?: () => Failure | undefined;
   /** For one call of the node, with the node's timeout or the time that is left. A read ends when its client is gone. */
   options(kind?: "read" | "write"): RequestOptions;
   /** The name in a `TableName`, which may be an ARN. @throws DynamoError if the caller lacks a right on that table */

@@ -17,6 +17,7 @@ export type Calling = Pick<
   | "catalogue"
   | "hotKeys"
   | "deadlineAtMs"
+  | "obstacle"
   | "options"
   | "accessKeyId"
   | "invocationId"
@@ -36,7 +37,7 @@ const PAUSE_MAX_MS = 320;
 type Call<T> = (reply: Reply<T>, mayHaveRun: boolean) => void;
 
 /** Rejects with a {@link NodeFailure}. */
-export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs">, call: Call<T>): Promise<T> {
+export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs" | "obstacle">, call: Call<T>): Promise<T> {
   const { clock, deadlineAtMs } = context;
   return new Promise((resolve, reject) => {
     let pauseMs = PAUSE_FIRST_MS;
@@ -60,7 +61,11 @@ export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs">, call: 
       if (!PASSING.includes(failure.code) || clock.monotonicMs() + waitMs + pauseMs >= deadlineAtMs)
         return failed(failure);
       pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
-      clock.after(waitMs, again);
+      clock.after(waitMs, () => {
+        const obstacle = context.obstacle?.();
+        if (obstacle === undefined) again();
+        else failed(obstacle);
+      });
     };
     again();
   });

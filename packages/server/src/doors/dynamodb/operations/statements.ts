@@ -143,7 +143,8 @@ function ownError(error: unknown): DynamoError {
   // No SDK repeats a batch after a conflict, and the application would conclude that no statement has run.
   if (error instanceof NodeFailure && error.problem.code === "transaction-conflict" && error.problem.effect === "none")
     return new DynamoError("TransactionConflictException", error.problem.detail);
-  throw error;
+  // The failure's own effect says nothing about the other statements.
+  throw error instanceof NodeFailure ? new NodeFailure({ ...error.problem, effect: "unknown" }) : error;
 }
 
 function shownError({ type, message, members: more }: DynamoError): object {

@@ -125,10 +125,10 @@ export function visible(context: Context, nameOrArn: string): string {
 
 /** Changes the table of that name or its tags, once for all attempts of the request. */
 export function change(context: Context, name: string, edit: (before: Named) => Named): Promise<Entry> {
-  const { registry, invocationId, accessKeyId, operation, body, deadlineAtMs } = context;
+  const { registry, invocationId, accessKeyId, operation, body, deadlineAtMs, obstacle } = context;
   const hash = createHash("sha256").update(`${accessKeyId}\n${invocationId}\n${operation}\n`).update(body);
   const id = invocationId === undefined ? undefined : hash.digest("base64").slice(0, 22);
-  return registry.change(name, { id, deadlineAtMs }, edit);
+  return registry.change(name, { id, deadlineAtMs, obstacle }, edit);
 }
 
 async function redefine(context: Context, name: string, edit: (table: Table) => Table): Promise<Table> {
