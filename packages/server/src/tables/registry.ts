@@ -31,7 +31,7 @@ export interface Errand {
   readonly id?: string | undefined;
   /** Until then, on the monotonic clock, failures that may pass are waited out. */
   readonly deadlineAtMs: number;
-  /** Ends that waiting earlier, with the failure that it returns. */
+  /** If it returns a failure, the request ends with that before its deadline. */
   readonly obstacle?: (() => Failure | undefined) | undefined;
 }
 
