@@ -66,12 +66,7 @@ export class Access implements AccessControl, TokenAdmin {
     this.#audit = new ThrottledLog(options.log, options.monotonicMs);
     this.#isRequired = options.isWanted;
     for (const { key, value } of options.facts.entries(accessPrefix)) this.#learn(key, value);
-    // A member whose disk is full still serves reads, so a revocation must not wait for room.
-    options.facts.watch(
-      accessPrefix,
-      ({ key, value }) => this.#heard(key, value),
-      ({ key, value }) => value !== undefined && (this.#tokenIn(key, value)?.revokedAtMs ?? 0) > 0,
-    );
+    options.facts.watch(accessPrefix, ({ key, value }) => this.#heard(key, value), { isUrgent: true });
   }
 
   get isRequired(): boolean {
@@ -243,15 +238,11 @@ export class Access implements AccessControl, TokenAdmin {
   #learn(key: string, value: Uint8Array): void {
     if (value[0] !== FACT_VERSION) return;
     if (key === requiredKey) this.#isRequired = true;
-    const record = this.#tokenIn(key, value);
-    if (record === undefined) return;
-    const known = this.#records.get(record.id);
-    this.#records.set(record.id, known === undefined ? record : mergeTokens(known, record));
-  }
-
-  #tokenIn(key: string, value: Uint8Array): TokenRecord | undefined {
-    if (value[0] !== FACT_VERSION || !key.startsWith(tokenPrefix)) return undefined;
-    return readToken(new Reader(this.#options.primitives.text, value, 1), key.slice(tokenPrefix.length));
+    if (!key.startsWith(tokenPrefix)) return;
+    const id = key.slice(tokenPrefix.length);
+    const record = readToken(new Reader(this.#options.primitives.text, value, 1), id);
+    const known = this.#records.get(id);
+    this.#records.set(id, known === undefined ? record : mergeTokens(known, record));
   }
 
   /**
@@ -263,7 +254,9 @@ export class Access implements AccessControl, TokenAdmin {
     if (value !== undefined) this.#learn(key, value);
     const record = this.#records.get(key.slice(tokenPrefix.length));
     const known = key === requiredKey ? YES : record && encodeToken(primitives, record);
-    if (known === undefined || facts.entries(key).some((entry) => equalBytes(entry.value, known))) return;
+    // A fact that this member has not stored yet counts too, because its author has it on disk.
+    const published = facts.gossip.entriesWithPrefix(key);
+    if (known === undefined || published.some((entry) => equalBytes(entry.value, known))) return;
     facts.publish(key, known, () => {});
   }
 }

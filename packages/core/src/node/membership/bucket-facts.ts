@@ -5,9 +5,7 @@
  * While a member runs such a release, the others publish the merged settings in that form too, as a *mirror*.
  */
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
-import { isTableBucket } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
-import type { Change } from "../../gossip/origin.js";
 import type { StorageError } from "../../ports/storage.js";
 import { entryOf, isNewer, mergeEntries, newestStampOf, NO_ENTRY, type BucketEntry } from "./bucket-entry.js";
 import type { FactStore } from "./fact-store.js";
@@ -45,12 +43,9 @@ export class BucketFacts {
     readonly store: FactStore,
     readonly onChange: (bucket: string, lost: BucketEntry | undefined) => void,
   ) {
-    // A member whose disk is full still proposes writes and deletes expired items, so it must know of streams and TTLs (I445).
-    const isOfTable = ({ instance, key, value }: Change): boolean =>
-      value !== undefined && isTableBucket(this.#decode(instance, key, value).bucket);
     for (const prefix of [facts.bucketPrefix, facts.slotPrefix]) {
       for (const { instance, key, value } of store.entries(prefix)) this.#learn(instance, key, value);
-      store.watch(prefix, ({ instance, key, value }) => this.#heard(instance, key, value), isOfTable);
+      store.watch(prefix, ({ instance, key, value }) => this.#heard(instance, key, value), { isUrgent: true });
     }
     for (const { by, key, bucket, serial } of this.#all.values()) {
       if (by !== this.#self || !key.startsWith(facts.slotPrefix)) continue;

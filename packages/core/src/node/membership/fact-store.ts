@@ -1,6 +1,6 @@
 /**
  * The gossip state, with its durable facts on disk. This node writes its own facts to disk before it gossips them, and facts of others
- * before it acts on them, except the urgent ones that a full disk refuses. Both are there again after a restart, which is why a restart needs no seeds (I26).
+ * before it acts on them, except the urgent ones that the disk refuses or holds up. Both are there again after a restart, which is why a restart needs no seeds (I26).
  */
 import { assert } from "../../base/assert.js";
 import { MalformedError, Reader, Writer } from "../../base/bytes.js";
@@ -12,6 +12,7 @@ import { decodeOrigin, encodeOrigin } from "../../gossip/codec.js";
 import type { Ack, GossipMessage, OriginSnapshot } from "../../gossip/messages.js";
 import type { Change } from "../../gossip/origin.js";
 import { GossipState, START_KEY, type PublishedEntry, type Received } from "../../gossip/state.js";
+import type { Clock } from "../../ports/clock.js";
 import type { MetaWrite, Storage, StorageError } from "../../ports/storage.js";
 import { addressKey, adminKey, factPrefix, factProblem, YES } from "./facts.js";
 import type { StartProof } from "./start-proof.js";
@@ -19,6 +20,8 @@ import type { StartProof } from "./start-proof.js";
 const ownPrefix = "own/";
 const originPrefix = "origin/";
 const YEAR_2026_SECONDS = 1_767_225_600;
+/** How long an urgent fact waits for the disk. It is well within the second for which the author of a change waits for a member. */
+const URGENT_WAIT_MS = 250;
 
 export interface FactStoreOptions {
   readonly primitives: Primitives;
@@ -29,6 +32,7 @@ export interface FactStoreOptions {
   /** Tells this data folder's own starts from claims of other members. */
   readonly proof: StartProof;
   readonly wallMs: () => number;
+  readonly clock: Pick<Clock, "after">;
 }
 
 /** Durable facts that arrived by gossip and are being written to disk. `done` then uses them. */
@@ -45,7 +49,7 @@ interface News {
 interface Watch {
   readonly prefix: string;
   readonly changed: (change: Change) => void;
-  readonly isUrgent: ((change: Change) => boolean) | undefined;
+  readonly isUrgent: boolean;
 }
 
 export class FactStore {
@@ -145,8 +149,11 @@ export class FactStore {
     this.gossip.set(key, value);
   }
 
-  /** Reports each durable fact of other members whose key begins with `prefix`, when it is on disk; an urgent one also when the disk is full. */
-  watch(prefix: string, changed: Watch["changed"], isUrgent?: Watch["isUrgent"]): void {
+  /**
+   * Reports each durable fact of other members whose key begins with `prefix`, when it is on disk. A member whose disk is
+   * full or hangs still serves requests, so the facts that govern these are urgent: they are reported then too (I235).
+   */
+  watch(prefix: string, changed: Watch["changed"], { isUrgent = false } = {}): void {
     this.#watches.push({ prefix, changed, isUrgent });
   }
 
@@ -191,12 +198,21 @@ export class FactStore {
       for (const change of facts) if (change.key.startsWith(prefix)) changed(change);
   }
 
-  #tellUrgent({ number, facts }: News): void {
-    const urgent = facts.filter((change) =>
-      this.#watches.some(({ prefix, isUrgent }) => change.key.startsWith(prefix) && isUrgent?.(change) === true),
-    );
-    for (const change of urgent) this.#toldEarly.set(nameOf(change), number);
-    this.#tell(urgent);
+  /** The withdrawal of a fact is never urgent: this member may have to publish the fact instead, which needs its disk (I80). */
+  #isUrgent({ key, value }: Change): boolean {
+    return value !== undefined && this.#watches.some(({ prefix, isUrgent }) => isUrgent && key.startsWith(prefix));
+  }
+
+  #untold({ number, facts }: News): Change[] {
+    return facts.filter((change) => number > (this.#toldEarly.get(nameOf(change)) ?? 0));
+  }
+
+  #tellUrgent(all: readonly News[]): void {
+    for (const news of all) {
+      const urgent = this.#untold(news).filter((change) => this.#isUrgent(change));
+      for (const change of urgent) this.#toldEarly.set(nameOf(change), news.number);
+      this.#tell(urgent);
+    }
   }
 
   snapshots(): OriginSnapshot[] {
@@ -218,25 +234,28 @@ export class FactStore {
   }
 
   #keep(more: readonly News[]): void {
-    const { primitives, storage } = this.options;
+    const { primitives, storage, clock } = this.options;
     const all = [...this.#waiting, ...more];
     this.#waiting = [];
     const instances = new Set(all.flatMap((news) => [...news.instances]));
     const snapshots = [...instances].map((instance) => this.gossip.snapshot(instance));
     const meta = snapshots.filter((each) => each !== undefined).map((each) => FactStore.originMeta(primitives, each));
+    const hasUrgent = more.some(({ facts }) => facts.some((change) => this.#isUrgent(change)));
+    const cancel = hasUrgent ? clock.after(URGENT_WAIT_MS, () => this.#tellUrgent(more)) : undefined;
     storage.apply({ meta }, (error) => {
+      cancel?.();
       // After a failed flush the node ends. Gossip brings these facts again after the restart.
       if (error === "failed") return;
       if (error === "full") this.#waiting = [...all, ...this.#waiting];
       else for (const news of all) this.#kept(news);
-      if (error === "full") for (const news of more) this.#tellUrgent(news);
+      if (error === "full") this.#tellUrgent(more);
     });
   }
 
-  #kept({ number, facts, names, done }: News): void {
-    for (const name of names) this.#unkept.delete(name);
-    this.#tell(facts.filter((change) => number > (this.#toldEarly.get(nameOf(change)) ?? 0)));
-    done();
+  #kept(news: News): void {
+    for (const name of news.names) this.#unkept.delete(name);
+    this.#tell(this.#untold(news));
+    news.done();
   }
 }
 

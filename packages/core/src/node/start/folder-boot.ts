@@ -108,7 +108,7 @@ export class FolderBoot {
     const proof = new StartProof({ primitives, key, process, starts: startsToReport(boot, start) });
     const wallMs = (): number => wallMsOf(clock);
     FactStore.load(
-      { primitives, storage, rng, instance: identity.instance, boot: boot.boot, proof, wallMs },
+      { primitives, storage, rng, instance: identity.instance, boot: boot.boot, proof, wallMs, clock },
       (facts) => {
         if (facts.ownDamaged.length > 0)
           return onUnusable("what this member has told the cluster", facts.ownDamaged.join(", "));
