@@ -128,7 +128,7 @@ export class Registry {
       this.#unfinished.delete(name);
       this.#read(name)
         .then(({ entry }) => this.#finish(name, entry))
-        .catch((error: unknown) => isPassing(error) && this.#finishSoon(name));
+        .catch((error: unknown) => (isPassing(error) || isOfDisk(error)) && this.#finishSoon(name));
     });
   }
 
@@ -220,6 +220,11 @@ export class Registry {
 
 function isPassing(error: unknown): boolean {
   return error instanceof NodeFailure && PASSING.includes(error.problem.code);
+}
+
+/** A client does better to ask another member than to wait for the disk. But a change that is decided has to wait. */
+function isOfDisk(error: unknown): boolean {
+  return error instanceof NodeFailure && ["storage-full", "storage-failed"].includes(error.problem.code);
 }
 
 function revisionOf({ table, dropped }: Entry): number {

@@ -1,7 +1,7 @@
 /** Changes of tables in virtual time: with members that die or hang, and very many of them. */
 import { randomUUID } from "node:crypto";
 import { HASH_MAX, limits, ok, SYSTEM_BUCKET } from "@kvorum/core";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import type { Table } from "../../src/dynamodb/table.js";
@@ -447,4 +447,32 @@ test("I448: tables that were deleted leave no records, and further ones need no 
     expect(records).toBe(0);
     expect(bytes).toBeLessThan((first[at]?.bytes ?? 0) * 1.2);
   }
+});
+
+test("a change through a member whose disk is full names that disk, and changes nothing", async () => {
+  const world = new VirtualTables();
+  world.cluster.member("n1").storage.full = true;
+  await expect(doorOf(world, "n1").change("orders", creating("orders"))).rejects.toMatchObject({
+    problem: { effect: "none", detail: expect.stringContaining("the disk of n1 is full") },
+  });
+  world.cluster.member("n1").storage.full = false;
+  await world.pass(5_000);
+  expect(doorOf(world, "n2").catalogue.find("orders")).toBeUndefined();
+});
+
+test("a change that a member has decided before its disk became full is published when it has room", async () => {
+  const world = new VirtualTables();
+  const door = doorOf(world, "n1");
+  await door.change("orders", creating("orders"));
+  const { storage } = world.cluster.member("n1");
+  const { tableBuckets } = world.cluster.node("n1");
+  vi.spyOn(tableBuckets, "drop").mockImplementationOnce((...args) => {
+    storage.full = true;
+    tableBuckets.drop(...args);
+  });
+  await expect(door.change("orders", dropping)).rejects.toMatchObject({ problem: { effect: "unknown" } });
+  await world.pass(5_000);
+  storage.full = false;
+  await world.pass(5_000);
+  expect(doorOf(world, "n2").catalogue.find("orders")).toBeUndefined();
 });

@@ -60,12 +60,17 @@ interface Tally {
   readonly needed: number;
   readonly received: number;
   readonly missing: readonly string[];
+  /** If enough members have answered, but this member could not store what they told: the reason, in words. */
+  readonly ownProblem?: string;
 }
 
 interface Partner {
   /** The last wait that an exchange has served, and the last one during which the member could not be reached. */
   served: number;
   failed: number;
+  /** The last wait for which the member has answered, and the last one for which this member's disk had no room then. */
+  answered: number;
+  unstored: number;
   /** What the member has answered during the running attempt; undefined if there is none. */
   acks: Ack[] | undefined;
 }
@@ -132,7 +137,13 @@ export class AdminQuorum {
     const { environment, membership } = this.#options;
     for (const { name, instance } of membership.memberTable.members()) {
       if (name === environment.self || this.#waits.size === 0) continue;
-      const partner = this.#partners.get(instance) ?? { served: 0, failed: 0, acks: undefined };
+      const partner = this.#partners.get(instance) ?? {
+        served: 0,
+        failed: 0,
+        answered: 0,
+        unstored: 0,
+        acks: undefined,
+      };
       this.#partners.set(instance, partner);
       this.#exchange(name, partner);
     }
@@ -175,11 +186,18 @@ export class AdminQuorum {
       const last = acks.at(-1);
       if (known === undefined || isAhead(own, known) || last === undefined || !isWhole(last))
         return attempt < QUICK_ATTEMPTS ? this.#attempt(name, partner, number, own, attempt + 1) : undefined;
-      facts.whenKept(() => {
-        partner.served = Math.max(partner.served, number);
-        this.#decide();
-        this.#exchange(name, partner);
-      });
+      partner.answered = Math.max(partner.answered, number);
+      facts.whenKept(
+        () => {
+          partner.served = Math.max(partner.served, number);
+          this.#decide();
+          this.#exchange(name, partner);
+        },
+        () => {
+          partner.unstored = Math.max(partner.unstored, number);
+          this.#decide();
+        },
+      );
     });
   }
 
@@ -227,17 +245,28 @@ export class AdminQuorum {
       const isPatient = nowMs - wait.metAtMs < GRACE_MS && expected.some(({ name }) => wait.awaits(name));
       return isPatient ? undefined : tally;
     }
+    const isMetWith = (mark: "answered" | "unstored"): boolean => {
+      const marked = open.filter(({ instance }) => (this.#partners.get(instance)?.[mark] ?? 0) >= wait.number);
+      return tally.received + count(marked) >= needed;
+    };
+    if (isMetWith("unstored")) return { ...tally, ownProblem: `the disk of ${environment.self} is full` };
     const isPossible = tally.received + count(expected) >= needed;
-    return nowMs - wait.sinceMs < (isPossible ? WAIT_MS : REACH_MS) ? undefined : tally;
+    if (nowMs - wait.sinceMs < (isPossible ? WAIT_MS : REACH_MS)) return undefined;
+    return isMetWith("answered") ? { ...tally, ownProblem: `the disk of ${environment.self} hangs` } : tally;
   }
 }
 
-function notMet({ needed, received, missing }: Tally, effect: Effect): Outcome<never> {
+function notMet({ needed, received, missing, ownProblem }: Tally, effect: Effect): Outcome<never> {
   const names = missing.length > 5 ? `${missing.slice(0, 5).join(", ")} and others` : missing.join(", ");
   const result =
     effect === "none"
       ? "nothing was changed"
       : "the change applies on this member and spreads when the others answer, but it is lost if this member is";
+  if (ownProblem !== undefined) {
+    const state = effect === "none" ? result : "the change applies, but is not confirmed";
+    // Also for a full disk: after this code, clients try another member.
+    return fail("storage-failed", `${ownProblem}: ${state}; send the change to another member`, effect);
+  }
   const detail = `an administrative change needs ${needed} members, and ${received} answered (not ${names}): ${result}; start the others, or remove those that are dead once they are shown as down, and try again`;
   return fail("quorum-not-met", detail, effect, { needed, received });
 }

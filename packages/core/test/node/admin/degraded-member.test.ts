@@ -20,7 +20,7 @@ function recover(cluster: TestCluster, name: string): void {
   cluster.timeline.run(HANGS_MS + 10_000);
 }
 
-describe.each(DISKS)("a member whose disk $state", ({ spoil }) => {
+describe.each(DISKS)("a member whose disk $state", ({ state, spoil }) => {
   test("gives its writes the bucket's new TTL", () => {
     const cluster = TestCluster.of(4);
     const key = ["a", "b", "c", "d", "e", "f", "g", "h"].find((each) => !cluster.owners(each).includes("n3"));
@@ -64,5 +64,16 @@ describe.each(DISKS)("a member whose disk $state", ({ spoil }) => {
     expect(isValid(create(cluster, "n1", "new"))).toBe(true);
     recover(cluster, "n3");
     expect([...cluster.member("n3").storage.disk.meta.keys()].filter((name) => /^own.*token/.test(name))).toEqual([]);
+  });
+
+  test("names its own disk when it refuses a change", () => {
+    const cluster = TestCluster.of(3);
+    spoil(cluster.member("n1").storage);
+    expect(configure(cluster, "n1", { ttl: 60 })).toMatchObject({
+      failure: { code: "storage-failed", effect: "none", detail: expect.stringContaining(`the disk of n1 ${state}`) },
+    });
+    recover(cluster, "n1");
+    expect(cluster.node("n2").bucketConfig("b").ttl).toBeUndefined();
+    expect(configure(cluster, "n1", { ttl: 60 }).ok).toBe(true);
   });
 });
