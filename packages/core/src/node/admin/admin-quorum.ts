@@ -99,7 +99,8 @@ export class AdminQuorum {
     const awaits = (name: string): boolean => hearsAll || facts.isEarlier(membership.memberTable.instanceOf(name));
     this.#wait(counts, awaits, (before) => {
       const isMet = before.received >= before.needed;
-      if (!isMet && !isUrgent) return reply(notMet(before, "none"));
+      // An urgent change would wait for this member's disk too, while another member can make it at once.
+      if (!isMet && (!isUrgent || before.ownProblem !== undefined)) return reply(notMet(before, "none"));
       make((outcome) => {
         if (!outcome.ok) return reply(isMet ? outcome : notMet(before, "none"));
         this.#wait(

@@ -66,6 +66,14 @@ describe.each(DISKS)("a member whose disk $state", ({ state, spoil }) => {
     expect([...cluster.member("n3").storage.disk.meta.keys()].filter((name) => /^own.*token/.test(name))).toEqual([]);
   });
 
+  test("refuses to revoke a token, so that another member is asked", () => {
+    const cluster = guarded(3);
+    create(cluster, "n1", "shop");
+    spoil(cluster.member("n3").storage);
+    const outcome = cluster.wait((reply) => cluster.member("n3").access?.revokeTokens("shop", reply));
+    expect(outcome).toMatchObject({ failure: { code: "storage-failed", effect: "none" } });
+  });
+
   test("names its own disk when it refuses a change", () => {
     const cluster = TestCluster.of(3);
     spoil(cluster.member("n1").storage);
