@@ -36,8 +36,7 @@ export class Administrators {
     const asked = this.checker.began(by, change);
     const answered = (outcome: Outcome<BucketConfig>): void => {
       if (outcome.ok) this.checker.acknowledged(asked, outcome.value);
-      else if (outcome.failure.effect === "none" && outcome.failure.code !== "storage-failed")
-        this.checker.refused(asked);
+      else if (outcome.failure.effect === "none") this.checker.refused(asked);
       done(outcome.ok);
     };
     process?.run(() =>

@@ -266,7 +266,7 @@ export function credentialOf({ credential }: Hello, certified: Certified | undef
   return { token: credential, certificate: certified?.role === "client" ? certified.names[0] : undefined };
 }
 
-const NOT_KEPT = fail("storage-failed", "this member could not write the change to its disk; ask another");
+const NOT_KEPT = fail("storage-failed", "this member could not write the change to its disk; ask another", "unknown");
 
 /** A client that has sent a valid token. */
 class TokenHolder implements Caller {

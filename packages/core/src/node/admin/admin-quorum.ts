@@ -102,7 +102,7 @@ export class AdminQuorum {
       // An urgent change would wait for this member's disk too, while another member can make it at once.
       if (!isMet && (!isUrgent || before.ownProblem !== undefined)) return reply(notMet(before, "none"));
       make((outcome) => {
-        if (!outcome.ok) return reply(isMet ? outcome : notMet(before, "none"));
+        if (!outcome.ok) return reply(isMet || outcome.failure.effect === "unknown" ? outcome : notMet(before, "none"));
         this.#wait(
           counts,
           () => true,

@@ -276,7 +276,7 @@ export class MembershipAdmin {
     log("info", LOGGED[event.kind], { member: event.name });
     membership.memberTable.record({ ...event, stamp, by: identity.instance }, (kept) => {
       if (kept) return done(ok(true));
-      done(fail("storage-failed", "this member could not write the change to its disk; ask another"));
+      done(fail("storage-failed", "this member could not write the change to its disk; ask another", "unknown"));
     });
   }
 

@@ -318,5 +318,6 @@ const TOO_MANY = fail(
 
 function notKept(error: StorageError, effect: "none" | "unknown"): Outcome<never> {
   const detail = "this node could not write the change of the bucket to its disk; try another node";
-  return fail(error === "full" ? "storage-full" : "storage-failed", detail, effect);
+  // A flush that has failed may have stored the change, which then applies after the restart.
+  return error === "full" ? fail("storage-full", detail, effect) : fail("storage-failed", detail, "unknown");
 }

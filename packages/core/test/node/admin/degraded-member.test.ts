@@ -85,3 +85,11 @@ describe.each(DISKS)("a member whose disk $state", ({ state, spoil }) => {
     expect(configure(cluster, "n1", { ttl: 60 }).ok).toBe(true);
   });
 });
+
+test("I73: a change whose flush fails is not said to have had no effect", () => {
+  const cluster = TestCluster.of(1);
+  cluster.member("n1").storage.failing = true;
+  expect(configure(cluster, "n1", { ttl: 60 })).toMatchObject({
+    failure: { code: "storage-failed", effect: "unknown" },
+  });
+});
