@@ -7,7 +7,7 @@ import { fail } from "../../base/failure.js";
 import { BucketNames, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { compareBallots, NO_BALLOT } from "../../consensus/ballot.js";
-import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
+import { decodeRegister, hasIntent, isRegisterBody } from "../../consensus/register.js";
 import type { Storage } from "../../ports/storage.js";
 import type { Message } from "../../wire/messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
@@ -68,13 +68,15 @@ export class OwnChanges {
     const watched = this.#watched.size === 0 ? undefined : this.#watched.get(this.#names.of(id));
     if (watched === undefined) return done;
     const about = isRegisterBody(body) ? this.#newVersion(before, body) : { digest };
-    if (about === undefined) return done;
-    const notice = { ...about, id: id.slice(), bytes: body.length };
+    // A value that has expired under an intent could not be deleted then, so its expiry is due again when the intent ends.
+    if (about === undefined && (before === undefined || !hasIntent(before) || hasIntent(body))) return done;
+    const ownId = id.slice();
+    const notice = about && { ...about, id: ownId, bytes: body.length };
     const { expiries } = this.#options.states.outline(body);
     return (status) => {
       if (status === "durable") {
-        this.#note(watched, notice);
-        watched.expiries.set(notice.id, expiries);
+        if (notice !== undefined) this.#note(watched, notice);
+        watched.expiries.set(ownId, expiries);
       }
       done(status);
     };

@@ -36,6 +36,22 @@ const kinds: readonly (readonly [string, BucketChange])[] = [
   ["ordered and consistent", { ordered: true, consistency: "consistent" }],
 ];
 
+test("I425: a value that expires while a transaction holds its key is reported when that has ended", () => {
+  // Otherwise the search for tombstones would find the value too, some time later.
+  const { cluster, put } = clusterWith({ consistency: "consistent" }, 3, { reapIntervalMs: 3_600_000 });
+  put("k", "1", { ttlSeconds: 3 });
+  const follower = new Follower(cluster, "n2");
+  follower.drain(100);
+  cluster.timeline.run(2_400);
+  const operations = [{ op: "get", bucket: "b", key: "k" }] as const;
+  const reserve = { kind: "transact", operations, idempotencyKey: "gone", reservation: "make" } as const;
+  const options = { door: "client", timeoutMs: 1_000 } as const;
+  const held = cluster.wait<Outcome<Transacted>>((done) => cluster.node("n1").transact(reserve, options, done));
+  expect(valueOf(held).results[0]?.value).toBeDefined();
+  cluster.timeline.run(12_000);
+  expect(follower.drain()).toEqual(["k="]);
+});
+
 describe.each(kinds)("a bucket that is %s", (_, change) => {
   const named = (key: string): string => (change.ordered === true ? `${key}:` : key);
 
