@@ -1,13 +1,22 @@
 /** Works on many keys: enough at the same time to keep the disks busy, few enough to leave room for clients. */
 const AT_ONCE = 16;
 
-/** The results in the order of `items`. */
+/**
+ * The results in the order of `items`. After a failure no further work begins, and the first error is thrown when the
+ * running work has ended. Otherwise writes would go on after their request's answer, and could overtake its retry.
+ */
 export async function eachOf<T, R>(items: readonly T[], work: (item: T) => Promise<R>, atOnce = AT_ONCE): Promise<R[]> {
   const results: R[] = [];
+  const errors: unknown[] = [];
   const queue = items.entries();
   const worker = async (): Promise<void> => {
-    for (const [at, item] of queue) results[at] = await work(item);
+    try {
+      for (const [at, item] of queue) if (errors.length === 0) results[at] = await work(item);
+    } catch (error) {
+      errors.push(error);
+    }
   };
   await Promise.all(Array.from({ length: Math.min(atOnce, items.length) }, worker));
+  if (errors.length > 0) throw errors[0];
   return results;
 }

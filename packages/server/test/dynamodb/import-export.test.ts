@@ -3,8 +3,11 @@ import { mkdtemp, readdir, readFile, rm, truncate, writeFile } from "node:fs/pro
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { afterAll, expect, it } from "vitest";
+import { fail, type Outcome } from "@kvorum/core";
+import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { FunctionCalls } from "../../../core/src/node/transactions/function-calls.js";
 import type { KvorumApi } from "../../src/cli/api.js";
 import { dataFilesIn, writeExport } from "../../src/cli/bulk/tables/export-folder.js";
 import { TableStore } from "../../src/cli/bulk/tables/table-store.js";
@@ -94,6 +97,53 @@ it("refuses the items that PutItem refuses, by their lines, and stores the other
   expect((await kvorum("import", TableName, await fileOf("key,value\na,b\n"))).err).toContain(
     "has no items of DynamoDB",
   );
+});
+
+describe("an import whose writes are held up", () => {
+  /** `failureOf` gets the stored name of each item that is written, and may fail the write. */
+  function failing(failureOf: (id: string) => Outcome<never> | undefined): void {
+    const run = Reflect.get(FunctionCalls.prototype, "run");
+    const spy = vi.spyOn(FunctionCalls.prototype, "run");
+    spy.mockImplementation(function (this: FunctionCalls, request, operation, ageMs, reply) {
+      const failure = failureOf(Buffer.from(request.key.id).toString("latin1"));
+      if (failure === undefined) run.call(this, request, operation, ageMs, reply);
+      else reply(failure);
+    });
+    onTestFinished(() => spy.mockRestore());
+  }
+  const NO_ROOM = fail("storage-full", "no room", "none");
+
+  it("stores the last of the items that have one key", async () => {
+    const TableName = await doors.table();
+    const failures = [fail("overloaded", "busy", "none", { retryAfterMs: 100 })];
+    failing((id) => (id.includes("twice") ? failures.pop() : undefined));
+    const items = ["first", "last"].map((S) => itemOf("twice", { text: { S } }));
+    expect(await kvorum("import", TableName, await fileOf(linesOf(items)))).toMatchObject({ exit: 0 });
+    expect((await doors.client().scan({ TableName })).Items).toEqual([items[1]]);
+  });
+
+  it("says that nothing was written only if that is so, and writes nothing after its error", async () => {
+    const TableName = await doors.table();
+    failing((id) => (id.includes("refused") ? NO_ROOM : undefined));
+    const post = async (items: object[]) =>
+      (await doors.rest("POST", `/v1/tables/${TableName}/items`, { items })).json();
+    const count = async () => (await doors.client().scan({ TableName })).Count;
+    expect(await post([itemOf("refused")])).toMatchObject({ status: 507, effect: "none" });
+    const others = Array.from({ length: 400 }, (_, n) => itemOf(`${n}`));
+    expect(await post([itemOf("refused"), ...others])).toMatchObject({ status: 507, effect: "unknown" });
+    const stored = await count();
+    expect(stored).toBeLessThan(others.length);
+    await sleep(100);
+    expect(await count()).toBe(stored);
+  });
+
+  it("tells that a part of its first batch may be stored", async () => {
+    failing((id) => (id.includes("refused") ? NO_ROOM : undefined));
+    const input = await fileOf(linesOf([itemOf("a"), itemOf("refused")]));
+    const { exit, err } = await kvorum("import", await doors.table(), input);
+    expect(exit).not.toBe(0);
+    expect(err).toContain("stopped after 0 items, and up to 2 more may be stored");
+  });
 });
 
 function answering(...statuses: number[]): KvorumApi {

@@ -23,9 +23,13 @@ export async function importTable(cli: Cli, store: TableStore, input: string, js
   const bar = progressBar(cli.io.stderr, 0);
   const failed: Pick<Rejected, "where" | "reason">[] = [];
   let stored = 0;
+  /** The items of the request that is under way. One that fails may have stored some. */
+  let unsure = 0;
   const put = async (file: string, items: readonly InputItem[]): Promise<void> => {
     const sent = items.filter(({ problem }) => problem === undefined);
+    unsure = sent.length;
     const refused = new Map((await store.put(sent.map((item) => item.json))).map((each) => [sent[each.index], each]));
+    unsure = 0;
     for (const item of items) {
       const reason = item.problem ?? refused.get(item)?.reason;
       if (reason === undefined) stored++;
@@ -49,7 +53,9 @@ export async function importTable(cli: Cli, store: TableStore, input: string, js
     const rest = stored === 0 ? "Nothing was stored" : `The import has stopped after ${plural(stored, "item")}`;
     if (error instanceof InputError)
       throw failedError("bad-input", "Bad input", printable(`${name} ${error.message}. ${rest}`));
-    if (stored > 0) cli.say(`stopped after ${plural(stored, "item")}; running the import again does no harm`);
+    const more = unsure === 0 ? "" : `, and up to ${unsure} more may be stored`;
+    if (stored + unsure > 0)
+      cli.say(`stopped after ${plural(stored, "item")}${more}; running the import again does no harm`);
     throw error instanceof CliError ? error : usageError(`${name} cannot be read: ${messageOf(error)}`);
   } finally {
     bar.clear();

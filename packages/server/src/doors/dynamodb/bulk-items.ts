@@ -1,6 +1,11 @@
 /** Scan and PutItem for `import` and `export`. Their requests come through the REST door, which has checked the token. */
 import type { Caller } from "@kvorum/core";
+import { DynamoError } from "../../dynamodb/errors.js";
+import { checkKeyIn, keyOf, namesOfKey } from "../../dynamodb/items/keys.js";
 import { textOf } from "../../dynamodb/items/stored.js";
+import type { Table } from "../../dynamodb/table.js";
+import { readItem } from "../../dynamodb/values/read.js";
+import type { Item } from "../../dynamodb/values/value.js";
 import type { HttpExchange } from "../../http/exchange.js";
 import { contextOf } from "./call.js";
 import { type Context, perform, type Served } from "./operation.js";
@@ -16,8 +21,7 @@ const NO_BODY = new Uint8Array();
 const RIGHTS = { Scan: ["read", "list"], PutItem: ["write"] } as const;
 
 export class BulkItems {
-  readonly #name: string;
-  readonly #isAvailable: boolean;
+  readonly #table: Table;
 
   /** @throws DynamoError if there is no such table, or the caller lacks the operation's rights on it */
   constructor(
@@ -26,17 +30,31 @@ export class BulkItems {
     name: string,
     operation: keyof typeof RIGHTS,
   ) {
-    ({ name: this.#name, isAvailable: this.#isAvailable } = this.#contextOf(operation).table(name, RIGHTS[operation]));
+    this.#table = this.#contextOf(operation).table(name, RIGHTS[operation]);
   }
 
   async scan(ExclusiveStartKey: unknown): Promise<ScanPage> {
-    const request = { TableName: this.#name, ConsistentRead: !this.#isAvailable, ExclusiveStartKey };
+    const request = { TableName: this.#table.name, ConsistentRead: !this.#table.isAvailable, ExclusiveStartKey };
     const page = await perform(scan, request, this.#contextOf("Scan"));
     return (page instanceof Uint8Array ? JSON.parse(textOf(page)) : page) as ScanPage;
   }
 
   put(Item: unknown): Promise<unknown> {
-    return perform(putItem, { TableName: this.#name, Item }, this.#contextOf("PutItem"));
+    return perform(putItem, { TableName: this.#table.name, Item }, this.#contextOf("PutItem"));
+  }
+
+  identityOf(item: unknown): string | undefined {
+    if (typeof item !== "object" || item === null) return undefined;
+    const schema = this.#table.key;
+    try {
+      // Only the key is read here, because `put` reads the whole item.
+      const key = readItem(keyOf(schema, item as Item));
+      checkKeyIn(schema, key);
+      return JSON.stringify(namesOfKey(schema, key));
+    } catch (error) {
+      if (error instanceof DynamoError) return undefined;
+      throw error;
+    }
   }
 
   /** Each write needs a context of its own, which names it. */

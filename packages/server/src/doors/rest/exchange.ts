@@ -18,6 +18,8 @@ export interface Tables {
 export interface TableItems {
   scan(after: unknown): Promise<{ readonly Items: readonly unknown[]; readonly LastEvaluatedKey?: object }>;
   put(item: unknown): Promise<unknown>;
+  /** Equal for items that replace each other. Undefined if the item has no valid key. */
+  identityOf(item: unknown): string | undefined;
 }
 
 /** What all handlers use. */

@@ -2,7 +2,7 @@
  * The stored names of a table, and its items for `import` and `export`. These run DynamoDB's own Scan and PutItem, so the same rules hold. A
  * token is enough for them, and DynamoDB's door need not be open.
  */
-import { bucketRights, ok, refusalTexts, type Outcome } from "@kvorum/core";
+import { bucketRights, fail, ok, refusalTexts, type FailureCode, type Outcome } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/errors.js";
 import { namesOfTyped } from "../../../dynamodb/items/keys.js";
 import type { Table } from "../../../dynamodb/table.js";
@@ -11,7 +11,7 @@ import { eachOf } from "../../../inbox/at-once.js";
 import { NodeFailure } from "../../../node-failure.js";
 import type { Exchange, TableItems } from "../exchange.js";
 import { readDocument } from "../json-body.js";
-import { ProblemError, type ProblemName } from "../problem.js";
+import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { decodeSegment, parseQuery, type Target } from "../target.js";
 import { tableDocuments } from "./schemas.js";
@@ -60,20 +60,57 @@ function putItems(exchange: Exchange, target: Target): void {
   const { batchBytesMax, batchOperationsAtOnce } = exchange.door.limits;
   parseQuery(target.query, []);
   const table = tableOf(exchange, target, "PutItem");
-  const put = ([index, item]: readonly [number, unknown]): Promise<object[]> =>
-    table.put(item).then(
-      () => [],
-      (error: unknown) => {
-        if (problemNameOf(error) !== "bad-parameter") throw error;
-        return [{ index, reason: (error as DynamoError).message }];
-      },
-    );
   readBody(exchange, batchBytesMax, (body) => {
     const { items } = readDocument(tableDocuments.TableItems, body);
-    answer(exchange, async () => ({
-      refused: (await eachOf([...items.entries()], put, batchOperationsAtOnce)).flat(),
-    }));
+    answer(exchange, async () => ({ refused: await putAll(table, items, batchOperationsAtOnce) }));
   });
+}
+
+interface Refused {
+  readonly index: number;
+  readonly reason: string;
+}
+
+/** The failure of one item stands for the request, so it says that nothing was written only if that holds for all. */
+async function putAll(table: TableItems, items: readonly unknown[], atOnce: number): Promise<Refused[]> {
+  const refused: Refused[] = [];
+  let mayHaveStored = false;
+  const putInOrder = async (indexes: readonly number[]): Promise<void> => {
+    for (const index of indexes) {
+      try {
+        await table.put(items[index]);
+        mayHaveStored = true;
+      } catch (error) {
+        mayHaveStored ||= error instanceof NodeFailure && error.problem.effect === "unknown";
+        if (problemNameOf(error) !== "bad-parameter") throw error;
+        refused.push({ index, reason: (error as DynamoError).message });
+      }
+    }
+  };
+  try {
+    await eachOf(indexesByKey(table, items), putInOrder, atOnce);
+  } catch (error) {
+    throw mayHaveStored ? withUnknownEffect(error) : error;
+  }
+  return refused.sort((a, b) => a.index - b.index);
+}
+
+/** Items with one key must be written in order: if the first had to wait, it could otherwise replace the last. */
+function indexesByKey(table: TableItems, items: readonly unknown[]): number[][] {
+  const groups = new Map<string | number, number[]>();
+  items.forEach((item, index) => {
+    const identity = table.identityOf(item) ?? index;
+    const group = groups.get(identity);
+    if (group === undefined) groups.set(identity, [index]);
+    else group.push(index);
+  });
+  return [...groups.values()];
+}
+
+function withUnknownEffect(error: unknown): unknown {
+  if (error instanceof NodeFailure) return new NodeFailure({ ...error.problem, effect: "unknown" });
+  const code = problemNameOf(error);
+  return code === undefined ? error : new NodeFailure(fail(code, (error as DynamoError).message, "unknown").failure);
 }
 
 function tableOf(exchange: Exchange, target: Target, operation: "Scan" | "PutItem"): TableItems {
@@ -117,7 +154,7 @@ function answer(exchange: Exchange, work: () => Promise<object>): void {
   );
 }
 
-function problemNameOf(error: unknown): ProblemName | undefined {
+function problemNameOf(error: unknown): FailureCode | undefined {
   if (!(error instanceof DynamoError)) return undefined;
   if (error.type === "AccessDeniedException") return "forbidden";
   if (error.type === "ResourceNotFoundException") return "not-found";
