@@ -13,6 +13,7 @@ const nodeOrder = [
   "access/",
   "replica/",
   "consensus/",
+  "backups/",
   "streams/",
   "boot/",
   "handoff/",

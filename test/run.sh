@@ -5,7 +5,7 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH="$PWD/node_modules/.bin:$PATH"
 
-more=(access backup buckets certificates cli client/adapters client/client client/endings client/updates clocks consistent-faults console/conflicts
+more=(access backup backup-pause buckets certificates cli client/adapters client/client client/endings client/updates clocks consistent-faults console/conflicts
   console/pages counting damage data-folder dynamodb/backup dynamodb/libraries dynamodb/once examples expiry explain faults flush growing
   import-export kill member-down merging network one-writer operations packages/one-file packages/release processes repair sloppy storage/power
   rolling telemetry transactions upgrade/change-records upgrade/migration upgrade/promises upgrade/ring-change upgrade/stored-data upgrade/upgrade

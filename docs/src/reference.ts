@@ -193,6 +193,7 @@ const limitsOfUsers: readonly Limit[] = [
   "operationMemoryMs",
   "clockSkewMaxMs",
   "hintsMax",
+  "backupPauseMs",
   "bucketsConfiguredMax",
   "tokensMax",
   "httpHeaderBytesMax",

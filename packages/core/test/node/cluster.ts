@@ -69,8 +69,14 @@ export class TestCluster {
   }
 
   /** Starts members n1…nCount, of which n1 founds the cluster, and waits until they agree. */
-  static of(count: number, seed = 1, settings: Partial<NodeSettings> = {}): TestCluster {
+  static of(
+    count: number,
+    seed = 1,
+    settings: Partial<NodeSettings> = {},
+    more: Partial<StartOptions> = {},
+  ): TestCluster {
     const cluster = new TestCluster(seed, settings);
+    cluster.more = more;
     for (let i = 1; i <= count; i++) cluster.start(`n${i}`);
     cluster.settle();
     return cluster;

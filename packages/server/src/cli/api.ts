@@ -259,6 +259,11 @@ export class KvorumApi {
     });
   }
 
+  /** Begins or ends the named pause for a backup. False if the node has no pauses, or this one has ended by itself. */
+  async backupPause(method: "PUT" | "DELETE", name: string): Promise<boolean> {
+    return expect(await this.http.send({ method, path: `/v1/backup/pauses/${name}` }), 204, 404).status === 204;
+  }
+
   /** The whole document, also with fields that the type does not list: `--json` prints them. */
   async json<T>(path: string): Promise<T> {
     return jsonOf(expect(await this.http.send({ method: "GET", path }), 200)) as T;

@@ -10,6 +10,7 @@ import type { Sibling } from "../../versions/sibling.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
+import type { BackupPauseApi } from "./backup-pause.js";
 import type { IndexReads, RangeReads } from "./ranges.js";
 import type { Request, RequestOptions } from "./request.js";
 import type { WatchApi } from "./watch.js";
@@ -90,6 +91,7 @@ export interface NodeApi {
   afterDeletion?: (bucket: string, done: () => void) => void;
   readonly valueHistory: ValueHistory;
   readonly watches: WatchApi;
+  readonly backupPauses: BackupPauseApi;
   readonly ranges: RangeReads;
   readonly indexes: IndexReads;
   /** The address of a key. The caller must have checked the names (base/names.ts). `kind`: by default that of the bucket. */

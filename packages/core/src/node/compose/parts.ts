@@ -12,6 +12,7 @@ import { RecordRepair } from "../anti-entropy/record-repair.js";
 import { Scrub } from "../anti-entropy/scrub.js";
 import { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import type { IndexesOf } from "../api/ranges.js";
+import { BackupPauses } from "../backups/backup-pauses.js";
 import { Boot, startsToReport } from "../boot/boot.js";
 import { Outbidding } from "../consensus/outbidding.js";
 import type { Promises } from "../consensus/promises.js";
@@ -112,6 +113,7 @@ export class NodeParts {
   readonly registers: Registers;
   readonly upkeep: Upkeep;
   readonly streams: Streams;
+  readonly backupPauses: BackupPauses;
   readonly buckets: Buckets;
   readonly catchUp: CatchUp;
   readonly deleted: DeletedBuckets;
@@ -289,8 +291,10 @@ export class NodeParts {
     this.reapService = reaping.service;
     this.reaper = reaping.reaper;
     this.registers = composeRegisters(this, reaping.time);
+    this.backupPauses = new BackupPauses(clock);
     this.streams = this.registers.outboxes = new Streams({
       environment,
+      backupPauses: this.backupPauses,
       deadlines: this.deadlines,
       peers: this.peers,
       placements,

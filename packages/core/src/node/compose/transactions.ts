@@ -5,8 +5,8 @@ import { Transactions } from "../transactions/transactions.js";
 import type { NodeOptions, NodeParts } from "./parts.js";
 
 export function composeTransactions(parts: NodeParts): Transactions {
-  const { environment, registers, membership, buckets, epochs } = parts;
-  const transactions = new Transactions({ environment, registers, membership, buckets, epochs });
+  const { environment, registers, membership, buckets, epochs, backupPauses } = parts;
+  const transactions = new Transactions({ environment, registers, membership, buckets, epochs, backupPauses });
   registers.intents = transactions.intents;
   parts.upkeep.onIntent = (id, { content }) => transactions.intents.tidy(id, content);
   return transactions;

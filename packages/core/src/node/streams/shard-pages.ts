@@ -8,12 +8,14 @@ import type { RegisterFunction, Seen } from "../../consensus/operation.js";
 import { CREATE_PAGE, decodeAnchor, decodePage, RENEW_ANCHOR } from "../../consensus/streams/shard.js";
 import type { Anchor, Entry, Page } from "../../consensus/streams/shard.js";
 import type { Reply } from "../api/api.js";
+import type { BackupPauses } from "../backups/backup-pauses.js";
 import type { RegisterAccess } from "../consensus/api.js";
 import type { Environment } from "../environment.js";
 
 export interface PagesParts {
   readonly environment: Environment;
   readonly registers: Pick<RegisterAccess, "read" | "run">;
+  readonly backupPauses: BackupPauses;
 }
 
 /** A walk reads twice as many pages at each step, up to this number, while they are small. */
@@ -42,9 +44,14 @@ export class ShardPages {
     this.parts.registers.read(this.#idOf(number), this.#deadlineAtMs, (read) => done(this.#decoded(read, decodePage)));
   }
 
-  /** `done` gets the page that was there already, if any. */
+  /** `done` gets the page that was there already, if any. A page between the snapshots of a backup could follow a hole (I487). */
   create(number: number, entries: readonly Entry[], done: Reply<Page | undefined>): void {
-    this.#run(this.#idOf(number), CREATE_PAGE, entries, (seen) => done(this.#decoded(seen, decodePage)));
+    this.parts.backupPauses.run((ended) =>
+      this.#run(this.#idOf(number), CREATE_PAGE, entries, (seen) => {
+        ended();
+        done(this.#decoded(seen, decodePage));
+      }),
+    );
   }
 
   /** Visits the pages from `from` in the direction `step`, until one is absent or `visit` returns false. `done` gets that one's number. */

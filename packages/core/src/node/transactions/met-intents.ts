@@ -28,7 +28,7 @@ export interface Waiter {
 const PAUSE_FIRST_MS = 2;
 const PAUSE_MAX_MS = 40;
 /** With less time left, a waiter gives up, so that its client is told of the conflict and not of a timeout. */
-const LEFT_MIN_MS = 100;
+export const LEFT_MIN_MS = 100;
 /** How many intents the background resolves at once. The next search finds the others again. */
 const TIDYING_MAX = 256;
 

@@ -11,6 +11,7 @@ import { ABORTED, decodeRecord, isOfAttempt, recordIn } from "../../consensus/tr
 import type { Decision, Proposal, TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Reply } from "../api/api.js";
+import type { BackupPauses } from "../backups/backup-pauses.js";
 import type { RegisterAccess } from "../consensus/api.js";
 import { eachOf } from "./each-of.js";
 
@@ -28,6 +29,7 @@ export class Records {
     readonly registers: RegisterAccess,
     readonly primitives: Primitives,
     readonly clock: Clock,
+    readonly backupPauses: BackupPauses,
   ) {
     registers.define(SHOW);
     registers.define(BEGIN);
@@ -110,8 +112,18 @@ export class Records {
       });
     eachOf(record.keys, resolveKey, () => {
       onResolved?.();
-      if (!isResolved) return done(false);
-      this.registers.run(this.#idOf(name), { function: FINISH, argument: attempt }, deadlineAtMs, (noted) =>
+      if (isResolved) this.#noteFinished(attempt, done);
+      else done(false);
+    });
+  }
+
+  /** A snapshot that was taken before the intents were resolved needs a record that still lists them (I487). */
+  #noteFinished(attempt: Attempt, done: (isFinished: boolean) => void): void {
+    this.backupPauses.run((ended) => {
+      const deadlineAtMs = this.clock.monotonicMs() + limits.requestTimeoutMs;
+      // Its intents were resolved before any pause that begins now, so that pause need not wait for it.
+      ended();
+      this.registers.run(this.#idOf(attempt.name), { function: FINISH, argument: attempt }, deadlineAtMs, (noted) =>
         done(noted.ok),
       );
     });

@@ -17,6 +17,7 @@ import { allMessages } from "../../wire/messages.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { Reply } from "../api/api.js";
 import type { TransactionStats } from "../api/transaction-stats.js";
+import type { BackupPauses } from "../backups/backup-pauses.js";
 import type { RegisterAccess } from "../consensus/api.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
@@ -35,6 +36,7 @@ export interface TransactionsOptions {
   readonly membership: Pick<Membership, "clockDoubt" | "memberTable">;
   readonly buckets: Pick<Buckets, "config" | "kindOf">;
   readonly epochs: InFlightEpochs;
+  readonly backupPauses: BackupPauses;
 }
 
 const NO_BYTES = new Uint8Array();
@@ -54,7 +56,7 @@ export class Transactions {
     const { environment, registers } = options;
     this.#options = options;
     registers.define(CLAIM_OPERATION);
-    const records = new Records(registers, environment.primitives, environment.clock);
+    const records = new Records(registers, environment.primitives, environment.clock, options.backupPauses);
     this.intents = new MetIntents(environment, records, this.stats);
   }
 

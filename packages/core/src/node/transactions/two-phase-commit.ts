@@ -4,6 +4,7 @@
  */
 import { compareBytes } from "../../base/bytes.js";
 import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import type { RegisterFunction } from "../../consensus/operation.js";
 import type { Verdict } from "../../consensus/transactions/intent.js";
@@ -11,7 +12,7 @@ import { decodeClaimed, type Claim, type Claimed } from "../../consensus/transac
 import { isOfAttempt, type Decision, type TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Reply } from "../api/api.js";
 import { eachOf } from "./each-of.js";
-import { CONFLICT, type MetIntents } from "./met-intents.js";
+import { CONFLICT, LEFT_MIN_MS, type MetIntents } from "./met-intents.js";
 
 /** What a transaction does at one key. `function` comes from `claiming`. */
 export interface KeyStep<Argument> {
@@ -54,6 +55,10 @@ const FORGOTTEN = fail(
   "outcome-unknown",
   "the transaction's record has expired; read its keys to see whether it took effect",
 ).failure;
+
+const PAUSED = fail("overloaded", "a backup held commits back until the request's time was over; try again", "none", {
+  retryAfterMs: limits.writeRetryMs,
+}).failure;
 
 export class TwoPhaseCommit<Argument> {
   /** Whether a commit may be on its way, from this node or another. Until then a failure has had no effect. */
@@ -107,8 +112,9 @@ export class TwoPhaseCommit<Argument> {
       if (failure !== undefined && !isRefused) return this.#giveUp(record, failure);
       const { answer, commits } = this.plan.answerOf(outcomes);
       const isCommit = commits && !isRefused;
-      if (isCommit && this.plan.isReservation) return this.#keep(record, answer);
-      this.#decide(record, { state: isCommit ? "committed" : "refused", intents: isCommit ? ballots : [], answer });
+      if (!isCommit) this.#decide(record, { state: "refused", intents: [], answer });
+      else if (this.plan.isReservation) this.#keep(record, answer);
+      else this.#commit(record, { state: "committed", intents: ballots, answer });
     });
   }
 
@@ -152,11 +158,18 @@ export class TwoPhaseCommit<Argument> {
     });
   }
 
-  #decide(pending: TransactionRecord, decision: Decision): void {
+  /** A commit between the snapshots of a backup could have intents that the earlier ones lack (I487). */
+  #commit(pending: TransactionRecord, decision: Decision): void {
+    const patience = { untilMs: this.deadlineAtMs - LEFT_MIN_MS, giveUp: () => this.#giveUp(pending, PAUSED) };
+    this.intents.records.backupPauses.run((ended) => this.#decide(pending, decision, ended), patience);
+  }
+
+  #decide(pending: TransactionRecord, decision: Decision, ended?: () => void): void {
     const { records, stats } = this.intents;
     const { name } = this.plan;
     this.#mayCommit ||= decision.state === "committed";
     records.decide(name, pending, decision, this.deadlineAtMs, (outcome) => {
+      ended?.();
       if (!outcome.ok) return this.#giveUp(pending, outcome.failure);
       const { record, isChanged } = outcome.value;
       if (isChanged) stats[decision.state === "committed" ? "committed" : "refused"]++;

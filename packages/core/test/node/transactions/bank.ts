@@ -26,8 +26,8 @@ export function committed(outcome: Outcome<Transacted>): Transacted {
 export class Bank {
   readonly cluster: TestCluster;
 
-  constructor(members = 3, seed = 1) {
-    this.cluster = TestCluster.of(members, seed);
+  constructor(members = 3, seed = 1, more: TestCluster["more"] = {}) {
+    this.cluster = TestCluster.of(members, seed, {}, more);
     for (const bucket of ["a", "other"]) {
       const made = this.cluster.wait<Outcome<unknown>>((done) =>
         this.cluster.node("n1").setBucketConfig(bucket, { consistency: "consistent" }, done),

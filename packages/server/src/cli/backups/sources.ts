@@ -2,9 +2,11 @@
  * Finds the members to back up. Each is asked who it is and whom it knows: another node may have a member's address by
  * now, and the member at `--url` may not have heard of one that has joined.
  */
+import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterView, MemberView } from "@kvorum/core";
 import { partitionGroups } from "../../tools/backups/coverage.js";
+import type { Resume } from "../../tools/backups/pause.js";
 import type { BackupOptions, BackupSource } from "../../tools/backups/take-backup.js";
 import { KvorumApi } from "../api.js";
 import { CliError, messageOf } from "../exit.js";
@@ -34,7 +36,12 @@ export async function sourcesOf(
       const answer = answers[at] as ClusterView | string;
       if (typeof answer !== "string") views.set(name, answer);
       const away = typeof answer === "string" ? answer : undefined;
-      sources.set(name, { name, away, snapshot: (have) => snapshotOf(connect(member), have) });
+      sources.set(name, {
+        name,
+        away,
+        pause: () => pause(connect(member)),
+        snapshot: (have) => snapshotOf(connect(member), have),
+      });
     }
     const unknown = [...views.values()].flatMap(({ members }) => members).filter(({ name }) => !sources.has(name));
     asked = [...new Map(unknown.map((member) => [member.name, member])).values()];
@@ -65,6 +72,22 @@ async function viewOf(
   } finally {
     api.http.close();
   }
+}
+
+async function pause(api: KvorumApi): Promise<Resume> {
+  const name = randomUUID();
+  const hasBegun = await api.backupPause("PUT", name).catch((error: unknown) => {
+    api.http.close();
+    throw error;
+  });
+  // A member of version 0.1.0 has no pauses, and no transactions or streams either.
+  return async () => {
+    try {
+      return !hasBegun || (await api.backupPause("DELETE", name));
+    } finally {
+      api.http.close();
+    }
+  };
 }
 
 /** The connection is closed when the stream ends. */

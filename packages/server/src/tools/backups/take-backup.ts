@@ -20,12 +20,13 @@ import {
   type StoredFile,
 } from "./catalogue.js";
 import { Meter } from "./meter.js";
+import { pauseAll, type Pausable } from "./pause.js";
 import { orderOf, Place, type Judged, type Trouble } from "./place.js";
 import { listNotes, removeNote, writeNote, type Note } from "./running.js";
 import type { BackupStore } from "./store.js";
 
 /** A member of the cluster, as the backup sees it. */
-export interface BackupSource {
+export interface BackupSource extends Pausable {
   readonly name: string;
   /** Why it can't be asked; undefined if it can. */
   readonly away: string | undefined;
@@ -54,6 +55,8 @@ export interface TakenBackup {
   readonly faults: readonly string[];
   /** The size of the files that this backup has stored. */
   readonly newBytes: number;
+  /** Whether the members that were asked were paused during all snapshots. */
+  readonly wasPaused: boolean;
 }
 
 /**
@@ -77,8 +80,10 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
   const { held, faults } = await heldFiles(before, options);
   const { at, note, usable } = await begin(store, held);
   let newBytes = 0;
+  let received: Received;
   try {
-    const { members, missing } = await receiveAll(options, note.name, usable);
+    received = await receiveAll(options, note.name, usable);
+    const { members, missing } = received;
     const stamps = new Map((await store.list(`${FILES_FOLDER}${note.name}/`)).map(({ name, stamp }) => [name, stamp]));
     for (const file of members.flatMap(({ files }) => files)) {
       if (storedBy(file.stored) !== note.name) continue;
@@ -100,7 +105,7 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
     const why = place.unreadable.find(({ name }) => name === note.name)?.why ?? "its catalogue is not listed";
     throw new NoBackupError(`the backup was written, but can't be read back from ${store.place}: ${why}`);
   }
-  return { place, taken: await place.judge(written), faults, newBytes };
+  return { place, taken: await place.judge(written), faults, newBytes, wasPaused: received.wasPaused };
 }
 
 /** A file that never changes, as the backup `from` has it for `member`. */
@@ -157,14 +162,18 @@ async function begin(
   }
 }
 
+type Received = Pick<Backup, "members" | "missing"> & Pick<TakenBackup, "wasPaused">;
+
 async function receiveAll(
   { store, members, recipients }: BackupOptions,
   backup: string,
   usable: readonly Held[],
-): Promise<Pick<Backup, "members" | "missing">> {
+): Promise<Received> {
+  const resume = await pauseAll(members.filter(({ away }) => away === undefined));
+  const snapshots: Promise<unknown>[] = [];
   const startedMs = performance.now();
   const missing: Trouble[] = [];
-  const received = await Promise.all(
+  const receiving = Promise.all(
     members.map(async (member, place) => {
       const { name, away } = member;
       if (away !== undefined) return void missing.push({ name, why: away });
@@ -172,7 +181,9 @@ async function receiveAll(
       const held = new Map(own.map(({ file }) => [file.id as string, file]));
       const folder = `${FILES_FOLDER}${backup}/${place + 1}-${name.replaceAll(/[^A-Za-z0-9._-]/g, "_")}/`;
       try {
-        const stream = await member.snapshot([...held.keys()].slice(-HAVE_MAX));
+        const snapshot = member.snapshot([...held.keys()].slice(-HAVE_MAX));
+        snapshots.push(snapshot);
+        const stream = await snapshot;
         if (performance.now() - startedMs > SPREAD_MS_MAX) throw new Error("its snapshot came too late");
         return { name, files: await receive(stream, { store, folder, held, recipients }) };
       } catch (error) {
@@ -183,8 +194,9 @@ async function receiveAll(
       }
     }),
   );
+  const [received, wasPaused] = await Promise.all([receiving, Promise.allSettled(snapshots).then(resume)]);
   const complete = received.filter((member) => member !== undefined);
-  if (complete.length > 0) return { members: complete, missing };
+  if (complete.length > 0) return { members: complete, missing, wasPaused };
   throw new NoBackupError(
     `no member could be backed up: ${missing.map(({ name, why }) => `${name}: ${why}`).join("; ")}`,
   );

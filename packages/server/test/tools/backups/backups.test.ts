@@ -2,7 +2,8 @@
 import { mkdtemp, readFile, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { drawKeys } from "../../../src/tools/backups/age/age-keys.js";
 import { filesOf, listBackups, type Backup } from "../../../src/tools/backups/catalogue.js";
 import { findBackup, type Wish } from "../../../src/tools/backups/choose.js";
@@ -257,4 +258,34 @@ it.each([0, 1, 3])("catalogues of format 1 are judged, used and pruned, with %i 
   expect((await states())[0]).toBe("partial");
   await take({ recipients });
   expect([await prune(1), await states(), await stored()]).toEqual([4, ["whole"], 8]);
+});
+
+describe("the pause (I487)", () => {
+  it("begins on all members before the first snapshot, and ends after the last", async () => {
+    const steps: string[] = [];
+    const after = async <T>(delayMs: number, step: string, result: T): Promise<T> => {
+      await sleep(delayMs);
+      steps.push(step);
+      return result;
+    };
+    const members = NAMES.map((name, at) => {
+      const member = memberOf(name, LOG);
+      return {
+        ...member,
+        pause: () => after(at, "paused", () => after(0, "resumed", true)),
+        snapshot: (have: readonly string[]) => after(at, "snapshot", member.snapshot(have)),
+      };
+    });
+    await take({ members });
+    expect(steps).toEqual(["paused", "snapshot", "resumed"].flatMap((step) => NAMES.map(() => step)));
+  });
+
+  it.each([
+    ["lasts", async () => async () => true, true],
+    ["has ended early", async () => async () => false, false],
+    ["is refused", () => Promise.reject(new Error("refused")), false],
+  ])("that %s on one member is reported, and the backup is whole", async (_, pause, wasPaused) => {
+    const members = NAMES.map((name, at) => ({ ...memberOf(name, LOG), ...(at === 1 && { pause }) }));
+    expect(await take({ members })).toMatchObject({ wasPaused, taken: { state: "whole" } });
+  });
 });

@@ -56,7 +56,7 @@ export function memberOf(name: string, log: Log, { isCut = false } = {}): Backup
     const stream = streamOf(log, have);
     return Promise.resolve(only(isCut ? stream.subarray(0, -40) : stream));
   };
-  return { name, away: undefined, snapshot };
+  return { name, away: undefined, pause: async () => async () => true, snapshot };
 }
 
 export function down(name: string): BackupSource {

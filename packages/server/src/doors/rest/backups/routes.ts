@@ -1,7 +1,8 @@
 /**
  * `GET /v1/backup`: a snapshot of this node's data folder as a stream. `POST` names the files that the client has from an
- * earlier backup, which are left out. Neither changes anything.
+ * earlier backup, which are left out. Neither changes anything. `/v1/backup/pauses` makes the snapshots of all members fit together.
  */
+import { limits, ok } from "@kvorum/core";
 import { readBody } from "../../../http/body.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument } from "../json-body.js";
@@ -16,7 +17,32 @@ export const BACKUP_TYPE = "application/vnd.kvorum.backup";
 export const backupRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/backup", needs: "backup", operation: undefined, handle: whole },
   { method: "POST", path: "/v1/backup", needs: "backup", operation: undefined, handle: changed },
+  { method: "PUT", path: "/v1/backup/pauses/:name", needs: "backup", operation: undefined, handle: pause },
+  { method: "DELETE", path: "/v1/backup/pauses/:name", needs: "backup", operation: undefined, handle: resume },
 ];
+
+const NAME = /^[\w-]{16,64}$/;
+const NAME_RULE = "16-64 of A-Z a-z 0-9 _ -";
+
+function pause(exchange: Exchange, target: Target): void {
+  const name = pauseNameOf(target);
+  exchange.ask<void>(
+    (reply) => exchange.door.node.backupPauses.begin(name, () => reply(ok(undefined))),
+    () => exchange.send(204, {}, undefined),
+  );
+}
+
+function resume(exchange: Exchange, target: Target): void {
+  if (exchange.door.node.backupPauses.end(pauseNameOf(target))) return exchange.send(204, {}, undefined);
+  throw new ProblemError("not-found", `no pause has this name; one ends by itself after ${limits.backupPauseMs} ms`);
+}
+
+function pauseNameOf({ path, query }: Target): string {
+  parseQuery(query, []);
+  const name = path.at(-1) as string;
+  if (!NAME.test(name)) throw new ProblemError("bad-parameter", `the name of a pause is ${NAME_RULE}`);
+  return name;
+}
 
 function whole(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
@@ -48,12 +74,9 @@ function resumingOf({ request: { headers } }: Exchange): Resuming | undefined {
   const name = headers[SNAPSHOT_HEADER.toLowerCase()];
   const offset = headers[OFFSET_HEADER.toLowerCase()];
   if (name === undefined && offset === undefined) return undefined;
-  if (/^[\w-]{16,64}$/.test(String(name)) && /^\d{1,15}$/.test(String(offset ?? 0)))
+  if (NAME.test(String(name)) && /^\d{1,15}$/.test(String(offset ?? 0)))
     return { name: String(name), offset: Number(offset ?? 0) };
-  throw new ProblemError(
-    "bad-parameter",
-    `${SNAPSHOT_HEADER} is 16-64 of A-Z a-z 0-9 _ -, and ${OFFSET_HEADER} a number of bytes`,
-  );
+  throw new ProblemError("bad-parameter", `${SNAPSHOT_HEADER} is ${NAME_RULE}, and ${OFFSET_HEADER} a number of bytes`);
 }
 
 function take(exchange: Exchange, snapshots: Snapshots, have?: readonly string[]): void {

@@ -5,12 +5,20 @@ import { json, jsonContent, plain, problems, type OperationDescription, type Res
 import type { ProblemName } from "../problem.js";
 import { OFFSET_HEADER, SNAPSHOT_HEADER } from "../backups/snapshots.js";
 
+const randomName = { type: "string", pattern: "^[A-Za-z0-9_-]{16,64}$" } as const;
+const pauseName: parameters.Parameter = {
+  name: "name",
+  in: "path",
+  required: true,
+  description: "A random name for the pause",
+  schema: randomName,
+};
 const resuming: readonly parameters.Parameter[] = [
   {
     name: SNAPSHOT_HEADER,
     in: "header",
     description: "A random name for the snapshot: the node keeps it for a while, so that a download can go on",
-    schema: { type: "string", pattern: "^[A-Za-z0-9_-]{16,64}$" },
+    schema: randomName,
   },
   {
     name: OFFSET_HEADER,
@@ -52,6 +60,24 @@ export const nodeOperations: readonly OperationDescription[] = [
     method: "post",
     parameters: resuming,
     requestBody: { required: true, content: jsonContent("BackupOrder") },
+  },
+  {
+    method: "put",
+    path: "/v1/backup/pauses/{name}",
+    operationId: "pauseForBackup",
+    tags: ["node"],
+    summary: "Holds back this node's commits and streams for up to 3 s, while all members take their snapshots",
+    parameters: [pauseName],
+    responses: { "204": { description: "The pause has begun" }, ...problems("bad-parameter", "stopping") },
+  },
+  {
+    method: "delete",
+    path: "/v1/backup/pauses/{name}",
+    operationId: "resumeAfterBackup",
+    tags: ["node"],
+    summary: "Ends the pause",
+    parameters: [pauseName],
+    responses: { "204": { description: "It has lasted until now" }, ...problems("bad-parameter", "not-found") },
   },
   nodeOperation("/metrics", "getMetrics", "The node's numbers for Prometheus", plain("text/plain", "Prometheus text")),
   nodeOperation("/v1/openapi.json", "getDescription", "This document", plain("application/json", "OpenAPI 3.1")),

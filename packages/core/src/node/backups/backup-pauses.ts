@@ -1,0 +1,71 @@
+/**
+ * Members take their snapshots at slightly different moments. Meanwhile each holds back the steps that tie several registers
+ * together, so that the snapshots fit: commits, the finishing of records, and new pages of streams (I487, decision 14).
+ */
+import { limits } from "../../base/limits.js";
+import type { Clock } from "../../ports/clock.js";
+import type { BackupPauseApi } from "../api/backup-pause.js";
+
+/** Calls `ended` when its write has been answered. */
+type Step = (ended: () => void) => void;
+
+/** For a step of a request, which cannot wait for longer than its client does. */
+export interface Patience {
+  readonly untilMs: number;
+  /** Called in place of the step. */
+  readonly giveUp: () => void;
+}
+
+export class BackupPauses implements BackupPauseApi {
+  /** Cancels each pause's own end, by its name. Backups may overlap. */
+  readonly #pauses = new Map<string, () => void>();
+  readonly #held = new Set<() => void>();
+  #running = 0;
+  /** Those who wait for the running steps to end. */
+  #beginning: (() => void)[] = [];
+
+  constructor(readonly clock: Clock) {}
+
+  begin(name: string, done: () => void): void {
+    if (!this.#pauses.has(name))
+      this.#pauses.set(
+        name,
+        this.clock.after(limits.backupPauseMs, () => this.end(name)),
+      );
+    if (this.#running === 0) done();
+    else this.#beginning.push(done);
+  }
+
+  end(name: string): boolean {
+    this.#pauses.get(name)?.();
+    if (!this.#pauses.delete(name)) return false;
+    if (this.#pauses.size > 0) return true;
+    for (const done of this.#beginning.splice(0)) done();
+    for (const goOn of this.#held) goOn();
+    return true;
+  }
+
+  /** Runs the step now, or when no backup pauses this node. */
+  run(step: Step, patience?: Patience): void {
+    if (this.#pauses.size === 0) return this.#start(step);
+    const cancel =
+      patience &&
+      this.clock.after(Math.max(0, patience.untilMs - this.clock.monotonicMs()), () => {
+        this.#held.delete(goOn);
+        patience.giveUp();
+      });
+    const goOn = (): void => {
+      this.#held.delete(goOn);
+      cancel?.();
+      this.#start(step);
+    };
+    this.#held.add(goOn);
+  }
+
+  #start(step: Step): void {
+    this.#running++;
+    step(() => {
+      if (--this.#running === 0) for (const done of this.#beginning.splice(0)) done();
+    });
+  }
+}

@@ -1,0 +1,175 @@
+/** Snapshots that members take at different moments restore whole transactions and whole streams, if all were paused (I487). */
+import { describe, expect, test } from "vitest";
+import type { Outcome } from "../../../src/base/failure.js";
+import { limits } from "../../../src/base/limits.js";
+import type { StreamRead } from "../../../src/node/api/streams.js";
+import { beginNewCluster } from "../../../src/node/start/restoring.js";
+import { testPrimitives } from "../../primitives.js";
+import type { TestCluster } from "../cluster.js";
+import { codeOf, valueOf } from "../consensus/register-cluster.js";
+import { TestStorage } from "../test-storage.js";
+import { Bank, committed, get, put, valuesOf } from "../transactions/bank.js";
+
+const PAUSE = "backup";
+const namesOf = (cluster: TestCluster): string[] => [...cluster.members.keys()];
+
+function pause(cluster: TestCluster, name = PAUSE): void {
+  for (const member of namesOf(cluster))
+    cluster.wait((done) => cluster.node(member).backupPauses.begin(name, () => done(true)));
+}
+
+function copiesOf(cluster: TestCluster, names: readonly string[]): [string, TestStorage][] {
+  return names.map((name) => [
+    name,
+    new TestStorage(cluster.emptyStorage().after, cluster.member(name).storage.disk.clone()),
+  ]);
+}
+
+function restore(cluster: TestCluster, copies: readonly [string, TestStorage][]): void {
+  for (const [name] of copies) cluster.kill(name);
+  for (const [, storage] of copies) cluster.wait((done) => beginNewCluster(testPrimitives, storage, "new", done));
+  for (const [name, storage] of copies) cluster.start(name, storage);
+  cluster.settle();
+}
+
+/** Copies the members' disks one after the other, and replaces the cluster with one that is restored from the copies. */
+function backUpAndRestore(cluster: TestCluster, isPaused: boolean): void {
+  if (isPaused) pause(cluster);
+  const copies = namesOf(cluster).flatMap((name) => {
+    cluster.timeline.run(100);
+    return copiesOf(cluster, [name]);
+  });
+  for (const name of namesOf(cluster)) expect(cluster.node(name).backupPauses.end(PAUSE)).toBe(isPaused);
+  restore(cluster, copies);
+}
+
+describe("transactions", () => {
+  const GROUPS = ["p", "q", "r", "s"].map((group) => [1, 2, 3, 4].map((n) => `${group}${n}`));
+
+  /** Each group of keys is set to 1, 2, 3… by one transaction after the other. Returns what each has after a restore. */
+  function restoredGroups(seed: number, isPaused: boolean) {
+    const bank = new Bank(6, seed);
+    const { cluster } = bank;
+    const answered = GROUPS.map(() => 0);
+    const next = (group: number): void => {
+      const number = (answered[group] as number) + 1;
+      const puts = (GROUPS[group] as string[]).map((key) => put(key, number));
+      bank.begin(`n${group + 1}`, puts, (outcome) => {
+        if (outcome.ok) answered[group] = number;
+        next(group);
+      });
+    };
+    for (const group of GROUPS.keys()) next(group);
+    cluster.timeline.run(200);
+    const before = [...answered];
+    backUpAndRestore(cluster, isPaused);
+    return GROUPS.map((keys, at) => ({ before: before[at], values: valuesOf(bank.run("n1", keys.map(get))) }));
+  }
+
+  test.each([1, 2])("are restored whole, with all that were answered before (seed %i)", (seed) => {
+    for (const { before, values } of restoredGroups(seed, true)) {
+      expect(before).toBeGreaterThan(0);
+      expect(new Set(values).size).toBe(1);
+      expect(Number(values[0])).toBeGreaterThanOrEqual(before as number);
+    }
+  });
+
+  test("are restored in part without a pause", () => {
+    expect(restoredGroups(1, false).some(({ values }) => new Set(values).size > 1)).toBe(true);
+  });
+
+  test.each([1, 2, 3])("one that is answered just before is restored (seed %i)", (seed) => {
+    const bank = new Bank(6, seed);
+    const { cluster } = bank;
+    const owners = cluster.node("n1").place(cluster.node("n1").keyOf("a", "x").id).preferenceList;
+    const others = namesOf(cluster).filter((name) => !owners.includes(name));
+    const [coordinator = ""] = others;
+    // The key's owners are copied while they have only the intent.
+    const copies = cluster.wait<[string, TestStorage][]>((done) =>
+      bank.begin(coordinator, [put("x", "new")], (outcome) => {
+        committed(outcome);
+        cluster.node(coordinator).backupPauses.begin(PAUSE, () => done(copiesOf(cluster, owners)));
+      }),
+    );
+    cluster.timeline.run(1_000);
+    restore(cluster, [...copies, ...copiesOf(cluster, others)]);
+    expect(valuesOf(bank.run("n1", [get("x")]))).toEqual(["new"]);
+  });
+
+  test("wait for the last of two pauses, while single writes go on", () => {
+    const bank = new Bank();
+    const { cluster } = bank;
+    pause(cluster);
+    pause(cluster, "second");
+    let isAnswered = false;
+    bank.begin("n1", [put("x", 1)], (outcome) => (isAnswered = outcome.ok));
+    expect(cluster.wait((done) => bank.write("n1", "y", "1", done))).toMatchObject({ ok: true });
+    cluster.node("n1").backupPauses.end(PAUSE);
+    cluster.timeline.run(500);
+    expect(isAnswered).toBe(false);
+    cluster.node("n1").backupPauses.end("second");
+    cluster.timeline.run(100);
+    expect(isAnswered).toBe(true);
+  });
+
+  test("commit within their time if the backup's process has died", () => {
+    const bank = new Bank();
+    const { cluster } = bank;
+    pause(cluster);
+    const pausedAtMs = cluster.timeline.nowMs;
+    committed(bank.run("n1", [put("x", 1)]));
+    expect(cluster.timeline.nowMs - pausedAtMs).toBeGreaterThanOrEqual(limits.backupPauseMs);
+    expect(cluster.node("n1").backupPauses.end(PAUSE)).toBe(false);
+  });
+
+  test("one whose time ends in the pause is told why, and has no effect", () => {
+    const bank = new Bank();
+    const { cluster } = bank;
+    pause(cluster);
+    const outcome = cluster.wait<Outcome<unknown>>((done) =>
+      cluster
+        .node("n1")
+        .transact({ kind: "transact", operations: [put("x", 1)] }, { door: "http", timeoutMs: 500 }, done),
+    );
+    expect(codeOf(outcome)).toBe("overloaded");
+    expect(outcome).toMatchObject({ failure: { effect: "none", detail: expect.stringContaining("a backup") } });
+    cluster.timeline.run(limits.backupPauseMs);
+    expect(valuesOf(bank.run("n2", [get("x")]))).toEqual([undefined]);
+  });
+});
+
+describe("a restored stream", () => {
+  /** Three writers count on a key each. Returns each key's value and records after a restore. */
+  function restoredStream(seed: number, isPaused: boolean) {
+    const bank = new Bank(6, seed, {
+      recorderOf: (bucket) => (bucket === "a" ? { shard: "s", recordOf: (_, after) => after } : undefined),
+    });
+    const { cluster } = bank;
+    const keys = ["n1", "n2", "n3"];
+    const next = (key: string, number: number): void =>
+      bank.write(key, key, `${key} ${number}`, (outcome) => next(key, outcome.ok ? number + 1 : number));
+    for (const key of keys) next(key, 1);
+    cluster.timeline.run(200);
+    backUpAndRestore(cluster, isPaused);
+    cluster.timeline.run(60_000);
+    const query = { shard: "s", from: { page: 0, offset: 0 }, limit: 10_000, bytesMax: Infinity };
+    const read = valueOf(cluster.wait<Outcome<StreamRead>>((done) => cluster.node("n1").streams.read(query, done)));
+    const texts = read.records.map(({ bytes }) => cluster.text(bytes));
+    return keys.map((key) => {
+      const count = Number(valuesOf(bank.run("n1", [get(key)]))[0]?.split(" ")[1]);
+      const changes = Array.from({ length: count }, (_, at) => `${key} ${at + 1}`);
+      return { changes, records: texts.filter((text) => text.startsWith(key)) };
+    });
+  }
+
+  test.each([1, 2])("has exactly the changes of the restored items (seed %i)", (seed) => {
+    for (const { changes, records } of restoredStream(seed, true)) {
+      expect(changes.length).toBeGreaterThan(1);
+      expect(records).toEqual(changes);
+    }
+  });
+
+  test("differs from the items without a pause", () => {
+    expect(restoredStream(1, false).some(({ changes, records }) => changes.join() !== records.join())).toBe(true);
+  });
+});
