@@ -8,7 +8,7 @@ import type { Deadline } from "../waits/deadline.js";
 /** A call asks again after a shared question only if it has this much more time than the call that asked. */
 const MORE_TIME_MS = 100;
 
-/** A question that is under way, and when the time of the call that has asked it ends. */
+/** An unanswered request for a bucket's settings, and the deadline of the call that sent it. */
 interface Asking {
   readonly answered: Promise<void>;
   readonly endMs: number;

@@ -89,7 +89,7 @@ function decode(value: string, encoding: unknown): Buffer | string {
   return bytes.toString("base64").replace(/=+$/, "") === plain ? bytes : `has a "value" that is not base64`;
 }
 
-/** A line of settings that somebody has edited may have only some of these fields. */
+/** A line of settings that was edited by hand may have only some of these fields. */
 const SETTINGS = ["consistency", "ordered", "conflicts", "r", "w", "ttl", "merge", "changes"];
 
 /** Undefined if the line is not one of settings. The server checks their values. */

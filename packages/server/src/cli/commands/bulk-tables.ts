@@ -23,7 +23,7 @@ export async function importTable(cli: Cli, store: TableStore, input: string, js
   const bar = progressBar(cli.io.stderr, 0);
   const failed: Pick<Rejected, "where" | "reason">[] = [];
   let stored = 0;
-  /** The items of the request that is under way. One that fails may have stored some. */
+  /** The items of the current request. If it fails, some of them may be stored. */
   let unsure = 0;
   const put = async (file: string, items: readonly InputItem[]): Promise<void> => {
     const sent = items.filter(({ problem }) => problem === undefined);

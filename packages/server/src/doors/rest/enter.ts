@@ -55,7 +55,7 @@ function admit(exchange: Exchange, entry: Entry, isOfKey: boolean, step: (exchan
   step(exchange);
 }
 
-/** No change can depend on a date, whatever it changes (I382). */
+/** No route can make a change depend on a date (I382). */
 function refuseDate({ method, headers }: IncomingMessage): void {
   if (method === "GET" || method === "HEAD" || headers["if-unmodified-since"] === undefined) return;
   const advice =
