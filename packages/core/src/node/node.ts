@@ -94,6 +94,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#admin = composeAdmin(parts, requests, {
       afterDeletion: (bucket, done) => this.afterDeletion(bucket, done),
       hasEnded: () => this.#stopping || parts.ended,
+      ownIndexes: this.#rangeParts.ownIndexes,
     });
     this.tableBuckets = this.#admin.tableBuckets;
     this.doorReports = this.#admin.doorReports;

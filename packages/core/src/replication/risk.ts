@@ -26,6 +26,10 @@ export interface MemberRisk {
   /** Keys of the wrong kind in consistent or ordered buckets, which a member has written that did not know of the bucket's creation yet. */
   readonly strays?: readonly { readonly bucket: string; readonly keys: number }[];
   readonly collections?: readonly CollectionSize[];
+  /** Too few members have confirmed that its folder is no old copy, so it has no vote (I360). */
+  readonly isUnconfirmed?: boolean;
+  /** It is building an index, as after each start, and does not count for its queries. */
+  readonly isIndexing?: boolean;
 }
 
 /** A key of an ordered bucket. For more than a few hundred items, their number is an estimate. */
@@ -60,6 +64,8 @@ export interface RiskFacts {
   readonly members: readonly { readonly name: string; readonly status: string; readonly clockAheadMs: number }[];
   /** By partition, its owners. */
   readonly owners: readonly (readonly string[])[];
+  /** By partition, the sets of owners of which a consistent write needs a majority each: two while it moves. They include removed members. */
+  readonly voters: readonly (readonly (readonly string[])[])[];
   /** The reports by member; members that did not answer are missing. */
   readonly said: ReadonlyMap<string, MemberRisk>;
   /** Whom a change of the ring waits for. */
@@ -82,6 +88,8 @@ export interface RiskView {
   readonly lines: readonly string[];
   /** Members that did not answer. */
   readonly membersDown: readonly string[];
+  /** Members that are up, but do not count for some requests yet. Absent if there is no such member. */
+  readonly membersCatchingUp?: readonly string[] | undefined;
   /** Only while a change of the ring waits for members. */
   readonly waitingFor?: readonly string[] | undefined;
   /** Members whose wall clock differs from that of most others; `aheadMs` is negative for a clock that is behind. */
@@ -122,8 +130,10 @@ export function assessRisk(facts: RiskFacts): RiskView {
   const tombstones = tombstonesOf(facts);
   const damaged = sum(said.values(), (member) => member.damaged);
   const collections = largestCollections(facts);
+  const membersCatchingUp = [...said.keys()].filter((name) => catchingUpLines(facts, name).length > 0);
   const view = {
     membersDown,
+    ...(membersCatchingUp.length > 0 && { membersCatchingUp }),
     ...(facts.waiting && { waitingFor: facts.waiting.names }),
     wrongClocks,
     underReplicated,
@@ -144,7 +154,8 @@ export function assessRisk(facts: RiskFacts): RiskView {
     ...{ isAtRisk: !ok, replicas: facts.replicas, quorum: facts.quorum, hasFallbacks: facts.hasFallbacks },
     ...{ up: [...said.keys()], down: membersDown, fewest: underReplicated.fewest ?? facts.replicas },
     ...{ full, hasConsistent: facts.hasConsistent },
-    fewestWithRoom: underReplicatedOf({ ...facts, said: withRoom }).fewest ?? facts.replicas,
+    hasMajorities: hasMajorities(facts),
+    hasMajoritiesWithRoom: hasMajorities({ ...facts, said: withRoom }),
   });
   return {
     ok,
@@ -174,6 +185,17 @@ function underReplicatedOf({ owners, replicas, said }: RiskFacts): RiskView["und
     worst = partition;
   }
   return { partitions, fewest, partition: worst };
+}
+
+/** Follows the rules of node/consensus/suffrage.ts. A new owner votes while it is filled: the old ones must agree too. */
+function hasMajorities({ owners, voters, said }: RiskFacts): boolean {
+  const confirmed = [...said].filter(([, { isUnconfirmed }]) => isUnconfirmed !== true);
+  const filling = new Map(confirmed.map(([name, member]) => [name, new Set(member.filling)]));
+  return voters.every((sets, partition) => {
+    const votes = (name: string): boolean =>
+      owners[partition]?.includes(name) === true ? filling.get(name)?.has(partition) === false : filling.has(name);
+    return sets.every((set) => 2 * set.filter(votes).length > set.length);
+  });
 }
 
 function hintsOf({ said }: RiskFacts): RiskView["hints"] {
@@ -236,7 +258,7 @@ function linesOf(facts: RiskFacts, found: Findings): string[] {
       `${partitions} of ${facts.owners.length} partitions have fewer than ${replicas} live replicas; partition ${partition} has ${fewest}${why}`,
     );
   }
-  lines.push(...fillingLines(facts));
+  for (const name of facts.said.keys()) lines.push(...catchingUpLines(facts, name));
   if (hints.oldestAgeMs !== null) {
     lines.push(
       `${counted(hints.count, "hint waits", "hints wait")} to be handed over; the oldest, on ${hints.on}, for ${durationText(hints.oldestAgeMs)}`,
@@ -261,14 +283,22 @@ function linesOf(facts: RiskFacts, found: Findings): string[] {
   return lines;
 }
 
-/** Names the members that are up and still do not count as replicas. */
-function fillingLines({ said, owners }: RiskFacts): string[] {
-  return [...said].flatMap(([name, { filling }]) => {
-    const count = filling.filter((partition) => owners[partition]?.includes(name) === true).length;
-    if (count === 0) return [];
+/** Says for what a member that is up still does not count. */
+function catchingUpLines({ said, owners, hasConsistent }: RiskFacts, name: string): string[] {
+  const { filling, isUnconfirmed, isIndexing } = said.get(name) as MemberRisk;
+  const lines: string[] = [];
+  const count = filling.filter((partition) => owners[partition]?.includes(name) === true).length;
+  if (count > 0) {
     const partitions = counted(count, "partition", "partitions");
-    return [`${name} is no replica of ${partitions} until it has caught up with all their other owners`];
-  });
+    lines.push(`${name} is no replica of ${partitions} until it has caught up with all their other owners`);
+  }
+  if (hasConsistent && isUnconfirmed === true)
+    lines.push(
+      `${name} has no vote in consistent buckets and tables until half of the other members have confirmed its start`,
+    );
+  if (isIndexing === true)
+    lines.push(`${name} is still building indexes, and does not count for their queries until then`);
+  return lines;
 }
 
 /** Like conflicts, they leave `ok` true: nothing that an operator could do makes them safer. */

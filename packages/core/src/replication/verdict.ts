@@ -26,8 +26,10 @@ export interface VerdictFacts {
   readonly full: readonly string[];
   /** The lowest number of live and synced replicas that a partition has. */
   readonly fewest: number;
+  /** Whether in every partition enough owners can vote for a consistent write. */
+  readonly hasMajorities: boolean;
   /** The same, of those that have room on their disks. */
-  readonly fewestWithRoom: number;
+  readonly hasMajoritiesWithRoom: boolean;
   /** Whether a bucket or a table is consistent. */
   readonly hasConsistent: boolean;
 }
@@ -43,11 +45,11 @@ export function verdictOf(facts: VerdictFacts): Verdict {
 }
 
 function failureOf(facts: VerdictFacts): string | undefined {
-  const { quorum, hasFallbacks, hasConsistent, up, full, fewest, fewestWithRoom } = facts;
+  const { quorum, hasFallbacks, hasConsistent, up, full, fewest, hasMajorities, hasMajoritiesWithRoom } = facts;
   if (up.length < quorum) return `Reads and writes fail: they need ${quorum} members, and reach only ${up.length}`;
   if (fewest < quorum && !hasFallbacks) return "Reads and writes of some keys fail: too few of their copies are live";
   const canWrite = up.length - full.length >= quorum;
-  if (hasConsistent && fewest < quorum) {
+  if (hasConsistent && !hasMajorities) {
     const available = `${fewest === 0 ? "some can't be read" : "reads go on"}, and writes ${canWrite ? "go on" : "fail"}`;
     return `Reads and writes of some keys fail in consistent buckets and tables; in available ones ${available}`;
   }
@@ -57,7 +59,7 @@ function failureOf(facts: VerdictFacts): string | undefined {
   if (!canWrite && hasConsistent)
     return "Writes fail, and so may reads in consistent buckets and tables: too few members have room on their disks";
   if (!canWrite) return "Reads go on, and writes fail: too few members have room on their disks";
-  if (hasConsistent && fewestWithRoom < quorum)
+  if (hasConsistent && !hasMajoritiesWithRoom)
     return "Writes of some keys fail in consistent buckets and tables, and so may their reads: too few of their owners have room on their disks";
   return undefined;
 }

@@ -43,6 +43,10 @@ export interface RiskSaid {
   readonly strays: readonly { readonly bucket: string; readonly keys: number }[];
   /** Its keys with the most items. */
   readonly collections: readonly { readonly bucket: string; readonly key: string; readonly items: number }[];
+  /** Whether too few members have confirmed its start, so that it has no vote. */
+  readonly isUnconfirmed: boolean;
+  /** Whether it is building an index. */
+  readonly isIndexing: boolean;
 }
 
 /** Asks for what a member's doors know about a topic, such as their clients' requests. */
@@ -108,6 +112,7 @@ export const reportMessages = {
         writer.uvarint(items);
       });
       if (oldestTombstone !== undefined) writeSort(writer, oldestTombstone.sort);
+      writeFlags(writer, message.isUnconfirmed, message.isIndexing);
     },
     read(reader, protocol) {
       const said = {
@@ -130,9 +135,9 @@ export const reportMessages = {
           isLasting: readFlags(reader, 1)(0),
         })),
       };
-      if (protocol === 1) return { ...said, emptied: said.filling, strays: [], collections: [] };
-      return {
-        ...said,
+      if (protocol === 1)
+        return { ...said, emptied: said.filling, strays: [], collections: [], isUnconfirmed: false, isIndexing: false };
+      const added = {
         emptied: readList(reader, () => reader.u16()),
         strays: readList(reader, () => ({ bucket: reader.string(), keys: reader.uvarint() })),
         collections: readList(reader, () => ({
@@ -142,6 +147,8 @@ export const reportMessages = {
         })),
         oldestTombstone: said.oldestTombstone && withSort(reader, said.oldestTombstone),
       };
+      const flag = readFlags(reader, 2);
+      return { ...said, ...added, isUnconfirmed: flag(0), isIndexing: flag(1) };
     },
   }),
   report: request<AskReport>({

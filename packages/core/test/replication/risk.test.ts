@@ -17,10 +17,12 @@ const all: Readonly<Record<string, MemberRisk>> = {
 };
 
 function assess(said: Readonly<Record<string, MemberRisk>> = all, more: Partial<RiskFacts> = {}): RiskView {
+  const { owners = [names, names] } = more;
   return assessRisk({
     ...{ replicas: 3, quorum: 2, hasFallbacks: true, hasConsistent: false },
     members: names.map((name) => ({ name, status: "up", clockAheadMs: 0 })),
-    owners: [names, names],
+    owners,
+    voters: owners.map((set) => [set]),
     said: new Map(Object.entries(said)),
     conflicts: 0,
     nowMs: 10_000_000,

@@ -12,8 +12,10 @@ import type { Message, MessageOf } from "../../wire/messages.js";
 import type { AntiEntropy } from "../anti-entropy/anti-entropy.js";
 import type { RecordRepair } from "../anti-entropy/record-repair.js";
 import type { ConflictPage, Reply, Reports } from "../api/api.js";
+import type { Boot } from "../boot/boot.js";
 import type { Environment } from "../environment.js";
 import type { Handoff } from "../handoff/handoff.js";
+import type { OwnIndexes } from "../indexes/own-indexes.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
@@ -29,6 +31,8 @@ export interface RiskReportOptions {
   readonly membership: Membership;
   readonly placements: Placements;
   readonly buckets: Pick<Buckets, "hasConsistent">;
+  readonly boot: Pick<Boot, "isConfirmed">;
+  readonly ownIndexes: Pick<OwnIndexes, "isBuilding">;
   readonly strays: Strays;
   readonly collections: Collections;
   readonly handoff: Handoff;
@@ -77,6 +81,8 @@ export class RiskReport {
       compared: [...antiEntropy.comparedAtMs].map(([name, atMs]) => ({ name, agoMs: wholeMs(nowMs - atMs) })),
       faults: environment.faults.recent(),
       strays: this.#options.strays.count(),
+      isUnconfirmed: !this.#options.boot.isConfirmed,
+      isIndexing: this.#options.ownIndexes.isBuilding,
     };
   }
 
@@ -114,6 +120,7 @@ export class RiskReport {
     const members = membership.memberTable.members();
     const awaited = rebalancing.waitingFor();
     const text = waitingText(awaited, members);
+    const placed = Array.from({ length: identity.partitions }, (_, partition) => placements.of(partition));
     return assessRisk({
       replicas: identity.replicas,
       quorum: majority(Math.min(identity.replicas, members.length)),
@@ -124,7 +131,8 @@ export class RiskReport {
         status: membership.status(name),
         clockAheadMs: membership.clockAheadMs(name),
       })),
-      owners: Array.from({ length: identity.partitions }, (_, partition) => placements.of(partition).reads),
+      owners: placed.map(({ reads }) => reads),
+      voters: placed.map(({ named }) => named.writes),
       said,
       waiting: text === undefined ? undefined : { names: awaited.map(({ name }) => name), text },
       conflicts,

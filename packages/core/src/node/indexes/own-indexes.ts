@@ -68,6 +68,10 @@ export class OwnIndexes implements Follower {
     return [...this.#indexes.values()].flat().reduce((sum, { positions }) => sum + positions.memoryBytes, 0);
   }
 
+  get isBuilding(): boolean {
+    return [...this.#indexes.values()].flat().some(({ isBuilt }) => !isBuilt);
+  }
+
   start(): void {
     const { environment, buckets, indexesOf } = this.#options;
     if (indexesOf === undefined || this.#isStopped) return;

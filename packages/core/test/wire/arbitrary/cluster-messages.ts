@@ -78,5 +78,7 @@ export const clusterMessages = {
     emptied: list(u16),
     strays: list(fc.record({ bucket: text, keys: natural })),
     collections: list(fc.record({ bucket: text, key: text, items: natural })),
+    isUnconfirmed: fc.boolean(),
+    isIndexing: fc.boolean(),
   }),
 } satisfies Partial<ByKind>;

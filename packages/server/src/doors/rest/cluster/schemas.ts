@@ -101,6 +101,10 @@ export const risk = z.object({
     .array(z.string())
     .meta({ description: "A line for each thing that is not; the one that says so when all is well" }),
   membersDown: z.array(name).meta({ description: "Members that seem down, or did not answer in time" }),
+  membersCatchingUp: z.array(name).optional().meta({
+    description:
+      "Members that are up, but still copy partitions, build indexes, or wait for others to confirm their start",
+  }),
   waitingFor,
   wrongClocks: z
     .array(z.object({ name, aheadMs: z.int() }))
