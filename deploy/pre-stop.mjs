@@ -102,12 +102,17 @@ async function podInTheWay(own, replicas) {
   return undefined;
 }
 
-/** A member that the node misses. Kubernetes may still call its pod ready, as when a machine has just died. */
+/**
+ * A member that the node misses, or that does not count for all quorums yet. Kubernetes may still call its pod ready, as when a machine has
+ * just died, or a member fills an empty volume.
+ */
 function memberInTheWay() {
   try {
     const { members } = JSON.parse(kvorum("status", "--json"));
     const missed = members.find(({ status }) => status === "down" || status === "suspect");
-    return missed && `${missed.name} is down`;
+    if (missed !== undefined) return `${missed.name} is down`;
+    const behind = JSON.parse(kvorum("risk", "--json")).membersCatchingUp?.find((name) => name !== self);
+    return behind && `${behind} is catching up`;
   } catch {
     // The node hangs, or there is no token. What Kubernetes says must do.
     return undefined;

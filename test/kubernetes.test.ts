@@ -18,6 +18,8 @@ import { until } from "./support/until.js";
 const path = (name: string): string => fileURLToPath(new URL(`../${name}`, import.meta.url));
 const cluster = useCluster({ count: 4, prefix: "kv-", flags: ["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`] });
 const tokenFile = (): string => join(cluster().folder, "token");
+/** While this file exists, it is the output of `kvorum risk`. A real member catches up too fast for a test to rely on. */
+const riskFile = (): string => join(cluster().folder, "risk");
 let api: Server;
 let account: string;
 /** How many pods the StatefulSet shall have. The pod kv-0 has no member. */
@@ -64,7 +66,7 @@ beforeAll(async () => {
   await mkdir(bin);
   await writeFile(
     join(bin, "kvorum"),
-    `#!/bin/sh\nexec "${process.execPath}" "${path("packages/server/bin/kvorum.js")}" "$@"\n`,
+    `#!/bin/sh\n[ "$1" = risk ] && cat "${riskFile()}" 2>/dev/null && exit\nexec "${process.execPath}" "${path("packages/server/bin/kvorum.js")}" "$@"\n`,
     { mode: 0o755 },
   );
 });
@@ -158,6 +160,16 @@ it("a member waits for one that is down though its pod counts as ready, and one 
   Object.assign(pods, { "kv-0": pod(), "kv-2": pod() });
   expect(await hook.ended).toBe(0);
   await cluster().settled();
+});
+
+it("a member waits for another one that is catching up, but not for itself", async () => {
+  onTestFinished(() => rm(riskFile()));
+  pods["kv-4"] = pod({ deletedAt: 0 });
+  await writeFile(riskFile(), JSON.stringify({ membersCatchingUp: ["kv-4", "kv-2"] }));
+  const hook = preStop(cluster().node(3));
+  await expectWaiting(hook, "kv-2 is catching up");
+  await writeFile(riskFile(), JSON.stringify({ membersCatchingUp: ["kv-4"] }));
+  expect(await hook.ended).toBe(0);
 });
 
 it("a member leaves if the cluster shrinks, with a token that comes late, and marks its folder as one to delete", async () => {
