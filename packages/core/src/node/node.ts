@@ -135,11 +135,16 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const { clock } = this.#parts.environment;
     this.#stopping = true;
     this.#watch.watches.stop(STOPPING);
-    if ((this.#intake.count > 0 || this.#transactions.isFinishing) && !this.#parts.failed) {
-      clock.after(STOP_LOOK_MS, () => this.stop(done));
-      return;
-    }
-    this.#parts.handoff.finish(limits.handoffStopMs, () => this.#end(done));
+    let busyAtMs = clock.monotonicMs();
+    const look = (): void => {
+      const isBusy = this.#intake.count > 0;
+      if (isBusy) busyAtMs = clock.monotonicMs();
+      // Without a majority, finishing takes whole timeouts and fails. Other members finish what is left (I374).
+      const mayFinish = this.#transactions.isFinishing && clock.monotonicMs() - busyAtMs < limits.transactionPatienceMs;
+      if ((isBusy || mayFinish) && !this.#parts.failed) clock.after(STOP_LOOK_MS, look);
+      else this.#parts.handoff.finish(limits.handoffStopMs, () => this.#end(done));
+    };
+    look();
   }
 
   #end(done: () => void): void {

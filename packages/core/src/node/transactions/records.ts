@@ -22,7 +22,7 @@ export interface Stepped {
 }
 
 export class Records {
-  /** How many attempts of this node's own clients are being finished. An orderly stop waits for them. */
+  /** How many attempts of this node's own clients are being finished. An orderly stop waits briefly for them. */
   finishing = 0;
 
   constructor(

@@ -141,9 +141,14 @@ describe("transactions", () => {
 describe("a restored stream", () => {
   /** Three writers count on a key each. Returns each key's value and records after a restore. */
   function restoredStream(seed: number, isPaused: boolean) {
-    const bank = new Bank(6, seed, {
-      recorderOf: (bucket) => (bucket === "a" ? { shard: "s", recordOf: (_, after) => after } : undefined),
-    });
+    const bank = new Bank(
+      6,
+      seed,
+      {},
+      {
+        recorderOf: (bucket) => (bucket === "a" ? { shard: "s", recordOf: (_, after) => after } : undefined),
+      },
+    );
     const { cluster } = bank;
     const keys = ["n1", "n2", "n3"];
     const next = (key: string, number: number): void =>

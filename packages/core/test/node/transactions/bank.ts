@@ -1,6 +1,7 @@
 /** A cluster in virtual time with two consistent buckets, and short words for transactions on them. */
 import type { Outcome } from "../../../src/base/failure.js";
 import type { Operation } from "../../../src/base/transaction.js";
+import type { NodeSettings } from "../../../src/node/api/settings.js";
 import type { TransactionStats } from "../../../src/node/api/transaction-stats.js";
 import type { Transacted } from "../../../src/wire/messages.js";
 import { TestCluster } from "../cluster.js";
@@ -26,8 +27,8 @@ export function committed(outcome: Outcome<Transacted>): Transacted {
 export class Bank {
   readonly cluster: TestCluster;
 
-  constructor(members = 3, seed = 1, more: TestCluster["more"] = {}) {
-    this.cluster = TestCluster.of(members, seed, {}, more);
+  constructor(members = 3, seed = 1, settings: Partial<NodeSettings> = {}, more: TestCluster["more"] = {}) {
+    this.cluster = TestCluster.of(members, seed, settings, more);
     for (const bucket of ["a", "other"]) {
       const made = this.cluster.wait<Outcome<unknown>>((done) =>
         this.cluster.node("n1").setBucketConfig(bucket, { consistency: "consistent" }, done),

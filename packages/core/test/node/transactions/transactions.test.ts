@@ -304,6 +304,18 @@ test("under contention every transfer, reader and single writer gets through, an
   expect(bank.total("conflicts")).toBe(0);
 });
 
+test("a stop does not wait for a whole timeout to finish a transaction whose keys lack a majority (I374)", () => {
+  // With faster gossip the others would seem down at once, and n1 would not wait for them.
+  const bank = new Bank(3, 1, { gossipIntervalMs: 1_000 });
+  const { cluster } = bank;
+  committed(bank.run("n1", [put("x", 1), put("y", 1)]));
+  for (const other of ["n2", "n3"]) cluster.cut("n1", other);
+  const beganMs = cluster.timeline.nowMs;
+  cluster.stop("n1");
+  expect(cluster.timeline.nowMs - beganMs).toBeLessThan(limits.requestTimeoutMs / 2);
+  expect(valuesOf(bank.run("n2", [get("x"), get("y")]))).toEqual(["1", "1"]);
+});
+
 test("a retry that cannot reach its record is not told that nothing was written", () => {
   const bank = new Bank();
   const { cluster } = bank;
