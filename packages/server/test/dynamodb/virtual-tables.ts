@@ -156,3 +156,14 @@ export const adding = (table: string, pk: string, amount = 1): object => ({
   UpdateExpression: "ADD n :amount",
   ExpressionAttributeValues: { ":amount": N(amount) },
 });
+
+export const setting = (table: string, key: string, name: string, value: object): object => ({
+  ...at(table, key),
+  UpdateExpression: `SET ${name} = :v`,
+  ExpressionAttributeValues: { ":v": value },
+});
+
+export function ownersOf(tables: VirtualTables, table: string, key: string): readonly string[] {
+  const node = tables.cluster.node("n1");
+  return node.place(node.keyOf(tables.catalogue.find(table)?.bucket ?? "", key).id).preferenceList;
+}
