@@ -11,7 +11,7 @@ export * from "./frame-connection.js";
 export { Kvorum, stackOver } from "./kvorum.js";
 export type { Lock } from "./locks/lock.js";
 export { LOCKS_BUCKET, type LockKeys } from "./locks/lock-keys.js";
-export { waitForLock } from "./locks/take-lock.js";
+export { LOCK_GRACE_MS, LockHeldError, waitForLock } from "./locks/take-lock.js";
 export * from "./primitives.js";
 export * from "./raw-client.js";
 export { listValues, type ValuePage } from "./bulk/list-values.js";

@@ -128,7 +128,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   /**
    * Waits until the lock is free, and takes it. It is renewed until it is released: `await using lock = await kv.lock("report")`. A holder can lose it
    * at any moment, so protect what matters with its `token`.
-   * @throws TimeoutError if another holder still has it after `timeout`.
+   * @throws TimeoutError if another holder still has it after `timeout`, or the cluster has not answered by then.
    */
   async lock(name: string, options: LockWaitOptions = {}, ...more: []): Promise<Lock> {
     return at("lock", waitForLock(this.#locks(options, more), name, taken("lock", options)));

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { sharedLimits } from "@kvorum/core/client";
 import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
-import { pause } from "../waits/aborts.js";
+import { onEnd, pause } from "../waits/aborts.js";
 import type { LockKeys } from "./lock-keys.js";
 import { leftOf, Lock } from "./lock.js";
 
@@ -16,7 +16,7 @@ export interface LockOptions {
 }
 
 export interface LockWaitOptions extends LockOptions {
-  /** Milliseconds to wait while another holder has the lock; by default without end. A try that has begun may outlast it. */
+  /** Milliseconds to wait for the lock; by default without end. The last try gets up to 250 ms more. With 0 there is one try, as in `tryLock`. */
   readonly timeout?: number | undefined;
 }
 
@@ -24,6 +24,12 @@ const TTL_DEFAULT_SECONDS = 30;
 /** A waiting program asks again after a random pause, which grows up to the second. */
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 250;
+/** How long the last try may outlast the timeout. A program that ended during its write would leave the lock taken for a whole TTL. */
+export const LOCK_GRACE_MS = 250;
+/** If the last try has had no answer for longer, the error blames the silence, and not what the try before has met. */
+const OBSTACLE_FRESH_MS = 1_000;
+/** A timer with a longer delay fires at once. */
+const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /**
  * Undefined if another holder has the lock. `unanswered`: the holders of earlier tries whose write has failed, and may still have taken the lock.
@@ -47,6 +53,7 @@ export async function tryLock(
     // A read costs less than a write that fails.
     const found = await locks.get(name, signal);
     if (found !== undefined && !unanswered.has(found.holder)) return undefined;
+    signal?.throwIfAborted();
     const [holder, sinceMs] = [randomUUID(), performance.now()];
     unanswered.add(holder);
     // Not aborted by `signal`: a write that was given up would hold the lock for its whole TTL.
@@ -65,23 +72,54 @@ export async function tryLock(
   }
 }
 
+/** The time is over, and the lock was last seen with another holder. */
+export class LockHeldError extends TimeoutError {
+  constructor(timeoutMs: number) {
+    super(`another holder still had the lock after ${timeoutMs} ms`, timeoutMs);
+  }
+}
+
 export async function waitForLock(locks: LockKeys, name: string, options: LockWaitOptions): Promise<Lock> {
-  const { timeout = Infinity, signal } = options;
+  const { timeout = Infinity, ttl, signal } = options;
   if (typeof timeout !== "number" || !(timeout >= 0))
     throw new ValidationError("bad-parameter", `a lock's timeout is a number of milliseconds, not ${timeout}`);
   const endMs = performance.now() + timeout;
   const unanswered = new Set<string>();
-  let isWaiting = false;
-  // Only the first try fails at once. A program that waits for a holder must outlast the outages that the holder does.
-  const unlessPassing = (error: unknown): undefined => {
-    if (!isWaiting || !locks.isPassing(error) || performance.now() >= endMs) throw error;
-  };
+  /** Why the last try has not taken the lock; undefined during the first. */
+  let obstacle: unknown;
+  const tryInTime = (): Promise<Lock | undefined> =>
+    new Promise((resolve, reject) => {
+      const begunMs = performance.now();
+      const over = new AbortController();
+      const giveUp = (): void => {
+        const isRecent = performance.now() - begunMs < OBSTACLE_FRESH_MS;
+        if (unanswered.size > 0) reject(new TimeoutError("write", timeout, { effect: "unknown" }));
+        else reject((isRecent ? obstacle : undefined) ?? new TimeoutError("read", timeout));
+        // The try goes on without its caller, to free the lock if its write takes it.
+        over.abort();
+      };
+      const leftMs = Math.min(endMs + LOCK_GRACE_MS - begunMs, TIMER_MAX_MS);
+      const timer = timeout === 0 ? undefined : setTimeout(giveUp, leftMs);
+      const forget = onEnd({ signal, closed: locks.closed }, (reason) => over.abort(reason));
+      void tryLock(locks, name, { ttl, signal: over.signal }, unanswered, endMs)
+        .then(resolve, reject)
+        .finally(() => {
+          clearTimeout(timer);
+          forget();
+        });
+    });
   for (let pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
-    const lock = await tryLock(locks, name, options, unanswered, endMs).catch(unlessPassing);
-    if (lock !== undefined) return lock;
-    isWaiting = true;
+    try {
+      const lock = await tryInTime();
+      if (lock !== undefined) return lock;
+      obstacle = new LockHeldError(timeout);
+    } catch (error) {
+      // Only the first try fails at once. A program that waits for a holder must outlast the outages that the holder does.
+      if (obstacle === undefined || !locks.isPassing(error)) throw error;
+      obstacle = error;
+    }
     const leftMs = endMs - performance.now();
-    if (leftMs <= 0) throw new TimeoutError(`another holder still had the lock after ${timeout} ms`, timeout);
+    if (leftMs <= 0) throw obstacle;
     await pause(Math.min(leftMs, Math.random() * pauseMs), { signal, closed: locks.closed });
   }
 }

@@ -117,6 +117,44 @@ describe("a lock with a TTL of ten seconds", () => {
     },
   );
 
+  test.each([
+    ["get", { waitedFor: "read", effect: "none" }],
+    ["put", { waitedFor: "write", effect: "unknown" }],
+  ] as const)("is not waited for beyond the timeout if a %s hangs, and stays free", async (slow, error) => {
+    const { key, locks, lock } = await held();
+    await lock.release();
+    const late = (...request: unknown[]) =>
+      new Promise((wake) => setTimeout(wake, 4_000)).then(() => Reflect.apply(locks[slow], locks, request));
+    const ended = vi.fn();
+    waitForLock({ ...locks, [slow]: late }, "job", { timeout: 700 }).then(ended, ended);
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(ended.mock.calls).toMatchObject([[{ code: "timeout", timeoutMs: 700, ...error }]]);
+    await vi.advanceTimersByTimeAsync(4_000);
+    expect([key.value, vi.getTimerCount()]).toEqual([undefined, 0]);
+  });
+
+  test.each([
+    [400, "another holder still had the lock"],
+    [60_000, "no answer to the read"],
+  ])("says why its time is over, if reads take %d ms after the first", async (ms, words) => {
+    const { locks } = await held();
+    const get = vi.fn(() => new Promise((wake) => setTimeout(wake, ms)).then(() => locks.get("job")));
+    get.mockImplementationOnce(() => locks.get("job"));
+    const ended = vi.fn();
+    waitForLock({ ...locks, get }, "job", { timeout: 5_000 }).then(ended, ended);
+    await vi.advanceTimersByTimeAsync(5_300);
+    expect(String(ended.mock.lastCall)).toContain(words);
+  });
+
+  test("is waited for with a timeout of more than a timer can count", async () => {
+    const { locks, lock } = await held();
+    await lock.release();
+    const get = () => new Promise<undefined>((wake) => setTimeout(wake, 100));
+    const waiting = waitForLock({ ...locks, get }, "job", { timeout: 2 ** 32 });
+    await vi.advanceTimersByTimeAsync(100);
+    expect((await waiting).signal.aborted).toBe(false);
+  });
+
   test("is not tried for ever if each write takes longer than that", async () => {
     const { key, locks, lock } = await held();
     await lock.release();
@@ -126,7 +164,7 @@ describe("a lock with a TTL of ten seconds", () => {
     };
     for (const take of [
       () => tryLock(slow, "job", { ttl: 10 }),
-      () => waitForLock(slow, "job", { ttl: 10, timeout: 25_000 }),
+      () => waitForLock(slow, "job", { ttl: 10, timeout: 29_900 }),
     ]) {
       const ended = vi.fn();
       take().then(ended, ended);

@@ -156,3 +156,16 @@ test.each(["/v1/cluster", "/v1/buckets/_locks", "/v1/kv/_locks/job"])(
     expect([exit, err]).toEqual([1, "kvorum lock: stopped while waiting for the lock\n"]);
   },
 );
+
+test.each(["/v1/cluster", "/v1/buckets/_locks", "/v1/kv/_locks/job"])(
+  "--wait ends the wait for a node that does not answer %s, and does not blame a holder",
+  async (path) => {
+    const [fake] = await members();
+    fake.fault = ({ url }) => url === path;
+    const { exit, out } = await new CliProcess(["lock", "job", "--url", fake.url, "--wait", "10ms", "--json"]).done;
+    expect([exit, JSON.parse(out)]).toMatchObject([
+      1,
+      { type: "urn:kvorum:unreachable", detail: expect.stringContaining("--wait") },
+    ]);
+  },
+);

@@ -2,7 +2,14 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
-import { LOCKS_BUCKET, TimeoutError, waitForLock, type Lock } from "@kvorum/client/internal";
+import {
+  LOCK_GRACE_MS,
+  LockHeldError,
+  LOCKS_BUCKET,
+  TimeoutError,
+  waitForLock,
+  type Lock,
+} from "@kvorum/client/internal";
 import { limits } from "@kvorum/core/checks";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { KvorumApi } from "../api.js";
@@ -71,15 +78,22 @@ async function take(
   void stop.requested.then(() =>
     stopped.abort(failedError("interrupted", "Interrupted", "stopped while waiting for the lock")),
   );
-  await unlessAborted(cli.keepToCluster(api), stopped.signal);
-  const keys = await unlessAborted(httpLockKeys(api, options.bucket, ended), stopped.signal);
-  const timeout = options.try === true ? 0 : options.wait;
+  const { wait = Infinity } = options;
+  const endMs = performance.now() + wait;
+  const silence = (effect = "none"): CliError =>
+    failedError("unreachable", "No answer", `no answer from ${api.http.url} in the time of --wait`, { effect });
+  // `waitForLock` watches the time only from its first try on.
+  const late = setTimeout(() => stopped.abort(silence()), Math.min(wait + LOCK_GRACE_MS, 2 ** 30));
+  const preparing = cli.keepToCluster(api).then(() => httpLockKeys(api, options.bucket, ended));
+  const keys = await unlessAborted(preparing, stopped.signal).finally(() => clearTimeout(late));
+  const timeout = options.try === true ? 0 : Math.max(1, endMs - performance.now());
   return waitForLock(keys, name, { ttl: options.ttl, timeout, signal: stopped.signal }).catch((error: unknown) => {
     if (error instanceof CliError && error.problem.status === 403) {
       const detail = `${error.problem.detail}; a lock needs read and write on the bucket ${options.bucket}`;
       throw new CliError(error.exit, { ...error.problem, detail });
     }
     if (!(error instanceof TimeoutError)) throw error;
+    if (!(error instanceof LockHeldError)) throw silence(error.effect);
     throw failedError("lock-held", "The lock is held", `another holder has the lock ${printable(name)}`);
   });
 }
