@@ -1,10 +1,12 @@
 /** The three requests of which locks consist. The client sends them to a consistent bucket, the command line over HTTP. */
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
-import { ConditionFailedError, KvorumError } from "../errors.js";
-import { isPassing } from "../passing.js";
+import { ConditionFailedError, KvorumError, type KvorumErrorCode } from "../errors.js";
+import { isPassing, NodeEndedError } from "../passing.js";
 
 /** The consistent bucket of locks that name none. */
 export const LOCKS_BUCKET = "_locks";
+
+const FINAL: readonly KvorumErrorCode[] = ["unauthorized", "forbidden", "cluster-changed"];
 
 /** `holder` is a lock's value: random, and different each time the lock is taken. */
 export interface LockKeys {
@@ -17,6 +19,8 @@ export interface LockKeys {
   delete(name: string, ifVersion: string): Promise<boolean>;
   /** Whether a request that has failed with this error may succeed later. */
   isPassing(error: unknown): boolean;
+  /** Whether no later renewal can succeed either. That is true of few errors that do not pass: a full disk, for one, may be freed in time. */
+  isFinal(error: unknown): boolean;
 }
 
 export interface LockWrite {
@@ -42,6 +46,7 @@ export function lockKeysIn(bucket: ConsistentBucket<Uint8Array>): LockKeys {
     delete: async (name, ifVersion) =>
       (await bucket.delete(name, { ifVersion }).then(() => true, unlessFailed)) ?? false,
     isPassing: (error) => error instanceof KvorumError && isPassing(error),
+    isFinal: (error) => error instanceof NodeEndedError || (error instanceof KvorumError && FINAL.includes(error.code)),
   };
 }
 

@@ -53,7 +53,8 @@ export class Lock implements AsyncDisposable {
     this.#forgetClient = onEnd({ closed: lease.locks.closed }, () => this.#lose("the client was closed"));
   }
 
-  /** Aborted when the lock is lost, with a KvorumError `lock-lost`: it could not be renewed in time, or its key was changed. A release does not abort it. */
+  /** Aborted when the lock is lost, with a KvorumError `lock-lost`: it could not be renewed in time, its key was changed, or a renewal was
+   * refused for good, as with a revoked token (then that error is the `cause`). A release does not abort it. */
   get signal(): AbortSignal {
     this.#noteLapse();
     return this.#lost.signal;
@@ -104,7 +105,9 @@ export class Lock implements AsyncDisposable {
       else this.#lose("its key has expired, or was changed");
     } catch (error) {
       this.#trouble = `: ${reasonOf(error)}`;
-      if (!isOver()) this.#renewAfter(ttl * 1000 * RETRY);
+      if (isOver()) return;
+      if (locks.isFinal(error)) this.#lose(`it cannot be renewed${this.#trouble}`, error);
+      else this.#renewAfter(ttl * 1000 * RETRY);
     }
   }
 
@@ -125,10 +128,10 @@ export class Lock implements AsyncDisposable {
     if (this.#releasing === undefined && leftOf(this.#lease) <= 0) this.#lose();
   }
 
-  #lose(why = `it was not renewed in time${this.#trouble}`): void {
+  #lose(why = `it was not renewed in time${this.#trouble}`, cause?: unknown): void {
     this.#stop();
     // Each call that the signal aborts rejects with this one error. So it must name none of them, and a write among them may have taken effect.
-    const reason = new KvorumError("lock-lost", why, { effect: "unknown" });
+    const reason = new KvorumError("lock-lost", why, { effect: "unknown", cause });
     this.#lost.abort(errorAt(`the lock ${this.name} is lost`, reason));
   }
 

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { LockKeys } from "../../src/locks/lock-keys.js";
 import { tryLock, waitForLock } from "../../src/locks/take-lock.js";
-import { text, type Lock } from "../../src/index.js";
+import { KvorumError, text, type Lock } from "../../src/index.js";
 import { openFake } from "../../src/testing.js";
 
 test("one holder at a time, each with a greater token", async () => {
@@ -53,6 +53,27 @@ test("a write that a lost lock's signal aborts has an unknown effect, and leaves
   expect((await notes.get("n"))?.value).toBe("done");
 });
 
+test.each([
+  ["unauthorized", true],
+  ["forbidden", true],
+  ["cluster-changed", true],
+  ["storage-full", false],
+] as const)("a renewal that is refused as %s ends the lock at once: %s", async (code, isLost) => {
+  const kv = await openFake({ timeout: 60_000 });
+  onTestFinished(() => kv.close());
+  const { transport } = kv.consistentBucket("_locks", { codec: text() }).registers;
+  await (await kv.lock("other", { ttl: 600 })).release();
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const put = vi.spyOn(transport, "put").mockResolvedValueOnce({ version: "1" } as never);
+  const refusal = new KvorumError(code, "no");
+  put.mockRejectedValue(refusal);
+  const { signal } = await kv.lock("job", { ttl: 600 });
+  await vi.advanceTimersByTimeAsync(200_000);
+  expect(signal.reason?.cause).toBe(isLost ? refusal : undefined);
+  expect(signal.aborted).toBe(isLost);
+});
+
 describe("a lock with a TTL of ten seconds", () => {
   afterEach(() => void vi.useRealTimers());
 
@@ -64,6 +85,7 @@ describe("a lock with a TTL of ten seconds", () => {
       closed: new AbortController().signal,
       get: async () => key.value,
       isPassing: (error) => (error as Error).message !== "forbidden",
+      isFinal: (error) => (error as Error).message === "forbidden",
       async put(_, holder, { ifVersion }) {
         if (key.trouble === "no majority" || key.trouble === "forbidden") throw new Error(key.trouble);
         if (key.value?.version !== ifVersion) return undefined;

@@ -60,9 +60,14 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
       const reply = await send({ method: "DELETE", path: keyPath(bucket, name), headers: headersOf(ifVersion) });
       return expect(reply, 204, 412).status === 204;
     },
-    isPassing: (error) =>
-      error instanceof ConnectionError || (error instanceof CliError && [429, 503].includes(error.problem.status ?? 0)),
+    // A proxy answers 502 or 504 for a node that is down.
+    isPassing: (error) => error instanceof ConnectionError || [429, 502, 503, 504].includes(statusOf(error)),
+    isFinal: (error) => [401, 403].includes(statusOf(error)),
   };
+}
+
+function statusOf(error: unknown): number {
+  return error instanceof CliError ? (error.problem.status ?? 0) : 0;
 }
 
 /** Ends the wait for `work`, and ignores its result. Only for requests that cannot take the lock. */

@@ -169,3 +169,19 @@ test.each(["/v1/cluster", "/v1/buckets/_locks", "/v1/kv/_locks/job"])(
     ]);
   },
 );
+
+test.each([
+  [401, { isPassing: false, isFinal: true }],
+  [403, { isPassing: false, isFinal: true }],
+  [502, { isPassing: true, isFinal: false }],
+  [504, { isPassing: true, isFinal: false }],
+  [507, { isPassing: false, isFinal: false }],
+])("whether waiters and holders go on after the status %d", async (status, judged) => {
+  const [fake] = await members();
+  const http = new HttpClient(fake.url);
+  onTestFinished(() => http.close());
+  const keys = await httpLockKeys(new KvorumApi(http), "_locks", new AbortController().signal);
+  fake.fault = (_, response) => Boolean(response.writeHead(status).end());
+  const error = await keys.get("job").catch((refusal: unknown) => refusal);
+  expect({ isPassing: keys.isPassing(error), isFinal: keys.isFinal(error) }).toEqual(judged);
+});
