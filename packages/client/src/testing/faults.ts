@@ -1,6 +1,7 @@
 /** A transport whose requests fail when a test demands it, before or after they have taken effect. */
 import {
   isWrite,
+  sharedLimits,
   type ConflictPage,
   type KeyPage,
   type Operation,
@@ -38,7 +39,7 @@ export interface Fault {
    * error code of the cluster.
    */
   readonly how: "lost-request" | "lost-answer" | Extract<KvorumErrorCode, "quorum-not-met" | "overloaded" | "timeout">;
-  /** Milliseconds until the request fails (default 0). */
+  /** Milliseconds until the request fails (default 0). If its own time is over first, it fails then, with a timeout. */
   readonly after?: number;
 }
 
@@ -57,7 +58,7 @@ export class FaultyTransport extends TransportAround {
   #faults: Pending[] = [];
 
   inject(fault: Fault): void {
-    this.#faults.push({ fault, left: fault.times ?? 1 });
+    if (fault.times !== 0) this.#faults.push({ fault, left: fault.times ?? 1 });
   }
 
   clear(): void {
@@ -107,17 +108,19 @@ export class FaultyTransport extends TransportAround {
   async #run<T>(
     operation: FaultyOperation,
     keys: readonly Named[],
-    { timeoutMs, signal }: CallOptions,
+    { timeoutMs = sharedLimits.requestTimeoutMs, signal }: CallOptions,
     work: () => Promise<T>,
   ): Promise<T> {
     const pending = this.#faults.find(({ fault }) => keys.some((named) => matches(fault, operation, named)));
     if (pending === undefined) return work();
     if (--pending.left === 0) this.#faults = this.#faults.filter((each) => each !== pending);
     const { how, after = 0 } = pending.fault;
-    if (after > 0) await pause(after, { signal, closed: this.closed });
+    if (after > 0) await pause(Math.min(after, timeoutMs), { signal, closed: this.closed });
     signal?.throwIfAborted();
     if (how === "lost-answer") await work();
     const writes = operation === "put" || operation === "delete" || operation === "commit";
+    // The client has stopped waiting, so it does not learn whether the request has arrived.
+    if (after > timeoutMs) throw errorFor("timeout", writes ? "unknown" : "none", timeoutMs);
     throw errorFor(how, writes && how !== "lost-request" && how !== "overloaded" ? "unknown" : "none", timeoutMs);
   }
 }
@@ -129,7 +132,7 @@ function matches(fault: Fault, operation: FaultyOperation, { bucket, key, sort }
   );
 }
 
-function errorFor(how: Fault["how"], effect: "none" | "unknown", timeoutMs = 0): KvorumError {
+function errorFor(how: Fault["how"], effect: "none" | "unknown", timeoutMs: number): KvorumError {
   switch (how) {
     case "lost-request":
     case "lost-answer":

@@ -410,7 +410,7 @@ test("a timeout blames the function only if it was not waiting for a read", asyn
   const { kv, accounts } = await bank();
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers());
-  kv.injectFailure({ operation: "get", how: "timeout", after: 120_000 });
+  kv.injectFailure({ operation: "get", how: "timeout", after: 120_000, times: Infinity });
   const works = [(tx: Transaction) => tx.get(accounts, "a"), () => new Promise(() => {})];
   const ended = Promise.allSettled(works.map((work) => kv.transaction<unknown>(work, { timeout: 20_000 })));
   await vi.advanceTimersByTimeAsync(20_000);

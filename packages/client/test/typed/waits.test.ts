@@ -163,3 +163,15 @@ test("an error's message begins with the bucket and key, and its stack contains 
     expect(error.stack).toContain("waits.test.ts");
   }
 });
+
+test("a call's timeout ends the delay of an injected failure, and a write whose answer is lost has taken effect", async () => {
+  const kv = await fake();
+  const texts = kv.bucket("texts", { codec: text(), resolve: resolvers.lww() });
+  kv.injectFailure({ how: "overloaded", after: 3_600_000, times: Infinity });
+  expect(await rejection(texts.get("k", { timeout: 20 }))).toMatchObject({ code: "timeout", effect: "none" });
+  kv.clearFailures();
+  kv.injectFailure({ how: "lost-answer", operation: "put", after: 3_600_000, times: Infinity });
+  expect(await rejection(texts.put("k", "v", { timeout: 20 }))).toMatchObject({ code: "timeout", effect: "unknown" });
+  kv.injectFailure({ how: "overloaded", operation: "get", times: 0 });
+  await expect.poll(async () => (await texts.get("k"))?.value, { timeout: 60_000 }).toBe("v");
+});
