@@ -13,7 +13,7 @@ import { collectionOf, type Collection } from "./collection.js";
 import { errorAt } from "./error-at.js";
 import { tell, writtenOf, type Resolved, type Siblings, type Written } from "./found.js";
 import { keeping } from "./kept.js";
-import { expiresOf, refuseConditionsOfOperation, taken } from "./known-options.js";
+import { copyOfOptions, expiresOf, refuseConditionsOfOperation, taken } from "./known-options.js";
 import { conflictsOf, keysOf, type Conflict } from "./lists.js";
 import { forEachInOrder, forEachKey, hasForeignSort, keyedByEntry, optionsOfEntry, unknownOperation } from "./many.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "./many.js";
@@ -80,15 +80,16 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     const deadline = this.#deadline(options);
     try {
       if (options !== NO_OPTIONS) options = taken("get", options);
+      const { resolve = this.#options.resolve, writeBack } = options;
+      if (writeBack === true) options = copyOfOptions("get", options);
       const read = await this.#versions.read(key, options);
       tell(options, read.trace);
-      const resolve = options.resolve ?? this.#options.resolve;
       const basis = this.#versions.basisOf(read, resolve);
       this.#versions.remember(basis);
       if (resolve === undefined) return await this.#versions.siblingsOf(key, read, deadline);
       const given = this.#versions.resolvedOf(key, read, resolve);
       const current = given instanceof Promise ? await deadline.within("codec", given) : given;
-      if (current === undefined || options.writeBack !== true || read.siblings.length === 1) return current?.found;
+      if (current === undefined || writeBack !== true || read.siblings.length === 1) return current?.found;
       const writing = { signal: options.signal, sloppy: options.sloppy, ...keeping(current.found.expires) };
       const { context } = await this.#versions.writeBack(key, basis, current, writing, deadline);
       return { ...current.found, context: contextText(context) };
@@ -117,6 +118,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * number of parallel reads depends on the size of the values. `timeout` applies to each key, from the moment when its read is sent.
    */
   getMany(keys: Iterable<Key>, options: ReadOptions = NO_OPTIONS): Promise<GetOutcome<Found>[]> {
+    options = copyOfOptions("get", options);
     const paced = this.#paced();
     return forEachKey([...keys], async (key) => ({ found: await paced.get(key, options) }));
   }
@@ -145,6 +147,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     entries: Iterable<Entry<T> | (Entry<T> & ItemKey)>,
     options: Omit<PutOptions, "context"> = {},
   ): Promise<PutOutcome[]> {
+    options = copyOfOptions("put", options);
     let all: (Entry<T> & ItemKey)[] = [...entries];
     // The rows of a program for 0.1.0 may have a field `sort` of their own. In an ordered bucket it is a mistake, which `put` refuses.
     if (all.some(hasForeignSort) && !(await this.#mayBeOrdered(options ?? NO_OPTIONS)))
@@ -219,7 +222,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     key = copyOfKey(key);
     const deadline = this.#deadline(options);
     try {
-      if (options !== NO_OPTIONS) options = taken("update", options);
+      if (options !== NO_OPTIONS) options = taken("update", copyOfOptions("update", options));
       checkOptions(options);
       return await this.#updates.update(key, change, options, deadline);
     } catch (error) {
@@ -257,7 +260,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     key = copyOfKey(key);
     const deadline = this.#deadline(options);
     try {
-      if (options !== NO_OPTIONS) options = taken("touch", options);
+      if (options !== NO_OPTIONS) options = taken("touch", copyOfOptions("touch", options));
       checkOptions({ ...options, ttl });
       return await this.#updates.touch(key, ttl, options, deadline);
     } catch (error) {

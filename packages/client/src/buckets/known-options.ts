@@ -6,6 +6,7 @@ import { closest } from "@kvorum/core/checks";
 import { quorumProblem, type QuorumArg } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
 import { warn } from "../warnings.js";
+import { NO_OPTIONS } from "./asked.js";
 import { checkLaterOptions } from "./option-check.js";
 
 const CALL = "signal timeout";
@@ -159,13 +160,27 @@ export function expiresOf(given: { readonly expires?: number | null | undefined 
   return ttl !== undefined && "siblings" in given ? undefined : (given.expires ?? undefined);
 }
 
+/**
+ * For a call that reads its options after it has waited, when the program may have changed their object for its next call. Unlike a spread, it keeps
+ * options that are inherited, or are getters of a class.
+ */
+export function copyOfOptions<T extends object>(call: keyof typeof names, options: T): T {
+  if (options === NO_OPTIONS || typeof options !== "object" || options === null) return options;
+  const copy = {} as T;
+  for (const name in options) copy[name] = options[name];
+  for (const name of known.get(call) as (keyof T)[]) if (name in options) copy[name] = options[name];
+  return copy;
+}
+
 /** Refuses conditions that the call does not have, warns of other unknown options, and returns the options in our own words. */
 export function taken<T extends object>(call: keyof typeof names, options: T): T {
   const list = known.get(call) as string[];
   refuseConditions(call, options, list, isConsistent(call) || LATER_CALLS.includes(call));
   refuseSort(call, options, list);
   if (isConsistent(call) || call === "transaction") refuseQuorums(options);
-  const { expireIn, ttl, expires: given } = options as Record<string, unknown>;
+  const { expireIn, ttl, expires: given, explain } = options as Record<string, unknown>;
+  // The function is called when the answer has come.
+  if (typeof explain === "function") options = copyOfOptions(call, options);
   const expires = expiresOf(options, ttl);
   if (expires !== given) options = { ...options, expires };
   checkLaterOptions(options, list);

@@ -3,7 +3,7 @@ import { NO_OPTIONS } from "../buckets/asked.js";
 import { errorAt } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
 import { ownTypeOf } from "../buckets/kept.js";
-import { taken } from "../buckets/known-options.js";
+import { copyOfOptions, taken } from "../buckets/known-options.js";
 import { keysOf } from "../buckets/lists.js";
 import { forEachInOrder, forEachKey, keyedByEntry, optionsOfEntry, unknownOperation } from "../buckets/many.js";
 import type { BatchOutcomes, GetOutcome } from "../buckets/many.js";
@@ -67,6 +67,7 @@ export class ConsistentBucket<T> {
    * order of `keys`; a key that fails does not reject the whole call. `timeout` applies to each key.
    */
   getMany(keys: Iterable<Key>, options: ConsistentReadOptions = NO_OPTIONS): Promise<GetOutcome<Versioned<T>>[]> {
+    options = copyOfOptions("consistent get", options);
     const paced = this.#paced();
     return forEachKey([...keys], async (key) => ({ found: await paced.get(key, options) }));
   }
@@ -79,6 +80,7 @@ export class ConsistentBucket<T> {
     const { registers } = this;
     return this.#call("put", key, options, async (key, each, deadline) => {
       const given = registers.encoded(value, each.ifVersion, deadline);
+      if (given instanceof Promise) each = copyOfOptions("consistent put", each);
       const bytes = given instanceof Promise ? await given : given;
       return versionWritten(each, await registers.write(key, bytes, ownTypeOf(registers.codec), each, deadline));
     });
@@ -93,7 +95,7 @@ export class ConsistentBucket<T> {
     options: Omit<ConsistentPutOptions, "ifVersion"> = NO_OPTIONS,
   ): Promise<ConsistentPutOutcome[]> {
     const paced = this.#paced();
-    const optionsOf = keyedByEntry(this.name, options);
+    const optionsOf = keyedByEntry(this.name, copyOfOptions("consistent put", options));
     return forEachInOrder([...entries], (entry) =>
       paced.put(entry, entry.value, optionsOfEntry(optionsOf(entry), entry)),
     );
@@ -138,7 +140,7 @@ export class ConsistentBucket<T> {
     change: (current: T | undefined) => T | Promise<T>,
     options: ConsistentUpdateOptions = NO_OPTIONS,
   ): Promise<Versioned<T>> {
-    return this.#call("update", key, options, (key, each, deadline) =>
+    return this.#call("update", key, copyOfOptions("consistent update", options), (key, each, deadline) =>
       this.#lines.update(new Update(this.registers, key, change, each, deadline)),
     );
   }

@@ -3,7 +3,7 @@ import { sharedLimits, type Operation, type OperationResult, type Trace } from "
 import { readingOf, writingOf } from "../buckets/asked.js";
 import { at } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
-import { taken } from "../buckets/known-options.js";
+import { copyOfOptions, taken } from "../buckets/known-options.js";
 import { checkOptions } from "../buckets/option-check.js";
 import type { CallOptions } from "../buckets/options.js";
 import type { ValueSource } from "../buckets/value-lists.js";
@@ -64,6 +64,7 @@ export class Registers<T> {
     options: O,
     isOrdered = this.options.ordered === true,
   ): Promise<O> {
+    options = copyOfOptions(call, options);
     checkOptions(taken(call, options));
     // The members check the kind of a range themselves.
     const check = call === "consistent range" ? "ensure" : "confirm";

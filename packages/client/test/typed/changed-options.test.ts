@@ -1,0 +1,81 @@
+/** A call keeps the options that it was given, also if the program changes their object while the call waits. */
+import { expect, test, vi } from "vitest";
+import { json, resolvers, type Codec } from "@kvorum/client";
+import { fake, rejection } from "./support.js";
+
+const numbers = { codec: json<number>(), resolve: resolvers.max<number>(), timeout: 60_000 };
+
+async function bucketOf(kind: string, codec: Codec<number> = numbers.codec) {
+  const kv = await fake();
+  return kind === "available"
+    ? kv.bucket("n", { ...numbers, codec })
+    : kv.consistentBucket("n", { codec, timeout: 60_000 });
+}
+
+test.each(["available", "consistent"])("updates of a bucket that is %s", async (kind) => {
+  const bucket = await bucketOf(kind);
+  const options = { ttl: 0 };
+  const updating = bucket.update("k", () => 1, options);
+  options.ttl = 3_600;
+  await updating;
+  expect((await bucket.get("k"))?.expires).toBeUndefined();
+});
+
+test.each(["available", "consistent"])(
+  "options that a class gives still count in a bucket that is %s",
+  async (kind) => {
+    const bucket = await bucketOf(kind);
+    class Settings {
+      readonly #ttl = 3_600;
+      get ttl(): number {
+        return this.#ttl;
+      }
+    }
+    await bucket.update("k", () => 1, new Settings());
+    expect((await bucket.get("k"))?.expires).toBeDefined();
+  },
+);
+
+test.each(["available", "consistent"])("touch, getMany and putMany of a bucket that is %s", async (kind) => {
+  const bucket = await bucketOf(kind);
+  await bucket.put("k", 1);
+  const keys = Array.from({ length: 300 }, (_, at) => `k${at}`);
+  const entries = keys.map((key) => ({ key, value: 1 }));
+  const options: { signal?: AbortSignal } = {};
+  const calls = [bucket.putMany(entries, options), bucket.getMany(keys, options)] as const;
+  const touching = bucket.touch("k", 3_600, options);
+  options.signal = AbortSignal.abort();
+  expect(await touching).toBeDefined();
+  expect((await Promise.all(calls)).flat().filter(({ ok }) => !ok).length).toBe(0);
+});
+
+test("a read keeps its resolver, and its trace goes to the function that has asked for it", async () => {
+  const kv = await fake();
+  const bucket = kv.bucket("n", numbers);
+  await kv.injectConflict(bucket, "k", [1, 2]);
+  const [options, traced] = [{ resolve: () => 3 }, { explain: vi.fn() }];
+  const { explain } = traced;
+  const reading = Promise.all([bucket.get("k", options), bucket.get("k", traced)]);
+  options.resolve = () => 4;
+  traced.explain = vi.fn();
+  expect((await reading)[0]?.value).toBe(3);
+  expect(explain).toHaveBeenCalledOnce();
+});
+
+test("a put keeps its condition while an asynchronous codec runs", async () => {
+  const bucket = await bucketOf("consistent", { ...numbers.codec, encode: async (value) => Buffer.from(`${value}`) });
+  await bucket.put("k", 1);
+  const options = { ifAbsent: true };
+  const writing = bucket.put("k", 2, options);
+  options.ifAbsent = false;
+  expect(await rejection(writing)).toMatchObject({ code: "condition-failed" });
+});
+
+test("a list keeps its prefix while its bucket is made consistent", async () => {
+  const bucket = await bucketOf("consistent");
+  await bucket.put("a", 1);
+  const options = { prefix: "a" };
+  const first = bucket.keys(options).next();
+  options.prefix = "b";
+  expect((await first).value).toBe("a");
+});
