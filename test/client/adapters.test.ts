@@ -170,6 +170,24 @@ describe.each(cases)("$name client, $kind bucket", ({ name, kind, client }) => {
     expect(await get("/user")).toBe("none");
   });
 
+  it("express-session: saving a session that touches have kept beyond its stored cookie keeps it", async () => {
+    const store = new KvorumStore({ ...options("sessions"), prefix: "rolling:" });
+    const [get, set, touch] = (["get", "set", "touch"] as const).map((call) => promisify(store[call].bind(store)));
+    const lasting = (ms: number) => ({ cookie: { expires: new Date(Date.now() + ms), originalMaxAge: ms } });
+    await set("s", lasting(600_000));
+    await touch("s", lasting(3_600_000));
+    const loaded = store.createSession({ sessionID: "s" } as never, await get("s"));
+    const later = vitest.vi.spyOn(Date, "now").mockReturnValue(Date.now() + 700_000);
+    const saving = set("s", Object.assign(loaded, { user: "ann" }));
+    later.mockRestore();
+    await saving;
+    expect(await get("s")).toMatchObject({ user: "ann" });
+    expect(await secondsLeft(client, `sessions-${kind}`, "rolling:s")).toBeCloseTo(3_600, -3);
+    loaded.cookie.maxAge = -1;
+    await set("s", loaded);
+    expect(await get("s")).toBeNull();
+  });
+
   it("express-session: a logout wins over a touch at the same moment", async () => {
     const store = new KvorumStore({ ...options("sessions"), prefix: "race:" });
     const [set, touch, destroy] = (["set", "touch", "destroy"] as const).map((call) =>
@@ -205,6 +223,29 @@ it("unstorage: a watch outlasts a list that fails after a reset", async () => {
   await client.deleteBucket("unstorage");
   await expect.poll(() => keys.mock.calls.length, { timeout: 60_000 }).toBeGreaterThan(1);
   await other.setItem("k", 1);
+  await expect.poll(() => seen, { timeout: 60_000 }).toContain("k");
+});
+
+it("unstorage: dispose ends a watch, which would keep the process alive", async () => {
+  const watch = vitest.vi.spyOn(Bucket.prototype, "watch");
+  onTestFinished(() => watch.mockRestore());
+  const storage = createStorage({ driver: kvorumDriver({ client: clients.fake, bucket: "disposed" }) });
+  await storage.watch(() => {});
+  await storage.dispose();
+  expect(watch.mock.lastCall?.[0]?.signal?.aborted).toBe(true);
+});
+
+it.each(Object.entries(clients))("follows a bucket that is made consistent later: %s", async (_, client) => {
+  const [reader, writer, lister] = [1, 2, 3].map(() =>
+    createStorage({ driver: kvorumDriver({ client, bucket: "later" }) }),
+  );
+  for (const storage of [reader, writer, lister]) expect(await storage.getItem("k")).toBeNull();
+  const seen: string[] = [];
+  const watcher = createStorage({ driver: kvorumDriver({ client, bucket: "later" }) });
+  onTestFinished(await watcher.watch((_event, key) => seen.push(key)));
+  await client.configure("later", { consistency: "consistent" });
+  await writer.setItem("k", 1);
+  expect([await reader.getItem("k"), await lister.getKeys()]).toEqual([1, ["k"]]);
   await expect.poll(() => seen, { timeout: 60_000 }).toContain("k");
 });
 

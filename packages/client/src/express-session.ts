@@ -19,8 +19,8 @@ export class KvorumStore extends session.Store {
   readonly #store: PlainStore;
   readonly #prefix: string;
   readonly #ttl: number;
-  /** The sessions that requests have loaded from the store. */
-  readonly #loaded = new WeakSet<SessionData>();
+  /** The sessions that requests have loaded from the store, each with the expiry that its cookie had then. */
+  readonly #loaded = new WeakMap<SessionData, number | undefined>();
 
   constructor(options: KvorumStoreOptions) {
     super();
@@ -31,7 +31,7 @@ export class KvorumStore extends session.Store {
 
   override createSession(...given: Parameters<session.Store["createSession"]>): session.Session & SessionData {
     const created = super.createSession(...given);
-    this.#loaded.add(created);
+    this.#loaded.set(created, expiryOf(created));
     return created;
   }
 
@@ -46,8 +46,12 @@ export class KvorumStore extends session.Store {
   set(id: string, data: SessionData, callback?: Callback): void {
     answer(callback, () => {
       const [key, value, ttl] = [this.#prefix + id, utf8(JSON.stringify(data)), this.#ttlOf(data)];
-      if (ttl <= 0) return this.#store.delete(key);
       const isLoaded = this.#loaded.has(data) && (data as Partial<session.Session>).id === id;
+      const expires = expiryOf(data);
+      // Touches extend the key, but not the cookie in its value. Until the request ends, its session has that outdated expiry.
+      if (isLoaded && expires !== undefined && expires === this.#loaded.get(data))
+        return this.#store.replace(key, value, undefined);
+      if (ttl <= 0) return this.#store.delete(key);
       return isLoaded ? this.#store.replace(key, value, ttl) : this.#store.set(key, value, ttl);
     });
   }
@@ -84,9 +88,14 @@ export class KvorumStore extends session.Store {
     answer(callback, () => this.#store.clear(this.#prefix));
   }
 
-  #ttlOf({ cookie }: SessionData): number {
-    return cookie?.expires ? (new Date(cookie.expires).getTime() - Date.now()) / 1000 : this.#ttl;
+  #ttlOf(data: SessionData): number {
+    const expires = expiryOf(data);
+    return expires === undefined ? this.#ttl : (expires - Date.now()) / 1000;
   }
+}
+
+function expiryOf({ cookie }: SessionData): number | undefined {
+  return cookie?.expires ? new Date(cookie.expires).getTime() : undefined;
 }
 
 function sessionIn(value: Uint8Array): SessionData {

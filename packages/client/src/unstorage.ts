@@ -44,6 +44,7 @@ export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverO
       return keys;
     },
     clear: (base) => store.clear(under(base)),
+    dispose: () => store.endWatches(),
     watch: (callback) =>
       store.watch(prefix, (key, isDeleted) => callback(isDeleted ? "remove" : "update", key.slice(prefix.length))),
   };

@@ -2,6 +2,7 @@
 import type { Bucket } from "../buckets/bucket.js";
 import { bytes } from "../codecs/codecs.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
+import { ValidationError } from "../errors.js";
 import type { Kvorum } from "../kvorum.js";
 import { untilAnswered } from "../passing.js";
 import { warn } from "../warnings.js";
@@ -35,6 +36,7 @@ const IS_GONE = new Error("the key has no value");
 
 export class PlainStore {
   #opening: Promise<Opened> | undefined;
+  readonly #watches = new Set<AbortController>();
 
   constructor(
     readonly options: AdapterOptions,
@@ -46,38 +48,40 @@ export class PlainStore {
     Promise.resolve(options.client).catch(() => {});
   }
 
-  async get(key: string): Promise<Stored | undefined> {
-    return (await this.#open()).bucket.get(key);
+  get(key: string): Promise<Stored | undefined> {
+    return this.#use<Stored | undefined>(({ bucket }) => bucket.get(key));
   }
 
   /** `ttl` in seconds, rounded up. Without one, the bucket's applies. */
   async set(key: string, value: Uint8Array, ttl: number | undefined): Promise<void> {
-    const opened = await this.#open();
-    const options = { ttl: Math.ceil(ttl ?? opened.ttl) };
-    // A put would leave a sibling beside each value that another process has written.
-    if (opened.isConsistent) await opened.bucket.put(key, value, options);
-    else await opened.bucket.update(key, () => value, options);
+    await this.#use<unknown>((opened) => {
+      const options = { ttl: Math.ceil(ttl ?? opened.ttl) };
+      // A put would leave a sibling beside each value that another process has written.
+      return opened.isConsistent
+        ? opened.bucket.put(key, value, options)
+        : opened.bucket.update(key, () => value, options);
+    });
   }
 
-  /** Like {@link set}, but only if the key has a value. */
-  async replace(key: string, value: Uint8Array, ttl: number): Promise<void> {
-    const { bucket } = await this.#open();
+  /** Like {@link set}, but only if the key has a value. Without `ttl`, the key keeps its expiry. */
+  async replace(key: string, value: Uint8Array, ttl: number | undefined): Promise<void> {
     const change = (old: Uint8Array | undefined): Uint8Array => {
       if (old === undefined) throw IS_GONE;
       return value;
     };
-    await bucket.update(key, change, { ttl: Math.ceil(ttl) }).catch((error: unknown) => {
+    const options = { ttl: ttl && Math.ceil(ttl) };
+    await this.#use<unknown>(({ bucket }) => bucket.update(key, change, options)).catch((error: unknown) => {
       if (error !== IS_GONE) throw error;
     });
   }
 
   /** Changes only the expiry. A delete at the same time wins. */
   async touch(key: string, ttl: number): Promise<void> {
-    await (await this.#open()).bucket.touch(key, Math.ceil(ttl));
+    await this.#use<unknown>(({ bucket }) => bucket.touch(key, Math.ceil(ttl)));
   }
 
   async delete(key: string): Promise<void> {
-    await (await this.#open()).bucket.delete(key);
+    await this.#use<unknown>(({ bucket }) => bucket.delete(key));
   }
 
   async *keys(prefix: string): AsyncGenerator<string> {
@@ -85,7 +89,8 @@ export class PlainStore {
   }
 
   async *entries(prefix: string): AsyncGenerator<readonly [string, Uint8Array]> {
-    const { bucket } = await this.#open();
+    // A list cannot be repeated once it has begun, so it asks for the bucket's kind first.
+    const { bucket } = await this.#reopen();
     // The adapters write no sort keys.
     for await (const { key, sort, value } of bucket.entries({ prefix })) if (!sort) yield [key, value];
   }
@@ -98,24 +103,57 @@ export class PlainStore {
   }
 
   /** Resolves when the watch has begun, with the function that ends it. After a reset, each key counts as changed. */
-  async watch(prefix: string, onChange: (key: string, isDeleted: boolean) => void): Promise<() => void> {
+  watch(prefix: string, onChange: (key: string, isDeleted: boolean) => void): Promise<() => void> {
     const ending = new AbortController();
-    const events = (await this.#open()).bucket.watch({ prefix, signal: ending.signal });
-    await events.next();
+    const { signal } = ending;
+    const end = (): void => ending.abort();
     const reportAll = async (): Promise<void> => {
-      for await (const key of this.keys(prefix)) if (!ending.signal.aborted) onChange(key, false);
+      for await (const key of this.keys(prefix)) if (!signal.aborted) onChange(key, false);
     };
-    const follow = async (): Promise<void> => {
-      for await (const event of events) {
-        if (event.type === "change") onChange(event.key, event.deleted);
-        // A reset often follows an outage, which the list may still meet.
-        else if (event.type === "reset") await untilAnswered(reportAll, { closed: ending.signal });
-      }
-    };
-    follow().catch((error: unknown) => {
-      if (!ending.signal.aborted) warn("KVORUM_WATCH_ENDED", `a storage's watch has ended: ${String(error)}`);
+    return new Promise((resolve, reject) => {
+      let hasBegun = false;
+      const follow = async ({ bucket }: Opened): Promise<void> => {
+        for await (const event of bucket.watch({ prefix, signal })) {
+          if (event.type === "change") onChange(event.key, event.deleted);
+          // A reset often follows an outage, which the list may still meet. A second `ready` follows a change of the bucket's kind.
+          else if (hasBegun) await untilAnswered(reportAll, { closed: signal });
+          hasBegun = true;
+          resolve(end);
+        }
+      };
+      this.#watches.add(ending);
+      void this.#use(follow)
+        .catch((error: unknown) => {
+          if (!hasBegun) reject(error);
+          else if (!signal.aborted) warn("KVORUM_WATCH_ENDED", `a storage's watch has ended: ${String(error)}`);
+        })
+        .finally(() => {
+          this.#watches.delete(ending);
+          resolve(end);
+        });
     });
-    return () => ending.abort();
+  }
+
+  endWatches(): void {
+    for (const ending of this.#watches) ending.abort();
+  }
+
+  /** An empty bucket can be made consistent after this store has opened it. It then refuses `work`, which is repeated for the new kind. */
+  async #use<T>(work: (opened: Opened) => Promise<T>): Promise<T> {
+    const opened = await this.#open();
+    try {
+      return await work(opened);
+    } catch (error) {
+      if (opened.isConsistent || !(error instanceof ValidationError) || error.effect !== "none") throw error;
+      const now = await this.#reopen();
+      if (!now.isConsistent) throw error;
+      return work(now);
+    }
+  }
+
+  #reopen(): Promise<Opened> {
+    this.#opening = undefined;
+    return this.#open();
   }
 
   /** Asks for the bucket's kind once, and again after a failure. */
