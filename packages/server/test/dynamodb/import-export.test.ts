@@ -137,6 +137,14 @@ describe("an import whose writes are held up", () => {
     expect(await count()).toBe(stored);
   });
 
+  it("advises neither an idempotency key nor another quorum, which the route does not take", async () => {
+    const TableName = await doors.table();
+    const detail = "too few answered; try again";
+    failing(() => fail("quorum-not-met", `${detail}, or ask for fewer with w`, "unknown", { retryAfterMs: 60_000 }));
+    const answer = await doors.rest("POST", `/v1/tables/${TableName}/items`, { items: [itemOf("a")] });
+    expect(await answer.json()).toMatchObject({ status: 503, effect: "unknown", detail });
+  });
+
   it("tells that a part of its first batch may be stored", async () => {
     failing((id) => (id.includes("refused") ? NO_ROOM : undefined));
     const input = await fileOf(linesOf([itemOf("a"), itemOf("refused")]));

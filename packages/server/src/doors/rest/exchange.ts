@@ -35,6 +35,9 @@ export interface DoorContext extends HttpContext {
   readonly tables?: Tables | undefined;
 }
 
+/** `POST /v1/batch` takes one too, but reports a missed quorum in the result of each operation. */
+const WITH_IDEMPOTENCY_KEY: readonly Exchange["operation"][] = ["put", "patch", "delete", "transaction"];
+
 export class Exchange extends HttpExchange<DoorContext> {
   /** Who sent the request. Handlers ask it which buckets an answer may show. */
   caller: Caller = everyone;
@@ -66,7 +69,8 @@ export class Exchange extends HttpExchange<DoorContext> {
     const { subject } = this;
     const isNamed = subject === undefined || problem.detail.startsWith(subject);
     const named = isNamed ? problem : { ...problem, detail: `${subject}: ${problem.detail}` };
-    const { status, headers: own, body } = problemAnswer(named, this.request.method);
+    const takesKey = WITH_IDEMPOTENCY_KEY.includes(this.operation);
+    const { status, headers: own, body } = problemAnswer(named, this.request.method, takesKey);
     this.send(status, { ...own, "X-Request-Id": this.id, ...headers }, body, problem.code);
   }
 

@@ -100,28 +100,32 @@ const advice: Partial<Record<ProblemName, string>> = {
 };
 const SAME_WRITE = "with the same Idempotency-Key another attempt is the same write";
 
-function detailOf({ code, detail: said, effect }: Problem, method: string | undefined): string {
+function detailOf({ code, detail: said, effect }: Problem, method: string | undefined, takesKey: boolean): string {
   const isChange = changesSomething(method);
   // A PUT or a DELETE reads what it replaces with the quorum of its bucket.
   const detail = isChange && method !== "PATCH" ? said.replace(", or ask for fewer with r", "") : said;
   const isUnsure = code === "quorum-not-met" && isChange && effect === "unknown";
   // These have no idempotency key, and say themselves what to do.
   if (said.startsWith("an administrative change")) return said;
-  const words = isUnsure ? SAME_WRITE : advice[code];
+  const words = isUnsure && takesKey ? SAME_WRITE : advice[code];
   return words === undefined ? detail : `${detail}; ${words}`;
 }
 
 /**
  * The body of the answer. `effect` says whether a write may have happened, so it is left out for methods that change
- * nothing.
+ * nothing. `takesKey`: whether the route reads an `Idempotency-Key`.
  */
-export function problemDocument(problem: Problem, method: string | undefined): Record<string, unknown> {
+export function problemDocument(
+  problem: Problem,
+  method: string | undefined,
+  takesKey = true,
+): Record<string, unknown> {
   const { status, title } = problemKinds[problem.code];
   const document: Record<string, unknown> = {
     type: `urn:kvorum:${problem.code}`,
     title,
     status,
-    detail: detailOf(problem, method),
+    detail: detailOf(problem, method, takesKey),
   };
   if (changesSomething(method)) document["effect"] = problem.effect;
   if (problem.needed !== undefined) document["needed"] = problem.needed;
@@ -133,12 +137,12 @@ export function problemDocument(problem: Problem, method: string | undefined): R
   return document;
 }
 
-export function problemAnswer(problem: Problem, method?: string): Answer {
+export function problemAnswer(problem: Problem, method?: string, takesKey = true): Answer {
   const headers: Answer["headers"] = { "Content-Type": PROBLEM_TYPE, "Cache-Control": "no-store" };
   const retryAfter = retryAfterSeconds(problem);
   if (retryAfter !== undefined) headers["Retry-After"] = retryAfter;
   if (problem.code === "unauthorized") headers["WWW-Authenticate"] = 'Bearer realm="kvorum"';
-  const body = Buffer.from(JSON.stringify(problemDocument(problem, method)));
+  const body = Buffer.from(JSON.stringify(problemDocument(problem, method, takesKey)));
   return { status: problemKinds[problem.code].status, headers, body };
 }
 

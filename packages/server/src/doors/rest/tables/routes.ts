@@ -143,7 +143,9 @@ function keyIn(cursor: string): unknown {
 function answer(exchange: Exchange, work: () => Promise<object>): void {
   const failed = (error: unknown): Outcome<never> => {
     if (!(error instanceof NodeFailure)) throw asProblem(error);
-    return { ok: false, failure: error.problem };
+    // These routes take no quorum parameters.
+    const detail = error.problem.detail.replace(/, or ask for fewer with [rw]$/, "");
+    return { ok: false, failure: { ...error.problem, detail } };
   };
   exchange.ask<object>(
     (reply) =>
