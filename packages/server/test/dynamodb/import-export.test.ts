@@ -11,8 +11,9 @@ import { FunctionCalls } from "../../../core/src/node/transactions/function-call
 import type { KvorumApi } from "../../src/cli/api.js";
 import { dataFilesIn, writeExport } from "../../src/cli/bulk/tables/export-folder.js";
 import { TableStore } from "../../src/cli/bulk/tables/table-store.js";
+import { BulkItems } from "../../src/doors/dynamodb/bulk-items.js";
 import { runCli } from "../cli/run-cli.js";
-import { useDoors } from "./door.js";
+import { eventually, useDoors } from "./door.js";
 
 const doors = useDoors();
 const folder = await mkdtemp(join(tmpdir(), "kvorum-tables-"));
@@ -143,6 +144,29 @@ describe("an import whose writes are held up", () => {
     failing(() => fail("quorum-not-met", `${detail}, or ask for fewer with w`, "unknown", { retryAfterMs: 60_000 }));
     const answer = await doors.rest("POST", `/v1/tables/${TableName}/items`, { items: [itemOf("a")] });
     expect(await answer.json()).toMatchObject({ status: 503, effect: "unknown", detail });
+  });
+
+  it("begins no further write when its client has hung up, since that could overtake the next import", async () => {
+    const TableName = await doors.table();
+    const abort = new AbortController();
+    const put = Reflect.get(BulkItems.prototype, "put");
+    const writes: Promise<unknown>[] = [];
+    const spy = vi.spyOn(BulkItems.prototype, "put").mockImplementation(function (this: BulkItems, item) {
+      const written = put.call(this, item).then(async () => {
+        abort.abort();
+        await eventually(() => expect(this.exchange.request.socket.destroyed).toBe(true));
+      });
+      writes.push(written);
+      return written;
+    });
+    onTestFinished(() => spy.mockRestore());
+    const items = ["first", "late"].map((S) => itemOf("twice", { text: { S } }));
+    const request = { method: "POST", headers: { "content-type": "application/json" }, signal: abort.signal };
+    const url = `http://${doors.nodes[0]?.httpAddress}/v1/tables/${TableName}/items`;
+    await expect(fetch(url, { ...request, body: JSON.stringify({ items }) })).rejects.toThrow("aborted");
+    await eventually(() => expect(writes).toHaveLength(2));
+    await Promise.allSettled(writes);
+    expect((await doors.client().scan({ TableName })).Items).toEqual([items[0]]);
   });
 
   it("tells that a part of its first batch may be stored", async () => {

@@ -7,6 +7,7 @@ import type { Table } from "../../dynamodb/table.js";
 import { readItem } from "../../dynamodb/values/read.js";
 import type { Item } from "../../dynamodb/values/value.js";
 import type { HttpExchange } from "../../http/exchange.js";
+import { NodeFailure } from "../../node-failure.js";
 import { contextOf } from "./call.js";
 import { type Context, perform, type Served } from "./operation.js";
 import { putItem } from "./operations/items.js";
@@ -40,7 +41,11 @@ export class BulkItems {
   }
 
   put(Item: unknown): Promise<unknown> {
-    return perform(putItem, { TableName: this.#table.name, Item }, this.#contextOf("PutItem"));
+    const context = this.#contextOf("PutItem");
+    // A client that has hung up may have sent newer items since, which this one must not replace.
+    const obstacle = context.obstacle?.();
+    if (obstacle !== undefined) return Promise.reject(new NodeFailure(obstacle));
+    return perform(putItem, { TableName: this.#table.name, Item }, context);
   }
 
   identityOf(item: unknown): string | undefined {
