@@ -13,7 +13,7 @@ import { dataFilesIn, writeExport } from "../../src/cli/bulk/tables/export-folde
 import { TableStore } from "../../src/cli/bulk/tables/table-store.js";
 import { BulkItems } from "../../src/doors/dynamodb/bulk-items.js";
 import { runCli } from "../cli/run-cli.js";
-import { eventually, useDoors } from "./door.js";
+import { Doors, eventually, useDoors } from "./door.js";
 
 const doors = useDoors();
 const folder = await mkdtemp(join(tmpdir(), "kvorum-tables-"));
@@ -176,6 +176,22 @@ describe("an import whose writes are held up", () => {
     expect(exit).not.toBe(0);
     expect(err).toContain("stopped after 0 items, and up to 2 more may be stored");
   });
+});
+
+it("does not export an available table from one owner, which may lack acknowledged items", async () => {
+  const three = await new Doors({ count: 3 }).open();
+  onTestFinished(() => three.close());
+  const TableName = await three.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
+  await eventually(() => three.client(2).describeTable({ TableName }));
+  await three.stop(2);
+  await three.client().putItem({ TableName, Item: itemOf("missed") });
+  await Promise.all([three.stop(0), three.stop(1)]);
+  // The refusal comes only after four timeouts.
+  Object.assign(three.options, { requestTimeout: "250ms" });
+  await three.start(2);
+  await eventually(async () => expect((await three.client(2).scan({ TableName })).Items).toEqual([]));
+  const answer = await three.rest("GET", `/v1/tables/${TableName}/items`, undefined, 2);
+  expect(await answer.json()).toMatchObject({ type: "urn:kvorum:quorum-not-met" });
 });
 
 function answering(...statuses: number[]): KvorumApi {

@@ -54,6 +54,8 @@ export interface Context extends Home, Omit<Served, "access"> {
   readonly body: Uint8Array;
   /** Until when the request may be held, on the monotonic clock. That is several timeouts of the node. */
   readonly deadlineAtMs: number;
+  /** Whether a page of an available table fails without a quorum. Otherwise one owner is enough for it. */
+  readonly needsQuorum?: boolean;
   /** Why the request must not be tried again, although it has time left. */
   readonly obstacle?: () => Failure | undefined;
   /** For one call of the node, with the node's timeout or the time that is left. A read ends when its client is gone. */

@@ -105,7 +105,7 @@ async function* batches(
       limit,
       bytesMax: PAGE_BYTES_MAX,
       cursor,
-      orFewer: table.isAvailable,
+      orFewer: table.isAvailable && context.needsQuorum !== true,
     };
     const page = await heldFor<ItemPage>(context, table, index, (reply) => ask(query, reply));
     cursor = page.cursor;

@@ -27,7 +27,7 @@ export const tableOperations: readonly OperationDescription[] = [
     ...shared,
     method: "get",
     operationId: "listTableItems",
-    summary: "A page of a table's items, as Scan reads it",
+    summary: "A page of a table's items, as Scan reads it, but always from a quorum",
     parameters: [name, cursor],
     responses: { "200": json("TablePage", "Up to 1 MB of items"), ...problems(...read, "not-found") },
   },
