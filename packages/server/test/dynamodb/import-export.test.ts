@@ -8,7 +8,7 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { fail, type Outcome } from "@kvorum/core";
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { FunctionCalls } from "../../../core/src/node/transactions/function-calls.js";
-import type { KvorumApi } from "../../src/cli/api.js";
+import { KvorumApi } from "../../src/cli/api.js";
 import { dataFilesIn, writeExport } from "../../src/cli/bulk/tables/export-folder.js";
 import { TableStore } from "../../src/cli/bulk/tables/table-store.js";
 import { BulkItems } from "../../src/doors/dynamodb/bulk-items.js";
@@ -192,6 +192,18 @@ it("does not export an available table from one owner, which may lack acknowledg
   await eventually(async () => expect((await three.client(2).scan({ TableName })).Items).toEqual([]));
   const answer = await three.rest("GET", `/v1/tables/${TableName}/items`, undefined, 2);
   expect(await answer.json()).toMatchObject({ type: "urn:kvorum:quorum-not-met" });
+});
+
+it("fails if another cluster answers before the end, and writes no manifests then", async () => {
+  const [table, saved] = [await doors.table(), join(folder, "replaced")];
+  let views = 0;
+  const spy = vi.spyOn(KvorumApi.prototype, "cluster");
+  spy.mockImplementation(async () => ({ cluster: `c${views++}`, members: [] }) as never);
+  onTestFinished(() => spy.mockRestore());
+  const imported = await kvorum("import", table, await fileOf(linesOf([itemOf("a")])));
+  for (const { exit, err } of [imported, await kvorum("export", table, "--dir", saved)])
+    expect([exit, err]).toEqual([1, expect.stringContaining("was restored or replaced")]);
+  expect(await readdir(saved)).toEqual(["data"]);
 });
 
 function answering(...statuses: number[]): KvorumApi {

@@ -49,6 +49,7 @@ export async function importTable(cli: Cli, store: TableStore, input: string, js
         stream.destroy();
       }
     }
+    await store.refuseOtherCluster();
   } catch (error) {
     const rest = stored === 0 ? "Nothing was stored" : `The import has stopped after ${plural(stored, "item")}`;
     if (error instanceof InputError)

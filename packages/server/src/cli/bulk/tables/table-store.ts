@@ -1,10 +1,12 @@
 /** The items of one table, over HTTP. Storing an item again changes nothing, so requests are simply repeated. */
 import type { KvorumApi } from "../../api.js";
 import { CliError } from "../../exit.js";
+import { ConnectionError } from "../../http/connection-error.js";
 import { expect, jsonOf } from "../../http/replies.js";
 import { query, segment } from "../../http/paths.js";
 import { tableNamed } from "../../table-names.js";
 import { persisting } from "../http-store.js";
+import { refuseOtherCluster } from "../same-cluster.js";
 
 export interface Refused {
   readonly index: number;
@@ -14,6 +16,8 @@ export interface Refused {
 export class TableStore {
   retries = 0;
   readonly #path: string;
+  /** Its id before the first request. Undefined if the token may not see the members. */
+  #cluster: Promise<string | undefined> | undefined;
 
   constructor(
     readonly api: KvorumApi,
@@ -45,6 +49,12 @@ export class TableStore {
       yield page.items;
       cursor = page.cursor ?? undefined;
     } while (cursor !== undefined);
+    await this.refuseOtherCluster();
+  }
+
+  /** A restored cluster has the table too, but not the items stored since its backup. @throws CliError */
+  async refuseOtherCluster(): Promise<void> {
+    await refuseOtherCluster(this.api, await this.#cluster);
   }
 
   async #post(items: readonly string[]): Promise<readonly Refused[]> {
@@ -58,7 +68,14 @@ export class TableStore {
     return jsonOf(expect(reply, 200)) as { items: object[]; cursor: string | null };
   }
 
-  #persist<T>(work: () => Promise<T>): Promise<T> {
-    return persisting(work, () => void this.retries++);
+  async #persist<T>(work: () => Promise<T>): Promise<T> {
+    await (this.#cluster ??= this.api.cluster().then(
+      ({ cluster }) => cluster,
+      () => undefined,
+    ));
+    return persisting(work, async (error) => {
+      this.retries++;
+      if (error instanceof ConnectionError) await this.refuseOtherCluster();
+    });
   }
 }
