@@ -206,6 +206,23 @@ it("fails if another cluster answers before the end, and writes no manifests the
   expect(await readdir(saved)).toEqual(["data"]);
 });
 
+it("reads the answer of a scan whose members are in any order", async () => {
+  const TableName = await doors.table();
+  const answers = [
+    { ConsumedCapacity: null, Count: 1 },
+    { ConsumedCapacity: { TableName, GlobalSecondaryIndexes: { byDay: { CapacityUnits: 0.5 } } } },
+    { $metadata: { httpStatusCode: 200 }, Count: 1 },
+    { LastEvaluatedKey: itemOf('"}') },
+    {},
+  ].map((before, at) => ({ ...before, Items: [{ 'a "b"': { N: "1" }, ...itemOf(`${at}`) }] }));
+  for (const answer of answers) {
+    const { err } = await kvorum("import", TableName, await fileOf(JSON.stringify(answer, null, 2)));
+    expect(err).toContain("stored 1 item");
+    expect(err.includes("not the last page")).toBe("LastEvaluatedKey" in answer);
+  }
+  expect((await doors.client().scan({ TableName })).Count).toBe(answers.length);
+});
+
 function answering(...statuses: number[]): KvorumApi {
   const body = Buffer.from('{"bucket":"_table.1","buckets":[]}');
   return { http: { send: async () => ({ status: statuses.shift(), headers: {}, body }) } } as unknown as KvorumApi;

@@ -9,9 +9,17 @@ export interface JsonSplitter {
   push(text: string, isLast: boolean, onRecord: (json: string, line: number) => void): void;
 }
 
+const STRING = String.raw`"(?:[^"\\]|\\.)*"`;
+const objectWith = (part: string): string => String.raw`\{(?:[^{}"]|${part})*\}`;
+/** With up to three levels, as `ConsumedCapacity` has them. */
+const OBJECT = objectWith(`${STRING}|${objectWith(`${STRING}|${objectWith(STRING)}`)}`);
+/** What the answer of a scan has beside its items. `jq -S` and some SDKs write these first. */
+const BESIDE_ITEMS = String.raw`"(?:Count|ScannedCount)"\s*:\s*\d+|"(?:ConsumedCapacity|LastEvaluatedKey|NextToken|\$metadata)"\s*:\s*(?:null|${STRING}|${OBJECT})`;
+const ITEMS = String.raw`"Items"\s*:\s*\[\s*(?:\]\s*(?:\}|,\s*(?:${BESIDE_ITEMS}))|\{\s*${STRING}\s*:\s*\{\s*"(?:[SNB]S?|[ML]|BOOL|NULL)")`;
 /** The answer of `aws dynamodb scan` or `query`, and of `kvorum export --json`. A record of the user's may have a field `Items` too. */
-const WRAPPER =
-  /^\{\s*(?:(?:"(?:Count|ScannedCount)"\s*:\s*\d+\s*,\s*)*"Items"\s*:\s*\[\s*(?:\]\s*(?:\}|,\s*"(?:Count|ScannedCount)")|\{\s*"[^"]*"\s*:\s*\{\s*"(?:[SNB]S?|[ML]|BOOL|NULL)")|"bucket"\s*:\s*"[^"]*"\s*,\s*"entries"\s*:\s*\[)/;
+const WRAPPER = new RegExp(
+  String.raw`^\{\s*(?:(?:(?:${BESIDE_ITEMS})\s*,\s*)*${ITEMS}|"bucket"\s*:\s*"[^"]*"\s*,\s*"entries"\s*:\s*\[)`,
+);
 
 /** Undefined if the input that begins with `head` is not JSON. */
 export function splitterFor(head: string, isLast: boolean, onNote: (note: string) => void): JsonSplitter | undefined {
