@@ -188,6 +188,14 @@ describe.each(cases)("$name client, $kind bucket", ({ name, kind, client }) => {
     expect(await get("s")).toBeNull();
   });
 
+  it("express-session: with a ttl of 0, a session whose cookie has no expiry is kept", async () => {
+    const store = new KvorumStore({ ...options("sessions"), prefix: "lasting:", ttl: 0 });
+    const [get, set, touch] = (["get", "set", "touch"] as const).map((call) => promisify(store[call].bind(store)));
+    await set("s", { cookie: {}, user: "ann" });
+    await touch("s", { cookie: {} });
+    expect(await get("s")).toMatchObject({ user: "ann" });
+  });
+
   it("express-session: a logout wins over a touch at the same moment", async () => {
     const store = new KvorumStore({ ...options("sessions"), prefix: "race:" });
     const [set, touch, destroy] = (["set", "touch", "destroy"] as const).map((call) =>

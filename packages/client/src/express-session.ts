@@ -6,7 +6,7 @@ import { strictText, utf8 } from "./codecs/utf8.js";
 export interface KvorumStoreOptions extends AdapterOptions {
   /** Stands before each session's id, so that several applications can share a bucket. Default: `sess:`. */
   readonly prefix?: string | undefined;
-  /** Seconds for which a session is kept after its last request, if its cookie has no expiry. Default: one day. */
+  /** Seconds for which a session is kept after its last request, if its cookie has no expiry; 0 for ever. Default: one day. */
   readonly ttl?: number | undefined;
 }
 
@@ -51,7 +51,7 @@ export class KvorumStore extends session.Store {
       // Touches extend the key, but not the cookie in its value. Until the request ends, its session has that outdated expiry.
       if (isLoaded && expires !== undefined && expires === this.#loaded.get(data))
         return this.#store.replace(key, value, undefined);
-      if (ttl <= 0) return this.#store.delete(key);
+      if (hasExpired(data, ttl)) return this.#store.delete(key);
       return isLoaded ? this.#store.replace(key, value, ttl) : this.#store.set(key, value, ttl);
     });
   }
@@ -59,7 +59,7 @@ export class KvorumStore extends session.Store {
   override touch(id: string, data: SessionData, callback?: Callback): void {
     answer(callback, () => {
       const [key, ttl] = [this.#prefix + id, this.#ttlOf(data)];
-      return ttl <= 0 ? this.#store.delete(key) : this.#store.touch(key, ttl);
+      return hasExpired(data, ttl) ? this.#store.delete(key) : this.#store.touch(key, ttl);
     });
   }
 
@@ -92,6 +92,11 @@ export class KvorumStore extends session.Store {
     const expires = expiryOf(data);
     return expires === undefined ? this.#ttl : (expires - Date.now()) / 1000;
   }
+}
+
+/** The store's own `ttl` of 0 means that the session never expires. */
+function hasExpired(data: SessionData, ttl: number): boolean {
+  return ttl <= 0 && expiryOf(data) !== undefined;
 }
 
 function expiryOf({ cookie }: SessionData): number | undefined {
