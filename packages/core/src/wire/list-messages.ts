@@ -42,6 +42,8 @@ export interface Inventory {
 export interface Inventoried {
   readonly kind: "inventoried";
   readonly buckets: readonly { readonly name: string; readonly keys: number }[];
+  /** The member has started a moment ago, and has not counted all its partitions yet. */
+  readonly isPartial: boolean;
 }
 
 export const conflictOrders = ["key", "newest", "oldest"] as const;
@@ -152,10 +154,12 @@ export const listMessages = {
         writer.string(bucket.name);
         writer.uvarint(bucket.keys);
       });
+      writeFlags(writer, message.isPartial);
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "inventoried",
       buckets: readList(reader, () => ({ name: reader.string(), keys: reader.uvarint() }), sharedLimits.inventoryMax),
+      isPartial: protocol > 1 && readFlags(reader, 1)(0),
     }),
   }),
   conflicts: request<ListConflicts>({

@@ -126,7 +126,10 @@ describe("invalid bytes", () => {
         limits.listItemsMax,
         (count) => ({ kind: "merge", states: many(count, { id: nothing, body: nothing }), wanted: [] }),
       ],
-      [limits.inventoryMax, (count) => ({ kind: "inventoried", buckets: many(count, { name: "", keys: 0 }) })],
+      [
+        limits.inventoryMax,
+        (count) => ({ kind: "inventoried", buckets: many(count, { name: "", keys: 0 }), isPartial: false }),
+      ],
       [
         limits.putsAtOnceMax,
         (count) => ({

@@ -36,10 +36,14 @@ export class Overview {
     this.#askAll({ kind: "inventory" }, timeoutMs, (replies) => {
       const counts = new Map<string, number[]>(configured().map((name) => [name, []]));
       const answered = new Set<string>();
+      const hasWhole = [...replies.values()].some((said) => said.kind === "inventoried" && !said.isPartial);
       for (const [member, inventory] of replies) {
         if (inventory.kind !== "inventoried") continue;
-        answered.add(member);
-        for (const { name, keys } of inventory.buckets) counts.set(name, [...(counts.get(name) ?? []), keys]);
+        // The numbers of a member that is still counting would lower the average. Its names of buckets are right.
+        const isUsed = !hasWhole || !inventory.isPartial;
+        if (isUsed) answered.add(member);
+        for (const { name, keys } of inventory.buckets)
+          counts.set(name, [...(counts.get(name) ?? []), isUsed ? keys : 0]);
       }
       counts.delete(SYSTEM_BUCKET);
       const copies = Array.from(
@@ -52,7 +56,7 @@ export class Overview {
       const named = [...counts].map(([name, each]) => {
         const keys = Math.max(0, ...each);
         const total = hasEachAll ? keys : Math.max(keys, Math.round(sum(each) / average));
-        return { name, keys, total, estimated: estimated && !hasEachAll };
+        return { name, keys, total, estimated: !hasWhole || (estimated && !hasEachAll) };
       });
       reply(ok(named.sort((a, b) => (a.name < b.name ? -1 : 1))));
     });

@@ -167,7 +167,7 @@ export interface ListParts extends Pick<Environment, "self" | "identity" | "cloc
 
 /** The answers to other coordinators. */
 export interface ServiceParts extends Pick<Environment, "settings" | "clock" | "primitives" | "injectedBugs"> {
-  readonly placements: Pick<Placements, "of" | "keyOf" | "isOwner" | "isSyncing">;
+  readonly placements: Pick<Placements, "ring" | "of" | "keyOf" | "isOwner" | "isSyncing">;
   readonly fence: Pick<Fence, "serves" | "admits" | "refusal">;
   readonly replica: Replica;
   readonly states: States;

@@ -40,7 +40,7 @@ export class ReplicaService {
       case "list":
         return this.list(request, answer);
       case "inventory":
-        return answer({ kind: "inventoried", buckets: this.#buckets() });
+        return answer(this.#inventory());
       case "conflicts":
         return listConflicts(this.node, request, answer);
       case "store-hint":
@@ -137,12 +137,17 @@ export class ReplicaService {
     replica.merge(key, arrived, false, done, take);
   }
 
-  #buckets(): MessageOf<"inventoried">["buckets"] {
-    const { stats, clock, buckets } = this.node;
-    const totals = stats.liveByBucket((partition) => this.node.placements.isOwner(partition), clock.wallMs());
+  #inventory(): MessageOf<"inventoried"> {
+    const { stats, clock, buckets, placements } = this.node;
+    const totals = stats.liveByBucket((partition) => placements.isOwner(partition), clock.wallMs());
     for (const [bucket, kind] of buckets.kinds) totals.set(bucket, totals.get(countedAs(bucket, kind)) ?? 0);
     const named = [...totals].filter(([name, keys]) => keys > 0 && bucketProblem(name) === undefined);
-    return named.slice(0, limits.inventoryMax).map(([name, keys]) => ({ name, keys }));
+    const partitions = Array.from({ length: placements.ring.partitions }, (_, partition) => partition);
+    return {
+      kind: "inventoried",
+      buckets: named.slice(0, limits.inventoryMax).map(([name, keys]) => ({ name, keys })),
+      isPartial: partitions.some((partition) => placements.isOwner(partition) && !stats.isCounted(partition)),
+    };
   }
 
   /** `bodyOf`: which of the states to add to the answer. That is only possible on this node. */

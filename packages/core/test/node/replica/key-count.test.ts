@@ -64,6 +64,22 @@ describe("the keys of a bucket in the whole cluster", () => {
     const about = expect.toSatisfy((total: number) => Math.abs(total - 200) < 10);
     expect(counts("n1")).toMatchObject({ value: [{ total: about, estimated: true }] });
   });
+
+  it.each([1, 4])("are exact or called an estimate while one of %i members counts after its start", (members) => {
+    const cluster = TestCluster.of(members);
+    for (const key of named(200)) cluster.put("n1", key, "v", { w: "all" });
+    cluster.kill("n1");
+    // A count that takes a while, as that of a large store does.
+    const { storage } = cluster.member("n1");
+    const scanIndex = storage.scanIndex.bind(storage);
+    storage.scanIndex = (...given) => void cluster.timeline.after(100, () => scanIndex(...given));
+    cluster.restart("n1");
+    const counts = () => cluster.wait((done) => cluster.node("n1").listBuckets(1_000, done));
+    cluster.timeline.run(2_000);
+    expect(counts()).toMatchObject({ value: [{ estimated: true }] });
+    cluster.timeline.run(60_000);
+    expect(counts()).toMatchObject({ value: [{ total: 200, estimated: false }] });
+  });
 });
 
 describe("the number of a bucket in the index", () => {

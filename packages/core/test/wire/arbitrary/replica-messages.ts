@@ -91,7 +91,11 @@ export const replicaMessages = {
     more: fc.boolean(),
   }),
   inventory: fc.record({ kind: kind("inventory") }),
-  inventoried: fc.record({ kind: kind("inventoried"), buckets: list(fc.record({ name: text, keys: natural })) }),
+  inventoried: fc.record({
+    kind: kind("inventoried"),
+    buckets: list(fc.record({ name: text, keys: natural })),
+    isPartial: fc.boolean(),
+  }),
   conflicts: fc.record({
     kind: kind("conflicts"),
     bucket: text,

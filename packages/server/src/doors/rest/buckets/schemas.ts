@@ -86,7 +86,9 @@ export const bucketList = z.object({
       name,
       keys: count.meta({ description: "Live keys of the member that has most of them" }),
       total: count.meta({ description: "Live keys in the whole cluster" }),
-      estimated: z.boolean().meta({ description: "Members did not answer or data is moving, so total is an estimate" }),
+      estimated: z.boolean().meta({
+        description: "Members did not answer or are still counting, or data is moving, so total is an estimate",
+      }),
       consistency: z.literal("consistent").optional().meta({ description: "Left out for an available bucket" }),
       ordered: z.literal(true).optional().meta({ description: "Left out for a bucket without sort keys" }),
       table: z.string().optional().meta({ description: "The name of the DynamoDB table whose items it holds" }),
