@@ -17,6 +17,7 @@ import { isWhole } from "../membership/catch-up.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { WatchedStorage } from "../replica/watched-storage.js";
 import type { Peers } from "../rpc/peers.js";
 
 export interface AdminQuorumOptions {
@@ -25,6 +26,7 @@ export interface AdminQuorumOptions {
   readonly peers: Peers;
   readonly membership: Membership;
   readonly placements: Placements;
+  readonly storage: Pick<WatchedStorage, "stalledMs">;
 }
 
 export interface ChangeRules {
@@ -101,7 +103,7 @@ export class AdminQuorum {
       const isMet = before.received >= before.needed;
       // An urgent change would wait for this member's disk too, while another member can make it at once.
       if (!isMet && (!isUrgent || before.ownProblem !== undefined)) return reply(notMet(before, "none"));
-      make((outcome) => {
+      this.#unlessDiskHangs(make, (outcome) => {
         if (!outcome.ok) return reply(isMet || outcome.failure.effect === "unknown" ? outcome : notMet(before, "none"));
         this.#wait(
           counts,
@@ -110,6 +112,27 @@ export class AdminQuorum {
         );
       });
     });
+  }
+
+  /**
+   * A hanging disk is noticed before `make` only if other members had to be heard. A forced removal or a cluster of one
+   * needs no other, and the disk may also begin to hang later. The write can't be taken back, so its effect is unknown.
+   */
+  #unlessDiskHangs<T>(make: (done: Reply<T>) => void, reply: Reply<T>): void {
+    const { environment, storage } = this.#options;
+    let isAnswered = false;
+    const answer: Reply<T> = (outcome) => {
+      if (isAnswered) return;
+      isAnswered = true;
+      cancel();
+      reply(outcome);
+    };
+    const look = (): void => {
+      if (storage.stalledMs < limits.diskStallMs) cancel = environment.clock.after(limits.diskStallMs, look);
+      else answer(unwritten(environment.self));
+    };
+    let cancel = environment.clock.after(limits.requestTimeoutMs, look);
+    make(answer);
   }
 
   /** The first half of a change: answers when this member knows each change that was acknowledged. */
@@ -255,6 +278,11 @@ export class AdminQuorum {
     if (nowMs - wait.sinceMs < (isPossible ? WAIT_MS : REACH_MS)) return undefined;
     return isMetWith("answered") ? { ...tally, ownProblem: `the disk of ${environment.self} hangs` } : tally;
   }
+}
+
+function unwritten(self: string): Outcome<never> {
+  const detail = `the disk of ${self} hangs: the change may apply when the disk goes on; send the change to another member`;
+  return fail("storage-failed", detail, "unknown");
 }
 
 function notMet({ needed, received, missing, ownProblem }: Tally, effect: Effect): Outcome<never> {

@@ -47,7 +47,7 @@ export function composeAdmin(
   const { environment, storage, peers, membership, placements, buckets, states, stats, replica } = parts;
   const { rebalancing, reaper, antiEntropy, recordRepair, handoff } = parts;
   const { facts, bucketSweeper: sweeper } = parts;
-  const quorum = new AdminQuorum({ environment, facts, peers, membership, placements });
+  const quorum = new AdminQuorum({ environment, facts, peers, membership, placements, storage });
   environment.access.onQuorum = (make, reply, isUrgent) => {
     const refusal = intake.refusal();
     if (refusal === undefined) quorum.change(make, reply, { isUrgent });

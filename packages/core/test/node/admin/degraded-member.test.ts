@@ -93,3 +93,32 @@ test("I73: a change whose flush fails is not said to have had no effect", () => 
     failure: { code: "storage-failed", effect: "unknown" },
   });
 });
+
+describe("a change that needs no other member is answered although the disk hangs", () => {
+  const unconfirmed = {
+    failure: { code: "storage-failed", effect: "unknown", detail: expect.stringContaining("the disk of n1 hangs") },
+  };
+
+  test("a forced removal, which applies when the disk goes on", () => {
+    const cluster = TestCluster.of(4);
+    const answers: Outcome<unknown>[] = [];
+    cluster.member("n1").storage.flushMs = HANGS_MS;
+    cluster.node("n1").remove("n4", { force: true }, (outcome) => answers.push(outcome));
+    cluster.timeline.run(10_000);
+    expect(answers).toMatchObject([unconfirmed]);
+    recover(cluster, "n1");
+    expect(answers).toHaveLength(1);
+    expect(
+      cluster
+        .node("n2")
+        .cluster()
+        .members.map(({ name }) => name),
+    ).not.toContain("n4");
+  });
+
+  test("a setting in a cluster of one", () => {
+    const cluster = TestCluster.of(1);
+    cluster.member("n1").storage.flushMs = HANGS_MS;
+    expect(configure(cluster, "n1", { ttl: 60 })).toMatchObject(unconfirmed);
+  });
+});
