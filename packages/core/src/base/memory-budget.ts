@@ -136,9 +136,9 @@ export class MemoryAccount {
     return this.#sinceMs;
   }
 
-  /** Adds bytes that have arrived or are about to. Returns false if there is no memory for them. */
-  take(bytes: number, nowMs: number): boolean {
-    if (!this.#isOpen || !this.#budget.hasRoom(this, bytes, nowMs)) return false;
+  /** Adds bytes that have arrived or are about to. Returns false unless they leave `spareBytes` of the memory free. */
+  take(bytes: number, nowMs: number, spareBytes = 0): boolean {
+    if (!this.#isOpen || !this.#budget.hasRoom(this, bytes + spareBytes, nowMs)) return false;
     this.hold(bytes);
     return true;
   }

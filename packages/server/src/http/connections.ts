@@ -15,6 +15,12 @@ const POLL_MS = 10;
 export const CONNECTION_BYTES = 16 * 1024;
 export const WAITING_REQUEST_BYTES = 4 * 1024;
 
+/**
+ * Bodies leave this share of the memory to new connections. A request that the node holds is never cut off, so such
+ * requests could otherwise fill the memory, and a health check would find its connection closed.
+ */
+const SPARE_SHARE = 1 / 32;
+
 type Begin = () => void;
 
 export interface ConnectionLimits {
@@ -136,7 +142,8 @@ export class Connections {
       socket.destroy();
       return;
     }
-    const connection = new Connection(socket, account, this.#clock, this.#limits.httpPipelinedMax);
+    const { httpPipelinedMax, httpBytesMax } = this.#limits;
+    const connection = new Connection(socket, account, this.#clock, httpPipelinedMax, httpBytesMax * SPARE_SHARE);
     this.#open.set(socket, connection);
     socket.once("close", () => {
       this.#open.delete(socket);
@@ -164,6 +171,7 @@ export class Connection {
     readonly account: MemoryAccount,
     readonly clock: Clock,
     readonly waitingMax: number,
+    readonly spareBytes: number,
   ) {}
 
   /**
@@ -183,7 +191,7 @@ export class Connection {
    */
   received(bytes: number): boolean {
     this.account.moved(bytes);
-    return this.account.take(bytes, this.clock.monotonicMs());
+    return this.account.take(bytes, this.clock.monotonicMs(), this.spareBytes);
   }
 
   /** Says whether the node is waiting for the client to send more of the request. */

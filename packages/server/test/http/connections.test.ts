@@ -100,6 +100,19 @@ test("incomplete requests on every connection do not prevent health checks and w
   expect(half.filter((socket) => socket.destroyed).length).toBeGreaterThan(0);
 });
 
+test("writes that the node holds leave memory for a health check", async () => {
+  await open(64, 64 * KIB);
+  const waiting: (() => void)[] = (door.node.waiting = []);
+  const answered = vi.spyOn(Connection.prototype, "answered");
+  for (let sent = 1; sent <= 64; sent++) {
+    await say(`${HEAD}Content-Length: ${KIB}\r\n\r\n${"x".repeat(KIB)}`);
+    await expect.poll(() => waiting.length + answered.mock.calls.length, { ...SOON, interval: 1 }).toBe(sent);
+  }
+  const status = await statusOf("GET", "/health/live").catch(() => 0);
+  for (const answer of waiting) answer();
+  expect(status).toBe(200);
+});
+
 test("connections whose body stops in the middle are closed if another request needs their memory", async () => {
   await open(20, 300 * KIB);
   for (let i = 0; i < 5; i++) await say(`${HEAD}Content-Length: ${100 * KIB}\r\n\r\n${"x".repeat(60 * KIB)}`);
