@@ -7,13 +7,14 @@ import { compareAge, formatDot, live, versionsOf, type ConflictViews, type Sibli
 import type { WriteBack } from "@kvorum/core/checks";
 import { z } from "zod";
 import { eachOf } from "./at-once.js";
+import { afterChanges } from "./decision-writes.js";
 import { KEPT_SECONDS, remember, readHistory, storedRule, type Resolution, type Rule } from "./history.js";
 import { nameIn, type Name, type NodeKeys } from "./node-keys.js";
 import { NodeFailure } from "../node-failure.js";
 import { readNotes } from "./notes.js";
 import { decideByRule, resolve } from "./resolve.js";
 import { asItemWrite } from "./table-items.js";
-import { ChangedSince, undo, UnknownResolution } from "./undo.js";
+import { ChangedSince, undo, UNFINISHED, UnknownResolution } from "./undo.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
 import { postponedKeys } from "./inbox.js";
 
@@ -70,8 +71,10 @@ export async function applyRule(keys: NodeKeys, order: BulkOrder): Promise<BulkP
   const results = await eachOf<Wanted, BulkResult>(page.conflicts, (conflict) =>
     one(keys.renewed(), conflict, { ...order, batch, done }),
   );
-  if (!dryRun && done.length > 0)
-    await recordPage(keys.renewed(), { ...batch, bucket: bucket ?? null, by: by ?? null }, done);
+  if (!dryRun && done.length > 0) {
+    const state = `the rule has resolved ${done.length} of these keys, which may have to be undone one by one`;
+    await afterChanges(state, recordPage(keys.renewed(), { ...batch, bucket: bucket ?? null, by: by ?? null }, done));
+  }
   return { batch: dryRun ? null : batch.id, results, cursor: page.cursor };
 }
 
@@ -169,6 +172,17 @@ export async function undoRule(
 ): Promise<UndonePage> {
   const [done, next] = await Promise.all([readPage(keys, id, page), readPage(keys, id, page + 1)]);
   if (done.length === 0) throw new UnknownResolution();
+  return await afterChanges(UNFINISHED, undoPage(keys, id, done, next.length === 0 ? null : String(page + 1), by));
+}
+
+/** `cursor`: null for the last page, after which the history shows the rule as undone. */
+async function undoPage(
+  keys: NodeKeys,
+  id: string,
+  done: readonly Done[],
+  cursor: string | null,
+  by: string | undefined,
+): Promise<UndonePage> {
   const results = await eachOf(done, async ([bucket, key, resolution, sort]) => {
     try {
       await undo(keys.renewed(), nameIn({ bucket, key, sort }), resolution, by);
@@ -178,11 +192,10 @@ export async function undoRule(
       throw error;
     }
   });
-  const isLast = next.length === 0;
-  const entry = isLast ? (await readHistory(keys.renewed())).find((each) => each.id === id) : undefined;
+  const entry = cursor === null ? (await readHistory(keys.renewed())).find((each) => each.id === id) : undefined;
   if (entry !== undefined) await remember(keys.renewed(), { ...entry, undone: { at: keys.nowMs(), by: by ?? null } });
   const undone = results.filter(Boolean).length;
-  return { undone, changed: results.length - undone, cursor: isLast ? null : String(page + 1) };
+  return { undone, changed: results.length - undone, cursor };
 }
 
 async function readPage(keys: NodeKeys, id: string, page: number): Promise<readonly Done[]> {

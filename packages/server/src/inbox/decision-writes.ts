@@ -59,6 +59,17 @@ export function expiring(expires: number | null | undefined): Pick<KeyWrite, "tt
   return expires === null ? { ttlSeconds: 0 } : { expiresAtMs: expires };
 }
 
+/** Runs a step after the request may have changed a key. If it fails, the effect is "unknown", and `state` says what stands. */
+export async function afterChanges<T>(state: string, step: Promise<T>): Promise<T> {
+  try {
+    return await step;
+  } catch (error) {
+    if (!(error instanceof NodeFailure)) throw error;
+    const detail = error.message.startsWith(state) ? error.message : `${state}: ${error.message}`;
+    throw new NodeFailure({ ...error.problem, detail, effect: "unknown" });
+  }
+}
+
 /** Runs a step before the key itself is written. If it fails, the key is unchanged, so the effect is "none". */
 export async function unharmed<T>(step: Promise<T>): Promise<T> {
   try {

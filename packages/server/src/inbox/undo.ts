@@ -6,7 +6,16 @@
 import { NO_CHANGES, clockJson, compareAge, conflictStory, equalBytes, isRestoring, versionsOf } from "@kvorum/core";
 import type { KeyState, Sibling } from "@kvorum/core";
 import { valuesToRestore } from "../dynamodb/items/merging.js";
-import { decisionWrite, expiring, isWrittenBy, shownIn, undoWrite, unharmed, writeAmong } from "./decision-writes.js";
+import {
+  afterChanges,
+  decisionWrite,
+  expiring,
+  isWrittenBy,
+  shownIn,
+  undoWrite,
+  unharmed,
+  writeAmong,
+} from "./decision-writes.js";
 import { remember } from "./history.js";
 import { changeRecord, readRecord, stateBefore, type KeyRecord } from "./key-record.js";
 import type { KeyWrite, Name, NodeKeys } from "./node-keys.js";
@@ -21,6 +30,7 @@ export class UnknownResolution extends Error {
 }
 
 const RESOLVED_AGAIN = "it was resolved again since";
+export const UNFINISHED = "the undo is not finished, and goes on when it is sent again";
 
 /**
  * Restores the versions that a decision replaced, each with its own type and expiry, and returns the number of values.
@@ -68,7 +78,8 @@ export async function undo(keys: NodeKeys, name: Name, id: string, by: string | 
       changes: NO_CHANGES,
       isOfTable: keys.tableOf(name.bucket) !== undefined,
     };
-    await keys.renewed().write(name, { ...restoring, context: Buffer.from(undoneWith, "base64url") });
+    const writing = keys.renewed().write(name, { ...restoring, context: Buffer.from(undoneWith, "base64url") });
+    await (write === due[0] ? writing : afterChanges(UNFINISHED, writing));
   }
 
   const entry = { ...resolution, undone: resolution.undone ?? { at: keys.nowMs(), by: by ?? null } };
