@@ -6,8 +6,11 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
-import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { fail } from "@kvorum/core";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
+import { NodeKeys } from "../../src/inbox/node-keys.js";
+import { NodeFailure } from "../../src/node-failure.js";
 import { openDoor, type Harness } from "../http/harness.js";
 import { CliProcess } from "./run-cli.js";
 
@@ -29,6 +32,7 @@ afterAll(async () => {
 let bucket = "b0";
 let tests = 0;
 beforeEach(() => void (bucket = `b${++tests}`));
+afterEach(() => void vi.restoreAllMocks());
 
 async function put(
   key: string,
@@ -286,6 +290,31 @@ test("a version that is written while the person decides remains, and the comman
   stdin.end("A\nq\n");
   expect((await running.done).err).toContain("1 version arrived meanwhile and stays beside it");
   expect(await valueOf("busy")).toBe("siblings");
+});
+
+const unreached = (): Promise<never> =>
+  Promise.reject(new NodeFailure(fail("quorum-not-met", "too few replicas answered").failure));
+
+test("after an undo that fails half way, u goes on with it and leaves the decision before it alone", async () => {
+  for (const key of ["a", "b"]) for (const value of ["1", "2"]) await put(key, value, `writer${value}`);
+  const write = Reflect.get(NodeKeys.prototype, "write");
+  const restored: string[] = [];
+  vi.spyOn(NodeKeys.prototype, "write").mockImplementation(function (this: NodeKeys, name, what) {
+    return what.restores === true && restored.push(name.key) === 2 ? unreached() : write.call(this, name, what);
+  });
+  expect(await walk(["B", "B", "u", "u", "q"])).toContain("too few replicas answered");
+  const [last = ""] = restored;
+  expect([await valueOf(last), await valueOf(last === "a" ? "b" : "a")]).toEqual(["siblings", "2"]);
+});
+
+test("a key that can't be read does not keep the person from the others", async () => {
+  for (const key of ["a", "b"]) for (const value of ["1", "2"]) await put(key, value, `writer${value}`);
+  const read = Reflect.get(NodeKeys.prototype, "read");
+  let lost: string | undefined;
+  vi.spyOn(NodeKeys.prototype, "read").mockImplementation(function (this: NodeKeys, name) {
+    return name.bucket === bucket && name.key === (lost ??= name.key) ? unreached() : read.call(this, name);
+  });
+  expect(await walk(["B", ""])).toMatch(/is skipped: too few replicas answered[^]*1 key resolved/);
 });
 
 test("p postpones a key until tomorrow; without a terminal the command explains what to do", async () => {

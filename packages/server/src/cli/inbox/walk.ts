@@ -57,7 +57,7 @@ class Walk {
       if (answer !== "u") return;
       await this.#undo(undefined);
       const again = this.#first.pop();
-      step = again === undefined ? "quit" : await this.#visit(again);
+      if (again !== undefined) step = await this.#visit(again);
     }
   }
 
@@ -74,7 +74,7 @@ class Walk {
         continue;
       }
       const name = this.#first.pop() ?? listed.shift();
-      step = name === undefined ? await this.#end() : await this.#visit(name);
+      step = name === undefined ? await this.#end() : await this.#visitOrSkip(name);
     }
     this.cli.say(`${plural(this.#decided.length, "key")} resolved`);
   }
@@ -84,6 +84,17 @@ class Walk {
     if (this.#decided.length === 0) return "quit";
     const answer = await this.answers.ask("\nThat was the last one. Enter ends, u takes back the last decision > ");
     return answer === "u" ? await this.#undo(undefined) : "quit";
+  }
+
+  /** The list also has keys of which too few owners answer. The others can still be decided. */
+  async #visitOrSkip(name: Name): Promise<Step> {
+    try {
+      return await this.#visit(name);
+    } catch (error) {
+      if (!(error instanceof CliError) || error.problem.type !== "urn:kvorum:quorum-not-met") throw error;
+      this.cli.say(`${titleOf(name)} is skipped: ${problemLine(error.problem)}`);
+      return "next";
+    }
   }
 
   async #visit(name: Name): Promise<Step> {
@@ -177,7 +188,8 @@ class Walk {
       await this.inbox.undo(last.name, last.id);
     } catch (error) {
       if (!(error instanceof CliError) || error instanceof ConnectionError) throw error;
-      // This decision can't be undone, but earlier ones may be.
+      // After a refusal, earlier decisions may still be undone. After a failure, `u` must go on with this one.
+      if ((error.problem.status ?? 0) >= 500) this.#decided.push(last);
       this.cli.say(`${titleOf(last.name)}: ${problemLine(error.problem)}`);
       return current === undefined ? "next" : "again";
     }
