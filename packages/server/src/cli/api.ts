@@ -259,7 +259,7 @@ export class KvorumApi {
     });
   }
 
-  /** Begins or ends the named pause for a backup. False if the node has no pauses, or this one has ended by itself. */
+  /** Begins or ends the named pause for a backup. False if it has ended by itself. */
   async backupPause(method: "PUT" | "DELETE", name: string): Promise<boolean> {
     return expect(await this.http.send({ method, path: `/v1/backup/pauses/${name}` }), 204, 404).status === 204;
   }

@@ -39,7 +39,7 @@ export async function sourcesOf(
       sources.set(name, {
         name,
         away,
-        pause: () => pause(connect(member)),
+        pause: async () => (hasPauses(views.get(name)) ? await pause(connect(member)) : async () => true),
         snapshot: (have) => snapshotOf(connect(member), have),
       });
     }
@@ -74,16 +74,21 @@ async function viewOf(
   }
 }
 
+/** A member of version 0.1.0 has no pauses, and no transactions or streams either. The oldest release tells no version. */
+function hasPauses(own: ClusterView | undefined): boolean {
+  const version = own?.members.find(({ name }) => name === own.node)?.version;
+  return (version ?? "0.1.0") !== "0.1.0";
+}
+
 async function pause(api: KvorumApi): Promise<Resume> {
   const name = randomUUID();
-  const hasBegun = await api.backupPause("PUT", name).catch((error: unknown) => {
+  await api.backupPause("PUT", name).catch((error: unknown) => {
     api.http.close();
     throw error;
   });
-  // A member of version 0.1.0 has no pauses, and no transactions or streams either.
   return async () => {
     try {
-      return !hasBegun || (await api.backupPause("DELETE", name));
+      return await api.backupPause("DELETE", name);
     } finally {
       api.http.close();
     }
