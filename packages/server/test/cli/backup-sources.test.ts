@@ -45,3 +45,13 @@ it.each([
 ])("a member of version %s that has no route for pauses counts as paused: %s", async (version, expected) => {
   expect(await wasPaused({ version, hasPauses: false })).toBe(expected);
 });
+
+it.each([
+  ["is down", ["down"], ["down"], true],
+  ["has died just before", ["up"], ["down"], true],
+  ["runs without HTTP", ["up"], ["up"], false],
+  ["has started again", ["down"], ["up"], false],
+  ["has joined", [], ["up"], false],
+])("a member that is left out and %s", async (_, before, after, expected) => {
+  expect(await wasPaused({ version: "0.2.0", before, after })).toBe(expected);
+});

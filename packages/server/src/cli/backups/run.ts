@@ -123,7 +123,7 @@ async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOp
 }
 
 const NOT_PAUSED =
-  "not all members stayed paused during the snapshots, so transactions and streams of that moment may be restored in part; if the cluster has any, back up again";
+  "not all running members were paused during the snapshots, so transactions and streams of that moment may be restored in part; if the cluster has any, back up again";
 
 const verdicts = {
   partial: "the backup is partial, with enough owners of each partition",

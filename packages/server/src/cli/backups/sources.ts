@@ -39,7 +39,7 @@ export async function sourcesOf(
       sources.set(name, {
         name,
         away,
-        pause: async () => (hasPauses(views.get(name)) ? await pause(connect(member)) : async () => true),
+        pause: async () => (hasPauses(views.get(name)) ? await pause(connect(member), views) : async () => true),
         snapshot: (have) => snapshotOf(connect(member), have),
       });
     }
@@ -80,7 +80,8 @@ function hasPauses(own: ClusterView | undefined): boolean {
   return (version ?? "0.1.0") !== "0.1.0";
 }
 
-async function pause(api: KvorumApi): Promise<Resume> {
+/** `asked` has the members that are backed up. Any other one that runs has not been paused, and may have committed. */
+async function pause(api: KvorumApi, asked: ReadonlyMap<string, unknown>): Promise<Resume> {
   const name = randomUUID();
   await api.backupPause("PUT", name).catch((error: unknown) => {
     api.http.close();
@@ -88,7 +89,10 @@ async function pause(api: KvorumApi): Promise<Resume> {
   });
   return async () => {
     try {
-      return await api.backupPause("DELETE", name);
+      if (!(await api.backupPause("DELETE", name))) return false;
+      // Asked anew, because a member may have started or joined since the list was made.
+      const { members } = await api.cluster();
+      return members.every((member) => member.status === "down" || asked.has(member.name));
     } finally {
       api.http.close();
     }

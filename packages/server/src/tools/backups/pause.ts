@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { limits } from "@kvorum/core";
 
-/** Ends a pause, and tells whether it has lasted until then. */
+/** Ends a pause, and tells whether it has lasted until then, with no running member left out. */
 export type Resume = () => Promise<boolean>;
 
 export interface Pausable {

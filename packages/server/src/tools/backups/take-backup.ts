@@ -55,7 +55,7 @@ export interface TakenBackup {
   readonly faults: readonly string[];
   /** The size of the files that this backup has stored. */
   readonly newBytes: number;
-  /** Whether the members that were asked were paused during all snapshots. */
+  /** Whether all running members were paused during all snapshots. */
   readonly wasPaused: boolean;
 }
 
