@@ -109,7 +109,7 @@ export class Registry {
       return await this.#publish(next, isDefined ? next.table : undefined, isDropped ? next.dropped : undefined);
     };
     try {
-      return await this.#held(errand, attempt);
+      return await this.#held(errand, () => this.#unpaused(errand, attempt));
     } catch (error) {
       if (!mayBeDecided || !(error instanceof NodeFailure)) throw error;
       this.#finishSoon(name);
@@ -118,6 +118,15 @@ export class Registry {
       const detail = `the change of the table ${name} may be decided, and then takes effect as soon as it can: ${cause}`;
       throw new NodeFailure({ ...error.problem, detail, effect: "unknown" });
     }
+  }
+
+  /** A change between the snapshots of a backup could be restored in the facts and not in the register, which has the tags (I408). */
+  #unpaused(errand: Errand, attempt: () => Promise<Entry>): Promise<Entry> {
+    return new Promise((resolve, reject) => {
+      const giveUp = (failure: Failure): void => reject(new NodeFailure(failure));
+      const step = (ended: () => void): void => resolve(attempt().finally(ended));
+      this.#options.node.backupPauses.run(step, { untilMs: errand.deadlineAtMs, giveUp });
+    });
   }
 
   /** Otherwise a change that has failed would take effect with the next one of its name, perhaps months later. */

@@ -92,7 +92,11 @@ export class FakeNode implements NodeApi {
   readonly operations: { readonly idempotencyKey: string; readonly attempt: number | undefined }[] = [];
   readonly lists: (List | ConflictList)[] = [];
   readonly explained: string[] = [];
-  readonly backupPauses: NodeApi["backupPauses"] = { begin: (_name, done) => done(), end: () => true };
+  readonly backupPauses: NodeApi["backupPauses"] = {
+    begin: (_name, done) => done(),
+    end: () => true,
+    run: (step) => step(() => {}),
+  };
   /** Two members: this one, and n2, which reports the same. */
   readonly valueHistory: ValueHistory = { read: (_id, _timeoutMs, reply) => reply({ ok: true, value: [] }) };
   readonly doorReports: Reports = {

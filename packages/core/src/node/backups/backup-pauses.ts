@@ -1,20 +1,15 @@
 /**
  * Members take their snapshots at slightly different moments. Meanwhile each holds back the steps that tie several registers
- * together, so that the snapshots fit: commits, the finishing of records, and new pages of streams (I487, decision 14).
+ * together, so that the snapshots fit: commits, the finishing of records, new pages of streams, and changes of tables (I487, decision 14).
  */
+import { fail } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
-import type { BackupPauseApi } from "../api/backup-pause.js";
+import type { BackupPauseApi, Patience, Step } from "../api/backup-pause.js";
 
-/** Calls `ended` when its write has been answered. */
-type Step = (ended: () => void) => void;
-
-/** For a step of a request, which cannot wait for longer than its client does. */
-export interface Patience {
-  readonly untilMs: number;
-  /** Called in place of the step. */
-  readonly giveUp: () => void;
-}
+const PAUSED = fail("overloaded", "a backup held the request back until its time was over; try again", "none", {
+  retryAfterMs: limits.writeRetryMs,
+}).failure;
 
 export class BackupPauses implements BackupPauseApi {
   /** Cancels each pause's own end, by its name. Backups may overlap. */
@@ -45,14 +40,13 @@ export class BackupPauses implements BackupPauseApi {
     return true;
   }
 
-  /** Runs the step now, or when no backup pauses this node. */
   run(step: Step, patience?: Patience): void {
     if (this.#pauses.size === 0) return this.#start(step);
     const cancel =
       patience &&
       this.clock.after(Math.max(0, patience.untilMs - this.clock.monotonicMs()), () => {
         this.#held.delete(goOn);
-        patience.giveUp();
+        patience.giveUp(PAUSED);
       });
     const goOn = (): void => {
       this.#held.delete(goOn);

@@ -4,7 +4,6 @@
  */
 import { compareBytes } from "../../base/bytes.js";
 import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
-import { limits } from "../../base/limits.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import type { RegisterFunction } from "../../consensus/operation.js";
 import type { Verdict } from "../../consensus/transactions/intent.js";
@@ -55,10 +54,6 @@ const FORGOTTEN = fail(
   "outcome-unknown",
   "the transaction's record has expired; read its keys to see whether it took effect",
 ).failure;
-
-const PAUSED = fail("overloaded", "a backup held commits back until the request's time was over; try again", "none", {
-  retryAfterMs: limits.writeRetryMs,
-}).failure;
 
 export class TwoPhaseCommit<Argument> {
   /** Whether a commit may be on its way, from this node or another. Until then a failure has had no effect. */
@@ -160,7 +155,8 @@ export class TwoPhaseCommit<Argument> {
 
   /** A commit between the snapshots of a backup could have intents that the earlier ones lack (I487). */
   #commit(pending: TransactionRecord, decision: Decision): void {
-    const patience = { untilMs: this.deadlineAtMs - LEFT_MIN_MS, giveUp: () => this.#giveUp(pending, PAUSED) };
+    const giveUp = (failure: Failure): void => this.#giveUp(pending, failure);
+    const patience = { untilMs: this.deadlineAtMs - LEFT_MIN_MS, giveUp };
     this.intents.records.backupPauses.run((ended) => this.#decide(pending, decision, ended), patience);
   }
 

@@ -66,7 +66,8 @@ export const nodeOperations: readonly OperationDescription[] = [
     path: "/v1/backup/pauses/{name}",
     operationId: "pauseForBackup",
     tags: ["node"],
-    summary: "Holds back this node's commits and streams for up to 3 s, while all members take their snapshots",
+    summary:
+      "Holds back this node's commits, streams and changes of tables for up to 3 s, while all members take their snapshots",
     parameters: [pauseName],
     responses: { "204": { description: "The pause has begun" }, ...problems("bad-parameter", "stopping") },
   },
