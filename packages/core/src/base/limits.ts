@@ -462,6 +462,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** Memory of all connections of the HTTP door: half-read requests, and answers that wait to be read. One address may hold its share while others need room. */
     httpBytesMax: 160 * 1024 * 1024,
     httpShareBytesMax: 80 * 1024 * 1024,
+    /** Memory of the batches, transactions and reads of streams over HTTP whose answers are being collected. Further large ones wait their turn. */
+    httpReadsBytesMax: 64 * 1024 * 1024,
     /** Requests that a connection may send ahead of the one that it has no answer to yet. */
     httpPipelinedMax: 1_024,
     /** A request's head must have come within this time, and the whole request within the second. */

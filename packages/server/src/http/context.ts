@@ -3,6 +3,7 @@ import type { Clock, Faults, Log, limits } from "@kvorum/core";
 import type { NodeMetrics } from "../observability/metrics/node-metrics.js";
 import type { Connections } from "./connections.js";
 import type { Origins } from "./origins.js";
+import type { ReadRoom } from "./read-room.js";
 import type { RequestGroups } from "./request-groups.js";
 
 /** The limits of the core's base/limits.ts. A node may have other values. */
@@ -13,6 +14,7 @@ export interface HttpContext {
   readonly metrics: NodeMetrics;
   readonly limits: HttpLimits;
   readonly connections: Connections;
+  readonly reads: ReadRoom;
   readonly groups: RequestGroups;
   readonly origins: Origins;
   readonly log: Log;

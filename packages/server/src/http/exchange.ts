@@ -7,6 +7,7 @@ import type { Connection } from "./connections.js";
 import type { HttpContext } from "./context.js";
 import { answerAndLinger } from "./linger.js";
 import type { CorsRules } from "./origins.js";
+import { Reading, type ReadPlan } from "./read-room.js";
 import { Refusal, type HttpProblem } from "./refusal.js";
 
 export interface Arrival {
@@ -71,6 +72,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
   /** The bytes that this request uses of the connection's memory budget, for its body and for a large answer. */
   #heldBytes = 0;
   #awaitsContinue: boolean;
+  #reading: Reading | undefined;
 
   constructor(
     readonly door: Door,
@@ -163,6 +165,12 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
     this.#heldBytes += bytes;
   }
 
+  /** Counts the values that the request reads as used memory, until it is answered. A request calls this once at most. */
+  reading(plan: ReadPlan): Reading {
+    this.#reading = new Reading(this.door.reads, plan, () => this.#open && !this.request.socket.destroyed);
+    return this.#reading;
+  }
+
   /** Tells the client to send its body, if it asked first (`Expect: 100-continue`). */
   proceed(): void {
     if (!this.#awaitsContinue) return;
@@ -235,6 +243,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
     this.#open = false;
     const { connections, metrics, clock } = this.door;
     connections.requests--;
+    this.#reading?.end();
     if (this.#asked && this.#isGrouped) this.door.groups.running--;
 
     this.connection.answered(this.response, this.#heldBytes);

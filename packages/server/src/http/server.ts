@@ -12,6 +12,7 @@ import { answerBrokenRequest } from "./broken-request.js";
 import { Connections } from "./connections.js";
 import type { HttpContext, HttpLimits } from "./context.js";
 import { Origins, type OriginOptions } from "./origins.js";
+import { ReadRoom } from "./read-room.js";
 import type { Answer, HttpProblem } from "./refusal.js";
 import { RequestGroups } from "./request-groups.js";
 
@@ -55,7 +56,8 @@ export class HttpServer {
     const connections = new Connections(limits, clock);
     const origins = new Origins(options.origins ?? { hosts: [], corsOrigins: [] });
     const groups = new RequestGroups();
-    this.context = { clock, metrics, limits, connections, groups, origins, log, faults, logsRequests };
+    const reads = new ReadRoom(limits.httpReadsBytesMax, clock);
+    this.context = { clock, metrics, limits, connections, reads, groups, origins, log, faults, logsRequests };
     this.#secure = options.secure;
     addDoorMetrics(metrics.registry, "http", connections, limits.httpBytesMax);
   }

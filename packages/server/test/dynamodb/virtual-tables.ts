@@ -11,6 +11,7 @@ import { ITEM_RULES } from "../../src/dynamodb/items/merging.js";
 import { tableFunctions } from "../../src/dynamodb/items/write-function.js";
 import { recorderOf } from "../../src/dynamodb/streams/records.js";
 import type { Table } from "../../src/dynamodb/table.js";
+import { Reading, ReadRoom } from "../../src/http/read-room.js";
 import { NodeFailure } from "../../src/node-failure.js";
 import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
 
@@ -31,6 +32,8 @@ export class VirtualTables {
   /** All nodes learn of a table before its creation is answered, so here they share n1's catalogue, until {@link catalogueAt}. */
   readonly catalogue = new Catalogue();
   readonly clock: Clock;
+  /** Shared by all nodes. */
+  reads: ReadRoom;
   readonly #catalogues = new Map<string, Catalogue>();
   #revision = 0;
 
@@ -57,6 +60,7 @@ export class VirtualTables {
       wallMs: () => 1_700_000_000_000 + timeline.nowMs,
       after: (delayMs, run) => timeline.after(delayMs, run),
     };
+    this.reads = new ReadRoom(limits.httpReadsBytesMax, this.clock);
   }
 
   /** Gives a member's streams and indexes a catalogue of its own, until it is restarted. */
@@ -94,17 +98,22 @@ export class VirtualTables {
   /** The answer comes only while time passes. */
   async begin(operation: string, request: object, sent: Sent = {}): Promise<Answer> {
     const body = Buffer.from(JSON.stringify(request));
+    let reading: Reading | undefined;
+    const context = this.#contextOf(operation, body, sent);
+    context.reading = (plan) => (reading = new Reading(this.reads, plan));
     try {
       const answer = await perform(
         (operations[operation] ?? streamOperations[operation]) as Operation,
         JSON.parse(String(body)),
-        this.#contextOf(operation, body, sent),
+        context,
       );
       return JSON.parse(answer instanceof Uint8Array ? String(answer) : JSON.stringify(answer)) as Answer;
     } catch (error) {
       if (error instanceof NodeFailure) return { error: error.problem.code, effect: error.problem.effect };
       if (error instanceof DynamoError) return { error: error.type, message: error.message, ...error.members };
       throw error;
+    } finally {
+      reading?.end();
     }
   }
 

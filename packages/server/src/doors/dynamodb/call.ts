@@ -68,6 +68,7 @@ export function contextOf(
   return {
     node, primitives, clock, log, catalogue, registry, sizes, account, region, caller, accessKeyId, operation, body,
     deadlineAtMs, obstacle, options, allowed, table,
+    reading: (plan) => exchange.reading(plan),
     hotKeys: metrics.hotKeys,
     host: headers.host ?? "",
     invocationId: headers["amz-sdk-invocation-id"] as string | undefined,

@@ -2,6 +2,7 @@
 import type { AccessControl, Caller, Clock, Failure, Log, Node, Primitives, RequestOptions, Right } from "@kvorum/core";
 import type { Home } from "../../dynamodb/arn.js";
 import type { Table } from "../../dynamodb/table.js";
+import type { Reading, ReadPlan } from "../../http/read-room.js";
 import type { HotKeys } from "../../observability/traffic/hot-keys.js";
 import type { Catalogue } from "../../tables/catalogue.js";
 import type { TableSizes } from "../../tables/sizes.js";
@@ -60,6 +61,8 @@ export interface Context extends Home, Omit<Served, "access"> {
   readonly obstacle?: () => Failure | undefined;
   /** For one call of the node, with the node's timeout or the time that is left. A read ends when its client is gone. */
   options(kind?: "read" | "write"): RequestOptions;
+  /** The memory for a request that reads many items. It calls this once at most. */
+  reading(plan: ReadPlan): Reading;
   /** The name in a `TableName`, which may be an ARN. @throws DynamoError if the caller lacks a right on that table */
   allowed(nameOrArn: string, needs: Right | readonly Right[]): string;
   /** The table, from memory. @throws DynamoError as {@link allowed}, and if there is no such table */

@@ -7,7 +7,7 @@ import { readUnits, unitsOf, type Usage } from "../../../dynamodb/items/capacity
 import { decodeItem, textOf } from "../../../dynamodb/items/stored.js";
 import { errorIn, WRITE_ITEM, writtenIn } from "../../../dynamodb/items/write-function.js";
 import { needsConsistency, type PlannedWrite } from "../../../dynamodb/items/write.js";
-import { TRANSACTION_BYTES_MAX } from "../../../dynamodb/limits.js";
+import { ITEM_BYTES_MAX, TRANSACTION_BYTES_MAX } from "../../../dynamodb/limits.js";
 import type { Table } from "../../../dynamodb/table.js";
 import { itemSize, valueSize } from "../../../dynamodb/values/size.js";
 import type { Item } from "../../../dynamodb/values/value.js";
@@ -16,6 +16,7 @@ import type { Context } from "../operation.js";
 import { held } from "./holding.js";
 import { areDistinct, itemId } from "./ids.js";
 import { earlierAttemptsMs, invocationOf } from "./invocations.js";
+import { noRoom, sourceOf } from "./several.js";
 
 export interface Reason {
   readonly Code: string;
@@ -156,12 +157,24 @@ export async function fetchTogether(
   reads: readonly { readonly table: Table; readonly key: Item }[],
 ): Promise<readonly (Uint8Array | undefined)[]> {
   const ids = idsOf(context, reads);
-  const items = await held<readonly (Uint8Array | undefined)[]>(context, (reply) =>
-    context.node.functions.readTogether(ids, STORED_BYTES_MAX, context.options("read"), reply),
-  ).catch((error: unknown) => {
-    if (error instanceof NodeFailure && error.problem.code === "too-large") throw invalid(ANSWER_TOO_LARGE);
-    return rethrow(error, reads.length, false);
+  const reading = context.reading({
+    source: `${ids.length} of ${sourceOf(reads.map(({ table }) => table))}`,
+    count: 1,
+    eachBytesMax: Math.min(ids.length * ITEM_BYTES_MAX, STORED_BYTES_MAX),
+    answerBytesMax: Infinity,
+    deadlineAtMs: context.deadlineAtMs,
   });
+  const fetch = (): Promise<readonly (Uint8Array | undefined)[]> =>
+    held(context, (reply) =>
+      context.node.functions.readTogether(ids, STORED_BYTES_MAX, context.options("read"), reply),
+    );
+  const items = await reading
+    .once(fetch, (all) => all.reduce((sum, item) => sum + (item?.length ?? 0), 0))
+    .catch((error: unknown) => {
+      if (error instanceof NodeFailure && error.problem.code === "too-large") throw invalid(ANSWER_TOO_LARGE);
+      return rethrow(error, reads.length, false);
+    });
+  if (items === undefined) throw noRoom();
   if (oversizeOf(items.filter((item) => item !== undefined)) !== undefined) throw invalid(ANSWER_TOO_LARGE);
   return items;
 }

@@ -4,7 +4,7 @@ import { project } from "../../../dynamodb/expressions/project.js";
 import { checkCombination, readExpressions } from "../../../dynamodb/expressions/read.js";
 import { consumedByTable, isMetered, readUnits, unitsOf, type Usage } from "../../../dynamodb/items/capacity.js";
 import { checkKey, checkKeysAreScalars, keyOf } from "../../../dynamodb/items/keys.js";
-import { decodeItem } from "../../../dynamodb/items/stored.js";
+import { decodeItem, encodeItem } from "../../../dynamodb/items/stored.js";
 import { checkItemSize, planWrite, type PlannedWrite, type WriteRequest } from "../../../dynamodb/items/write.js";
 import { BATCH_BYTES_MAX, BATCH_KEYS_MAX, BATCH_WRITES_MAX } from "../../../dynamodb/limits.js";
 import * as members from "../../../dynamodb/members.js";
@@ -12,12 +12,12 @@ import { boolean, list, map, type Read, readRequest, required, structure } from 
 import type { Table } from "../../../dynamodb/table.js";
 import { readItem } from "../../../dynamodb/values/read.js";
 import { itemSize } from "../../../dynamodb/values/size.js";
-import type { Item } from "../../../dynamodb/values/value.js";
 import { NodeFailure } from "../../../node-failure.js";
 import { collectionMetricsByTable } from "../items/answers.js";
 import { checkDistinct } from "../items/ids.js";
 import { earlierAttemptsMs } from "../items/invocations.js";
-import { fetchItem, writeItem } from "../items/single.js";
+import { fetchInTurn, readingOf } from "../items/several.js";
+import { writeItem } from "../items/single.js";
 import type { Context, Operation } from "../operation.js";
 
 const BY_TABLE = { min: 1, isTerse: true, keys: members.tableName };
@@ -61,30 +61,63 @@ export const batchGetItem: Operation = async (json, context) => {
   });
   checkDistinct(context, reads);
 
-  const outcomes = await someOf(reads.map(({ table, key }) => fetchItem(context, table, key)));
-  const found = new Map(asked.map(({ name }): [string, Item[]] => [name, []]));
+  const tables = reads.map(({ table }) => table);
+  const reading = readingOf(context, tables, BATCH_BYTES_MAX);
+  const outcomes = await someOf(
+    reads.map((read) => fetchInTurn(context, reading, read, (stored) => shownOf(stored, read.ofTable.projection))),
+  );
+  const found = new Map(asked.map(({ name }): [string, Uint8Array[]] => [name, []]));
   const unprocessed = new Map<string, Read<typeof KEYS>>();
   const usages: [string, Usage][] = [];
   let bytes = 0;
   for (const [at, { ofTable, key }] of reads.entries()) {
-    const { name, request, projection } = ofTable;
+    const { name, request } = ofTable;
     const outcome = outcomes[at];
-    const item = outcome?.status === "fulfilled" && outcome.value ? decodeItem(outcome.value) : undefined;
-    const shown = item && projection ? project(projection, item) : item;
-    bytes += itemSize(shown ?? {});
-    if (outcome?.status !== "fulfilled" || bytes > BATCH_BYTES_MAX) {
+    const shown = outcome?.status === "fulfilled" ? outcome.value : undefined;
+    bytes += shown?.size ?? 0;
+    if (shown === undefined || bytes > BATCH_BYTES_MAX) {
       unprocessed.set(name, { ...request, Keys: [...(unprocessed.get(name)?.Keys ?? []), key] });
       continue;
     }
-    if (shown !== undefined) found.get(name)?.push(shown);
-    usages.push([name, unitsOf(readUnits(itemSize(item ?? {}), request.ConsistentRead === true))]);
+    if (shown.json !== undefined) found.get(name)?.push(shown.json);
+    usages.push([name, unitsOf(readUnits(shown.wholeSize, request.ConsistentRead === true))]);
   }
-  return {
-    Responses: Object.fromEntries(found),
+  return answerOf(found, {
     UnprocessedKeys: Object.fromEntries(unprocessed),
     ConsumedCapacity: consumedByTable(ReturnConsumedCapacity, usages),
-  };
+  });
 };
+
+/** An item's part of an answer. The sizes are by Amazon's rules, after the projection and before it. */
+interface Shown {
+  readonly json: Uint8Array | undefined;
+  readonly bytes: number;
+  readonly size: number;
+  readonly wholeSize: number;
+}
+
+function shownOf(stored: Uint8Array | undefined, projection: Parameters<typeof project>[0] | undefined): Shown {
+  if (stored === undefined) return { json: undefined, bytes: 0, size: 0, wholeSize: 0 };
+  const item = decodeItem(stored);
+  const wholeSize = itemSize(item);
+  if (projection === undefined) return { json: stored, bytes: stored.length, size: wholeSize, wholeSize };
+  const projected = project(projection, item);
+  const json = encodeItem(projected);
+  return { json, bytes: json.length, size: itemSize(projected), wholeSize };
+}
+
+const COMMA = Buffer.from(",");
+
+/** Joins the items' JSON as it is. As objects and then as one string, they would take three times the memory. */
+function answerOf(found: ReadonlyMap<string, readonly Uint8Array[]>, others: object): Uint8Array {
+  const parts: Uint8Array[] = [];
+  for (const [name, items] of found) {
+    parts.push(Buffer.from(`${parts.length === 0 ? '{"Responses":{' : "],"}${JSON.stringify(name)}:[`));
+    for (const [at, item] of items.entries()) parts.push(...(at === 0 ? [item] : [COMMA, item]));
+  }
+  parts.push(Buffer.from(`]},${JSON.stringify(others).slice(1)}`));
+  return Buffer.concat(parts);
+}
 
 export const batchWriteItem: Operation = async (json, context) => {
   const { RequestItems, ReturnConsumedCapacity: metering, ReturnItemCollectionMetrics } = readRequest(WRITE, json);

@@ -16,10 +16,12 @@ import { boolean, integer, list, readRequest, required, structure, text } from "
 import type { Structure } from "../../../dynamodb/shapes.js";
 import type { Table } from "../../../dynamodb/table.js";
 import type { AttributeValue, Item } from "../../../dynamodb/values/value.js";
+import type { Reading } from "../../../http/read-room.js";
 import { NodeFailure } from "../../../node-failure.js";
 import { rightsToWrite, sizeOf } from "../items/answers.js";
 import { checkDistinct } from "../items/ids.js";
-import { fetchItem, writeItem } from "../items/single.js";
+import { fetchInTurn, readingOf } from "../items/several.js";
+import { writeItem } from "../items/single.js";
 import { cancelled, fetchTogether, planEach, type Reason, writeTogether } from "../items/together.js";
 import type { Context, Operation } from "../operation.js";
 import { readRows } from "../partiql/select.js";
@@ -120,7 +122,7 @@ export const executeStatement: Operation = async (json, context) => {
 interface Step {
   readonly table: Table;
   readonly key: Item;
-  run(): Promise<Written>;
+  run(reading: Reading): Promise<Written>;
 }
 
 function writeStep(context: Context, planned: PlannedWrite): Step {
@@ -129,8 +131,9 @@ function writeStep(context: Context, planned: PlannedWrite): Step {
 
 function readStep(context: Context, table: Table, key: Item, select: Select, given: Given): Step {
   checkKey(table.key, key);
-  const run = async (): Promise<Written> => {
-    const stored = await fetchItem(context, table, key);
+  const run = async (reading: Reading): Promise<Written> => {
+    const keep = (stored: Uint8Array | undefined) => ({ stored, bytes: stored?.length ?? 0, size: 0 });
+    const stored = (await fetchInTurn(context, reading, { table, key }, keep))?.stored;
     const usage = unitsOf(readUnits(sizeOf(stored), given.ConsistentRead === true));
     return { attributes: stored && rowOf(select, decodeItem(stored)), usage };
   };
@@ -174,12 +177,16 @@ export const batchExecuteStatement: Operation = async (json, context) => {
     }
   });
   if (kinds.size > 1) throw invalid("Read and write requests together in the same batch is not supported.");
-  checkDistinct(
+  const checked = steps.filter((step) => "run" in step);
+  checkDistinct(context, checked);
+  // The items of so few statements cannot fill an answer.
+  const reading = readingOf(
     context,
-    steps.filter((step) => "run" in step),
+    checked.map(({ table }) => table),
+    Infinity,
   );
   const outcomes = await Promise.all(
-    steps.map(async (step) => ("refusal" in step ? step : { ...step, done: await step.run().catch(ownError) })),
+    steps.map(async (step) => ("refusal" in step ? step : { ...step, done: await step.run(reading).catch(ownError) })),
   );
   const usages: [string, Usage | undefined][] = [];
   const Responses = outcomes.map((outcome) => {

@@ -10,6 +10,7 @@ import type { Stream, Table } from "../../../dynamodb/table.js";
 import { describeKey } from "../../../dynamodb/tables/describe.js";
 import { NodeFailure } from "../../../node-failure.js";
 import { held } from "../items/holding.js";
+import { noRoom } from "../items/several.js";
 import type { Context, Operation } from "../operation.js";
 import { found } from "./tables.js";
 
@@ -132,15 +133,29 @@ export const getRecords: Operation = async (json, context) => {
   const nowMs = context.clock.wallMs();
   const { arn, position, fromMs } = readIterator(ShardIterator, nowMs);
   const stream = find(context, arn);
-  const { records, next } = await read(context, stream, position, Limit);
-  const shown = records
-    .filter(({ atMs }) => atMs >= fromMs)
-    .map((record) => shownRecord(stream.table, context.region, record));
+  const { deadlineAtMs } = context;
+  const plan = {
+    source: stream.arn,
+    count: 1,
+    eachBytesMax: RECORDS_BYTES_MAX,
+    answerBytesMax: Infinity,
+    deadlineAtMs,
+  };
+  const fetch = async (): Promise<StreamRead & { readonly shown: string }> => {
+    const { records, next } = await read(context, stream, position, Limit);
+    const shown = records
+      .filter(({ atMs }) => atMs >= fromMs)
+      .map((record) => shownRecord(stream.table, context.region, record));
+    return { records, next, shown: shown.join(",") };
+  };
+  const page = await context.reading(plan).once(fetch, ({ shown }) => shown.length);
+  if (page === undefined) throw noRoom();
+  const { records, next, shown } = page;
   const isOver = isClosed(stream, nowMs) && (records.length === 0 || next.page >= (await endOf(context, stream)).page);
   const more = isOver
     ? ""
     : `,"NextShardIterator":${JSON.stringify(iteratorText({ arn, position: next, fromMs }, nowMs))}`;
-  return Buffer.from(`{"Records":[${shown.join(",")}]${more}}`);
+  return Buffer.from(`{"Records":[${shown}]${more}}`);
 };
 
 async function placeOf(context: Context, stream: Found, number: string, isAfter: boolean): Promise<StreamPosition> {

@@ -12,7 +12,8 @@ import { endsRange } from "../../../dynamodb/partiql/reads.js";
 import type { Select } from "../../../dynamodb/partiql/statement.js";
 import { readItem } from "../../../dynamodb/values/read.js";
 import type { Item } from "../../../dynamodb/values/value.js";
-import { fetchItem } from "../items/single.js";
+import type { Reading } from "../../../http/read-room.js";
+import { fetchInTurn, readingOf } from "../items/several.js";
 import type { Context } from "../operation.js";
 import { type PageRead, readPage } from "../pages/read-page.js";
 
@@ -56,12 +57,15 @@ export async function readRows(context: Context, select: Select, paging: Paging)
   const enoughAtMs = (clock.monotonicMs() + deadlineAtMs) / 2;
   // A whole key has one item at most, so as many of them as the page has room for can be read at once.
   const atOnce = ranges.every((range) => keyIn({ ...selection, range }) !== undefined) ? KEYS_AT_ONCE : 1;
+  const tables = ranges.slice(at, at + room).map(() => table);
+  const reading = readingOf(context, tables, PAGE_BYTES_MAX);
   while (at < ranges.length) {
     const wave = ranges.slice(at, at + Math.min(room, atOnce));
     const rest = { ...selection, startKey: after, limit: room, bytesMax: PAGE_BYTES_MAX - bytes };
-    const reads = wave.map((range) => readRange(context, { ...rest, range }));
-    for (const { page, lastKey } of await Promise.all(reads)) {
-      if (bytes >= PAGE_BYTES_MAX) break;
+    const reads = wave.map((range) => readRange(context, reading, { ...rest, range }));
+    for (const read of await Promise.all(reads)) {
+      if (read === undefined || bytes >= PAGE_BYTES_MAX) break;
+      const { page, lastKey } = read;
       pages.push(page);
       room -= page.scannedCount;
       bytes += page.size;
@@ -89,8 +93,8 @@ function keyIn({ table, index, range }: Selection): Item | undefined {
   return Object.fromEntries(attributes.map(({ name }, at) => [name, values[at]])) as Item;
 }
 
-/** Unlike a Query, it leaves no empty page behind the last key that a range of the table can hold. */
-async function readRange(context: Context, selection: Selection): Promise<PageRead> {
+/** Unlike a Query, it leaves no empty page behind the last key that a range of the table can hold. Undefined if earlier keys have filled the page. */
+async function readRange(context: Context, reading: Reading, selection: Selection): Promise<PageRead | undefined> {
   const { table, index, range, isReverse } = selection;
   const key = keyIn(selection);
   if (key === undefined) {
@@ -98,10 +102,11 @@ async function readRange(context: Context, selection: Selection): Promise<PageRe
     const isOver = lastKey && range && index === undefined && endsRange(lastKey, range, isReverse !== true);
     return { page, lastKey: isOver === true ? undefined : lastKey };
   }
-  const stored = await fetchItem(context, table, key);
-  const page = new Page(selection);
-  if (stored !== undefined) page.add(stored);
-  return { page, lastKey: undefined };
+  return fetchInTurn(context, reading, { table, key }, (stored) => {
+    const page = new Page(selection);
+    if (stored !== undefined) page.add(stored);
+    return { page, lastKey: undefined, bytes: stored?.length ?? 0, size: page.size };
+  });
 }
 
 /** A client can forge a token, so it gets the checks of an `ExclusiveStartKey`. */

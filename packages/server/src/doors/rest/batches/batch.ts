@@ -1,7 +1,8 @@
 /** Carries out the operations of one batch. A problem of an operation is its result, and concerns no other. */
 import { entityTag, operationProblem, refusalOf, refusalText } from "@kvorum/core";
-import type { Got, Outcome, PutDone } from "@kvorum/core";
+import type { Failure, Got, Outcome, PutDone } from "@kvorum/core";
 import type { z } from "zod";
+import { NO_ROOM_TO_READ, type Reading } from "../../../http/read-room.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument } from "../json-body.js";
 import { matchOf } from "../keys/conditions.js";
@@ -10,7 +11,7 @@ import { reading, writing, type Question, type Write, type Written } from "../ke
 import { valueIn } from "../keys/operation-body.js";
 import { contextOf, type WriteHeaders } from "../keys/write-headers.js";
 import { checkedNames, checkSloppy, type QuorumParameters } from "../parameters.js";
-import { problemDocument, ProblemError, type Problem } from "../problem.js";
+import { problemDocument, ProblemError } from "../problem.js";
 import type { Query } from "../target.js";
 import { batchOperation } from "./schemas.js";
 
@@ -18,7 +19,9 @@ export const BATCH_PATH = "/v1/batch";
 
 type Fields = z.infer<typeof batchOperation>;
 
-const NOT_BEGUN: Problem = {
+const SOURCE_LENGTH_MAX = 256;
+
+const NOT_BEGUN: Failure = {
   code: "overloaded",
   detail: "the batch's time was over before this operation began; send it again, or give a longer timeout",
   effect: "none",
@@ -28,6 +31,7 @@ export class Batch {
   readonly #deadlineAtMs: number;
   /** By id: the last operation on each key, for which the next one waits. */
   readonly #last = new Map<string, Promise<object>>();
+  readonly #reads: Reading;
   #readBytes = 0;
   #wasRefused = false;
 
@@ -36,8 +40,20 @@ export class Batch {
     readonly query: Query,
     readonly quorum: QuorumParameters,
     readonly headers: WriteHeaders,
+    operations: readonly unknown[],
   ) {
     this.#deadlineAtMs = exchange.door.clock.monotonicMs() + quorum.timeoutMs;
+    const { valueBytesMax, batchBytesMax } = exchange.door.limits;
+    const gets = (operations as readonly (Partial<Fields> | null)[]).filter((each) => each?.op === "get");
+    // The operations are not checked yet, so a bucket's name may be anything.
+    const buckets = new Set(gets.map((each) => (typeof each?.bucket === "string" ? each.bucket : "")));
+    this.#reads = exchange.reading({
+      source: [...buckets].join().slice(0, SOURCE_LENGTH_MAX),
+      count: gets.length,
+      eachBytesMax: valueBytesMax,
+      answerBytesMax: batchBytesMax,
+      deadlineAtMs: this.#deadlineAtMs,
+    });
   }
 
   /** Call it in the order of the operations. */
@@ -79,17 +95,27 @@ export class Batch {
     const [other] = Object.keys(others);
     if (other !== undefined) throw new ProblemError("bad-parameter", `a get takes no ${other}`);
     const { primitives, limits } = this.exchange.door;
+    const full = (): object => {
+      const detail = `the answer has ${limits.batchBytesMax} bytes of values already; read this key in another request`;
+      return problemDocument({ code: "too-large", detail, effect: "none" }, "POST");
+    };
     const resultOf = (got: Got): object => {
-      const isFull = this.#readBytes >= limits.batchBytesMax;
-      if (isFull && got.body.length > 0) {
-        const detail = `the answer has ${limits.batchBytesMax} bytes of values already; read this key in another request`;
-        return problemDocument({ code: "too-large", detail, effect: "none" }, "POST");
-      }
-      this.#readBytes += got.body.length;
+      const { length } = got.body;
+      const isLeftOut = this.#readBytes >= limits.batchBytesMax && length > 0;
+      if (!this.#reads.got(length, isLeftOut ? 0 : length)) return problemDocument(NO_ROOM_TO_READ, "POST");
+      if (isLeftOut) return full();
+      this.#readBytes += length;
       const item = itemDocument(primitives, got);
       return { status: [404, 200][item.siblings.length] ?? 300, ...item };
     };
-    return () => this.#ask((quorum) => reading(this.exchange, id, quorum), resultOf);
+    return async () => {
+      const turn = await this.#reads.turn();
+      if (turn !== "go") return turn === "full" ? full() : problemDocument(NO_ROOM_TO_READ, "POST");
+      const outcome = await this.#ask((quorum) => reading(this.exchange, id, quorum));
+      if (outcome.ok) return resultOf(outcome.value);
+      this.#reads.failed();
+      return problemDocument(outcome.failure, "POST");
+    };
   }
 
   #writing(id: Uint8Array, fields: Fields, index: number): () => Promise<object> {
@@ -110,14 +136,16 @@ export class Batch {
     const versions = ifMatch === undefined ? undefined : matchOf("ifMatch", ifMatch);
     const conditions: Write["conditions"] = { ifAbsent, ifMatch: versions, ifNoneMatch: undefined };
     const what: Written = { value, contentType: contentType ?? "", ttlSeconds, expiresAtMs };
-    return () => this.#ask((quorum) => writing(this.exchange, { id, headers, conditions, quorum }, what), written);
+    return async () => {
+      const outcome = await this.#ask((quorum) => writing(this.exchange, { id, headers, conditions, quorum }, what));
+      return outcome.ok ? written(outcome.value) : problemDocument(outcome.failure, "POST");
+    };
   }
 
-  async #ask<T>(question: (quorum: QuorumParameters) => Question<T>, resultOf: (value: T) => object): Promise<object> {
+  async #ask<T>(question: (quorum: QuorumParameters) => Question<T>): Promise<Outcome<T>> {
     const timeoutMs = this.#deadlineAtMs - this.exchange.door.clock.monotonicMs();
-    if (timeoutMs < 1) return problemDocument(NOT_BEGUN, "POST");
-    const outcome = await new Promise<Outcome<T>>(question({ ...this.quorum, timeoutMs }));
-    return outcome.ok ? resultOf(outcome.value) : problemDocument(outcome.failure, "POST");
+    if (timeoutMs < 1) return { ok: false, failure: NOT_BEGUN };
+    return new Promise<Outcome<T>>(question({ ...this.quorum, timeoutMs }));
   }
 }
 

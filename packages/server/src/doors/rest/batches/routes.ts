@@ -29,7 +29,7 @@ function batch(exchange: Exchange, target: Target): void {
       const detail = `a batch has at most ${batchOperationsMax} operations, not ${operations.length}`;
       throw new ProblemError("bad-parameter", detail);
     }
-    const running = new Batch(exchange, query, quorum, headers);
+    const running = new Batch(exchange, query, quorum, headers, operations);
     exchange.ask<object[]>(
       (reply) =>
         void eachOf([...operations.entries()], ([at, each]) => running.run(each, at), batchOperationsAtOnce).then(

@@ -3,6 +3,7 @@ import { callersTransaction, entityTag, fail, findBucketMeant, refusalOfTransact
 import type { Operation, OperationResult, Reply, Transacted } from "@kvorum/core";
 import type { z } from "zod";
 import { readBody } from "../../../http/body.js";
+import { NO_ROOM_TO_READ, type Turn } from "../../../http/read-room.js";
 import { matchOf } from "../keys/conditions.js";
 import { valueDocument } from "../../../value-document.js";
 import type { Exchange } from "../exchange.js";
@@ -34,15 +35,50 @@ function transact(exchange: Exchange, target: Target): void {
     const operations = transactionIn(body, door.limits.transactionKeysMax);
     authorize(exchange, operations);
     const command = callersTransaction(caller.name, { kind: "transact", operations, idempotencyKey, writer } as const);
+    const run = (leftMs: number, reply: Reply<Transacted>): void =>
+      door.node.transact(command, { door: "http", timeoutMs: leftMs, maybeRetry }, (outcome) => {
+        if (outcome.ok || outcome.failure.code !== "kind-fixed") reply(outcome);
+        else refuseKind(exchange, operations, outcome.failure.detail, leftMs, reply);
+      });
     exchange.ask<Transacted>(
-      (reply) =>
-        door.node.transact(command, { door: "http", timeoutMs, maybeRetry }, (outcome) => {
-          if (outcome.ok || outcome.failure.code !== "kind-fixed") reply(outcome);
-          else refuseKind(exchange, operations, outcome.failure.detail, timeoutMs, reply);
-        }),
+      (reply) => inTurn(exchange, operations, timeoutMs, run, reply),
       (transacted) => answer(exchange, transacted),
     );
   });
+}
+
+/** Runs a transaction when there is memory for the values that it reads. */
+function inTurn(
+  exchange: Exchange,
+  operations: readonly Operation[],
+  timeoutMs: number,
+  run: (leftMs: number, reply: Reply<Transacted>) => void,
+  reply: Reply<Transacted>,
+): void {
+  const gets = operations.filter(({ op }) => op === "get");
+  if (gets.length === 0) return run(timeoutMs, reply);
+  const { clock, limits } = exchange.door;
+  const deadlineAtMs = clock.monotonicMs() + timeoutMs;
+  const reading = exchange.reading({
+    source: `${gets.length} of ${gets[0]?.bucket.slice(0, 256)}`,
+    count: 1,
+    eachBytesMax: Math.min(gets.length * limits.valueBytesMax, limits.transactionBytesMax),
+    answerBytesMax: Infinity,
+    deadlineAtMs,
+  });
+  const ended: Reply<Transacted> = (outcome) => {
+    if (outcome.ok && outcome.value.failed.length === 0)
+      reading.got(outcome.value.results.reduce((sum, { value }) => sum + (value?.length ?? 0), 0));
+    reply(outcome);
+  };
+  const begin = (turn: Turn): void => {
+    if (turn === "go") run(Math.max(1, Math.ceil(deadlineAtMs - clock.monotonicMs())), ended);
+    else reply({ ok: false, failure: NO_ROOM_TO_READ });
+  };
+  reading
+    .turn()
+    .then(begin)
+    .catch((error: unknown) => exchange.caught(error));
 }
 
 function transactionIn(body: Uint8Array, most: number): Operation[] {
