@@ -21,6 +21,13 @@ export const WAITING_REQUEST_BYTES = 4 * 1024;
  */
 const SPARE_SHARE = 1 / 32;
 
+/**
+ * An answer above the first size is written in pieces of the second, because Node reports only the end of a write. The
+ * system often takes a smaller one at once, which frees its memory sooner than pieces would.
+ */
+const WHOLE_BYTES_MAX = 2 * 1024 * 1024;
+const PIECE_BYTES = 64 * 1024;
+
 type Begin = () => void;
 
 export interface ConnectionLimits {
@@ -162,6 +169,8 @@ export class Connection {
   /** Requests that the client has sent before it received the previous answer. */
   readonly #waiting: Begin[] = [];
   #isBusy = false;
+  /** Whether pieces of an answer are still to be passed to Node. */
+  #isWriting = false;
   readonly hangup = new Hangup();
   /** The request that has begun and is not answered. */
   running: { giveUp(): void } | undefined;
@@ -199,6 +208,28 @@ export class Connection {
     this.account.wait(isMore ? "peer" : "node", this.clock.monotonicMs());
   }
 
+  /** Sends the body and ends the answer. */
+  write(response: ServerResponse, body: Uint8Array | undefined): void {
+    if (body === undefined || body.length <= WHOLE_BYTES_MAX) return void response.end(body);
+    let at = 0;
+    const finish = (): void => {
+      this.#isWriting = false;
+      this.socket.off("end", finish);
+      response.end(body.subarray(at));
+    };
+    const next = (error?: Error | null): void => {
+      if (error || !this.#isWriting) return;
+      this.#awaitReader();
+      if (body.length - at <= PIECE_BYTES) return finish();
+      at += PIECE_BYTES;
+      response.write(body.subarray(at - PIECE_BYTES, at), next);
+    };
+    this.#isWriting = true;
+    // If the client closes its side, Node sends only what it has been given by then.
+    this.socket.prependListener("end", finish);
+    next();
+  }
+
   /**
    * The answer was passed to Node. The next request begins when the client has received it. Then `heldBytes`, the
    * memory of this request and its answer, are free again.
@@ -206,9 +237,9 @@ export class Connection {
   answered(response: ServerResponse, heldBytes: number): void {
     this.running = undefined;
     const unreadBytes = response.writableLength;
-    if (unreadBytes === 0 && this.#waiting.length === 0) return this.#end(heldBytes);
+    if (unreadBytes === 0 && !this.#isWriting && this.#waiting.length === 0) return this.#end(heldBytes);
     // From now on the node waits for the client to read the answer, whose memory is already counted.
-    this.account.wait("peer", this.clock.monotonicMs());
+    this.#awaitReader();
     response.once("finish", () => this.#end(heldBytes));
   }
 
@@ -216,6 +247,15 @@ export class Connection {
     this.account.close();
     this.#waiting.length = 0;
     this.hangup.happen();
+  }
+
+  /**
+   * Gives the client the time for one piece. Earlier pieces earn it no more: the system's buffers take megabytes even
+   * from a client that reads nothing.
+   */
+  #awaitReader(): void {
+    this.account.wait("peer", this.clock.monotonicMs());
+    if (this.#isWriting) this.account.moved(PIECE_BYTES);
   }
 
   #begin(begin: Begin): void {

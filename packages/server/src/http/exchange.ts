@@ -198,7 +198,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
     response.writeHead(status, headers);
     this.#open = false;
     const end = (): void => {
-      response.end(body);
+      this.connection.write(response, body);
       this.#close(result);
     };
     if (this.#isGrouped) door.groups.answer(end);

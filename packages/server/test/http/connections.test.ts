@@ -3,6 +3,7 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { ok } from "@kvorum/core";
 import { afterEach, expect, test, vi } from "vitest";
+import { systemClock } from "../../../client/src/system-clock.js";
 import { Connection, CONNECTION_BYTES } from "../../src/http/connections.js";
 import { RequestGroups } from "../../src/http/request-groups.js";
 import { gotOf, openDoor, type Harness } from "./harness.js";
@@ -24,9 +25,18 @@ afterEach(async () => {
 });
 
 /** A server with limits for the number of connections, and for the bytes of their requests and answers. */
-async function open(connections: number, bytes: number, more: Parameters<typeof openDoor>[0] = {}): Promise<void> {
+async function open(
+  connections: number,
+  bytes: number,
+  more: Parameters<typeof openDoor>[0] = {},
+  clock = systemClock,
+): Promise<void> {
   const httpBytesMax = connections * (CONNECTION_BYTES + HEADER_BYTES) + bytes;
-  door = await openDoor({ httpBytesMax, httpShareBytesMax: httpBytesMax, httpHeaderBytesMax: HEADER_BYTES, ...more });
+  door = await openDoor(
+    { httpBytesMax, httpShareBytesMax: httpBytesMax, httpHeaderBytesMax: HEADER_BYTES, ...more },
+    0,
+    { clock },
+  );
 }
 
 async function say(text: string | Uint8Array): Promise<Socket> {
@@ -135,6 +145,30 @@ test("requests that the node is working on are never cut off; new ones get 503 u
   door.node.waiting = undefined;
   expect((await Promise.all(held)).map(({ status }) => status)).toEqual([204, 204]);
   expect(await statusOf("PUT", "/v1/kv/b/3", body)).toBe(204);
+});
+
+test.each([
+  { does: "reads", readBytes: 16 * KIB * KIB, status: 503 },
+  { does: "has stopped reading", readBytes: 0, status: 200 },
+])("when memory is short, a client that $does a large answer makes the next one get $status", async (each) => {
+  let nowMs = 0;
+  await open(4, 60 * KIB * KIB, {}, { ...systemClock, monotonicMs: () => nowMs });
+  door.node.got = ok(gotOf({ value: new Uint8Array(48 * KIB * KIB) }));
+  const socket = await say(GET);
+  await once(socket, "readable");
+  nowMs += 5_000;
+  for (let bytes = 0; bytes < each.readBytes;) {
+    const chunk = socket.read() as Buffer | null;
+    if (chunk === null) await once(socket, "readable");
+    else bytes += chunk.length;
+  }
+  if (each.readBytes > 0) return expect(await statusOf("GET", "/v1/kv/b/k")).toBe(each.status);
+  // The system's buffers may still be taking bytes, which counts as reading.
+  const next = (): Promise<number> => {
+    nowMs += 5_000;
+    return statusOf("GET", "/v1/kv/b/k");
+  };
+  await expect.poll(next, SOON).toBe(each.status);
 });
 
 test("an answer that does not fit into the memory limit is replaced by a 503", async () => {
