@@ -6,6 +6,7 @@ import { at } from "./buckets/error-at.js";
 import type { Resolved, Siblings } from "./buckets/found.js";
 import { ownTypeOf } from "./buckets/kept.js";
 import { taken, warnOfUnknown } from "./buckets/known-options.js";
+import { copyOfChange, SETTINGS } from "./buckets/bucket-change.js";
 import { conflictsOf, type Conflict } from "./buckets/lists.js";
 import { checkOptions } from "./buckets/option-check.js";
 import type { BucketOptions, CallOptions, ClientDefaults, ListOptions } from "./buckets/options.js";
@@ -178,20 +179,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
    */
   async configure(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
     checkOptions(taken("configure", options));
-    // With `n`, so that a program can pass on what `configuration` gave.
-    warnOfUnknown("configure()", change, [
-      "consistency",
-      "ordered",
-      "conflicts",
-      "r",
-      "w",
-      "ttl",
-      "merge",
-      "changes",
-      "n",
-    ]);
+    warnOfUnknown("configure()", change, SETTINGS);
     const { timeout, signal } = options;
-    return at(bucket, this.#transport.setBucketConfig(bucket, change, { timeoutMs: timeout, signal }));
+    return at(bucket, this.#transport.setBucketConfig(bucket, copyOfChange(change), { timeoutMs: timeout, signal }));
   }
 
   /**

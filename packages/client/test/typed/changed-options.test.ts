@@ -1,6 +1,7 @@
 /** A call keeps the options that it was given, also if the program changes their object while the call waits. */
-import { expect, test, vi } from "vitest";
-import { json, resolvers, type Codec } from "@kvorum/client";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { json, Kvorum, resolvers, UnreachableError, type Codec } from "@kvorum/client";
+import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { fake, rejection } from "./support.js";
 
 const numbers = { codec: json<number>(), resolve: resolvers.max<number>(), timeout: 60_000 };
@@ -78,4 +79,17 @@ test("a list keeps its prefix while its bucket is made consistent", async () => 
   const first = bucket.keys(options).next();
   options.prefix = "b";
   expect((await first).value).toBe("a");
+});
+
+test("a retry of configure keeps its change, and the rules in it", async () => {
+  const node = await startMemoryNode();
+  onTestFinished(() => node.close());
+  const kv = Kvorum.over(node, { timeout: 60_000 });
+  vi.spyOn(node, "setBucketConfig").mockRejectedValueOnce(new UnreachableError("lost", { effect: "none" }));
+  const change = { ttl: 60, merge: { "/n": "sum" } as Record<string, "sum"> };
+  const configuring = kv.configure("a", change);
+  change.ttl = 3_600;
+  change.merge["/m"] = "sum";
+  const { ttl, merge } = await configuring;
+  expect({ ttl, merge }).toEqual({ ttl: 60, merge: { "/n": "sum" } });
 });
