@@ -54,7 +54,7 @@ export interface BulkPage {
   readonly cursor: string | null;
 }
 
-/** A key that a rule resolved, the id of that decision, and an item's sort key. */
+/** A key that a rule resolved or may have resolved, the id of that decision, and an item's sort key. */
 type Done = readonly [bucket: string, key: string, resolution: string, ...sort: string[]];
 
 const doneKind: DocumentKind<readonly Done[]> = {
@@ -111,8 +111,16 @@ async function one(
         asItemWrite(table, name, { value: Buffer.from(decided.value, decided.encoding), context }, versions);
       return { ...result, outcome: "resolved", decided, seen };
     }
-    const { resolution } = await resolve(keys, name, { context, result: decided, how: `rule "${rule}"`, by, batch });
-    done.push([bucket, key, resolution.id, ...(sort === undefined ? [] : [sort])]);
+    const id = randomUUID();
+    const entry: Done = [bucket, key, id, ...(sort === undefined ? [] : [sort])];
+    await resolve(keys, name, { id, context, result: decided, how: `rule "${rule}"`, by, batch }).catch(
+      (error: unknown) => {
+        // The write may stand, so the rule's undo must look at this key. It leaves the key alone if the write is not there.
+        if (error instanceof NodeFailure && error.problem.effect === "unknown") done.push(entry);
+        throw error;
+      },
+    );
+    done.push(entry);
     return { ...result, outcome: "resolved", decided };
   } catch (error) {
     if (!(error instanceof NodeFailure)) throw error;

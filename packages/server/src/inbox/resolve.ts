@@ -18,6 +18,8 @@ import { asItemWrite } from "./table-items.js";
 import { asFirstWritten } from "./undo.js";
 
 export interface Decision {
+  /** By default a new one. A caller that gives it can undo the decision also after a failure. */
+  readonly id?: string;
   /** The context of the versions that were shown; empty for a key that was never written. */
   readonly context: Uint8Array;
   /** What `writeBack` gave. If the type or the expiry is left out, it follows from the versions that `context` covers. */
@@ -70,7 +72,7 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   const unseen = live(found.state, keys.nowMs()).filter((version) => !shown.includes(version)).length;
   const overwritten = replacedAll ? unseen : 0;
   const entry: Resolution = {
-    id: randomUUID(),
+    id: decision.id ?? randomUUID(),
     at: keys.nowMs(),
     by: by ?? null,
     ...name,

@@ -69,3 +69,19 @@ test("the undo of a rule that has restored the items, and cannot write the histo
   expect((await shown()).story.versions).toHaveLength(2);
   expect(problem).toMatchObject({ effect: "unknown" });
 });
+
+test.each([true, false])("the undo of a rule whose write had an unknown effect (applied: %s)", async (isApplied) => {
+  const { tables, keys, shown } = await inConflict();
+  const write = Reflect.get(NodeKeys.prototype, "write");
+  vi.spyOn(NodeKeys.prototype, "write").mockImplementation(async function (this: NodeKeys, name, what) {
+    if (what.operation?.startsWith("resolve ") !== true) return await write.call(this, name, what);
+    if (isApplied) await write.call(this, name, what);
+    throw new NodeFailure(fail("quorum-not-met", "too few answered", "unknown").failure);
+  });
+  const { batch, results } = await tables.wait(applyRule(keys, RULE));
+  expect(results).toMatchObject([{ outcome: "failed" }]);
+  expect((await shown()).story.versions).toHaveLength(isApplied ? 1 : 2);
+  const { undone } = await tables.wait(undoRule(keys, batch as string, { page: 0, by: undefined }));
+  expect(undone).toBe(isApplied ? 1 : 0);
+  expect((await shown()).story.versions).toHaveLength(2);
+});
