@@ -5,6 +5,7 @@
 import { execFileSync } from "node:child_process";
 
 import { rm } from "node:fs/promises";
+import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster, useCluster } from "./support/cluster.js";
 import { Http, kv } from "./support/http.js";
@@ -113,13 +114,13 @@ test.each([
 });
 
 /** Restarts the node on a small file system of its own, and fills that. Returns the file that takes the space. */
-async function filled(node: KvorumNode): Promise<string> {
+async function filled(node: KvorumNode, bytes = 24_000_000): Promise<string> {
   const { data } = node.options;
   await node.stop();
   const mount = `cp -a ${data} ${data}.copy && mount -t tmpfs -o size=24m kvorum ${data} && cp -a ${data}.copy/. ${data} && exec "$@"`;
   await node.start({ wrapper: ["unshare", "--map-root-user", "--mount", "sh", "-c", mount, "sh"] });
   const ballast = `/proc/${node.pid}/root${data}/ballast`;
-  execFileSync("sh", ["-c", `head -c 24000000 /dev/zero > ${ballast} || true`], { stdio: "ignore" });
+  execFileSync("sh", ["-c", `head -c ${bytes} /dev/zero > ${ballast} || true`], { stdio: "ignore" });
   return ballast;
 }
 
@@ -133,6 +134,31 @@ test("a member whose disk is full is not ready, and gets what it missed when the
   expect(await risk()).toContain("the disk of n3 is full");
   await rm(ballast);
   await recovered(node);
+});
+
+test("I488: a disk that is full of data takes deletes of keys, items and tables, and then writes again", async () => {
+  const alone = await Cluster.start({ count: 1, hasDynamodb: true });
+  onTestFinished(() => alone.destroy());
+  const node = alone.node(0);
+  await filled(node, 12_000_000);
+  const credentials = { accessKeyId: "a", secretAccessKey: "b" };
+  const db = new DynamoDB({ endpoint: node.dynamodb, region: "local", credentials });
+  onTestFinished(() => db.destroy());
+  const TableName = "big";
+  await db.createTable({
+    ...{ TableName, BillingMode: "PAY_PER_REQUEST", KeySchema: [{ AttributeName: "pk", KeyType: "HASH" }] },
+    AttributeDefinitions: [{ AttributeName: "pk", AttributeType: "S" }],
+  });
+  const value = "v".repeat(30_000);
+  for (let i = 0; i < 80; i++) await db.putItem({ TableName, Item: { pk: { S: `${i}` }, v: { S: value } } });
+  const put = async (key: string): Promise<number> => (await node.http.send("PUT", kv("b", key), {}, value)).status;
+  for (let i = 0; (await put(`k${i}`)) === 204; i++);
+  expect(await put("more")).toBe(507);
+  expect((await node.http.send("DELETE", kv("b", "k0"))).status).toBe(204);
+  await db.deleteItem({ TableName, Key: { pk: { S: "0" } } });
+  expect((await node.http.get("/v1/risk")).body.toString()).toContain("the disk of n1 is full");
+  await db.deleteTable({ TableName });
+  await until("a write is taken", async () => (await put("more")) === 204);
 });
 
 test("when all disks are full, members are ready, and reads and backups go on", async () => {

@@ -112,7 +112,8 @@ export class BatchWriter {
       tag,
     };
     const at = this.#append(group, fields, key, value, isLast, name.fingerprint, write.isCold);
-    group.hasValues = true;
+    if (write.reserve === undefined) group.hasValues = true;
+    else if (write.reserve === "tombstone") group.hasTombstones = true;
     group.undo.put(index, partition, group.segment.entries?.words as Uint32Array, at);
   }
 

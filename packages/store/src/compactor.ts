@@ -47,6 +47,12 @@ const LOOK_SHARE = 1 / 64;
 const MARGIN_SHARE = 1 / 8;
 /** However short space is, one byte may be written for every four that a merge copies, so that writes never stop. */
 const WRITES_LEAST = 1 / 4;
+/** With no more free space than so many reserves, merging frees what it can, so that writes find room before they are refused. */
+const SHORT_RESERVES = 3;
+/** Such a merge copies at most this share of what is left of the reserve: if it ran out of space, no other could start. */
+const SHORT_COPIES_SHARE = 0.7;
+/** Tombstones leave this share of the reserve to merging, which alone gives the space of their values back. */
+const MERGING_SHARE = 3 / 4;
 
 export class Compactor {
   readonly #options: CompactorOptions;
@@ -94,9 +100,13 @@ export class Compactor {
     this.look();
   }
 
-  /** Only merging, removals and facts may still write. */
+  /** Only merging, removals, tombstones and facts may still write. */
   get isTight(): boolean {
     return this.#freeBytes <= this.#options.reserveBytes;
+  }
+
+  get #isShort(): boolean {
+    return this.#freeBytes <= this.#options.reserveBytes * SHORT_RESERVES;
   }
 
   get #segmentBytes(): number {
@@ -105,7 +115,7 @@ export class Compactor {
   }
 
   get #limits(): MergeLimits {
-    const { segmentBytes, spaceTarget } = this.#options;
+    const { segmentBytes, spaceTarget, reserveBytes } = this.#options;
     const allowedBytes = segmentBytes * limits.storeSegmentsLeast;
     return {
       segmentBytes: this.#segmentBytes,
@@ -113,6 +123,7 @@ export class Compactor {
       spaceTarget,
       isTight: this.isTight,
       inputsMax: INPUTS_MAX,
+      earlyCopiesMost: this.#isShort ? Math.min(this.#freeBytes, reserveBytes) * SHORT_COPIES_SHARE : 0,
     };
   }
 
@@ -121,7 +132,7 @@ export class Compactor {
   }
 
   get #urgency(): number {
-    return this.isTight ? 1 : urgencyAt(this.#options.segments.totalBytes, this.#bounds);
+    return this.#isShort ? 1 : urgencyAt(this.#options.segments.totalBytes, this.#bounds);
   }
 
   /** For the throttle: how many bytes may be written for each byte that the merge copies, so that both fit. Infinite when writes need not wait. */
@@ -203,12 +214,12 @@ export class Compactor {
     done?.();
   }
 
-  /** Asks whether a group of values may be written: waits for a merge to free space, or, when the disk is full, measures the free space again. */
-  hasRoom(bytes: number, done: (hasRoom: boolean) => void): void {
+  /** Asks whether a group of values or tombstones may be written: waits for a merge to free space, or, when the disk is full, measures the free space again. */
+  hasRoom(bytes: number, hasValues: boolean, done: (hasRoom: boolean) => void): void {
     if (!this.isTight) return this.#throttle.pass(bytes, () => done(true));
-    this.#options.disk.freeBytes((bytes) => {
-      this.#freeBytes = bytes ?? Number.POSITIVE_INFINITY;
-      done(!this.isTight);
+    this.#options.disk.freeBytes((freeBytes) => {
+      this.#freeBytes = freeBytes ?? Number.POSITIVE_INFINITY;
+      done(!this.isTight || (!hasValues && this.#freeBytes - bytes > this.#options.reserveBytes * MERGING_SHARE));
     });
   }
 

@@ -14,6 +14,8 @@ export class Group {
   opens: Predecessor | undefined;
   /** Whether it writes values. Such groups are refused when only the space reserved for merging is left. */
   hasValues = false;
+  /** Whether it writes tombstones, which may use a part of that space. */
+  hasTombstones = false;
   readonly #pinned: readonly [number, number];
   readonly #listed: readonly [number, number];
 

@@ -15,8 +15,8 @@ import { UndoLog } from "./undo-log.js";
 export interface WriterOptions extends BatchWriterOptions {
   /** Runs `run` later, so that all batches that arrive until then share a group. `lastBatches`: how many the last group had. */
   readonly defer: (run: () => void, lastBatches: number) => void;
-  /** Asks whether a group of this size that writes values may be written. The answer may wait for a merge to free space. */
-  readonly hasRoom: (bytes: number, done: (hasRoom: boolean) => void) => void;
+  /** Asks whether a group of this size that writes values or tombstones may be written. The answer may wait for a merge to free space. */
+  readonly hasRoom: (bytes: number, hasValues: boolean, done: (hasRoom: boolean) => void) => void;
   /** Called after each group, so that the compactor can look for work. */
   readonly onSettled: () => void;
   /** Returns the segment for the next group: the current one, or a new one when it is full. */
@@ -143,8 +143,10 @@ export class LogWriter {
     // All groups of the previous segment have settled, so it can be closed.
     if (this.#finished !== undefined) this.#finishSegment();
     if (group.slab.used === 0) return this.#settled(group);
-    if (!group.hasValues) return this.#write(group, file);
-    this.#options.hasRoom(group.slab.used, (hasRoom) => (hasRoom ? this.#write(group, file) : this.#undo("full")));
+    if (!group.hasValues && !group.hasTombstones) return this.#write(group, file);
+    this.#options.hasRoom(group.slab.used, group.hasValues, (hasRoom) =>
+      hasRoom ? this.#write(group, file) : this.#undo("full"),
+    );
   }
 
   #write(group: Group, file: DiskFile): void {

@@ -19,6 +19,8 @@ export interface MergeLimits {
   readonly inputsMax: number;
   /** The disk is nearly full: merge small segments too. */
   readonly isTight: boolean;
+  /** Above 0 if the disk is short of space. A segment is then merged before the store reaches its target, if it has no more to copy than this. */
+  readonly earlyCopiesMost?: number;
 }
 
 export interface SpaceBounds {
@@ -90,8 +92,29 @@ export function planMerge(
     const pinned = closed.reduce((sum, { pinnedBytes }) => sum + pinnedBytes, 0);
     if (pinned > live * PINNED_MAX) return fitting(closed, limits).map(({ id }) => id);
   }
+  const early = pickEarly(closed, limits);
+  if (early.length > 0) return early;
   const small = closed.filter(({ bytes }) => bytes < limits.segmentBytes * SMALL_SHARE);
   return small.length > SMALL_MAX ? fitting(small, limits).map(({ id }) => id) : [];
+}
+
+/** An early merge must free this share of a segment. Each merge closes a small segment, which must not cause the next one. */
+const EARLY_GAIN_MIN = 1 / 32;
+
+/** On a disk that is short of space, the store cannot grow to its target. Returns the one segment that frees most, or nothing. */
+function pickEarly(
+  closed: readonly SegmentStats[],
+  { earlyCopiesMost = 0, segmentBytes }: MergeLimits,
+): readonly number[] {
+  if (earlyCopiesMost === 0) return [];
+  const [best] = closed
+    .map((segment) => score([segment], false))
+    .filter(
+      ({ worth, kept, gained }) =>
+        worth >= GAIN_MIN && kept <= earlyCopiesMost && gained >= segmentBytes * EARLY_GAIN_MIN,
+    )
+    .toSorted((a, b) => b.gained - a.gained);
+  return best?.segments.map(({ id }) => id) ?? [];
 }
 
 function pick(closed: readonly SegmentStats[], roomBytes: number, limits: MergeLimits): readonly number[] {

@@ -107,7 +107,7 @@ function compose(options: LogOptions, state: Recovered, files: SegmentFiles, act
   const writer: LogWriter = new LogWriter(
     {
       ...{ hash64, fingerprint, encodeName, index, cache, defer },
-      hasRoom: (bytes, done) => compactor.hasRoom(bytes, done),
+      hasRoom: (bytes, hasValues, done) => compactor.hasRoom(bytes, hasValues, done),
       onSettled: () => compactor.look(),
       nextSegment: (current) => compactor.nextSegment(current),
       onSegmentFinished: (segment, counts) => compactor.segmentFinished(segment, counts),

@@ -114,4 +114,39 @@ describe("space", () => {
     expect(await applied(storage, put(1))).toBe(undefined);
     expect(disk.usedBytes).toBeLessThan(disk.capacity * 0.6);
   });
+
+  const RESERVE_BYTES = 4 * SMALL.segmentBytes;
+
+  /** Writes until the store refuses, and returns the number of keys that it holds. */
+  async function fill(): Promise<number> {
+    await new Promise<void>((done) => storage.close(done));
+    disk.capacity = 40 * SMALL.segmentBytes;
+    storage = await opened(disk, { reserveBytes: RESERVE_BYTES });
+    let held = 0;
+    while ((await applied(storage, put(held, 300))) === undefined) held++;
+    return held;
+  }
+
+  it("comes back on a full disk when a small part of the data is removed", async () => {
+    const held = await fill();
+    const removed = Array.from({ length: held >> 2 }, (_, i) => i).filter((i) => i % 3 > 0);
+    for (const i of removed) expect(await applied(storage, remove(i))).toBe(undefined);
+    for (const i of removed.slice(0, removed.length >> 1)) {
+      await applied(storage, { meta: [{ name: "tick", value: bytes(`${i}`) }] });
+      for (let turn = 0; turn < 200; turn++) await new Promise(setImmediate);
+      expect(await applied(storage, put(i, 300))).toBe(undefined);
+    }
+  });
+
+  it("that is kept for merging takes tombstones up to a quarter, and then still what counts as a fact", async () => {
+    await fill();
+    const write = (i: number, reserve: "tombstone" | "fact") =>
+      applied(storage, { records: [{ ...keyOf(1_000 + i), value: new Uint8Array(8), reserve }] });
+    let taken = 0;
+    while ((await write(taken, "tombstone")) === undefined) taken++;
+    expect(taken).toBeGreaterThan(10);
+    expect(disk.capacity - disk.usedBytes).toBeGreaterThan(RESERVE_BYTES * 0.7);
+    expect(await write(taken, "fact")).toBe(undefined);
+    expect(await applied(storage, put(0))).toBe("full");
+  });
 });

@@ -3,6 +3,8 @@ import { sharedLimits } from "./limits.js";
 
 /** Where nodes keep what people have decided about conflicts. It is in no list of buckets, and its own siblings are merged when they are read. */
 export const SYSTEM_BUCKET = "_kvorum";
+/** In that bucket, the register that orders the changes of a table has this prefix and the table's name as its key. */
+export const TABLE_KEY_PREFIX = "table/";
 
 const TABLE_BUCKET = /^_table\.[\w.-]{3,32}\.[0-9a-f]{12}(?=$|\.)/;
 

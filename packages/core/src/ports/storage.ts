@@ -34,6 +34,11 @@ export interface RecordWrite extends RecordKey, Partial<IndexMarks> {
   readonly value: Uint8Array | undefined;
   /** The record will hardly be read, so the storage need not hold it in memory. */
   readonly isCold?: true;
+  /**
+   * Lets the value into the space that an engine keeps free on a full disk, so that data can still be deleted. A
+   * `tombstone` may use a part of it. A `fact` may use all of it, as metadata and removals do.
+   */
+  readonly reserve?: "tombstone" | "fact" | undefined;
 }
 
 /** Metadata of this node (identity, gossip, counters) by name, written in the same batches as records. */

@@ -3,7 +3,7 @@
  * simultaneous creations one wins (I446). What the register has decided is then published for all catalogues.
  */
 import { randomInt, randomUUID } from "node:crypto";
-import { Reader, SYSTEM_BUCKET, decodeState, valued } from "@kvorum/core";
+import { Reader, SYSTEM_BUCKET, TABLE_KEY_PREFIX, decodeState, valued } from "@kvorum/core";
 import type { Clock, Failure, FailureCode, Got, Node, Primitives, PutDone, Reply, TableBucket } from "@kvorum/core";
 import { ITEM_RULES } from "../dynamodb/items/merging.js";
 import type { Table } from "../dynamodb/table.js";
@@ -208,7 +208,7 @@ export class Registry {
     question: (request: ReturnType<Node["request"]>, id: Uint8Array, reply: Reply<T>) => void,
   ): Promise<T> {
     const { node, timeoutMs } = this.#options;
-    const { id } = node.keyOf(SYSTEM_BUCKET, `table/${name}`, "consistent");
+    const { id } = node.keyOf(SYSTEM_BUCKET, TABLE_KEY_PREFIX + name, "consistent");
     return asked<T>((reply) => question(node.request(id, { door: "node", timeoutMs }), id, reply));
   }
 

@@ -1,7 +1,9 @@
 /** Stores or removes a key's record, and updates what is derived from it: the hash tree, the statistics and the followers. */
 import { assert } from "../../base/assert.js";
+import { startsWith } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
-import type { KeyId } from "../../base/key-id.js";
+import { idOf, type KeyId } from "../../base/key-id.js";
+import { SYSTEM_BUCKET, TABLE_KEY_PREFIX } from "../../base/names.js";
 import { isRegisterBody } from "../../consensus/register.js";
 import { NO_DIGEST } from "../../merkle/sum.js";
 import type { MetaWrite, Storage, RecordWrite, StorageError } from "../../ports/storage.js";
@@ -69,6 +71,7 @@ export class RecordWriter {
   readonly #damaged: DamagedKeys;
   readonly #encoder: RecordEncoder;
   readonly #acknowledgesEarly: boolean;
+  readonly #tablePrefix: Uint8Array;
   readonly followers: Follower[] = [];
   /** How often the store went back to earlier states, because the disk was full. Otherwise a state only grows. */
   setbacks = 0;
@@ -79,6 +82,7 @@ export class RecordWriter {
     this.#damaged = damaged;
     this.#acknowledgesEarly = options.injectedBugs.has("ack-before-flush");
     this.#encoder = new RecordEncoder(options.primitives);
+    this.#tablePrefix = idOf(options.primitives, SYSTEM_BUCKET, TABLE_KEY_PREFIX, "consistent");
   }
 
   /** Writes a state with one version in place of what `Replica.glance` has just shown: nothing, or such a state. */
@@ -188,7 +192,9 @@ export class RecordWriter {
     const tag = tags.tagFor(id);
     const fact = tags.factFor(tag);
     const value = this.#encoder.encode(hash, record);
-    const write = { partition, hash, key: id, value, digest: treeDigest(record), mark, tag };
+    // A full disk must still take deletes: a state without a value, and the register that DeleteTable changes (I488).
+    const reserve = mark === 0 ? "tombstone" : startsWith(id, this.#tablePrefix) ? "fact" : undefined;
+    const write: RecordWrite = { partition, hash, key: id, value, digest: treeDigest(record), mark, tag, reserve };
     const records = kept.length === 0 ? [write] : [write, ...kept];
     storage.apply({ records, meta: fact === undefined ? meta : [...meta, fact] }, (error) => {
       if (error === undefined && fact !== undefined) tags.proven(tag);

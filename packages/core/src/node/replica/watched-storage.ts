@@ -34,6 +34,8 @@ export class WatchedStorage implements Storage {
   readonly #clock: Clock;
   readonly #faults: Faults;
   #isFull = false;
+  /** The last ordinary value was refused. A tombstone that the reserve takes then does not show that there is space. */
+  #refusesValues = false;
   /** Batches applied and not durable yet. */
   #pending = 0;
   #pendingBytes = 0;
@@ -75,6 +77,7 @@ export class WatchedStorage implements Storage {
     let isSettled = false;
     // Asked now, so that the callback does not keep the batch in memory until it is flushed.
     const bytes = bytesOfValues(batch);
+    const isOrdinary = hasOrdinaryValue(batch);
     this.#pendingBytes += bytes;
     this.#inner.apply(batch, (error) => {
       assert(!isSettled, "a batch becomes durable, or fails, once");
@@ -82,9 +85,10 @@ export class WatchedStorage implements Storage {
       this.#pending--;
       this.#pendingBytes -= bytes;
       this.#progressMs = this.#clock.monotonicMs();
+      if (isOrdinary) this.#refusesValues = error === "full";
       if (error === "failed") this.#failed();
       else if (error === "full") this.#refused();
-      else if (this.#isFull && bytes > 0) this.#setFull(false);
+      else if (this.#isFull && bytes > 0 && !this.#refusesValues) this.#setFull(false);
       done(error);
     });
   }
@@ -153,6 +157,12 @@ export class WatchedStorage implements Storage {
     this.#hasFailed = true;
     this.onFailed();
   }
+}
+
+/** Whether it has a value that may not use the reserve of a full disk. */
+function hasOrdinaryValue({ records = [] }: Batch): boolean {
+  for (const { value, reserve } of records) if (value !== undefined && reserve === undefined) return true;
+  return false;
 }
 
 function bytesOfValues({ records = [] }: Batch): number {
