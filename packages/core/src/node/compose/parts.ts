@@ -179,6 +179,7 @@ export class NodeParts {
       onDeleted: (bucket) => {
         this.bucketSweeper.add(bucket);
         this.changes.invalidate(bucket);
+        this.registers.dismissWrites(bucket);
       },
     });
     this.membership = new Membership({

@@ -10,6 +10,7 @@ import type { Answer, Operation } from "../../consensus/operation.js";
 import type { Reply } from "../api/api.js";
 import type { CallRecord } from "../api/request.js";
 import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
 import type { Placements } from "../membership/placements.js";
 import { HAS_LEFT } from "../membership/refusals.js";
 import type { Deadline, Deadlines } from "../rpc/deadlines.js";
@@ -18,12 +19,13 @@ import type { KnownProposers } from "./known-proposers.js";
 import type { Owners } from "./owners.js";
 import type { Pace } from "./pace.js";
 import type { Job, Proposer } from "./proposer.js";
-import { TOO_LATE, type Setback } from "./setback.js";
+import { BUCKET_DELETED, TOO_LATE, type Setback } from "./setback.js";
 
 export interface ErrandParts {
   readonly environment: Environment;
   readonly deadlines: Deadlines;
   readonly placements: Pick<Placements, "of">;
+  readonly buckets: Pick<Buckets, "deletionsHeard" | "isDeletedSince">;
   readonly proposers: KnownProposers;
   readonly proposer: Proposer;
   readonly forwarding: Forwarding;
@@ -51,6 +53,7 @@ export class Errand implements Job {
   #losses = 0;
   #failure = TOO_LATE.failure;
   #givenAtMs = 0;
+  readonly #deletionsHeard: number;
 
   constructor(
     readonly parts: ErrandParts,
@@ -59,7 +62,9 @@ export class Errand implements Job {
     public isRetry: boolean,
     readonly beganAtMs: number,
     readonly deadlineAtMs: number,
-  ) {}
+  ) {
+    this.#deletionsHeard = parts.buckets.deletionsHeard;
+  }
 
   /** May be called again after a `blocked` answer. */
   run(done: Reply<Answer>): void {
@@ -89,6 +94,8 @@ export class Errand implements Job {
       this.#failure = HAS_LEFT.failure;
       return void this.parts.environment.clock.after(0, () => this.#giveUp());
     }
+    if (this.#hasLostBucket()) this.#failure = BUCKET_DELETED.failure;
+    if (this.#failure.code === "kind-fixed") return this.#giveUp();
     const member = this.parts.proposers.choose(this.key.partition, this.#passed);
     if (member !== undefined) return this.#give(member, 0);
     // Every owner has failed. While too few seem alive, the client need not wait for its deadline to hear that.
@@ -124,6 +131,7 @@ export class Errand implements Job {
         call.endedAtMs = clock.monotonicMs();
         call.answer = "kind" in result ? "done" : "refused";
         if ("elsewhere" in result) {
+          if (this.#hasLostBucket()) return this.#route();
           const isFit = redirects === 0 && proposers.isFit(key.partition, result.elsewhere, this.#passed);
           return isFit ? this.#give(result.elsewhere, 1) : this.#give(member, 2);
         }
@@ -148,6 +156,11 @@ export class Errand implements Job {
   #pause(): void {
     const { clock, rng } = this.parts.environment;
     clock.after(rng.float() * Math.min(PAUSE_MS_MAX, PAUSE_MS * 2 ** this.#setbacks++), () => this.#route());
+  }
+
+  /** Only clients' writes have names. Other operations go on after a deletion, so that transactions can be finished. */
+  #hasLostBucket(): boolean {
+    return this.parts.buckets.isDeletedSince(this.key.id, this.#deletionsHeard) && this.operation.name !== undefined;
   }
 
   #seemsPossible(): boolean {

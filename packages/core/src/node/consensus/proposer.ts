@@ -4,8 +4,9 @@
  */
 import { CopyPool, equalBytes } from "../../base/bytes.js";
 import { fail } from "../../base/failure.js";
-import type { KeyId } from "../../base/key-id.js";
+import { isConsistentKind, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import { isTableBucket } from "../../base/names.js";
 import { compareTerms, type Ballot } from "../../consensus/ballot.js";
 import type { Answer } from "../../consensus/operation.js";
 import { decodeRegister, hasExpired, NO_REGISTER, type Register } from "../../consensus/register.js";
@@ -23,14 +24,14 @@ import type { Replica } from "../replica/replica.js";
 import type { Outboxes, TimeBounds } from "./api.js";
 import type { Archives } from "./archives.js";
 import type { Phases } from "./phases.js";
-import { ownSetback, type Setback } from "./setback.js";
+import { BUCKET_DELETED, ownSetback, type Setback } from "./setback.js";
 import { Tenure, type Terms } from "./terms.js";
 import type { Traceable } from "./tracing.js";
 
 export interface ProposerOptions {
   readonly environment: Environment;
   readonly membership: Pick<Membership, "stamp" | "ageDoubtMs">;
-  readonly buckets: Pick<Buckets, "floorOf" | "isDropped">;
+  readonly buckets: Pick<Buckets, "floorOf" | "isDropped" | "kindOf" | "nameOf">;
   readonly deleted: Pick<DeletedBuckets, "covers">;
   readonly replica: Pick<Replica, "glance" | "modify">;
   readonly terms: Terms;
@@ -80,6 +81,21 @@ export class Proposer {
     line = { key, waiting: [job] };
     this.#lines.set(key.hash, line);
     this.#begin(line);
+  }
+
+  /** Ends the writes that wait for a round in a bucket that was deleted. That round's stamp would be above the deletion's (I233). */
+  dismissWrites(bucket: string): void {
+    const { environment, buckets } = this.#options;
+    if (isTableBucket(bucket)) return;
+    // If the bucket exists again, this node has heard late. Only a write's sender knows then which bucket it means.
+    const isBack = isConsistentKind(buckets.kindOf(bucket));
+    const why = isBack ? ownSetback(environment.self, { kind: "outranked" }) : BUCKET_DELETED;
+    const isWrite = ({ operation }: Job): boolean => operation.name !== undefined;
+    for (const line of [...this.#lines.values()].filter(({ key }) => buckets.nameOf(key.id) === bucket)) {
+      const writes = line.waiting.filter(isWrite);
+      line.waiting = line.waiting.filter((job) => !isWrite(job));
+      for (const job of writes) job.end(why);
+    }
   }
 
   #later(key: KeyId, job: Job): void {

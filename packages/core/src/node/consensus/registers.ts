@@ -44,6 +44,7 @@ export type RegistersOptions = Omit<
   Own
 > & {
   readonly placements: Placements;
+  readonly buckets: ErrandParts["buckets"];
   readonly hasLeft: ErrandParts["hasLeft"];
 };
 
@@ -92,12 +93,23 @@ export class Registers implements RegisterAccess {
       stats,
     });
     const forwarding = new Forwarding({ ...options, proposers, proposer, pace, stalls });
-    const { environment, deadlines, placements, hasLeft } = options;
+    const { environment, deadlines, placements, buckets, hasLeft } = options;
     this.#options = options;
     this.#acceptor = acceptor;
     this.#archives = archives;
     this.#terms = terms;
-    this.#parts = { environment, deadlines, placements, proposers, proposer, forwarding, owners, pace, hasLeft };
+    this.#parts = {
+      environment,
+      deadlines,
+      placements,
+      buckets,
+      proposers,
+      proposer,
+      forwarding,
+      owners,
+      pace,
+      hasLeft,
+    };
     this.#stalls = stalls;
     this.versions = new VersionTexts(identity.clusterId);
     for (const each of clientFunctions) this.define(each);
@@ -194,6 +206,11 @@ export class Registers implements RegisterAccess {
   /** Whether all of this node's votes for the key are on its disk. */
   isFlushed(key: KeyId): boolean {
     return this.#acceptor.isFlushed(key);
+  }
+
+  /** Must be called when this node hears of the bucket's deletion. */
+  dismissWrites(bucket: string): void {
+    this.#parts.proposer.dismissWrites(bucket);
   }
 
   /** Must be called at each round of gossip. */

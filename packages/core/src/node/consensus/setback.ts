@@ -33,6 +33,12 @@ export function ownSetback(member: string, { kind }: Pick<Heard, "kind">): Setba
   return setbackOf([[member, kind]]);
 }
 
+/** No other proposer is tried after it: the write would land in the next bucket of that name (I233). */
+export const BUCKET_DELETED: Setback = {
+  failure: fail("kind-fixed", "the bucket was deleted while the request was waiting").failure,
+  isOutranked: false,
+};
+
 export const TOO_LATE: Setback = {
   failure: fail("quorum-not-met", `${NEEDS_MAJORITY}, but too few answered in time`).failure,
   isOutranked: false,

@@ -32,6 +32,8 @@ type Edit = (entry: BucketEntry) => Outcome<BucketEntry>;
 
 export class Buckets {
   readonly definitions = new TableDefinitions();
+  /** How many deletions this node has heard of since its start. */
+  deletionsHeard = 0;
   readonly #options: BucketsOptions;
   readonly #facts: BucketFacts;
   readonly #names: BucketNames;
@@ -40,6 +42,8 @@ export class Buckets {
   readonly #kinds = new Map<string, KeyKind>();
   readonly #merging = new WeakMap<BucketConfig, string>();
   readonly #deletedAt = new Map<string, Stamp>();
+  /** For each deleted bucket, {@link deletionsHeard} just after its deletion. */
+  readonly #heardAs = new Map<string, number>();
   /** The buckets whose entry is being written, with the edits that wait for that. */
   readonly #turns = new Map<string, (() => void)[]>();
   /** The number of buckets whose first settings are being written. */
@@ -107,6 +111,11 @@ export class Buckets {
     if (this.#deletedAt.size === 0) return false;
     const bucket = this.#names.of(id);
     return this.#deletedAt.has(bucket) && isTableBucket(bucket) && !this.definitions.has(bucket);
+  }
+
+  /** Whether this node has heard of a deletion of the key's bucket since {@link deletionsHeard} was `heard`. For tables see {@link isDropped}. */
+  isDeletedSince(id: Uint8Array, heard: number): boolean {
+    return heard < this.deletionsHeard && heard < (this.#heardAs.get(this.#names.of(id)) ?? 0);
   }
 
   /** The bucket that a key's id names. */
@@ -274,6 +283,8 @@ export class Buckets {
     const before = this.deletedAt(bucket);
     if (merged.deletedAt === NO_STAMP) this.#deletedAt.delete(bucket);
     else this.#deletedAt.set(bucket, merged.deletedAt);
+    if (merged.deletedAt === NO_STAMP) this.#heardAs.delete(bucket);
+    else if (merged.deletedAt > before && !isTableBucket(bucket)) this.#heardAs.set(bucket, ++this.deletionsHeard);
     this.definitions.apply(bucket, merged);
     if (merged.deletedAt > before) this.#options.onDeleted(bucket);
   }

@@ -19,6 +19,7 @@ import type { Reply } from "../api/api.js";
 import type { TransactionStats } from "../api/transaction-stats.js";
 import type { BackupPauses } from "../backups/backup-pauses.js";
 import type { RegisterAccess } from "../consensus/api.js";
+import { BUCKET_DELETED } from "../consensus/setback.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
@@ -34,7 +35,7 @@ export interface TransactionsOptions {
   readonly environment: Environment;
   readonly registers: RegisterAccess & { readonly versions: VersionTexts };
   readonly membership: Pick<Membership, "clockDoubt" | "memberTable">;
-  readonly buckets: Pick<Buckets, "config" | "kindOf">;
+  readonly buckets: Pick<Buckets, "config" | "kindOf" | "deletionsHeard" | "isDeletedSince">;
   readonly epochs: InFlightEpochs;
   readonly backupPauses: BackupPauses;
 }
@@ -164,8 +165,9 @@ export class Transactions {
     deadlineAtMs: number,
     reply: Reply<Transacted>,
   ): void {
-    const { environment } = this.#options;
+    const { environment, buckets } = this.#options;
     const { primitives } = environment;
+    const heard = buckets.deletionsHeard;
     const { idempotencyKey, operations, reservation } = command;
     const reserved = reservation === "use" ? recordNameOf(environment, idempotencyKey, "reservation") : undefined;
     const isNamed = idempotencyKey !== undefined;
@@ -179,6 +181,8 @@ export class Transactions {
       request: isNamed ? primitives.hash64(this.#encode({ kind: "transact", operations })) : 0n,
       steps,
       resultBytesMax: limits.transactionBytesMax + steps.length * RESULT_BYTES_BESIDE_VALUE,
+      // A claim that has waited may have been stored after the deletion, and would show in the next bucket of that name (I233).
+      obstacle: () => (steps.some(({ id }) => buckets.isDeletedSince(id, heard)) ? BUCKET_DELETED.failure : undefined),
       isRefusal: ({ code }) => code === "condition-failed" || code === "exists",
       answerOf: (outcomes) => {
         own = this.#answerOf(

@@ -39,6 +39,8 @@ export interface Plan<Argument> {
   readonly resultBytesMax: number;
   /** Whether a key's bucket has a stream. */
   readonly isStreamed?: boolean;
+  /** Why it must not be decided after all. It is asked when the keys are claimed. */
+  obstacle?(): Failure | undefined;
   /** Whether a step's function has said this. Other failures, such as `clock-skew`, decide nothing. */
   isRefusal(failure: Failure): boolean;
   /** The answer that the record keeps for retries. It is called before each decision. */
@@ -104,6 +106,7 @@ export class TwoPhaseCommit<Argument> {
         ended(resultBytes <= resultBytesMax && (isRefused || failure === undefined));
       });
     inOrderOf(record, steps, claim, () => {
+      failure ??= this.plan.obstacle?.();
       if (failure !== undefined && !isRefused) return this.#giveUp(record, failure);
       const { answer, commits } = this.plan.answerOf(outcomes);
       const isCommit = commits && !isRefused;
