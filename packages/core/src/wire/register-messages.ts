@@ -79,6 +79,8 @@ export interface Propose {
   readonly ageMs: number;
   /** The sender has found no other proposer, so the receiver shall become one. */
   readonly insists: boolean;
+  /** If the key's table has a stream: the revision of its definition at the sender. */
+  readonly revision: number | undefined;
 }
 
 /**
@@ -195,22 +197,24 @@ export const registerMessages = {
     carries: "no-state",
     check: ({ id }, valid) => valid.id(id),
     write(writer, message) {
-      const { name } = message;
+      const { name, revision } = message;
       writer.blob(message.id);
       writer.string(message.function);
       writer.blob(message.argument);
       writer.uvarint(message.ageMs);
-      writeFlags(writer, name !== undefined, message.isRetry, message.insists);
+      writeFlags(writer, name !== undefined, message.isRetry, message.insists, revision !== undefined);
+      if (revision !== undefined) writer.uvarint(revision);
       if (name === undefined) return;
       writer.u64(name.id);
       writer.u32(name.check);
     },
     read(reader) {
       const [id, named, argument, ageMs] = [reader.blob(), reader.string(), reader.blob(), reader.uvarint()];
-      const bits = readBits(reader, 3);
+      const bits = readBits(reader, 4);
+      const revision = hasFlag(bits, 3) ? reader.uvarint() : undefined;
       const name = hasFlag(bits, 0) ? { id: reader.u64(), check: reader.u32() } : undefined;
       const [isRetry, insists] = [hasFlag(bits, 1), hasFlag(bits, 2)];
-      return { kind: "propose", id, function: named, argument, name, isRetry, ageMs, insists };
+      return { kind: "propose", id, function: named, argument, name, isRetry, ageMs, insists, revision };
     },
   }),
   proposed: reply<Proposed>({

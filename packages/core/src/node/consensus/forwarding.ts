@@ -8,11 +8,14 @@ import type { Attempt } from "../../consensus/retries.js";
 import type { Message } from "../../wire/messages.js";
 import type { Ending, Propose } from "../../wire/register-messages.js";
 import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
 import type { Fence } from "../membership/fence.js";
+import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
+import type { Outboxes } from "./api.js";
 import type { KnownProposers } from "./known-proposers.js";
 import type { Pace } from "./pace.js";
 import type { Job, Proposer } from "./proposer.js";
@@ -25,6 +28,9 @@ export interface ForwardingOptions {
   readonly peers: Peers;
   readonly placements: Pick<Placements, "keyOf" | "of">;
   readonly fence: Pick<Fence, "refusal" | "reconcile">;
+  readonly membership: Pick<Membership, "spread">;
+  readonly buckets: Pick<Buckets, "definitions" | "nameOf" | "isDropped">;
+  readonly outboxes: () => Outboxes;
   readonly proposers: KnownProposers;
   readonly proposer: Proposer;
   readonly pace: Pace;
@@ -37,6 +43,11 @@ export type Forwarded = Answer | Setback | { readonly elsewhere: string };
 /** The proposer gets a little less than the remaining time, so that its reason for a failure still arrives. */
 const PROPOSER_SHARE = 0.9;
 const NOT_SEEN = new Uint8Array();
+/** As after a higher term, the sender pauses and then asks the same owner again. */
+const BEHIND: Ending = {
+  kind: "outranked",
+  failure: fail("overloaded", "the item's owner has not heard of the table's last change yet").failure,
+};
 
 export class Forwarding {
   readonly #options: ForwardingOptions;
@@ -81,6 +92,7 @@ export class Forwarding {
       isRetry,
       ageMs,
       insists,
+      revision: this.#streamedRevisionOf(id),
     };
     const dueAtMs = (): number =>
       Math.min(deadlineAtMs, Math.max(sentAtMs, this.#heardAtMs.get(member) ?? 0) + pace.patienceMs * how.patience);
@@ -126,6 +138,10 @@ export class Forwarding {
     const other = message.insists ? undefined : proposers.nameOf(key.partition);
     if (other !== undefined && other !== self && proposers.isFit(key.partition, other, [from]))
       return answer({ kind: "elsewhere", proposer: other });
+    if (message.revision !== undefined && this.#isBehind(message.id, message.revision)) {
+      this.#options.membership.spread();
+      return answer(BEHIND);
+    }
     const nowMs = clock.monotonicMs();
     const job: Job & { isGivenUp: boolean } = {
       operation,
@@ -143,6 +159,18 @@ export class Forwarding {
     };
     const deadline = deadlines.at(nowMs + leftMs, () => job.end(TOO_LATE));
     proposer.submit(key, job);
+  }
+
+  #streamedRevisionOf(id: Uint8Array): number | undefined {
+    const { buckets, outboxes } = this.#options;
+    if (buckets.definitions.isEmpty || outboxes().recorderOf(id) === undefined) return undefined;
+    return buckets.definitions.revisionOf(buckets.nameOf(id));
+  }
+
+  /** A proposer with an older definition may not know the stream, and would make a change without its record (I477). */
+  #isBehind(id: Uint8Array, revision: number): boolean {
+    const { buckets } = this.#options;
+    return buckets.definitions.revisionOf(buckets.nameOf(id)) < revision && !buckets.isDropped(id);
   }
 
   #endingOf(result: Answer | Setback, isProposed: boolean): Ending {

@@ -17,7 +17,7 @@ import { Acceptor, type AcceptorOptions } from "./acceptor.js";
 import type { Intents, Outboxes, RegisterAccess } from "./api.js";
 import { Archives } from "./archives.js";
 import { Errand, type ErrandParts } from "./errand.js";
-import { Forwarding } from "./forwarding.js";
+import { Forwarding, type ForwardingOptions } from "./forwarding.js";
 import { KnownProposers } from "./known-proposers.js";
 import { LongResults } from "./long-results.js";
 import { Owners, type OwnersOptions } from "./owners.js";
@@ -44,7 +44,8 @@ export type RegistersOptions = Omit<
   Own
 > & {
   readonly placements: Placements;
-  readonly buckets: ErrandParts["buckets"];
+  readonly buckets: ErrandParts["buckets"] & ForwardingOptions["buckets"];
+  readonly membership: ForwardingOptions["membership"];
   readonly hasLeft: ErrandParts["hasLeft"];
 };
 
@@ -84,15 +85,16 @@ export class Registers implements RegisterAccess {
     const acceptor = new Acceptor({ ...options, proposers, archives, longResults: this.longResults });
     const owners = new Owners({ ...options, acceptor, proposers, pace });
     const terms = new Terms({ ...options, proposers, owners, pace, stats });
+    const outboxes = (): Outboxes => this.outboxes;
     const proposer = new Proposer({
       ...options,
       terms,
-      outboxes: () => this.outboxes,
+      outboxes,
       phases: new Phases({ ...options, terms, owners }),
       archives,
       stats,
     });
-    const forwarding = new Forwarding({ ...options, proposers, proposer, pace, stalls });
+    const forwarding = new Forwarding({ ...options, outboxes, proposers, proposer, pace, stalls });
     const { environment, deadlines, placements, buckets, hasLeft } = options;
     this.#options = options;
     this.#acceptor = acceptor;

@@ -14,10 +14,20 @@ export function tableEntryOf({ settings, definition, revision }: TableBucket): B
 
 export class TableDefinitions {
   readonly #byBucket = new Map<string, string>();
+  readonly #revisions = new Map<string, number>();
   readonly #watchers: DefinitionWatcher[] = [];
+
+  get isEmpty(): boolean {
+    return this.#byBucket.size === 0;
+  }
 
   has(bucket: string): boolean {
     return this.#byBucket.has(bucket);
+  }
+
+  /** 0 if the bucket has no definition here. */
+  revisionOf(bucket: string): number {
+    return this.#revisions.get(bucket) ?? 0;
   }
 
   follow(watcher: DefinitionWatcher): void {
@@ -27,8 +37,11 @@ export class TableDefinitions {
 
   /** `entry`: what all members publish about the bucket, merged. */
   apply(bucket: string, entry: BucketEntry): void {
+    const setting = entry.settings.get(SETTING);
+    if (setting === undefined) this.#revisions.delete(bucket);
+    else this.#revisions.set(bucket, setting.stamp);
     // The definition is Base64, so its JSON has no escapes.
-    const definition = entry.settings.get(SETTING)?.json.slice(1, -1);
+    const definition = setting?.json.slice(1, -1);
     if (definition === this.#byBucket.get(bucket)) return;
     if (definition === undefined) this.#byBucket.delete(bucket);
     else this.#byBucket.set(bucket, definition);

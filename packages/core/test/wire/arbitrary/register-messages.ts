@@ -26,6 +26,7 @@ export const registerMessages = {
   propose: fc.record({
     ...{ kind: kind("propose"), id: bytes(), function: text, argument: bytes(), ageMs: natural },
     ...{ name: optional(fc.record({ id: u64, check: u32 })), isRetry: fc.boolean(), insists: fc.boolean() },
+    revision: optional(natural),
   }),
   proposed: fc.record({
     kind: kind("proposed"),
