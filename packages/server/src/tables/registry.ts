@@ -2,9 +2,20 @@
  * Orders the changes of tables. Each name has a register with the table of that name and its tags, so of two
  * simultaneous creations one wins (I446). What the register has decided is then published for all catalogues.
  */
-import { randomInt, randomUUID } from "node:crypto";
-import { Reader, SYSTEM_BUCKET, TABLE_KEY_PREFIX, decodeState, valued } from "@kvorum/core";
-import type { Clock, Failure, FailureCode, Got, Node, Primitives, PutDone, Reply, TableBucket } from "@kvorum/core";
+import { randomBytes, randomInt, randomUUID } from "node:crypto";
+import { SYSTEM_BUCKET, TABLE_KEY_PREFIX, UNMARK, WRITE_MARKED } from "@kvorum/core";
+import type {
+  Ballot,
+  Clock,
+  Content,
+  Failure,
+  FailureCode,
+  Node,
+  Ran,
+  RegisterOperation,
+  Reply,
+  TableBucket,
+} from "@kvorum/core";
 import { ITEM_RULES } from "../dynamodb/items/merging.js";
 import type { Table } from "../dynamodb/table.js";
 import type { Tags } from "../dynamodb/tables/tags.js";
@@ -37,7 +48,6 @@ export interface Errand {
 
 export interface RegistryOptions {
   readonly node: Node;
-  readonly primitives: Primitives;
   readonly clock: Clock;
   readonly catalogue: Catalogue;
   /** For each request to the node. */
@@ -47,7 +57,7 @@ export interface RegistryOptions {
 const NO_ENTRY: Entry = { table: undefined, tags: [], dropped: undefined, receipts: [] };
 const RECEIPTS_MAX = 64;
 /** A register without a table is kept for retries, and then goes. */
-const DROPPED_SECONDS = 600;
+const DROPPED_MS = 600_000;
 const PAUSE_MS_MAX = 50;
 const FINISH_AGAIN_MS = 1_000;
 /** A lost race for the register, or a cluster that may recover. */
@@ -64,17 +74,18 @@ const PASSING: readonly FailureCode[] = [
  * full table must still be able to activate or delete an index, and to lose its protection.
  */
 const SPARE_ROOM = "A".repeat(96);
-const NOTHING = new Uint8Array();
 
 export class Registry {
   readonly #options: RegistryOptions;
   readonly #cluster: string;
-  /** The names with a change that this node may have decided, and could not publish. */
+  /** The names with a change that may be decided and not published, while this node attends to them. */
   readonly #unfinished = new Set<string>();
 
   constructor(options: RegistryOptions) {
     this.#options = options;
     this.#cluster = options.node.cluster().cluster;
+    // A change marks its register until it is published, because its member may die in between.
+    options.node.functions.watchMarks((key) => this.#finishSoon(key.slice(TABLE_KEY_PREFIX.length)));
   }
 
   read(name: string, errand: Errand): Promise<Entry> {
@@ -101,12 +112,15 @@ export class Registry {
       const [isDefined, isDropped] = [next.table !== entry.table, next.dropped !== entry.dropped];
       // Two owners of the name can decide on the smaller side of a split, where nothing can be published.
       if (isDefined) await asked((reply) => this.#options.node.tableBuckets.learn(reply));
-      await this.#write(name, next, version).catch((error: unknown) => {
+      const { ballot } = await this.#write(name, next, version).catch((error: unknown) => {
         mayBeDecided ||= error instanceof NodeFailure && error.problem.effect === "unknown";
         throw error;
       });
       mayBeDecided = true;
-      return await this.#publish(next, isDefined ? next.table : undefined, isDropped ? next.dropped : undefined);
+      await this.#publish(next, isDefined ? next.table : undefined, isDropped ? next.dropped : undefined);
+      // The client need not wait for this. If it fails, the mark is reported.
+      this.#unmark(name, next, ballot).catch(() => {});
+      return next;
     };
     try {
       return await this.#held(errand, () => this.#unpaused(errand, attempt));
@@ -133,12 +147,23 @@ export class Registry {
   #finishSoon(name: string): void {
     if (this.#unfinished.has(name)) return;
     this.#unfinished.add(name);
+    const attempt = async (): Promise<void> => {
+      const { entry, version } = await this.#read(name);
+      // A member that has missed the table would find nothing to delete.
+      await asked((reply) => this.#options.node.tableBuckets.learn(reply));
+      if (version !== undefined) await this.#unmark(name, entry, version);
+    };
     this.#options.clock.after(FINISH_AGAIN_MS, () => {
-      this.#unfinished.delete(name);
-      this.#read(name)
-        .then(({ entry }) => this.#finish(name, entry))
+      attempt()
+        .finally(() => this.#unfinished.delete(name))
         .catch((error: unknown) => (isPassing(error) || isOfDisk(error)) && this.#finishSoon(name));
     });
+  }
+
+  async #unmark(name: string, entry: Entry, version: Ballot): Promise<void> {
+    await this.#finish(name, entry);
+    const lifeMs = entry.table === undefined ? DROPPED_MS : 0;
+    await this.#run(name, { function: UNMARK, argument: { version, lifeMs } });
   }
 
   /** @throws NodeFailure if no member could publish it */
@@ -173,14 +198,15 @@ export class Registry {
     return entry;
   }
 
-  async #read(name: string): Promise<{ readonly entry: Entry; readonly version: string | undefined }> {
-    const { node, primitives, catalogue } = this.#options;
+  async #read(name: string): Promise<{ readonly entry: Entry; readonly version: Ballot | undefined }> {
+    const { node, catalogue } = this.#options;
     const known = catalogue.find(name);
-    const { body, version } = await this.#ask<Got>(name, (request, id, reply) =>
-      node.get(request, { kind: "get", id, r: undefined, sloppy: false, local: false, hops: 0 }, reply),
+    const { content } = await this.#ask<{ readonly content: Content }>(name, (request, reply) =>
+      node.functions.read(request, reply),
     );
-    const [stored] = body.length === 0 ? [] : valued(decodeState(new Reader(primitives.text, body)));
-    const entry = { ...NO_ENTRY, ...(stored && (JSON.parse(Buffer.from(stored.value).toString()) as Entry)) };
+    const { value } = content;
+    const version = value && content.version;
+    const entry = { ...NO_ENTRY, ...(value && (JSON.parse(Buffer.from(value.bytes).toString()) as Entry)) };
     const isLost = known !== undefined && known.revision > revisionOf(entry);
     // Members are backed up at different moments, so a restored register may be behind the facts or ahead of them.
     const isRestoredApart = entry.cluster !== this.#cluster && known?.revision !== entry.table?.revision;
@@ -191,25 +217,22 @@ export class Registry {
     return { entry: { ...NO_ENTRY, table, tags: table?.bucket === entry.table?.bucket ? entry.tags : [] }, version };
   }
 
-  async #write(name: string, entry: Entry, version: string | undefined): Promise<void> {
-    const put = {
-      ...{ value: Buffer.from(JSON.stringify(entry)), contentType: "application/json" },
-      ...{ ifAbsent: version === undefined, ifMatch: version === undefined ? undefined : [version] },
-      ttlSeconds: entry.table === undefined ? DROPPED_SECONDS : 0,
-      ...{ context: NOTHING, w: undefined, sloppy: false, operation: undefined, hops: 0 },
-    };
-    await this.#ask<PutDone>(name, (request, id, reply) =>
-      this.#options.node.put(request, { kind: "put", id, ...put }, reply),
-    );
+  #write(name: string, entry: Entry, version: Ballot | undefined): Promise<Ran> {
+    const bytes = Buffer.from(JSON.stringify(entry));
+    const value = { bytes, contentType: "application/json", expiresAtMs: undefined, writer: undefined };
+    const condition = { match: version && [version], noneMatch: version === undefined ? ("any" as const) : undefined };
+    const once = { id: randomBytes(8).readBigUInt64LE(), check: 0 };
+    return this.#run(name, { function: WRITE_MARKED, argument: { condition, value }, name: once });
   }
 
-  #ask<T>(
-    name: string,
-    question: (request: ReturnType<Node["request"]>, id: Uint8Array, reply: Reply<T>) => void,
-  ): Promise<T> {
+  #run<Argument>(name: string, operation: RegisterOperation<Argument>): Promise<Ran> {
+    return this.#ask(name, (request, reply) => this.#options.node.functions.run(request, operation, undefined, reply));
+  }
+
+  #ask<T>(name: string, question: (request: ReturnType<Node["request"]>, reply: Reply<T>) => void): Promise<T> {
     const { node, timeoutMs } = this.#options;
     const { id } = node.keyOf(SYSTEM_BUCKET, TABLE_KEY_PREFIX + name, "consistent");
-    return asked<T>((reply) => question(node.request(id, { door: "node", timeoutMs }), id, reply));
+    return asked<T>((reply) => question(node.request(id, { door: "node", timeoutMs }), reply));
   }
 
   async #held<T>({ deadlineAtMs, obstacle }: Errand, attempt: () => Promise<T>): Promise<T> {

@@ -14,7 +14,7 @@ const TAGS = [["team", "shop"]] as const;
 
 function registryOf(world: VirtualTables): Registry {
   const [node, catalogue] = [world.cluster.node("n1"), world.catalogueAt("n1")];
-  return new Registry({ node, primitives, clock: world.clock, catalogue, timeoutMs: limits.requestTimeoutMs });
+  return new Registry({ node, clock: world.clock, catalogue, timeoutMs: limits.requestTimeoutMs });
 }
 
 function create(world: VirtualTables, timeoutMs = 20_000) {

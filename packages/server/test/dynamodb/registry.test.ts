@@ -30,7 +30,7 @@ function doorOf(world: VirtualTables, member: string) {
   const { clock, cluster } = world;
   const [node, catalogue] = [cluster.node(member), new Catalogue()];
   catalogue.follow(node.tableBuckets, () => {});
-  const registry = new Registry({ node, primitives, clock, catalogue, timeoutMs: limits.requestTimeoutMs });
+  const registry = new Registry({ node, clock, catalogue, timeoutMs: limits.requestTimeoutMs });
   const change = (name: string, edit: (before: Named) => Named) =>
     world.wait(registry.change(name, { deadlineAtMs: clock.monotonicMs() + 20_000 }, edit));
   return { catalogue, change };
@@ -181,7 +181,7 @@ test("a new index becomes active while the disk of the first member is full", as
   world.define("orders");
   for (const member of MEMBERS) {
     const [node, catalogue] = [cluster.node(member), world.catalogueAt(member)];
-    const registry = new Registry({ node, primitives, clock, catalogue, timeoutMs: limits.requestTimeoutMs });
+    const registry = new Registry({ node, clock, catalogue, timeoutMs: limits.requestTimeoutMs });
     activateIndexes({ node, clock, log: () => {}, catalogue, registry });
   }
   cluster.member("n1").storage.full = true;

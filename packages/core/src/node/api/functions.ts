@@ -1,5 +1,6 @@
 /** How a door runs functions of its own on registers. Every member must have them among its `functions` when it starts. */
 import type { Outcome } from "../../base/failure.js";
+import type { Ballot } from "../../consensus/ballot.js";
 import type { Operation, RegisterFunction } from "../../consensus/operation.js";
 import type { Content } from "../../consensus/register.js";
 import type { Request, RequestOptions } from "./request.js";
@@ -8,6 +9,8 @@ type Reply<T> = (outcome: Outcome<T>) => void;
 
 /** An operation that has taken effect, in this attempt or an earlier one. */
 export interface Ran {
+  /** The operation's own: the version of a value that it has written. */
+  readonly ballot: Ballot;
   /** The function's, which must have one. It is empty for a retry if it was long, and no owner remembers it any more. */
   readonly result: Uint8Array;
 }
@@ -46,6 +49,8 @@ export interface Functions {
    * `ageMs`: of a retry, at most how long ago its first attempt began.
    */
   run<Argument>(request: Request, operation: Operation<Argument>, ageMs: number | undefined, reply: Reply<Ran>): void;
+  /** Tells the key of each register that has the mark of `WRITE_MARKED`, every few seconds until `UNMARK`, at one of its owners or more. */
+  watchMarks(watcher: (key: string) => void): void;
   /** `reply` gets the answer that the transaction's record has. */
   transact<Argument>(
     transaction: FunctionTransaction<Argument>,

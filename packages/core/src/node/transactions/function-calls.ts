@@ -1,5 +1,6 @@
 /** Runs the doors' own functions on registers, alone or as a transaction. Each call passes the intake like any request. */
 import { fail, ok, type Outcome } from "../../base/failure.js";
+import { UNMARK, WRITE_MARKED } from "../../consensus/marks.js";
 import type { Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
 import { claiming } from "../../consensus/transactions/key-functions.js";
 import { CLAIM_OPERATION, decodeFound } from "../../consensus/transactions/operation-function.js";
@@ -36,6 +37,8 @@ export class FunctionCalls implements Functions {
 
   constructor(options: FunctionCallsOptions) {
     this.#options = options;
+    options.registers.define(WRITE_MARKED);
+    options.registers.define(UNMARK);
     for (const each of options.functions) {
       options.registers.define(each);
       options.registers.define(claiming(each));
@@ -44,6 +47,10 @@ export class FunctionCalls implements Functions {
 
   earliestMs(): number {
     return this.#options.registers.earliestMs();
+  }
+
+  watchMarks(watcher: (key: string) => void): void {
+    this.#options.intents.onMark = watcher;
   }
 
   read(request: Request, reply: Reply<Seen>): void {
@@ -60,7 +67,7 @@ export class FunctionCalls implements Functions {
       errand.calls = callsOf(request);
       runPastIntents(registers, errand, (outcome) => {
         if (!outcome.ok || outcome.value.result.length > 0) return answer(outcome);
-        registers.longResults.recall(key, outcome.value.ballot, (result) => answer(ok({ result })));
+        registers.longResults.recall(key, outcome.value.ballot, (result) => answer(ok({ ...outcome.value, result })));
       });
     });
   }

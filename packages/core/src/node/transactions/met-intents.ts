@@ -7,6 +7,7 @@ import { compareBallots } from "../../consensus/ballot.js";
 import type { Seen } from "../../consensus/operation.js";
 import { hasExpired, type Content } from "../../consensus/register.js";
 import { decodeIntent, seenResolved, type Intent, type Verdict } from "../../consensus/transactions/intent.js";
+import { isRecordId } from "../../consensus/transactions/record-id.js";
 import { ABORTED, fateOf, isSenior, patienceMsOf, recordIn } from "../../consensus/transactions/record.js";
 import type { Fate, Seniority, TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Reply } from "../api/api.js";
@@ -41,6 +42,8 @@ export const CONFLICT = fail(
 
 export class MetIntents implements Intents {
   #tidying = 0;
+  /** Gets the key of a register that has a mark. */
+  onMark: (key: string) => void = () => {};
 
   constructor(
     readonly environment: Environment,
@@ -50,8 +53,8 @@ export class MetIntents implements Intents {
 
   /** Until the commit a reader gets the old value, and then the new one (I372). It waits only if that has expired. */
   view(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<Seen>): void {
-    const intent = this.#intentIn(seen.content);
-    if (intent === undefined) return done(ok(seen));
+    if (seen.content.intent === undefined || this.#markedKeyOf(id) !== undefined) return done(ok(seen));
+    const intent = this.#intentIn(seen.content) as Intent;
     const readAgain: Reply<unknown> = (outcome) => (outcome.ok ? this.read(id, deadlineAtMs, done) : done(outcome));
     this.records.read(intent.attempt.name, deadlineAtMs, (read) => {
       if (!read.ok) return done(read);
@@ -132,8 +135,10 @@ export class MetIntents implements Intents {
     return deadlineAtMs - this.environment.clock.monotonicMs() >= LEFT_MIN_MS;
   }
 
-  /** For each register with an intent that the background has read: a record that is not finished, or a key. */
+  /** For each register with an intent that the background has read: a record that is not finished, a mark, or a key. */
   tidy(id: Uint8Array, content: Content): void {
+    const marked = this.#markedKeyOf(id);
+    if (marked !== undefined) return this.onMark(marked);
     if (this.#tidying >= TIDYING_MAX) return;
     const { clock, primitives, injectedBugs } = this.environment;
     this.#tidying++;
@@ -158,6 +163,13 @@ export class MetIntents implements Intents {
       if (isFinished) this.stats.takeovers++;
       done();
     });
+  }
+
+  /** The key of a register that has marks (consensus/marks.ts) instead of intents; undefined for any other. */
+  #markedKeyOf(id: Uint8Array): string | undefined {
+    const { primitives } = this.environment;
+    const { bucket, key } = namesOf(primitives, id);
+    return bucket === SYSTEM_BUCKET && !isRecordId(primitives, id) ? key : undefined;
   }
 
   #intentIn({ intent }: Content): Intent | undefined {
