@@ -1,6 +1,6 @@
 /**
  * Limits the memory of requests that read many values, from their first read until their answer is handed to the
- * connection, whose budget counts it from then on (I494).
+ * connection, whose budget counts it from then on (I489).
  *
  * The size of a value is known only when it has arrived. So a request reserves what the last values from the same source
  * suggest, waits its turn if that is much, and asks for no more at once than its answer can use.

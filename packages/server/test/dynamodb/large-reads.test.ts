@@ -1,4 +1,4 @@
-/** Requests that read many items fetch little more than they answer, and share a limit of memory (I494). */
+/** Requests that read many items fetch little more than they answer, and share a limit of memory (I489). */
 import { afterEach, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { ReadRoom } from "../../src/http/read-room.js";
 import { type Answer, S, VirtualTables } from "./virtual-tables.js";

@@ -1,4 +1,4 @@
-/** Batches and transactions over HTTP read no more than their answer can use, and share a limit of memory (I494). */
+/** Batches and transactions over HTTP read no more than their answer can use, and share a limit of memory (I489). */
 import { expect, test } from "vitest";
 import { ok } from "@kvorum/core";
 import { gotOf, openDoor } from "./harness.js";
