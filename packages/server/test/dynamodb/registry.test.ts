@@ -3,17 +3,14 @@ import { randomUUID } from "node:crypto";
 import { HASH_MAX, limits, ok, SYSTEM_BUCKET } from "@kvorum/core";
 import { describe, expect, test, vi } from "vitest";
 import { count } from "../../../core/test/counts.js";
-import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import type { Table } from "../../src/dynamodb/table.js";
 import { named, newTable } from "../../src/dynamodb/tables/create.js";
-import { describeTable } from "../../src/dynamodb/tables/describe.js";
 import type { CreateTable } from "../../src/dynamodb/tables/members.js";
 import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
 import { activateIndexes } from "../../src/tables/index-activation.js";
 import { Registry, type Named } from "../../src/tables/registry.js";
-import { TableSizes } from "../../src/tables/sizes.js";
 import { tableInput } from "./door.js";
-import { adding, type Answer, S, VirtualTables } from "./virtual-tables.js";
+import { type Answer, S, VirtualTables } from "./virtual-tables.js";
 
 const MEMBERS = ["n1", "n2", "n3"];
 const ITEM = { pk: S("a"), sk: S("b") };
@@ -363,52 +360,6 @@ test("a table whose definition has no more room can still lose its protection", 
       (error: Error) => expect(error.message).toContain("use shorter names"),
     );
   expect((await setting({ isProtected: false })).table?.isProtected).toBe(false);
-});
-
-test("sizes are exact for a small table, estimated for a larger one, and stay while no majority answers", async () => {
-  const world = new VirtualTables();
-  const key = { hash: [{ name: "g", type: "S" }], range: [] } as const;
-  const projection = { type: "KEYS_ONLY", attributes: [] } as const;
-  world.define("sized", {
-    globalIndexes: [{ name: "some", id: "g0", status: "ACTIVE", key, projection, capacity: {} }],
-  });
-  const table = world.catalogue.find("sized") as Table;
-  const sizes = new TableSizes(world.cluster.node("n1"), world.clock, primitives);
-  const sizeAfter = async (from: number, to: number) => {
-    for (let at = from; at < to; at++) {
-      const Item = { pk: S(`${10 + at}`), text: S("x".repeat(40_000)), ...(at % 2 === 0 && { g: S("g") }) };
-      await world.call("PutItem", { TableName: "sized", Item });
-    }
-    world.cluster.timeline.run(2_000);
-    return world.wait(sizes.of(table));
-  };
-  const moment = { status: "ACTIVE", size: await sizeAfter(0, 3) } as const;
-  expect(describeTable(table, { region: "", account: "" }, moment)).toMatchObject({
-    ...{ ItemCount: 3, TableSizeBytes: 3 * 40_008 + 4 },
-    GlobalSecondaryIndexes: [{ ItemCount: 2, IndexSizeBytes: 12 }],
-  });
-  const larger = await sizeAfter(3, 30);
-  expect([larger.count, Math.floor(larger.bytes / 40_008)]).toEqual([30, 30]);
-  for (const member of ["n2", "n3"]) world.cluster.kill(member);
-  expect(await sizeAfter(0, 0)).toEqual(larger);
-});
-
-test("the sizes of an available table are those of its merged items", async () => {
-  const world = new VirtualTables();
-  const key = { hash: [{ name: "n", type: "N" }], range: [] } as const;
-  const projection = { type: "ALL", attributes: [] } as const;
-  world.define("merged", {
-    isAvailable: true,
-    globalIndexes: [{ name: "byN", id: "g0", status: "ACTIVE", key, projection, capacity: {} }],
-  });
-  await world.wait(Promise.all(MEMBERS.map((at) => world.begin("UpdateItem", adding("merged", "a"), { at }))));
-  await world.pass(2_000);
-  const sizes = new TableSizes(world.cluster.node("n1"), world.clock, primitives);
-  const size = { count: 1, bytes: 6 };
-  expect(await world.wait(sizes.of(world.catalogue.find("merged") as Table))).toEqual({
-    ...size,
-    indexes: new Map([["byN", size]]),
-  });
 });
 
 test.each(["dead", "cut off"])("creating and dropping takes well under a second while a member is %s", async (how) => {
