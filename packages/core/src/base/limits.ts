@@ -78,7 +78,7 @@ export const sharedLimits = {
   /** How long a request may take unless it names a timeout, and the longest timeout that it may name. */
   requestTimeoutMs: 5_000,
   requestTimeoutMaxMs: 120_000,
-  /** For how long a backup can hold back commits and streams. Less than a request's time, so that held transactions still commit. */
+  /** For how long a backup can hold back commits, streams and changes of tables. Less than a request's time, so that held transactions still commit. */
   backupPauseMs: 3_000,
   /** A request that takes longer is logged. */
   slowRequestMs: 500,
