@@ -51,11 +51,11 @@ test.each([
 
 test("a change of a table whose key is revoked is not tried again", async () => {
   const { doors, db, node } = await stalled({ auth: true });
-  const get = vi.spyOn(node, "get").mockImplementation(() => {});
+  const read = vi.spyOn(node.functions, "read").mockImplementation(() => {});
   const answer = db.deleteTable({ TableName: PUT.TableName }).catch((error: unknown) => error);
-  await eventually(() => expect(get).toHaveBeenCalled());
-  const reply = get.mock.calls[0]![2];
-  get.mockRestore();
+  await eventually(() => expect(read).toHaveBeenCalled());
+  const reply = read.mock.calls[0]![1];
+  read.mockRestore();
   expect((await doors.rest("DELETE", "/v1/tokens/shop")).ok).toBe(true);
   reply(fail("quorum-not-met", "no majority"));
   expect(await answer).toMatchObject({ name: "UnrecognizedClientException" });
