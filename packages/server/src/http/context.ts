@@ -3,7 +3,7 @@ import type { Clock, Faults, Log, limits } from "@kvorum/core";
 import type { NodeMetrics } from "../observability/metrics/node-metrics.js";
 import type { Connections } from "./connections.js";
 import type { Origins } from "./origins.js";
-import type { ReadRoom } from "./read-room.js";
+import type { ReadRoom } from "./reading.js";
 import type { RequestGroups } from "./request-groups.js";
 
 /** The limits of the core's base/limits.ts. A node may have other values. */

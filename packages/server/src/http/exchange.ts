@@ -7,7 +7,7 @@ import type { Connection } from "./connections.js";
 import type { HttpContext } from "./context.js";
 import { answerAndLinger } from "./linger.js";
 import type { CorsRules } from "./origins.js";
-import { Reading, type ReadPlan } from "./read-room.js";
+import { Reading, type ReadPlan } from "./reading.js";
 import { Refusal, type HttpProblem } from "./refusal.js";
 
 export interface Arrival {

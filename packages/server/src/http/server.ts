@@ -12,7 +12,7 @@ import { answerBrokenRequest } from "./broken-request.js";
 import { Connections } from "./connections.js";
 import type { HttpContext, HttpLimits } from "./context.js";
 import { Origins, type OriginOptions } from "./origins.js";
-import { ReadRoom } from "./read-room.js";
+import { ReadRoom } from "./reading.js";
 import type { Answer, HttpProblem } from "./refusal.js";
 import { RequestGroups } from "./request-groups.js";
 

@@ -1,6 +1,6 @@
 /** Requests that read many items fetch little more than they answer, and share a limit of memory (I489). */
 import { afterEach, beforeAll, beforeEach, expect, it, vi } from "vitest";
-import { ReadRoom } from "../../src/http/read-room.js";
+import { ReadRoom } from "../../src/http/reading.js";
 import { type Answer, S, VirtualTables } from "./virtual-tables.js";
 
 const MIB = 1024 * 1024;

@@ -11,7 +11,7 @@ import { ITEM_RULES } from "../../src/dynamodb/items/merging.js";
 import { tableFunctions } from "../../src/dynamodb/items/write-function.js";
 import { recorderOf } from "../../src/dynamodb/streams/records.js";
 import type { Table } from "../../src/dynamodb/table.js";
-import { Reading, ReadRoom } from "../../src/http/read-room.js";
+import { Reading, ReadRoom } from "../../src/http/reading.js";
 import { NodeFailure } from "../../src/node-failure.js";
 import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
 

@@ -2,7 +2,7 @@
 import type { AccessControl, Caller, Clock, Failure, Log, Node, Primitives, RequestOptions, Right } from "@kvorum/core";
 import type { Home } from "../../dynamodb/arn.js";
 import type { Table } from "../../dynamodb/table.js";
-import type { Reading, ReadPlan } from "../../http/read-room.js";
+import type { Reading, ReadPlan } from "../../http/reading.js";
 import type { HotKeys } from "../../observability/traffic/hot-keys.js";
 import type { Catalogue } from "../../tables/catalogue.js";
 import type { TableSizes } from "../../tables/sizes.js";

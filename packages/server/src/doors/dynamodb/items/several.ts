@@ -2,7 +2,7 @@
 import { ITEM_BYTES_MAX } from "../../../dynamodb/limits.js";
 import type { Table } from "../../../dynamodb/table.js";
 import type { Item } from "../../../dynamodb/values/value.js";
-import { NO_ROOM_TO_READ, type Reading } from "../../../http/read-room.js";
+import { NO_ROOM_TO_READ, type Reading } from "../../../http/reading.js";
 import { NodeFailure } from "../../../node-failure.js";
 import type { Context } from "../operation.js";
 import { fetchItem } from "./single.js";

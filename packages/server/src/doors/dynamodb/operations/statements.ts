@@ -16,7 +16,7 @@ import { boolean, integer, list, readRequest, required, structure, text } from "
 import type { Structure } from "../../../dynamodb/shapes.js";
 import type { Table } from "../../../dynamodb/table.js";
 import type { AttributeValue, Item } from "../../../dynamodb/values/value.js";
-import type { Reading } from "../../../http/read-room.js";
+import type { Reading } from "../../../http/reading.js";
 import { NodeFailure } from "../../../node-failure.js";
 import { rightsToWrite, sizeOf } from "../items/answers.js";
 import { checkDistinct } from "../items/ids.js";

@@ -12,7 +12,7 @@ import { endsRange } from "../../../dynamodb/partiql/reads.js";
 import type { Select } from "../../../dynamodb/partiql/statement.js";
 import { readItem } from "../../../dynamodb/values/read.js";
 import type { Item } from "../../../dynamodb/values/value.js";
-import type { Reading } from "../../../http/read-room.js";
+import type { Reading } from "../../../http/reading.js";
 import { fetchInTurn, readingOf } from "../items/several.js";
 import type { Context } from "../operation.js";
 import { type PageRead, readPage } from "../pages/read-page.js";

@@ -2,7 +2,7 @@
 import { entityTag, operationProblem, refusalOf, refusalText } from "@kvorum/core";
 import type { Failure, Got, Outcome, PutDone } from "@kvorum/core";
 import type { z } from "zod";
-import { NO_ROOM_TO_READ, type Reading } from "../../../http/read-room.js";
+import { NO_ROOM_TO_READ, type Reading } from "../../../http/reading.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument } from "../json-body.js";
 import { matchOf } from "../keys/conditions.js";

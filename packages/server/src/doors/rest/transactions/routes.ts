@@ -3,7 +3,7 @@ import { callersTransaction, entityTag, fail, findBucketMeant, refusalOfTransact
 import type { Operation, OperationResult, Reply, Transacted } from "@kvorum/core";
 import type { z } from "zod";
 import { readBody } from "../../../http/body.js";
-import { NO_ROOM_TO_READ, type Turn } from "../../../http/read-room.js";
+import { NO_ROOM_TO_READ, type Turn } from "../../../http/reading.js";
 import { matchOf } from "../keys/conditions.js";
 import { valueDocument } from "../../../value-document.js";
 import type { Exchange } from "../exchange.js";
