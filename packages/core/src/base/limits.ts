@@ -211,7 +211,7 @@ export const limits = /* @__PURE__ */ (() =>
     patchRoundBytesMax: 1024 * 1024,
     /** After an owner has failed to show its state, patches do not ask all owners for this long. */
     receiptsPauseMs: 2_000,
-    /** For how long after its start a node makes up for the operations that it has forgotten (operation-memory.ts). */
+    /** For how long after its start a node assumes that it has missed earlier writes of every key (operation-memory.ts). */
     operationMemoryFreshMs: 2_000,
     /** How many idempotency keys a node remembers, in order to refuse the reuse of one for another write. */
     idempotencyMemoryMax: 100_000,

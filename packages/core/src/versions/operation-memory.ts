@@ -6,6 +6,7 @@
  * That is enough, because the current version of a key names the operations that it replaced, and other replicas
  * remember them too. A member that receives a partition also receives what its source remembers.
  */
+import { stampMs, type Stamp } from "../base/hlc.js";
 import { partitionOfHigh } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
 import type { KeyState } from "./key-state.js";
@@ -24,16 +25,28 @@ export class OperationMemory {
   #heads = new Uint32Array(SLOTS_FIRST);
   /** By slot: the number of the next older operation in the same chain. */
   #next = new Uint32Array(SLOTS_FIRST);
-  /**
-   * The node has started so recently that other members may still bring duplicates of writes which it does not remember.
-   * Until then each new version names the operations that the replaced one has named, too.
-   */
-  isFresh = true;
+  /** Undefined just after the node's start, while other members may still bring states whose earlier writes it has missed. */
+  #completeSince: Stamp | undefined;
   /** The number of the newest operation. Numbers count up to 2^32 - 1 and start again at 1. */
   #last = 0;
 
   /** `slotsMax`: a power of two, at least 1,024. */
   constructor(readonly slotsMax: number = limits.operationsRememberedMax) {}
+
+  /** From now on the node sees the versions of its keys come and go. A new stamp marks the moment also if its own clock is behind. */
+  markComplete(now: Stamp): void {
+    this.#completeSince = now;
+  }
+
+  /**
+   * Whether a version with this stamp may name writes that the node has lost by its restart. The version that replaces
+   * it must then name them too, or no member would recognise their duplicates. Old versions are left out, so that a
+   * restart does not slow down the next write of every key.
+   */
+  mayHaveForgotten(stamp: Stamp): boolean {
+    const since = this.#completeSince;
+    return since === undefined || (stamp < since && stampMs(since) - stampMs(stamp) < limits.operationMemoryMs);
+  }
 
   get #capacity(): number {
     return this.#next.length;

@@ -74,7 +74,7 @@ export function operationsOf({ siblings }: Pick<KeyState, "siblings">): readonly
  * itself, except operations too old to be retried, and never more than the newest {@link PASSED_ON_MAX}.
  *
  * `all`: passes on all. A fallback does that, because the owners, which would remember them, have not seen its versions
- * yet; and a node that has just started and remembers nothing. Other members may hold duplicates of any of these writes.
+ * yet; and a node that has forgotten them by a restart. Other members may hold duplicates of any of these writes.
  */
 export function operationsReplaced(replaced: readonly Sibling[], stamp: Stamp, all: boolean): readonly PastOperation[] {
   const own: PastOperation[] = [];

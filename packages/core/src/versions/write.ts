@@ -45,8 +45,8 @@ export interface WriteRequest extends Extension {
   readonly value: Uint8Array;
   readonly origin: Origin;
   readonly operation?: Operation | undefined;
-  /** The coordinator has just started, and remembers no operations from before. */
-  readonly isFresh?: boolean;
+  /** The coordinator has restarted, and may not remember the operations that the state names. */
+  readonly hasForgotten?: boolean;
   /** Operations of versions that the context covers, and that the coordinator's state never contained. */
   readonly missing?: readonly PastOperation[];
   readonly isCurrentInstance?: (instance: number) => boolean;
@@ -118,7 +118,7 @@ export function write(state: KeyState, request: WriteRequest): WriteResult {
   const boundedClock = clock.maskedBy(bounded.vector);
   const held = state.siblings.filter((sibling) => seen.covers(sibling.dot));
   const { missing = [] } = request;
-  const namesAll = request.origin.fallback || request.isFresh === true;
+  const namesAll = request.origin.fallback || request.hasForgotten === true;
   const replaced = [...missing, ...operationsReplaced(held, request.stamp, namesAll)];
   const written = siblingOf(request, dot, boundedClock, replaced);
   const siblings = [...kept, written].sort(compareSiblings);

@@ -66,7 +66,7 @@ export class FastWrites {
     // Even a first attempt may arrive twice.
     if (operation !== undefined && (before.names(operation.id) || replica.operations.names(key.hash, operation.id)))
       return undefined;
-    if (replica.operations.isFresh && before.hasPast) return undefined;
+    if (before.hasPast && replica.operations.mayHaveForgotten(before.stamp)) return undefined;
     const known = record === "absent" ? undefined : actors.inForce(lifetimeIn(record));
     const lifetime = known ?? actors.next;
     const stamp = membership.stamp(Math.max(before.stamp, context.stamp, buckets.floorOf(key.id)) as Stamp);

@@ -73,7 +73,7 @@ export class Writes {
     readonly read: (order: ReadOrder, done: ReadDone) => void,
   ) {
     const { operations } = node.replica;
-    node.clock.after(limits.operationMemoryFreshMs, () => (operations.isFresh = false));
+    node.clock.after(limits.operationMemoryFreshMs, () => operations.markComplete(node.membership.stamp()));
   }
 
   start(asked: WriteOrder, reply: Reply<PutDone>): void {
@@ -232,6 +232,7 @@ export class Writes {
     const { actors, clock, identity, states, self, injectedBugs } = this.node;
     const { command } = order;
     const { hash } = order.request.key;
+    const { operations } = this.node.replica;
     const context = injectedBugs.has("blind-replaces")
       ? union(order.context, contextOf(state))
       : contextWithOwn(order, state);
@@ -260,7 +261,7 @@ export class Writes {
       changes: extension?.changes,
       touch: extension?.touch,
       origin: originOf(self, command, !this.node.placements.isOwner(order.request.key.partition)),
-      isFresh: this.node.replica.operations.isFresh,
+      hasForgotten: state.siblings.some((sibling) => operations.mayHaveForgotten(sibling.stamp)),
       operation: command.operation && { id: command.operation.id, check: command.operation.check },
       missing: operationsMissing(
         [...(order.found ?? []), ...this.node.replica.unheld.of(hash)],
@@ -276,7 +277,6 @@ export class Writes {
     if (refused !== undefined) return refused;
     if (written.lifetime === fresh) actors.take();
     // The new version names only recent operations. After a leap of the clock, an operation may be recent all the same.
-    const { operations } = this.node.replica;
     const gone = operationsGone(state, written.state);
     if (gone.length > 0) operations.remember(hash, encodePast(gone));
     operations.rememberFrom(hash, written.state);
