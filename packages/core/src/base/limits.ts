@@ -464,6 +464,10 @@ export const limits = /* @__PURE__ */ (() =>
     httpShareBytesMax: 80 * 1024 * 1024,
     /** Memory of the batches, transactions and reads of streams over HTTP whose answers are being collected. Further large ones wait their turn. */
     httpReadsBytesMax: 64 * 1024 * 1024,
+    /** Bodies above `valueBytesMax` that are worked on at once, such as those of large batches. A larger one runs alone. */
+    httpBodiesBytesMax: 8 * 1024 * 1024,
+    /** How long such a body waits for its turn. With the request's own time, which begins then, it is less than the command line waits for an answer. */
+    httpBodyWaitMs: 20_000,
     /** Requests that a connection may send ahead of the one that it has no answer to yet. */
     httpPipelinedMax: 1_024,
     /** A request's head must have come within this time, and the whole request within the second. */

@@ -5,7 +5,7 @@ import { Refusal } from "./refusal.js";
 const EMPTY = new Uint8Array(0);
 
 /**
- * Calls `done` once with the whole body. If the body is larger than `bytesMax`, the answer is `too-large`: immediately
+ * Calls `done` once with the whole body, a large one in its turn. If the body is larger than `bytesMax`, the answer is `too-large`: immediately
  * if the headers announce the length, otherwise when the limit is exceeded. If the client disconnects, `done` is not
  * called.
  */
@@ -49,7 +49,9 @@ function collect(exchange: HttpExchange, bytesMax: number, done: (body: Uint8Arr
   const onEnd = (): void => {
     stop();
     exchange.connection.expects(false);
-    exchange.run(() => done(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks, length)));
+    exchange.inTurn(length, () =>
+      done(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks.splice(0), length)),
+    );
   };
   const onClose = (): void => {
     stop();

@@ -5,6 +5,7 @@ import type { Connections } from "./connections.js";
 import type { Origins } from "./origins.js";
 import type { ReadRoom } from "./reading.js";
 import type { RequestGroups } from "./request-groups.js";
+import type { Room } from "./room.js";
 
 /** The limits of the core's base/limits.ts. A node may have other values. */
 export type HttpLimits = { readonly [Name in keyof typeof limits]: number };
@@ -15,6 +16,7 @@ export interface HttpContext {
   readonly limits: HttpLimits;
   readonly connections: Connections;
   readonly reads: ReadRoom;
+  readonly bodies: Room;
   readonly groups: RequestGroups;
   readonly origins: Origins;
   readonly log: Log;

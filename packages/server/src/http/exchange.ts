@@ -9,6 +9,7 @@ import { answerAndLinger } from "./linger.js";
 import type { CorsRules } from "./origins.js";
 import { Reading, type ReadPlan } from "./reading.js";
 import { Refusal, type HttpProblem } from "./refusal.js";
+import { Reservation } from "./room.js";
 
 export interface Arrival {
   readonly request: IncomingMessage;
@@ -28,6 +29,12 @@ const ANSWER_BYTES_FREE = 32 * 1024;
 const NO_ROOM: HttpProblem = {
   code: "overloaded",
   detail: "too many bytes of answers wait to be read here; try again, or another node",
+  effect: "none",
+};
+
+const NO_TURN: HttpProblem = {
+  code: "overloaded",
+  detail: "this node works on too many large requests; try again shortly, or ask another node",
   effect: "none",
 };
 
@@ -73,6 +80,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
   #heldBytes = 0;
   #awaitsContinue: boolean;
   #reading: Reading | undefined;
+  #turn: Reservation | undefined;
 
   constructor(
     readonly door: Door,
@@ -165,6 +173,26 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
     this.#heldBytes += bytes;
   }
 
+  /**
+   * Runs `step`, which works on a body of so many bytes. Parsed and sent to the owners, a body takes several times its
+   * size, so only a few large ones run at once (I490). A single value never waits.
+   */
+  inTurn(bytes: number, step: () => void): void {
+    const { bodies, limits } = this.door;
+    if (bytes <= limits.valueBytesMax) return this.run(step);
+    // A compressed body has had a turn already.
+    this.#turn?.release();
+    this.#turn = new Reservation(bodies, {
+      wantedBytes: () => bytes,
+      decided: (isAdmitted) => {
+        if (this.request.socket.destroyed) this.abandon();
+        else if (isAdmitted) this.run(step);
+        else this.fail(NO_TURN);
+      },
+    });
+    this.#turn.apply(limits.httpBodyWaitMs);
+  }
+
   /** Counts the values that the request reads as used memory, until it is answered. A request calls this once at most. */
   reading(plan: ReadPlan): Reading {
     this.#reading = new Reading(this.door.reads, plan, () => this.#open && !this.request.socket.destroyed);
@@ -234,7 +262,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
     if (!this.response.headersSent) this.fail(NO_TIME);
   }
 
-  /** The client disconnected before it sent the whole request, so no answer can reach it. */
+  /** The client disconnected before its request began, so no answer can reach it. */
   abandon(): void {
     if (this.#open) this.#close("aborted");
   }
@@ -244,6 +272,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
     const { connections, metrics, clock } = this.door;
     connections.requests--;
     this.#reading?.end();
+    this.#turn?.release();
     if (this.#asked && this.#isGrouped) this.door.groups.running--;
 
     this.connection.answered(this.response, this.#heldBytes);

@@ -1,4 +1,4 @@
-/** Memory that large requests share. Those for which it has no space wait in the order of their arrival (I489). */
+/** Memory that large requests share. Those for which it has no space wait in the order of their arrival (I489, I490). */
 import type { Clock } from "@kvorum/core";
 
 /** A request that holds no more than this neither waits nor is refused, so that large requests don't hold up small ones. */

@@ -15,6 +15,7 @@ import { Origins, type OriginOptions } from "./origins.js";
 import { ReadRoom } from "./reading.js";
 import type { Answer, HttpProblem } from "./refusal.js";
 import { RequestGroups } from "./request-groups.js";
+import { Room } from "./room.js";
 
 export interface HttpServerOptions {
   readonly clock: Clock;
@@ -57,7 +58,8 @@ export class HttpServer {
     const origins = new Origins(options.origins ?? { hosts: [], corsOrigins: [] });
     const groups = new RequestGroups();
     const reads = new ReadRoom(limits.httpReadsBytesMax, clock);
-    this.context = { clock, metrics, limits, connections, reads, groups, origins, log, faults, logsRequests };
+    const bodies = new Room(limits.httpBodiesBytesMax, clock);
+    this.context = { clock, metrics, limits, connections, reads, bodies, groups, origins, log, faults, logsRequests };
     this.#secure = options.secure;
     addDoorMetrics(metrics.registry, "http", connections, limits.httpBytesMax);
   }

@@ -6,6 +6,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { openConfigOf } from "../../src/config/open-options.js";
 import { accessKeyOf } from "../../src/dynamodb/access-keys.js";
 import { Connection } from "../../src/http/connections.js";
+import { HttpExchange } from "../../src/http/exchange.js";
 import type { NodeInProcess } from "../../src/runtime/running-node.js";
 import { tableInput, useDoors } from "./door.js";
 
@@ -57,6 +58,14 @@ describe("without tokens", () => {
     expect(Math.max(...counted)).toBeLessThanOrEqual(64 * 1024);
     received.mockImplementation((bytes) => bytes <= packed.length);
     expect(await typeOf("ListTables", packed, gzip)).toBe("400 ThrottlingException");
+  });
+
+  test("I490: a compressed body takes its turn by its size after unpacking", async () => {
+    const inTurn = vi.spyOn(HttpExchange.prototype, "inTurn");
+    onTestFinished(() => inTurn.mockRestore());
+    const plain = "{}".padEnd(2 * 1024 * 1024);
+    expect((await doors.raw("ListTables", gzipSync(plain), { "content-encoding": "gzip" })).status).toBe(200);
+    expect(inTurn).toHaveBeenLastCalledWith(plain.length, expect.anything());
   });
 
   test("an answer has a checksum, and a large one is compressed only on request", async () => {

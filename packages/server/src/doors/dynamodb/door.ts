@@ -115,5 +115,5 @@ async function unpacked(exchange: Exchange, encoding: string, body: Uint8Array):
   } catch (error) {
     throw error instanceof Refusal ? error : unreadable("The request's body is not gzip");
   }
-  return Buffer.concat(pieces, length);
+  return new Promise((resolve) => exchange.inTurn(length, () => resolve(Buffer.concat(pieces, length))));
 }
