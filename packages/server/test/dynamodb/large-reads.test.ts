@@ -3,10 +3,13 @@ import { afterEach, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { ReadRoom } from "../../src/http/reading.js";
 import { type Answer, S, VirtualTables } from "./virtual-tables.js";
 
+type Reader = { read(...given: unknown[]): void };
+
 const MIB = 1024 * 1024;
 const tables = new VirtualTables(1);
 const keys = Array.from({ length: 100 }, (_, n) => ({ pk: S(`k${n}`) }));
-let seen = { fetched: 0, running: 0, mostRunning: 0 };
+/** `firstRunning`: how many reads had begun when the first one ended. */
+let seen = { fetched: 0, running: 0, mostRunning: 0, firstRunning: 0 };
 
 const batch = (table: string, count = 100): Promise<Answer> =>
   tables.begin("BatchGetItem", { RequestItems: { [table]: { Keys: keys.slice(0, count) } } });
@@ -15,14 +18,20 @@ const all = (count: number, begin: () => Promise<Answer>): Promise<Answer[]> =>
 
 /** Counts the node's reads, each of which takes `ms`. */
 function watchReads(ms = 2): void {
-  const { functions } = tables.cluster.node("n1");
+  const { functions, streams } = tables.cluster.node("n1");
   vi.restoreAllMocks();
-  seen = { fetched: 0, running: 0, mostRunning: 0 };
-  for (const name of ["read", "readTogether"] as const) {
-    const read = functions[name].bind(functions) as (...all: unknown[]) => void;
-    vi.spyOn(functions, name).mockImplementation((...given: unknown[]) => {
+  seen = { fetched: 0, running: 0, mostRunning: 0, firstRunning: 0 };
+  const watched = [
+    [functions, "read"],
+    [functions, "readTogether"],
+    [streams, "read"],
+  ] as unknown as [Reader, "read"][];
+  for (const [reader, name] of watched) {
+    const read = reader[name].bind(reader);
+    vi.spyOn(reader, name).mockImplementation((...given: unknown[]) => {
       const reply = given.pop() as (outcome: unknown) => void;
       const answer = (outcome: unknown): void => {
+        seen.firstRunning ||= seen.running;
         seen.running--;
         reply(outcome);
       };
@@ -90,6 +99,23 @@ it.each([
   const answers = await all(5, () => tables.begin(operation, request));
   for (const { Responses } of answers) expect(Object.values(Responses as object).flat()).toHaveLength(10);
   expect(seen.mostRunning).toBe(readsAtOnce);
+});
+
+it("calls of GetRecords take turns, unless the stream's last pages were small", async () => {
+  const stream = { label: "2023-11-14T22:13:20.000", viewType: "NEW_IMAGE", createdAtMs: 1_700_000_000_000 } as const;
+  tables.define("streamed", { streams: [stream] });
+  await tables.call("PutItem", { TableName: "streamed", Item: { pk: S("k") } });
+  const iterator = await tables.call("GetShardIterator", {
+    StreamArn: `arn:aws:dynamodb:local:000000000000:table/streamed/stream/${stream.label}`,
+    ...{ ShardId: "shardId-00000001700000000000-streamed", ShardIteratorType: "TRIM_HORIZON" },
+  });
+  tables.cluster.timeline.run(1_000);
+  for (const readsAtOnce of [8, 20]) {
+    watchReads();
+    const answers = await all(20, () => tables.begin("GetRecords", iterator));
+    for (const answer of answers) expect(answer).toHaveProperty("Records.length", 1);
+    expect(seen.firstRunning).toBe(readsAtOnce);
+  }
 });
 
 it("a batch of small items reads all at once, and passes large batches that wait", async () => {

@@ -1,6 +1,8 @@
 /** Batches and transactions over HTTP read no more than their answer can use, and share a limit of memory (I489). */
-import { expect, test } from "vitest";
-import { ok } from "@kvorum/core";
+import { expect, test, vi } from "vitest";
+import { ok, type NodeApi } from "@kvorum/core";
+import { systemClock } from "../../../client/src/system-clock.js";
+import { Reservation } from "../../src/http/room.js";
 import { gotOf, openDoor } from "./harness.js";
 
 const KIB = 1024;
@@ -17,5 +19,34 @@ test("a batch stops reading when its answer is full, and frees its memory for th
     expect(statuses).toEqual(operations.map((_, at) => (at < 4 ? 200 : 413)));
     expect(door.node.gets).toHaveLength(reads);
   }
+  await door.door.close();
+});
+
+test("a transaction that reads waits for the one before it, and one that only writes does not", async () => {
+  // No reservation lapses, however slow the machine is.
+  const after = (ms: number, ring: () => void): (() => void) => (ms < 1_000 ? systemClock.after(ms, ring) : () => {});
+  const door = await openDoor({ httpReadsBytesMax: 1000 * KIB }, 0, { clock: { ...systemClock, after } });
+  const applied = vi.spyOn(Reservation.prototype, "apply");
+  const begun: { readonly op: string | undefined; readonly answer: () => void }[] = [];
+  const transact: NodeApi["transact"] = ({ operations }, _options, reply) =>
+    void begun.push({
+      op: operations[0]?.op,
+      answer: () => reply(ok({ kind: "transacted", failed: [], results: [{}] })),
+    });
+  Object.assign(door.node, { transact });
+  const send = (op: string) =>
+    door.ask("POST", "/v1/transactions", { body: JSON.stringify({ operations: [{ op, bucket: "b", key: "k" }] }) });
+  const untilBegun = (...ops: string[]): Promise<void> =>
+    vi.waitFor(() => expect(begun.map(({ op }) => op)).toEqual(ops), { timeout: 30_000 });
+
+  const answers = [send("get"), send("get")];
+  await vi.waitFor(() => expect(applied).toHaveBeenCalledTimes(2), { timeout: 30_000 });
+  answers.push(send("delete"));
+  await untilBegun("get", "delete");
+  begun[0]?.answer();
+  await untilBegun("get", "delete", "get");
+  for (const { answer } of begun.slice(1)) answer();
+  expect((await Promise.all(answers)).map(({ status }) => status)).toEqual([200, 200, 200]);
+  applied.mockRestore();
   await door.door.close();
 });
