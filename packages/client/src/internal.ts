@@ -25,6 +25,7 @@ export * from "./system-clock.js";
 export { certifiedBy, namedIn } from "./tls/certified.js";
 export { dial } from "./tls/dial.js";
 export { ByteWindow } from "./waits/byte-window.js";
+export { WriteWindow } from "./waits/write-window.js";
 export { KeepAlive, keptAlive } from "./waits/keep-alive.js";
 export { RawSibling } from "./read-result.js";
 export { RetryingTransport } from "./transports/retrying.js";

@@ -8,7 +8,7 @@ import type { Key } from "../key.js";
 import { isPassing } from "../passing.js";
 import type { ReadResult } from "../read-result.js";
 import type { GetOptions, PutGroup, PutOptions, WriteResult } from "../request-options.js";
-import { ByteWindow } from "../waits/byte-window.js";
+import { WriteWindow } from "../waits/write-window.js";
 import { TransportAround } from "./around.js";
 import type { Transport } from "./transport.js";
 
@@ -20,7 +20,7 @@ const OUTAGE_GROWTH = 4;
 const READ_MARGIN = 2;
 
 export class PacedTransport extends TransportAround {
-  readonly #window: ByteWindow;
+  readonly #window: WriteWindow;
   /** Number of answered reads. */
   #reads = 0;
   #readBytes = 0;
@@ -32,11 +32,11 @@ export class PacedTransport extends TransportAround {
     bytesMax: number = sharedLimits.clientBatchBytesMax,
   ) {
     super(inner);
-    this.#window = new ByteWindow(bytesMax);
+    this.#window = new WriteWindow(bytesMax);
   }
 
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
-    return this.#paced(this.#expected, async () => {
+    return this.#window.run(this.#expected, async () => {
       try {
         const read = await this.inner.get(bucket, key, options);
         this.#reads++;
@@ -51,9 +51,8 @@ export class PacedTransport extends TransportAround {
   }
 
   override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
-    return this.#paced(
-      () => value.length,
-      () => this.inner.put(bucket, key, value, { ...options, group: this.group }),
+    return this.#window.write(value.length, () =>
+      this.inner.put(bucket, key, value, { ...options, group: this.group }),
     );
   }
 
@@ -62,15 +61,4 @@ export class PacedTransport extends TransportAround {
     if (this.#reads === 0) return bytesMax / this.#firstReads;
     return Math.min(bytesMax, (READ_MARGIN * this.#readBytes) / this.#reads);
   };
-
-  async #paced<T>(expected: () => number, run: () => Promise<T>): Promise<T> {
-    const entered = this.#window.enter(expected);
-    // With room, the call begins at once, so that the program's next call cannot overtake it.
-    const bytes = typeof entered === "number" ? entered : await entered;
-    try {
-      return await run();
-    } finally {
-      this.#window.leave(bytes);
-    }
-  }
 }

@@ -5,6 +5,9 @@ interface Waiting {
   readonly enter: (bytes: number) => void;
 }
 
+/** Fractions would not add up to 0 again, and a value that needs the window alone would wait for ever. */
+const whole = (bytes: () => number): number => Math.ceil(bytes());
+
 export class ByteWindow {
   #used = 0;
   readonly #waiting: Waiting[] = [];
@@ -16,7 +19,7 @@ export class ByteWindow {
    * admitted when it is alone.
    */
   enter(bytes: () => number): number | Promise<number> {
-    const wanted = bytes();
+    const wanted = whole(bytes);
     if (this.#waiting.length > 0 || !this.#hasRoom(wanted)) {
       return new Promise((enter) => this.#waiting.push({ bytes, enter }));
     }
@@ -27,11 +30,22 @@ export class ByteWindow {
   leave(bytes: number): void {
     this.#used -= bytes;
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
-      const wanted = next.bytes();
+      const wanted = whole(next.bytes);
       if (!this.#hasRoom(wanted)) return;
       this.#waiting.shift();
       this.#used += wanted;
       next.enter(wanted);
+    }
+  }
+
+  /** With room, `work` begins at once, so that the program's next call cannot overtake it. */
+  async run<T>(bytes: () => number, work: () => Promise<T>): Promise<T> {
+    const entered = this.enter(bytes);
+    const held = typeof entered === "number" ? entered : await entered;
+    try {
+      return await work();
+    } finally {
+      this.leave(held);
     }
   }
 

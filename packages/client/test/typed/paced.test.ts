@@ -94,3 +94,16 @@ test("a value larger than the limit is sent alone, and later values wait for it"
   await small;
   expect(order).toEqual(["first", "large", "small"]);
 });
+
+test("a window is empty again after calls whose sizes were estimates", async () => {
+  const window = new ByteWindow(100);
+  await Promise.all(
+    [0.1, 0.2].map((size) =>
+      window.run(
+        () => size,
+        () => sleep(0),
+      ),
+    ),
+  );
+  expect(window.enter(() => 1_000)).toBe(1_000);
+});

@@ -89,7 +89,7 @@ export const sharedLimits = {
   clientCallsWaitMs: 300,
   /** How many requests of one batch (`getMany`, `putMany`) a client has in flight at once. */
   clientBatchInFlightMax: 256,
-  /** How many bytes of values these requests may have in flight. */
+  /** How many bytes of values these requests may have in flight. Writes begin with a quarter, and send less while their answers are delayed. */
   clientBatchBytesMax: 8 * 1024 * 1024,
   /** How many keys a session remembers; it forgets the least recently used one first. */
   clientSessionKeysMax: 10_000,

@@ -1,5 +1,5 @@
 /** Stores many entries at the same time, and reports each that is not stored. */
-import { ByteWindow, KvorumError } from "@kvorum/client/internal";
+import { KvorumError, WriteWindow } from "@kvorum/client/internal";
 import { limits } from "@kvorum/core/checks";
 import { CliError, messageOf, problemLine } from "../exit.js";
 import { ConnectionError } from "../http/connection-error.js";
@@ -144,7 +144,7 @@ class Importer {
   /**
    * Limits the bytes that are sent at the same time: otherwise large values would delay each other until they time out.
    */
-  readonly #window = new ByteWindow(limits.clientBatchBytesMax);
+  readonly #window = new WriteWindow(limits.clientBatchBytesMax);
 
   constructor(
     readonly to: BulkStore,
@@ -158,7 +158,10 @@ class Importer {
    */
   async store(entry: ImportEntry): Promise<void> {
     if (this.gone !== undefined) throw this.gone;
-    const bytes = await this.#window.enter(() => entry.bytes);
+    await this.#window.write(entry.bytes, () => this.#write(entry));
+  }
+
+  async #write(entry: ImportEntry): Promise<void> {
     try {
       const live = this.#withoutExpired(entry);
       if (live === undefined) return;
@@ -171,7 +174,6 @@ class Importer {
       this.ended(entry, error);
       if (isGone(error)) throw error;
     } finally {
-      this.#window.leave(bytes);
       if (this.alone.get(identityOf(entry)) === entry) this.alone.delete(identityOf(entry));
     }
   }
