@@ -5,9 +5,9 @@ import { Refusal } from "./refusal.js";
 const EMPTY = new Uint8Array(0);
 
 /**
- * Calls `done` once with the whole body, a large one in its turn. If the body is larger than `bytesMax`, the answer is `too-large`: immediately
- * if the headers announce the length, otherwise when the limit is exceeded. If the client disconnects, `done` is not
- * called.
+ * Calls `done` once with the whole body; a large body waits for its turn first. If the body is larger than `bytesMax`,
+ * the answer is `too-large`: immediately if the headers announce the length, otherwise when the limit is exceeded. If
+ * the client disconnects, `done` is not called.
  */
 export function readBody(exchange: HttpExchange, bytesMax: number, done: (body: Uint8Array) => void): void {
   const { request } = exchange;
