@@ -96,9 +96,12 @@ export class ServiceClients {
     }
   }
 
-  /** A connection that is open and not in use, or a new one. */
+  /**
+   * The open connection that has been idle longest, or a new one. A node can announce its stop only in an answer. A
+   * connection that is not used while it drains is closed without notice, perhaps just as a request is sent on it.
+   */
   #take(): Connection {
-    for (let idle = this.#idle.pop(); idle !== undefined; idle = this.#idle.pop()) {
+    for (let idle = this.#idle.shift(); idle !== undefined; idle = this.#idle.shift()) {
       if (idle.http.isOpen) return idle;
     }
     const nodes = [...this.ready];
