@@ -158,24 +158,24 @@ class Importer {
    */
   async store(entry: ImportEntry): Promise<void> {
     if (this.gone !== undefined) throw this.gone;
-    await this.#window.write(entry.bytes, () => this.#write(entry));
-  }
-
-  async #write(entry: ImportEntry): Promise<void> {
     try {
-      const live = this.#withoutExpired(entry);
-      if (live === undefined) return;
-      if (live.bytes >= this.#refusedBytes) return this.#tooLarge(live);
-      const problem = live.later && (await this.options.bucket?.siblingsProblem());
-      if (problem !== undefined) throw new Error(`has siblings, of which this bucket would keep one: ${problem}`);
-      await this.to.write(live, this.options.blind);
-      this.ended(live, undefined);
+      await this.#window.write(entry.bytes, () => this.#write(entry));
     } catch (error) {
       this.ended(entry, error);
       if (isGone(error)) throw error;
     } finally {
       if (this.alone.get(identityOf(entry)) === entry) this.alone.delete(identityOf(entry));
     }
+  }
+
+  async #write(entry: ImportEntry): Promise<void> {
+    const live = this.#withoutExpired(entry);
+    if (live === undefined) return;
+    if (live.bytes >= this.#refusedBytes) return this.#tooLarge(live);
+    const problem = live.later && (await this.options.bucket?.siblingsProblem());
+    if (problem !== undefined) throw new Error(`has siblings, of which this bucket would keep one: ${problem}`);
+    await this.to.write(live, this.options.blind);
+    this.ended(live, undefined);
   }
 
   /** Writing a value that has expired would remove the key's live value. */
