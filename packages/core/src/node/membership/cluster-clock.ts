@@ -58,6 +58,7 @@ export class ClusterClock implements Clock {
   #followsMachine = true;
   #isOff = false;
   #lastMs = 0;
+  readonly #startedMs: number;
   #agreedSinceMs: number;
   #waiting: (() => void)[] | undefined = [];
   /** Whether this node has adopted the time of a member that was already running. */
@@ -70,7 +71,8 @@ export class ClusterClock implements Clock {
     /** An injected bug: the clocks of other members are ignored. */
     readonly believesMachine = false,
   ) {
-    this.#agreedSinceMs = machine.monotonicMs();
+    this.#startedMs = machine.monotonicMs();
+    this.#agreedSinceMs = this.#startedMs;
   }
 
   monotonicMs(): number {
@@ -200,6 +202,18 @@ export class ClusterClock implements Clock {
     // A reading that confirms the cluster's time can wait for the next round, which compares all clocks anyway.
     const confirms = this.#isProven && Math.abs(offsetMs - (this.#offsetMs as number)) <= limits.clocksApartMs;
     if (!confirms) this.#judge();
+    this.#standStillAt(clusterMs, heardAtMs);
+  }
+
+  /**
+   * The clocks may have been set back shortly before this node's start. The other members' time then stands still, and
+   * this node's must stand there too, or it would show values that they hide as expired.
+   */
+  #standStillAt(clusterMs: number, heardAtMs: number): void {
+    if (this.#offsetMs === undefined) return;
+    const isAhead = clusterMs - (heardAtMs + this.#offsetMs) > limits.clocksApartMs;
+    const isFromBeforeStart = clusterMs - (this.#startedMs + this.#offsetMs) <= limits.clockSkewMaxMs;
+    if (isAhead && isFromBeforeStart) this.#lastMs = Math.max(this.#lastMs, clusterMs);
   }
 
   /**

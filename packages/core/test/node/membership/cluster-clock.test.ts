@@ -137,6 +137,31 @@ describe("a member's time", () => {
     expect(all.error(0)).toBe(0);
     expect(all.backs).toBe(0);
   });
+
+  it.each([[[2]], [[1, 2]]])("stands still with the others' after a start, for the members %j", (started) => {
+    const all = new Clocks(0, 0, 0);
+    all.meet(0, 1, 2);
+    for (const each of [0, 1, 2]) all.set(each, -50 * SECOND);
+    all.meet(0, 1, 2);
+    all.pass(SECOND);
+    for (const each of started) all.restart(each);
+    all.meet(1, 2);
+    all.meet(0, 1, 2);
+    all.pass(9 * SECOND);
+    expect([all.error(0), all.error(1), all.error(2)]).toEqual([-10 * SECOND, -10 * SECOND, -10 * SECOND]);
+    all.pass(45 * SECOND);
+    expect([all.error(0), all.error(1), all.error(2)]).toEqual([-50 * SECOND, -50 * SECOND, -50 * SECOND]);
+    expect(all.backs).toBe(0);
+  });
+
+  it("is not put forward by another member's once it has run for a minute, so that no lock ends early", () => {
+    const all = new Clocks(0, 0, 0);
+    all.meet(0, 1, 2);
+    all.pass(MINUTE);
+    const wallMs = EPOCH + all.nowMs;
+    all.clocks[0]?.heard(1, { wallMs, clusterMs: wallMs + 30 * SECOND });
+    expect(all.error(0)).toBe(0);
+  });
 });
 
 describe("two members", () => {
