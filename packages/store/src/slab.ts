@@ -2,7 +2,7 @@
 
 const INITIAL_BYTES = 64 * 1024;
 /** After an unusually large group, the buffer is replaced by a small one. */
-const KEPT_BYTES_MAX = 4 * 1024 * 1024;
+const KEPT_BYTES_MAX = 16 * 1024 * 1024;
 
 export class Slab {
   bytes = new Uint8Array(INITIAL_BYTES);

@@ -55,7 +55,7 @@ export function digestOf(primitives: Primitives, keyHash: bigint, body: Uint8Arr
 
 const BUFFER_BYTES = 4 * 1024;
 /** A larger record gets a buffer of its own, which is not kept. */
-const BUFFER_BYTES_MAX = 256 * 1024;
+const BUFFER_BYTES_MAX = 2 * 1024 * 1024;
 
 /**
  * Encodes one record after another into the same buffer: a new one for each write would cost more than its encoding.

@@ -19,8 +19,8 @@ export const PROTOCOL_VERSION = 2;
 const REFUSED = 2;
 export const FRAME_HEADER_BYTES = 24;
 const U32_MAX = 0xffff_ffff;
-const PARTIAL_BYTES = 16 * 1024;
-const NOTHING = new Uint8Array(0);
+/** The memory that a piece of a frame takes beside its bytes. It matters if a frame arrives byte by byte. */
+const PIECE_BYTES = 512;
 
 /** The cluster id in frames of joining nodes and clients that do not know their cluster yet. */
 export const NO_CLUSTER = 0n;
@@ -69,7 +69,7 @@ export interface Frame {
  */
 export class FrameParser {
   /** An incomplete frame or header: its bytes, how many have arrived, and how many are needed. */
-  #partial = NOTHING;
+  #pieces: Uint8Array[] = [];
   #held = 0;
   #wanted = 0;
   /** What the other side may send from now on; undefined: everything. */
@@ -85,13 +85,13 @@ export class FrameParser {
 
   /** The memory of an incomplete frame. */
   get heldBytes(): number {
-    return this.#partial.length;
+    return this.#held + this.#pieces.length * PIECE_BYTES;
   }
 
   /** This side has ended the connection: what still arrives is not looked at. */
   end(): void {
     this.#isEnded = true;
-    this.#partial = NOTHING;
+    this.#forget();
   }
 
   /** Calls `deliver` for each frame that `chunk` completes, in order. */
@@ -115,13 +115,12 @@ export class FrameParser {
   #complete(chunk: Uint8Array, deliver: (frame: Frame) => void): number {
     let at = this.#hold(chunk, 0);
     if (this.#wanted === FRAME_HEADER_BYTES && this.#held === FRAME_HEADER_BYTES) {
-      this.#wanted = this.#frameBytes(this.#partial, 0);
+      this.#wanted = this.#frameBytes(this.#joined(), 0);
       at = this.#hold(chunk, at);
     }
     if (this.#held < this.#wanted) return chunk.length;
-    const frame = this.#partial;
-    this.#partial = NOTHING;
-    this.#held = 0;
+    const frame = this.#joined();
+    this.#forget();
     deliver(this.#decode(new Reader(this.text, frame), 0, frame.length));
     return at;
   }
@@ -131,21 +130,28 @@ export class FrameParser {
     this.#hold(chunk, at);
   }
 
-  /**
-   * Copies up to the needed number of bytes, starting at `at`. The buffer grows with the bytes received, not with the
-   * size that a header announces. Returns the end of the bytes copied.
-   */
+  /** Keeps up to the needed number of bytes, starting at `at`. Returns their end. */
   #hold(chunk: Uint8Array, at: number): number {
     const end = Math.min(chunk.length, at + this.#wanted - this.#held);
-    const held = this.#held + end - at;
-    if (held > this.#partial.length) {
-      const grown = new Uint8Array(Math.min(this.#wanted, Math.max(PARTIAL_BYTES, held * 2)));
-      grown.set(this.#partial.subarray(0, this.#held));
-      this.#partial = grown;
-    }
-    this.#partial.set(chunk.subarray(at, end), this.#held);
-    this.#held = held;
+    this.#pieces.push(chunk.subarray(at, end));
+    this.#held += end - at;
     return end;
+  }
+
+  /** Memory is allocated for bytes that have arrived, never for the size that a header announces. */
+  #joined(): Uint8Array {
+    const bytes = new Uint8Array(this.#held);
+    let at = 0;
+    for (const piece of this.#pieces) {
+      bytes.set(piece, at);
+      at += piece.length;
+    }
+    return bytes;
+  }
+
+  #forget(): void {
+    this.#pieces = [];
+    this.#held = 0;
   }
 
   #frameBytes(bytes: Uint8Array, at: number): number {

@@ -109,3 +109,11 @@ describe("numbers and texts of any length", () => {
     },
   );
 });
+
+test("the fields after a large value do not double a writer's buffer", () => {
+  const writer = new Writer(text);
+  writer.blob(new Uint8Array(1_000_000));
+  writer.u64(1n);
+  writer.string("a name");
+  expect(writer.capacity).toBeLessThan(1_001_000);
+});

@@ -132,6 +132,20 @@ describe("limits of a frame", () => {
     expect(deadline(2 ** 32 + 5)).toBe(0xffff_ffff);
   });
 
+  test("an incomplete frame counts with what has arrived, and with more if that came byte by byte", () => {
+    const message = { kind: "fetch", id: new Uint8Array(90_000), epoch: 1, phase: 3 } as const;
+    const bytes = encode([{ clusterId: 1n, envelope: { requestId: 1, deadlineMs: 0, message } }]);
+    const heldAfter = (chunks: readonly Uint8Array[]): number => {
+      const parser = new FrameParser(allMessages, text, FRAME_BYTES_MAX);
+      for (const chunk of chunks) parser.push(chunk, () => {});
+      return parser.heldBytes;
+    };
+    const start = bytes.slice(0, 10_000);
+    expect(Math.floor(heldAfter([start]) / 1_000)).toBe(10);
+    expect(heldAfter(Array.from(start, (byte) => Uint8Array.of(byte)))).toBeGreaterThan(100 * start.length);
+    expect(heldAfter([start, bytes.slice(start.length)])).toBe(0);
+  });
+
   test("a frame that spans two chunks is copied, so its blobs keep neither chunk in memory", () => {
     const message = { kind: "fetch", id: new Uint8Array(100).fill(7), epoch: 1, phase: 3 } as const;
     const bytes = encode([{ clusterId: 1n, envelope: { requestId: 1, deadlineMs: 0, message } }]);
