@@ -1,6 +1,7 @@
 /** `kvorum backups`: what is in a place, and how much of it can be restored. */
 import { bytesOf } from "../../tools/backups/catalogue.js";
 import { lackOf } from "../../tools/backups/choose.js";
+import { NOT_PAUSED } from "../../tools/backups/pause.js";
 import { Place, type Judged } from "../../tools/backups/place.js";
 import { openStore } from "../../tools/backups/open-store.js";
 import type { Cli } from "../cli.js";
@@ -25,6 +26,7 @@ export async function showBackups(cli: Cli, address: string, { json, verify = fa
     missing: missing.map((member) => member.name),
     bytes: bytesOf(backup),
     encrypted: backup.recipients.length > 0,
+    paused: backup.paused,
   }));
   if (json === true) return await cli.printJson({ backups: rows, unreadable });
   const cells = rows.map(({ at, members, missing, bytes, encrypted, state, cluster }) => [
@@ -40,5 +42,7 @@ export async function showBackups(cli: Cli, address: string, { json, verify = fa
   if (rows.length > 0) await cli.print(columns(cli.colours, head, cells));
   else if (unreadable.length === 0) cli.say(`${place.store.place}: no backups`);
   for (const each of damaged) cli.say(printable(`${each.name}: ${lackOf(each)}`));
+  const unpaused = rows.filter(({ paused }) => paused === false).map(({ name }) => name);
+  if (unpaused.length > 0) cli.say(`${unpaused.join(", ")}: ${NOT_PAUSED}`);
   for (const { name, why } of unreadable) cli.say(printable(`${name} can't be restored: ${why}`));
 }

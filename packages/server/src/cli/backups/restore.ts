@@ -3,6 +3,7 @@ import type { KeyObject } from "node:crypto";
 import { ConfigError } from "../../config/config-error.js";
 import { bytesOf, timeOf } from "../../tools/backups/catalogue.js";
 import { findBackup, lackOf, type Found, type Wish } from "../../tools/backups/choose.js";
+import { NOT_PAUSED } from "../../tools/backups/pause.js";
 import { Place, type Judged } from "../../tools/backups/place.js";
 import { restoreBackup, type RestoreBackupOptions } from "../../tools/backups/restore-backup.js";
 import { openStore } from "../../tools/backups/open-store.js";
@@ -99,13 +100,14 @@ export async function fetched(
   target: Pick<RestoreBackupOptions, "data" | "member" | "newCluster">,
 ): Promise<readonly Restored[]> {
   const { found, identities } = choice;
-  const { recipients, at, cluster, members } = found.backup;
+  const { recipients, at, cluster, members, paused } = found.backup;
   if (recipients.length > 0 && identities.length === 0) {
     throw new ConfigError(`the backup is encrypted for ${recipients.join(", ")}: give --key with its secret key`);
   }
   cli.say(`restoring the backup of ${new Date(at).toISOString()}, of cluster ${printable(cluster)}`);
   if (found.state !== "whole")
     cli.say(printable(`it is ${found.state === "fragment" ? "a fragment" : found.state}: ${lackOf(found)}`));
+  if (paused === false) cli.say(NOT_PAUSED);
   const wanted = members.filter(({ name }) => found.members.includes(name) && name === (target.member ?? name));
   const bar = progressBar(cli.io.stderr, bytesOf({ ...found.backup, members: wanted }));
   let current: string | undefined;

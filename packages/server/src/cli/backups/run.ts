@@ -5,6 +5,7 @@ import { bytesOf, filesOf } from "../../tools/backups/catalogue.js";
 import { lackOf } from "../../tools/backups/choose.js";
 import { ExpiredKeysError } from "../../tools/backups/place-errors.js";
 import { Place } from "../../tools/backups/place.js";
+import { NOT_PAUSED } from "../../tools/backups/pause.js";
 import { pruneBackups } from "../../tools/backups/prune.js";
 import { openStore } from "../../tools/backups/open-store.js";
 import type { BackupStore } from "../../tools/backups/store.js";
@@ -90,9 +91,9 @@ async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOp
   const { keep, encryptTo: recipients = [], verify = false } = options;
   const api = cli.apiOf(options, 1);
   const sources = await sourcesOf(api).finally(() => api.http.close());
-  const { place, taken, faults, newBytes, wasPaused } = await takeBackup({ ...sources, store, recipients, verify });
+  const { place, taken, faults, newBytes } = await takeBackup({ ...sources, store, recipients, verify });
   const { name, backup, state, members, missing } = taken;
-  const { at, cluster } = backup;
+  const { at, cluster, paused } = backup;
   if (state === "lost") throw new NoBackupError(`${name} was written, but can't be restored: ${lackOf(taken)}`);
   const bytes = bytesOf(backup);
   if (options.json !== true) {
@@ -101,7 +102,7 @@ async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOp
     for (const { name: member, why } of missing) cli.say(`without ${printable(member)}: ${printable(why)}`);
     if (state !== "whole") cli.say(verdicts[state]);
   }
-  if (!wasPaused) cli.say(NOT_PAUSED);
+  if (paused === false) cli.say(`${NOT_PAUSED}; if the cluster has any, back up again`);
   if (faults.length > 0) {
     cli.say(
       printable(
@@ -116,14 +117,11 @@ async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOp
   }
   const removed = keep === undefined ? 0 : await pruneBackups(place, cluster, keep);
   if (options.json === true) {
-    const report = { name, at, cluster, state, members, missing, bytes, newBytes, paused: wasPaused, removed };
+    const report = { name, at, cluster, state, members, missing, bytes, newBytes, paused, removed };
     await cli.printJson({ ...report, to: store.place, files: filesOf(backup).length });
   }
   return state === "whole" ? exitCodes.done : exitCodes.partial;
 }
-
-const NOT_PAUSED =
-  "not all running members were paused during the snapshots, so transactions and streams of that moment may be restored in part; if the cluster has any, back up again";
 
 const verdicts = {
   partial: "the backup is partial, with enough owners of each partition",

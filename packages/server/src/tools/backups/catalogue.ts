@@ -51,6 +51,8 @@ const backup = z.strictObject({
   missing: z.array(z.strictObject({ name: z.string(), why: z.string() })),
   /** From format 2 on. */
   partitions: z.array(partitionGroup).optional(),
+  /** Whether all running members were paused during all snapshots (I487). From format 2 on. */
+  paused: z.boolean().optional(),
 });
 
 export type StoredFile = z.infer<typeof file>;

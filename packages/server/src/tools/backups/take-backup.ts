@@ -55,8 +55,6 @@ export interface TakenBackup {
   readonly faults: readonly string[];
   /** The size of the files that this backup has stored. */
   readonly newBytes: number;
-  /** Whether all running members were paused during all snapshots. */
-  readonly wasPaused: boolean;
 }
 
 /**
@@ -80,10 +78,8 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
   const { held, faults } = await heldFiles(before, options);
   const { at, note, usable } = await begin(store, held);
   let newBytes = 0;
-  let received: Received;
   try {
-    received = await receiveAll(options, note.name, usable);
-    const { members, missing } = received;
+    const { members, missing, paused } = await receiveAll(options, note.name, usable);
     const stamps = new Map((await store.list(`${FILES_FOLDER}${note.name}/`)).map(({ name, stamp }) => [name, stamp]));
     for (const file of members.flatMap(({ files }) => files)) {
       if (storedBy(file.stored) !== note.name) continue;
@@ -93,7 +89,7 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
     const order = before.backups.reduce((most, { backup }) => Math.max(most, orderOf(backup) + 1), at);
     await writeBackup(store, {
       ...{ format: CATALOGUE_FORMAT, createdBy: `kvorum ${version}`, at, order, cluster, via },
-      ...{ recipients: [...recipients], members, missing, partitions: [...partitions] },
+      ...{ recipients: [...recipients], members, missing, partitions: [...partitions], paused },
     });
   } finally {
     await removeNote(store, note);
@@ -105,7 +101,7 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
     const why = place.unreadable.find(({ name }) => name === note.name)?.why ?? "its catalogue is not listed";
     throw new NoBackupError(`the backup was written, but can't be read back from ${store.place}: ${why}`);
   }
-  return { place, taken: await place.judge(written), faults, newBytes, wasPaused: received.wasPaused };
+  return { place, taken: await place.judge(written), faults, newBytes };
 }
 
 /** A file that never changes, as the backup `from` has it for `member`. */
@@ -162,13 +158,11 @@ async function begin(
   }
 }
 
-type Received = Pick<Backup, "members" | "missing"> & Pick<TakenBackup, "wasPaused">;
-
 async function receiveAll(
   { store, members, recipients }: BackupOptions,
   backup: string,
   usable: readonly Held[],
-): Promise<Received> {
+): Promise<Pick<Backup, "members" | "missing" | "paused">> {
   const resume = await pauseAll(members.filter(({ away }) => away === undefined));
   const snapshots: Promise<unknown>[] = [];
   const startedMs = performance.now();
@@ -194,9 +188,9 @@ async function receiveAll(
       }
     }),
   );
-  const [received, wasPaused] = await Promise.all([receiving, Promise.allSettled(snapshots).then(resume)]);
+  const [received, paused] = await Promise.all([receiving, Promise.allSettled(snapshots).then(resume)]);
   const complete = received.filter((member) => member !== undefined);
-  if (complete.length > 0) return { members: complete, missing, wasPaused };
+  if (complete.length > 0) return { members: complete, missing, paused };
   throw new NoBackupError(
     `no member could be backed up: ${missing.map(({ name, why }) => `${name}: ${why}`).join("; ")}`,
   );

@@ -13,6 +13,7 @@ import { Place } from "../../../src/tools/backups/place.js";
 import { pruneBackups } from "../../../src/tools/backups/prune.js";
 import type { BackupStore } from "../../../src/tools/backups/store.js";
 import { takeBackup, type BackupOptions, type TakenBackup } from "../../../src/tools/backups/take-backup.js";
+import { runCli } from "../../cli/run-cli.js";
 import { down, memberOf, MemoryStore, type Log } from "./memory-place.js";
 import { NAMES, RING } from "./model.js";
 
@@ -49,7 +50,7 @@ async function states(of: BackupStore = store, verify = false): Promise<string[]
 
 /** Rewrites a catalogue as format 1 has it. */
 function asFormat1(taken: TakenBackup): void {
-  const later = new Set(["order", "partitions", "check", "encrypted", "stamp"]);
+  const later = new Set(["order", "partitions", "check", "encrypted", "stamp", "paused"]);
   const backup = JSON.parse(textOf(pathOf(taken)), (key, value: unknown) =>
     later.has(key) ? undefined : value,
   ) as Backup;
@@ -284,8 +285,25 @@ describe("the pause (I487)", () => {
     ["lasts", async () => async () => true, true],
     ["has ended early", async () => async () => false, false],
     ["is refused", () => Promise.reject(new Error("refused")), false],
-  ])("that %s on one member is reported, and the backup is whole", async (_, pause, wasPaused) => {
+  ])("that %s on one member is reported, and the backup is whole", async (_, pause, paused) => {
     const members = NAMES.map((name, at) => ({ ...memberOf(name, LOG), ...(at === 1 && { pause }) }));
-    expect(await take({ members })).toMatchObject({ wasPaused, taken: { state: "whole" } });
+    expect(await take({ members })).toMatchObject({ taken: { state: "whole", backup: { paused } } });
+  });
+
+  it("that has failed is named by the list, and by a restore of that backup", async () => {
+    const folder = await mkdtemp(join(tmpdir(), "kvorum-pause-"));
+    onTestFinished(() => rm(folder, { recursive: true, force: true }));
+    const place = join(folder, "place");
+    const members = NAMES.map((name) => ({ ...memberOf(name, LOG), pause: () => Promise.reject(new Error("no")) }));
+    const { name } = (await take({ store: new FolderStore(place), members })).taken;
+    await take({ store: new FolderStore(place) });
+    const warning = "not all running members were paused";
+    expect((await runCli(["backups", place])).err).toContain(`${name}: ${warning}`);
+    const { json } = await runCli(["backups", place, "--json"]);
+    expect(json).toMatchObject({ backups: [{ paused: false }, { paused: true }] });
+    const restore = (data: string, ...flags: string[]) =>
+      runCli(["restore", "--from", place, "--data", join(folder, data), ...flags]);
+    expect((await restore("first", "--at", name)).err).toContain(warning);
+    expect((await restore("second")).err).toMatch(/^restoring the backup of .*\nfetching/);
   });
 });
