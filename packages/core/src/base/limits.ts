@@ -274,6 +274,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** How long an owner may be silent before a fallback is asked too, and how many fallbacks one request may ask. */
     fallbackAfterMs: 500,
     fallbacksMax: 8,
+    /** While an owner confirms other writes, a large one waits for it a millisecond for each so many bytes before a fallback is asked. */
+    queuedBytesPerMs: 256,
     /**
      * How many hints are handed over to one member at once, how long each may take, and how long a stopping node
      * continues to hand over.

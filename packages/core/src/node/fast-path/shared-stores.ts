@@ -23,21 +23,25 @@ const NOTHING = new Uint8Array();
 /** One write's part of the message to one owner. */
 export class SharedStore implements Asker<Said>, StateGiven, CallRecord {
   readonly asked = "store";
+  readonly member: string;
   readonly id: Uint8Array;
   readonly epoch: number;
   readonly phase: StateGiven["phase"];
   endedAtMs = 0;
   answer: TracedAnswer = "none";
   #isLate = false;
+  readonly #bytes: number;
 
   constructor(
     public listener: StoreListener | undefined,
     readonly clock: Clock,
     request: Request,
-    readonly member: string,
+    readonly owner: OtherOwner,
     public body: Uint8Array,
     readonly askedAtMs: number,
   ) {
+    this.member = owner.name;
+    this.#bytes = body.length;
     this.id = request.key.id;
     this.epoch = request.placement.epoch;
     this.phase = request.placement.phase;
@@ -59,7 +63,17 @@ export class SharedStore implements Asker<Said>, StateGiven, CallRecord {
     this.#isLate = true;
   }
 
-  take(_: OtherOwner, said: Said | undefined, nowMs: number): void {
+  /**
+   * Whether a large state may still wait behind others, which its owner has been confirming since `sinceMs`. A copy for a
+   * fallback would only lengthen the queues. Half of the write's time stays for the fallbacks.
+   */
+  isQueued(sinceMs: number, deadlineAtMs: number): boolean {
+    const mostMs = Math.min(this.#bytes / limits.queuedBytesPerMs, (deadlineAtMs - this.askedAtMs) / 2);
+    return this.owner.confirmedAtMs > sinceMs && this.clock.monotonicMs() - this.askedAtMs < mostMs;
+  }
+
+  take(from: OtherOwner, said: Said | undefined, nowMs: number): void {
+    if (said === "durable") from.confirmedAtMs = nowMs;
     const { listener } = this;
     if (listener === undefined) return;
     this.listener = undefined;

@@ -230,7 +230,7 @@ export class PutDriver<T> implements StoreListener {
   }
 
   #giveShared(owner: OtherOwner, nowMs: number): void {
-    const call = new SharedStore(this, this.node.clock, this.order.request, owner.name, this.#body, nowMs);
+    const call = new SharedStore(this, this.node.clock, this.order.request, owner, this.#body, nowMs);
     this.#calls.push(call);
     this.node.stores.ask(owner, call);
   }
@@ -341,10 +341,13 @@ export class PutDriver<T> implements StoreListener {
   #waitForSilence(now: number): void {
     if (!this.#fallbacks.isAllowed) return;
     const { clock, deadlines } = this.node;
-    const afterMs = Math.min(limits.fallbackAfterMs, (this.order.request.deadlineAtMs - now) / 4);
+    const { deadlineAtMs } = this.order.request;
+    const afterMs = Math.min(limits.fallbackAfterMs, (deadlineAtMs - now) / 4);
     if (afterMs <= 0) return;
     this.#patience = deadlines.at(now + afterMs, () => {
-      const silent = this.#calls.map(({ member }) => member);
+      const silent = this.#calls
+        .filter((call) => !(call instanceof SharedStore && call.isQueued(now, deadlineAtMs)))
+        .map(({ member }) => member);
       for (const name of silent) this.#accumulator.presumeSilent(name);
       for (const name of silent) this.#replace(name);
       if (!this.#answered) this.#waitForSilence(clock.monotonicMs());

@@ -13,6 +13,8 @@ export class OtherOwner implements Callee {
   address = "";
   isAlive = false;
   checkedAtMs = -Infinity;
+  /** When it last confirmed a write of this node. */
+  confirmedAtMs = -Infinity;
   /** A list with only this owner, so that a request that asks one owner creates none. */
   readonly alone: readonly OtherOwner[] = [this];
 
