@@ -65,7 +65,7 @@ export class SharedStore implements Asker<Said>, StateGiven, CallRecord {
 
   /**
    * Whether a large state may still wait behind others, which its owner has been confirming since `sinceMs`. A copy for a
-   * fallback would only lengthen the queues. Half of the write's time stays for the fallbacks.
+   * fallback would only lengthen the queues. About half of the write's time is left for the fallbacks.
    */
   isQueued(sinceMs: number, deadlineAtMs: number): boolean {
     const mostMs = Math.min(this.#bytes / limits.queuedBytesPerMs, (deadlineAtMs - this.askedAtMs) / 2);
