@@ -1,5 +1,6 @@
 /** Imports of large values share a cluster without filling its queues. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { KvorumError } from "@kvorum/client/internal";
 import { importAll } from "../../src/cli/bulk/importer.js";
 import type { BulkStore } from "../../src/cli/bulk/store.js";
 
@@ -14,10 +15,10 @@ afterEach(() => void vi.useRealTimers());
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-async function run(imports: number, write: () => Promise<void>) {
+async function run(imports: number, write: () => Promise<void>, source = items) {
   const store = { width: 512, retries: 0, gather: () => undefined, write } as unknown as BulkStore;
   const begunMs = performance.now();
-  const all = Promise.all(Array.from({ length: imports }, () => importAll(store, [items], { blind: true })));
+  const all = Promise.all(Array.from({ length: imports }, () => importAll(store, [source], { blind: true })));
   await vi.runAllTimersAsync();
   return { summaries: await all, totalMs: performance.now() - begunMs };
 }
@@ -43,4 +44,13 @@ test("writes that time out after a quick one use up hardly more timeouts than wi
   });
   expect(summaries.map(({ stored, failed }) => [stored, failed.length])).toEqual([[1, 63]]);
   expect(totalMs).toBeLessThanOrEqual(10 * 5_000);
+});
+
+test("after one value was refused as too large, none of its size that waited is sent", async () => {
+  const write = vi.fn<() => Promise<void>>().mockRejectedValue(new KvorumError("too-large", "too large"));
+  const huge = items.map((item) => ({ ...item, entry: { ...item.entry, bytes: 20_000_000 } }));
+  const refuseLate = (): Promise<void> => sleep(10).then(write);
+  const { summaries } = await run(1, refuseLate, huge);
+  expect(summaries[0]?.tooLarge).toHaveLength(64);
+  expect(write).toHaveBeenCalledTimes(1);
 });

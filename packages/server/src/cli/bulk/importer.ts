@@ -161,21 +161,26 @@ class Importer {
     try {
       await this.#window.write(entry.bytes, () => this.#write(entry));
     } catch (error) {
-      this.ended(entry, error);
       if (isGone(error)) throw error;
-    } finally {
-      if (this.alone.get(identityOf(entry)) === entry) this.alone.delete(identityOf(entry));
     }
   }
 
   async #write(entry: ImportEntry): Promise<void> {
-    const live = this.#withoutExpired(entry);
-    if (live === undefined) return;
-    if (live.bytes >= this.#refusedBytes) return this.#tooLarge(live);
-    const problem = live.later && (await this.options.bucket?.siblingsProblem());
-    if (problem !== undefined) throw new Error(`has siblings, of which this bucket would keep one: ${problem}`);
-    await this.to.write(live, this.options.blind);
-    this.ended(live, undefined);
+    try {
+      const live = this.#withoutExpired(entry);
+      if (live === undefined) return;
+      if (live.bytes >= this.#refusedBytes) return this.#tooLarge(live);
+      const problem = live.later && (await this.options.bucket?.siblingsProblem());
+      if (problem !== undefined) throw new Error(`has siblings, of which this bucket would keep one: ${problem}`);
+      await this.to.write(live, this.options.blind);
+      this.ended(live, undefined);
+    } catch (error) {
+      this.ended(entry, error);
+      // The window must see the failure, or it would count it as a delayed answer.
+      throw error;
+    } finally {
+      if (this.alone.get(identityOf(entry)) === entry) this.alone.delete(identityOf(entry));
+    }
   }
 
   /** Writing a value that has expired would remove the key's live value. */
