@@ -65,7 +65,9 @@ it("restores every transfer whole", async () => {
   await kv.close();
 
   await Promise.all(nodes.map((node) => node.kill()));
-  expect(await kvorum(["restore", "--from", place, "--data", join(folder, "new")])).toMatchObject({ code: 0 });
+  const made = await kvorum(["restore", "--from", place, "--data", join(folder, "new"), "--json"]);
+  expect(made).toMatchObject({ code: 0 });
+  expect(JSON.parse(made.stdout.toString())).toHaveProperty("paused", true);
   await Promise.all(nodes.map((node) => node.start({ data: join(folder, "new", node.name), seeds: [] })));
   await cluster().settled();
   const restored = await openBank();

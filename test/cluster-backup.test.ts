@@ -167,6 +167,7 @@ it("a rehearsal says what a backup contains, and refuses another key", async () 
     ...["restore", "--rehearse", "--from", PLACE, "--key", keyFile],
   );
   expect(rehearsal.members).toHaveLength(3);
+  expect(rehearsal).toHaveProperty("paused", expect.any(Boolean));
   expect(rehearsal.buckets).toContainEqual({ name: "b", keys: third(0).length + third(1).length });
   const other = join(cluster().folder, "other.key");
   await kvorum(["backup-key", other]);

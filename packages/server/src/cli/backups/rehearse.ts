@@ -63,6 +63,7 @@ export async function rehearsed(
       cluster: found.backup.cluster,
       backup,
       state,
+      paused: found.backup.paused,
       members,
       missing,
       skipped,

@@ -1,7 +1,7 @@
 /** Finds the backup that `kvorum restore --from` shall restore, and restores it. */
 import type { KeyObject } from "node:crypto";
 import { ConfigError } from "../../config/config-error.js";
-import { bytesOf, timeOf } from "../../tools/backups/catalogue.js";
+import { bytesOf, timeOf, type Backup } from "../../tools/backups/catalogue.js";
 import { findBackup, lackOf, type Found, type Wish } from "../../tools/backups/choose.js";
 import { NOT_PAUSED } from "../../tools/backups/pause.js";
 import { Place, type Judged } from "../../tools/backups/place.js";
@@ -33,7 +33,7 @@ export interface Choice extends Found {
   readonly identities: readonly KeyObject[];
 }
 
-export interface RestoredFrom extends Pick<Judged, "state" | "missing"> {
+export interface RestoredFrom extends Pick<Judged, "state" | "missing">, Pick<Backup, "paused"> {
   readonly restored: readonly Restored[];
   /** The name of the backup. */
   readonly backup: string;
@@ -78,7 +78,7 @@ export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promis
   // A member that returns to its cluster needs only the cluster's id, which any backup has.
   const isJoining = member !== undefined && newCluster === undefined;
   const choice = await chosen(cli, options, { orFragment: isJoining });
-  const { name, state, missing, isDamaged } = choice.found;
+  const { name, state, missing, isDamaged, backup } = choice.found;
   const target = { data, member, newCluster };
   const restored = isJoining ? await restoreBackup({ ...choice, ...target }) : await fetched(cli, choice, target);
   if (member === undefined) {
@@ -90,7 +90,7 @@ export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promis
     // The caller may have seen this backup when it was better.
     if (isDamaged && options.at !== undefined) cli.exit = exitCodes.partial;
   }
-  return { restored, backup: name, state, missing };
+  return { restored, backup: name, state, missing, paused: backup.paused };
 }
 
 /** Restores the data of a backup, and shows how far that is. @throws ConfigError if the key is missing */
