@@ -9,7 +9,10 @@ export function resurrections(bench: Bench): Checker {
       for (const key of keys) {
         const values = key.union.filter(({ deleted }) => !deleted);
         for (const value of values) checkReplaced(bench, key, value);
-        for (const [owner, { versions }] of key.holdings) checkPairs(bench, owner, versions);
+        for (const [owner, { versions }] of key.holdings) {
+          const judged = versions.filter((version) => !isUnrepairedSecondDot(bench, key, version));
+          checkPairs(bench, owner, judged);
+        }
       }
     },
   };
@@ -46,6 +49,15 @@ function replaced(bench: Bench, by: Operation, write: Operation): boolean {
   )
     return false;
   return overlap(bench, write, write.needed, majorityOf(bench, write));
+}
+
+/**
+ * A repeated write may have another dot than the one that its client was told. Without repair, an owner may never learn
+ * that the two are one write. It is enough then that the states of all owners together have replaced it.
+ */
+function isUnrepairedSecondDot(bench: Bench, key: FinalKey, { tag, dot }: Returned): boolean {
+  const told = bench.history.writerOf(tag)?.version?.dot ?? dot;
+  return !bench.heals && told !== dot && !key.union.some((each) => each.tag === tag);
 }
 
 function checkPairs(bench: Bench, owner: string, versions: readonly Returned[]): void {

@@ -21,6 +21,9 @@ const OWNERS = ["n1", "n2", "n3"];
 class Case {
   readonly history = new History();
   wrongClocks: readonly string[] = [];
+  heals = true;
+  /** What remains if the owners' states are merged; by default all that they hold. */
+  union: readonly string[] | undefined;
   #now = 0;
 
   operation(kind: Operation["kind"], about: Partial<Begun & Pick<Operation, "outcome" | "returned">>): Operation {
@@ -76,7 +79,7 @@ class Case {
       history: this.history,
       lens: { owners: () => OWNERS },
       past: new Past(this.history),
-      heals: true,
+      heals: this.heals,
       ends: new Ends(world, 0),
       report: (invariant: string) => reports.push(invariant),
       mark: () => {},
@@ -84,7 +87,7 @@ class Case {
     const checker = make(bench);
     if (event !== undefined) bench.ends.event(event);
     if (event !== undefined) checker.event?.(event);
-    checker.end?.(finalsOf(this.history, held));
+    checker.end?.(finalsOf(this.history, held, this.union));
     return reports;
   }
 }
@@ -93,9 +96,13 @@ function version(tag: string): Returned {
   return { tag, dot: `${tag}:1`, stamp: 1, deleted: false };
 }
 
-function finalsOf({ operations }: History, held: readonly (readonly string[])[]): Finals {
+function finalsOf(
+  { operations }: History,
+  held: readonly (readonly string[])[],
+  merged: readonly string[] = held.flat(),
+): Finals {
   const holdings = new Map(held.map((tags, i) => [OWNERS[i], { versions: tags.map(version) }]));
-  const union = [...new Set(held.flat())].map(version);
+  const union = [...new Set(merged)].map(version);
   const key = { name: "b/k", bucket: "b", key: "k", lww: false, operations, holdings, union };
   return { keys: [key], silent: [] } as unknown as Finals;
 }
@@ -144,6 +151,18 @@ describe("the checker for replaced values that return (C3, C4)", () => {
     expect(run.judge(resurrections, ["a"])).toEqual(["nothing-replaced-comes-back"]);
     expect(run.judge(resurrections, ["a", "b"])).toContain("no-false-sibling");
     expect(run.judge(resurrections, ["b"])).toEqual([]);
+  });
+
+  it.each([
+    ["a second dot that the other owners have replaced, without healers", { dot: "other:1" }, false],
+    ["the dot that its client was told", { dot: "a:1" }, true],
+    ["a second dot that all owners together still have", { dot: "other:1", union: ["a", "b"] }, true],
+    ["a second dot after repair", { dot: "other:1", heals: true }, true],
+  ])("on one owner beside its successor: %s", (_, { dot, union = ["b"], heals = false }, isReported) => {
+    const run = Object.assign(new Case(), { heals, union });
+    run.put("a").version = { dot };
+    run.put("b", ["a"]);
+    expect(run.judge(resurrections, ["a", "b"]).includes("no-false-sibling")).toBe(isReported);
   });
 
   it("reports a value that a delete without a context must have removed", () => {
