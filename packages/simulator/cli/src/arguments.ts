@@ -21,6 +21,8 @@ export interface Arguments {
   readonly erring: boolean;
   /** In every run clients contend for the keys of a consistent bucket. */
   readonly contending: boolean;
+  /** Whether each run has long outages. */
+  readonly longOutages: boolean;
   readonly workers: number;
   /** The regression file to replay. */
   readonly replay: string;
@@ -47,6 +49,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --nodes N        found each cluster with this many members, 1 to ${NODES_MAX}, instead of a random number; from ${LARGE_NODES_MIN} on, some stay down
   --erring         in each run, one member sends invalid messages (otherwise in one of twelve)
   --contending     in each run, many clients use a consistent bucket, and few the available ones
+  --long-outages   in each run, outages last up to half a minute (otherwise in one of nine)
   --workers N      threads (default 2)
   --json           one JSON document on stdout, nothing else
 
@@ -72,6 +75,7 @@ export function readArguments(argv: readonly string[]): Arguments {
     nodes: values.nodes === undefined ? undefined : nodeCount(values.nodes),
     erring: values.erring,
     contending: values.contending,
+    longOutages: values["long-outages"],
     workers: wholeNumber("workers", values.workers),
     replay: values.replay ?? "",
     scenario: values.scenario ?? "",
@@ -107,6 +111,7 @@ function parse(argv: readonly string[]) {
         nodes: { type: "string" },
         erring: { type: "boolean", default: false },
         contending: { type: "boolean", default: false },
+        "long-outages": { type: "boolean", default: false },
         workers: { type: "string", default: "2" },
         json: { type: "boolean", default: false },
         help: { type: "boolean", default: false },

@@ -146,12 +146,22 @@ function scriptOf(given: Arguments): Script {
   return drawScript(given.first, configOf(given));
 }
 
-function configOf({ nodes, erring, contending }: Arguments): Partial<RunConfig> {
-  return { ...(nodes !== undefined && { nodes }), ...(contending && MUCH_CONTENTION), ...(erring && { errs: true }) };
+function configOf({ nodes, erring, contending, longOutages }: Arguments): Partial<RunConfig> {
+  return {
+    ...(nodes !== undefined && { nodes }),
+    ...(contending && MUCH_CONTENTION),
+    ...(erring && { errs: true }),
+    ...(longOutages && { longOutages }),
+  };
 }
 
-function optionsOf({ nodes, erring, contending }: Arguments): string[] {
-  const options = [nodes !== undefined && `--nodes ${nodes}`, contending && "--contending", erring && "--erring"];
+function optionsOf({ nodes, erring, contending, longOutages }: Arguments): string[] {
+  const options = [
+    nodes !== undefined && `--nodes ${nodes}`,
+    contending && "--contending",
+    erring && "--erring",
+    longOutages && "--long-outages",
+  ];
   return options.filter((option) => option !== false);
 }
 

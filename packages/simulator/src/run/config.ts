@@ -27,16 +27,22 @@ export interface RunConfig extends WorldShape {
   readonly ownShare?: number;
   /** Of the clients, how many load new keys, several at once. */
   readonly batchShare?: number;
+  /** Of the clients, how many create keys and delete them a few steps later. */
+  readonly shortLivedShare?: number;
   /** How many administrators change the settings of a bucket meanwhile (workload/administrators.ts). */
   readonly administrators?: number;
   /** How many programs edit and merge documents meanwhile (workload/editors.ts). */
   readonly editors?: number;
   /** Clients that use a consistent bucket meanwhile (workload/consistent/). */
   readonly contention?: Contention;
+  /** Of the writes of items, how many are read back at once (workload/ordered/collectors.ts). */
+  readonly readBackShare?: number;
   /** How many clients watch keys meanwhile (workload/watchers.ts). */
   readonly watchers?: number;
   /** One member sends invalid messages to the others (run/erring.ts). */
   readonly errs?: boolean;
+  /** Members are down or cut off for up to half a minute (run/long-outages.ts). */
+  readonly longOutages?: boolean;
   /** How many members go down and stay so until the others have made progress without them (run/large.ts). */
   readonly absences?: number;
   /** One more member joins when the clients have finished. */
@@ -101,6 +107,7 @@ function drawAny(rng: Rng): RunConfig {
     ...drawContention(rng.fork("contention")),
     watchers: rng.fork("watchers").pick([0, 0, 0, 4]),
     ordered: rng.fork("ordered").chance(0.25),
+    readBackShare: rng.fork("read-back").pick([0, 1, 1]),
     lateJoin: rng.chance(0.2),
   };
 }

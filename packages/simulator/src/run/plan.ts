@@ -1,8 +1,9 @@
 /** The planned faults of a run, as plain data drawn from the seed, so that a plan can be saved, shrunk and run again. */
 import type { Rng } from "@kvorum/core";
 import { familyOf, type Fault, type FaultFamily } from "../faults/all.js";
-import { MOMENTS, type Draw, type FaultShape, type MomentKind } from "../faults/family.js";
+import { MOMENTS, type Draw, type MomentKind } from "../faults/family.js";
 import type { RunConfig } from "./config.js";
+import { stretchOf } from "./long-outages.js";
 
 export type When =
   /** This long after the clients have begun. */
@@ -23,12 +24,13 @@ export interface Plan {
 
 /** The shortest partition. For shorter interruptions there are storms and clogs. */
 const PARTITION_MIN_MS = 300;
+const OUTAGE_MAX_MS = 4_000;
 
 export function drawPlan(rng: Rng, config: RunConfig): Plan {
   const faults: PlannedFault[] = [];
   for (const family of config.families) {
     const mine = rng.fork(family);
-    const count = 1 + mine.below(Math.ceil(config.activeMs / 3_000));
+    const count = 1 + mine.below(Math.ceil(config.activeMs / stretchOf(config) / 3_000));
     for (let i = 0; i < count; i++) {
       const draw = mine.fork(String(i));
       const fault = familyOf(family).draw(drawCommon(draw, config), config);
@@ -59,11 +61,12 @@ function drawChurn(rng: Rng, config: RunConfig): Omit<PlannedFault, "id">[] {
   ]);
 }
 
-function drawCommon(rng: Rng, { nodes }: FaultShape): Draw {
-  const name = (): string => `n${1 + rng.below(nodes)}`;
+function drawCommon(rng: Rng, config: RunConfig): Draw {
+  const name = (): string => `n${1 + rng.below(config.nodes)}`;
+  const outageMs = (): number => Math.round(rng.float() ** 2 * OUTAGE_MAX_MS * stretchOf(config));
   const target = rng.chance(0.5) ? "subject" : name();
-  const downMs = 50 + Math.round(rng.float() ** 2 * 4_000);
-  const forMs = PARTITION_MIN_MS + Math.round(rng.float() ** 2 * 4_000);
+  const downMs = 50 + outageMs();
+  const forMs = PARTITION_MIN_MS + outageMs();
   return { rng, target, name, downMs, forMs };
 }
 

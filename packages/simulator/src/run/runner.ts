@@ -117,7 +117,7 @@ class Run {
     // Writes set off faults, so no client begins before all buckets exist.
     this.#prepareCollectors();
     this.#contend();
-    this.#collectors?.start(this.script.config.activeMs);
+    this.#collectors?.start(this.script.config);
     this.clients.start();
     this.#erring?.start();
     this.#administrators?.start(this.script.config.administrators ?? 0);

@@ -6,6 +6,7 @@ import { withErringMember } from "./erring.js";
 import { drawWorkload, type Workload } from "../workload/workload.js";
 import { drawConfig, type RunConfig } from "./config.js";
 import { withLargeWorld } from "./large.js";
+import { withLongOutages } from "./long-outages.js";
 import { drawPlan, type Plan } from "./plan.js";
 
 export interface Script {
@@ -21,7 +22,8 @@ export function drawScript(seed: number, given: Partial<RunConfig> = {}): Script
   const usual = { ...drawConfig(rng.fork("config")), ...given };
   const erring = withErringMember(rng.fork("erring"), usual);
   // What an erring member may spoil is defined for a ring that does not change.
-  const config = erring.errs === true ? erring : { ...withLargeWorld(rng.fork("large"), usual, given.nodes), ...given };
+  const sized = erring.errs === true ? erring : { ...withLargeWorld(rng.fork("large"), usual, given.nodes), ...given };
+  const config = withLongOutages(rng.fork("long-outages"), sized);
   const drawn = drawWorkload(rng.fork("workload"), config);
   const losing: readonly FaultFamily[] = ["loss", "copy", "ring"];
   const losesTwo = config.families.includes("removals") && config.replicas >= REMOVALS_REPLICAS;

@@ -2,6 +2,9 @@
 import type { Company } from "./company.js";
 import { Watcher } from "./watcher.js";
 
+/** It must be back well before check/feed.ts stops waiting for it. */
+const AWAY_MS_MAX = 20_000;
+
 export function startWatchers(all: Company, count: number, buckets: readonly string[], activeMs: number): Watcher[] {
   const { world } = all;
   return Array.from({ length: count }, (_, at) => {
@@ -13,7 +16,7 @@ export function startWatchers(all: Company, count: number, buckets: readonly str
     watcher.place = rng.below(world.names.length);
     watcher.pauseMs = () => {
       if (rng.chance(movesShare)) watcher.place = rng.below(world.names.length);
-      return rng.chance(awayShare) ? rng.float() * activeMs : rng.float() * 100;
+      return rng.chance(awayShare) ? rng.float() * Math.min(activeMs, AWAY_MS_MAX) : rng.float() * 100;
     };
     world.after(rng.chance(0.5) ? 0 : (rng.float() * activeMs) / 2, () => watcher.resume());
     return watcher;

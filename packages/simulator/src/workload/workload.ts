@@ -75,6 +75,8 @@ const BRIEF_KEYS = 6;
 /** The longest pause between a session's write and its read of the same key. */
 const LOOK_BACK_MS = 8;
 const BRIEF_SECONDS = [1, 1, 2, 3, 20];
+/** After how many steps of its client a short-lived key is deleted. Odd, because puts and deletes take turns. */
+const SHORT_LIFE_STEPS = 9;
 const TIMEOUTS_MS = [200, 1_000, 2_000];
 /** The share of reads among all operations, without those that only fetch a context for a write. */
 const GET_SHARE = 0.2;
@@ -94,6 +96,7 @@ export type WorkloadShape = Pick<
   | "briefShare"
   | "ownShare"
   | "batchShare"
+  | "shortLivedShare"
 >;
 
 export function drawWorkload(rng: Rng, shape: WorkloadShape): Workload {
@@ -108,6 +111,7 @@ export function drawWorkload(rng: Rng, shape: WorkloadShape): Workload {
     const session = own.fork("session").chance(shape.sessionShare ?? 0);
     const steps = Array.from({ length: stepsEach }, (_, j) => drawStep(own, `${name}.${j}`, shape, isLww, thinkMs));
     const variedSteps = steps.map((step) => varied(own, step, session, shape));
+    if (own.fork("short-lived").chance(shape.shortLivedShare ?? 0)) return { name, steps: shortLived(name, steps) };
     if (own.fork("loads").chance(shape.batchShare ?? 0)) return { name, steps: variedSteps.map(loading) };
     return { name, ...(session && { session }), steps: session ? lookingBack(own, variedSteps) : variedSteps };
   });
@@ -173,6 +177,21 @@ function loading(step: Step): Step {
     again: false,
     batched: true,
   };
+}
+
+/**
+ * The steps of a client that deletes each key that it creates. Other keys are seldom left with only a tombstone. There
+ * are no retries, because the tombstone of a named write is kept for minutes.
+ */
+function shortLived(client: string, steps: readonly Step[]): Step[] {
+  return steps.map((step, at) => {
+    const isPut = at % 2 === 0 || at < SHORT_LIFE_STEPS;
+    const tag = `${client}.${isPut ? at : at - SHORT_LIFE_STEPS}`;
+    const single = { ...step, bucket: SIBLINGS_BUCKET, key: `short-${tag}`, attempts: 1, again: false };
+    return isPut
+      ? { ...single, kind: "put", tag, context: "blind" }
+      : { ...single, kind: "delete", tag: "", context: "last" };
+  });
 }
 
 /** Sessions are tested best by reading a key right after writing it, from a node that may not have the write yet. */

@@ -1,6 +1,7 @@
 /** Clients that write items and read ranges, scans and indexes of the ordered buckets while the faults strike. */
 import type { Rng } from "@kvorum/core";
-import { COLOURS, type OrderedBucket } from "../../world/ordered.js";
+import type { RunConfig } from "../../run/config.js";
+import { colourAt, COLOURS, type OrderedBucket } from "../../world/ordered.js";
 import type { Company } from "../company.js";
 import type { Asked, Collections, Item } from "./collections.js";
 
@@ -25,15 +26,19 @@ export class Collectors {
     return this.#active === 0;
   }
 
-  start(activeMs: number): void {
+  start({ activeMs, readBackShare = 0 }: Pick<RunConfig, "activeMs" | "readBackShare">): void {
     const { world } = this.all;
     for (let client = 1; client <= CLIENTS; client++) {
       const next = (left: number): void => {
         if (left === 0) return void this.#active--;
         const rng = world.rng(`collector/${client}/${left}`);
         const act = (): void => {
-          if (rng.chance(0.7)) this.#write(rng, `${rng.below(10)}.${client}.${left}`, () => next(left - 1));
-          else this.#read(rng, drawAsked(rng), () => next(left - 1));
+          const done = (): void => next(left - 1);
+          if (!rng.chance(0.7)) return this.#read(rng, drawAsked(rng), done);
+          this.#write(rng, `${rng.below(10)}.${client}.${left}`, (item) => {
+            if (item !== undefined && rng.chance(readBackShare)) this.#read(rng, drawReadBack(rng, item), done);
+            else done();
+          });
         };
         world.after(rng.float() * 2 * (activeMs / STEPS), act);
       };
@@ -64,14 +69,14 @@ export class Collectors {
     this.collections.judge(report);
   }
 
-  #write(rng: Rng, newSort: string, done: () => void): void {
+  #write(rng: Rng, newSort: string, done: (item: Item | undefined) => void): void {
     const node = this.#drawNode(rng);
-    if (node === undefined) return done();
+    if (node === undefined) return done(undefined);
     const [known] = rng.chance(0.6) ? this.#open.splice(rng.below(this.#open.length + 1), 1) : [];
     const item = known ?? this.collections.item(rng.pick(BUCKETS), rng.pick(KEYS), newSort);
     this.collections.write(node, item, item.writes.length > 0 && rng.chance(0.4), (mayGoOn) => {
       if (mayGoOn) this.#open.push(item);
-      done();
+      done(item);
     });
   }
 
@@ -88,6 +93,13 @@ export class Collectors {
   #drawNode(rng: Rng): string | undefined {
     return this.all.nodeAt(rng.below(this.all.world.names.length));
   }
+}
+
+/** Right after a write, an owner may still lack it. A read at a random time seldom meets owners that differ. */
+function drawReadBack(rng: Rng, { bucket, key, writes }: Item): Asked {
+  const page = { bucket, limit: rng.pick([2, 100]), reverse: rng.chance(0.5) };
+  // The colour that the item has just left, or taken.
+  return rng.chance(0.3) ? { ...page, colour: colourAt(writes.length + rng.below(2)) } : { ...page, key };
 }
 
 function drawAsked(rng: Rng): Asked {
