@@ -39,7 +39,6 @@ const directedOnly: readonly InjectedBug[] = [
   "published-before-chosen",
   "stream-page-overwritten",
   "stream-repeats-not-skipped",
-  "pages-merged-past-shortest",
   "range-takes-copy-for-vote",
   "range-while-filled",
   "partition-not-covered",
@@ -47,6 +46,11 @@ const directedOnly: readonly InjectedBug[] = [
   "refill-copies-promise",
   "unconfirmed-folder-votes",
   "fallback-keeps-what-it-knows",
+  "operations-stay-behind",
+  "unheld-not-named",
+  "noted-after-sending",
+  "note-ends-early",
+  "actors-not-asked",
 ];
 const others = (Object.keys(injectedBugs) as InjectedBug[]).filter(
   (plant) => ![...common, ...directedOnly, ...registers.flatMap(({ finds }) => finds)].includes(plant),
