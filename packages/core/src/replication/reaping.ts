@@ -2,8 +2,9 @@
  * Decides which tombstones may be removed, from what all owners of their partition answer (decision 23; known disaster
  * 16). In the step `ask` each owner says whether it holds the same state or nothing. After a quiescence check, each
  * owner marks the record (`mark`), and then removes what it marked (`remove`), the asking owner last. Every step
- * compares digests again. An owner that does not answer or holds another state stops the removal of that record, and so
- * does any other member that is away and may hold an older state (decision 66).
+ * compares digests again. If an owner had nothing, `ask` is repeated after the check, and it must still have nothing.
+ * An owner that does not answer or holds another state stops the removal of that record, and so does any other member
+ * that is away and may hold an older state (decision 66).
  */
 import { assert } from "../base/assert.js";
 import type { ReapStep, ReapAnswer } from "../base/reap-answers.js";
@@ -85,6 +86,8 @@ export interface StoppedRecord {
 
 export class ReapBatch {
   #records: readonly DeadRecord[];
+  /** For each record, the owners that had nothing of it when they were asked. */
+  readonly #lacking = new Map<DeadRecord, Set<string>>();
 
   /**
    * `earlier`: the owners that come before the asking one in the partition's order; records that one of them holds are
@@ -107,6 +110,14 @@ export class ReapBatch {
     return this.#records;
   }
 
+  /**
+   * Whether the owners must be asked again after the check. It waits until older states have arrived, and an owner without
+   * the tombstone keeps such a state, and passes it on.
+   */
+  get hasLackingOwner(): boolean {
+    return this.#records.some((record) => this.#lacking.has(record));
+  }
+
   /** Leaves out the records that must wait. */
   keep(mayGo: (record: DeadRecord) => boolean): void {
     this.#records = this.#records.filter(mayGo);
@@ -119,7 +130,7 @@ export class ReapBatch {
   take(step: ReapStep, answers: ReadonlyMap<string, readonly ReapAnswer[] | undefined>): readonly StoppedRecord[] {
     const stopped: StoppedRecord[] = [];
     this.#records = this.#records.filter((record, at) => {
-      const wait = this.#waitOf(step, at, answers);
+      const wait = this.#waitOf(step, record, at, answers);
       if (wait !== undefined) stopped.push({ record, wait });
       return wait === undefined;
     });
@@ -128,6 +139,7 @@ export class ReapBatch {
 
   #waitOf(
     step: ReapStep,
+    record: DeadRecord,
     at: number,
     answers: ReadonlyMap<string, readonly ReapAnswer[] | undefined>,
   ): ReapWait | undefined {
@@ -135,10 +147,17 @@ export class ReapBatch {
       const answer = answers.get(owner)?.[at];
       if (answer === undefined) return { reason: "owner-away", owner };
       if (step === "ask" && this.earlier.has(owner) && answer !== "gone") return { reason: "earlier-owner", owner };
-      const isLacking = step === "ask" && answer === "gone" && this.#records[at]?.mustBeHeld === true;
-      if (passes[step].has(answer) && !isLacking) continue;
+      if (passes[step].has(answer) && (step !== "ask" || this.#takeHolding(record, owner, answer))) continue;
       return { reason: answer === "unsure" ? "owner-unsure" : "owner-differs", owner };
     }
     return undefined;
+  }
+
+  /** Returns false if the owner must hold the record and does not, or has got it since it was first asked. */
+  #takeHolding(record: DeadRecord, owner: string, answer: ReapAnswer): boolean {
+    const lacking = this.#lacking.get(record);
+    if (answer !== "gone") return lacking?.has(owner) !== true;
+    this.#lacking.set(record, (lacking ?? new Set<string>()).add(owner));
+    return record.mustBeHeld !== true;
   }
 }

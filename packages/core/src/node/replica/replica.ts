@@ -4,6 +4,7 @@
  * Reading, changing and writing a key is one step: changes of one key run one after the other.
  */
 import { assert } from "../../base/assert.js";
+import { equalBytes } from "../../base/bytes.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import type { Term } from "../../consensus/ballot.js";
 import { ballotIn, isRegisterBody, laterOf } from "../../consensus/register.js";
@@ -241,8 +242,8 @@ export class Replica {
     if (!placements.isOwner(key.partition))
       for (const past of operationsUnnamed(gone, merged.state)) this.unheld.add(key.hash, past);
     const lifetime = this.lifetimeAfter(record.lifetime, mine.state, merged.state);
-    // A member may still offer a state that is marked here as reaped, or an older one: the mark stays.
-    const reaped = record.reaped === true && merged.body === record.body;
+    // The mark stays if a member offers the same state. One that offers an older state needs this one, which a mark would hide.
+    const reaped = record.reaped === true && merged.body === record.body && equalBytes(arrived.body, record.body);
     return { body: merged.body, state: merged.state, incomplete, lifetime, reaped };
   }
 

@@ -1,8 +1,9 @@
 /**
  * Removes tombstones and expired values (I50, decision 23). For the dead records that this node has as an owner, it
  * carries out four steps: all owners confirm that they have the same state, every member that can be reached confirms
- * that no older state is in flight (quiescence.ts), each owner marks the record, and each owner removes it. A record
- * waits while a member is away that may hold an older state. The rules are in replication/reaping.ts.
+ * that no older state is in flight (quiescence.ts), each owner marks the record, and each owner removes it. Where an
+ * owner had nothing, the first step is repeated after the second. A record waits while a member is away that may hold
+ * an older state. The rules are in replication/reaping.ts.
  *
  * There is no queue. Dead records are found in the store's index, and the marks are in the records, so the work
  * continues after a restart. The first owner of a partition removes the records that it has. Later owners check less
@@ -198,7 +199,8 @@ export class Reaper {
       },
       done: (check) => {
         for (const batch of batches) this.#afterCheck(batch, check);
-        remove();
+        const doubtful = batches.filter(({ hasLackingOwner }) => hasLackingOwner);
+        this.#step("ask", doubtful, remove);
       },
     });
   }

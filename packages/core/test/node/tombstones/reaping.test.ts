@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { ok } from "../../../src/base/failure.js";
 import type { NodeSettings } from "../../../src/node/api/settings.js";
 import { Hangup } from "../../../src/ports/hangup.js";
-import { decodeRecord } from "../../../src/replication/record.js";
+import { decodeRecord, type LocalRecord } from "../../../src/replication/record.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
 
@@ -11,17 +11,23 @@ const quick: Partial<NodeSettings> = { reapIntervalMs: 200, messageLifeMs: 500 }
 const names = ["n1", "n2", "n3"];
 
 /** What a member has on disk for the key; undefined if nothing. */
-function onDisk(cluster: TestCluster, name: string, key: string): { readonly reaped: boolean } | undefined {
+function recordOn(cluster: TestCluster, name: string, key: string): LocalRecord | undefined {
   const { storage } = cluster.member(name);
   const place = cluster.place(key);
-  let found: { readonly reaped: boolean } | undefined;
+  let found: LocalRecord | undefined;
   storage.get(place, (outcome) => {
-    const record = outcome.kind === "found" ? decodeRecord(testPrimitives, place.hash, outcome.value) : undefined;
     if (outcome.kind === "damaged") throw new Error("damaged");
-    found = record && { reaped: record.reaped === true };
+    found = outcome.kind === "found" ? decodeRecord(testPrimitives, place.hash, outcome.value.slice()) : undefined;
   });
   return found;
 }
+
+function onDisk(cluster: TestCluster, name: string, key: string): { readonly reaped: boolean } | undefined {
+  const record = recordOn(cluster, name, key);
+  return record && { reaped: record.reaped === true };
+}
+
+const bodyOn = (cluster: TestCluster, name: string, key: string) => recordOn(cluster, name, key)?.body as Uint8Array;
 
 const isGone = (cluster: TestCluster, key: string, of = names): boolean =>
   of.every((name) => onDisk(cluster, name, key) === undefined);
@@ -35,6 +41,36 @@ function deleted(settings: Partial<NodeSettings> = quick, key = "k"): TestCluste
   cluster.put("n1", key, "v", { w: "all" });
   cluster.put("n2", key, undefined, { w: "all" });
   return cluster;
+}
+
+/** n3 runs again, and has neither state. Nothing repairs it. */
+function deletedWithoutN3() {
+  const healers = { readRepair: false, hints: false, antiEntropy: false };
+  const cluster = TestCluster.of(3, 1, { ...quick, ...healers, messageLifeMs: 20_000 });
+  cluster.cut("n1", "n3");
+  cluster.put("n1", "k", "v");
+  const value = bodyOn(cluster, "n1", "k");
+  cluster.put("n1", "k", undefined);
+  const tombstone = bodyOn(cluster, "n1", "k");
+  cluster.kill("n3");
+  cluster.heal("n1", "n3");
+  cluster.restart("n3");
+  cluster.settle();
+  return { cluster, value, tombstone };
+}
+
+/** Another member sends a state. */
+function store(cluster: TestCluster, name: string, key: string, body: Uint8Array): void {
+  const node = cluster.node(name);
+  const place = cluster.place(key);
+  const { epoch, phase } = node.placement(place.partition);
+  const link = {
+    hangup: new Hangup(),
+    hello: { kind: "hello", role: "member", name: "n9", instance: 9, process: 0 },
+    reply: () => {},
+  } as const;
+  const message = { kind: "store", id: place.key, body, complete: false, epoch, phase } as const;
+  node.dispatcher.receive({ requestId: 1, deadlineMs: 100, message }, link);
 }
 
 const why = (cluster: TestCluster): string => {
@@ -92,6 +128,18 @@ describe("a tombstone", () => {
     cluster.restart("n3");
     cluster.settle();
     untilGone(cluster, "k");
+  });
+
+  it.each([
+    ["the deleted value", ["value"]],
+    ["the deleted value and then the tombstone", ["value", "tombstone"]],
+  ])("is not marked if a replica that had nothing gets %s during the check", (_, arrivals) => {
+    const { cluster, ...bodies } = deletedWithoutN3();
+    cluster.timeline.until(() => why(cluster).includes("may still arrive"), 60_000, "the check waits");
+    for (const each of arrivals) store(cluster, "n3", "k", bodies[each]);
+    cluster.timeline.until(() => why(cluster).includes("n3 holds another state"), 60_000, "n3 stops it");
+    expect(["n1", "n2"].map((name) => onDisk(cluster, name, "k"))).toEqual([{ reaped: false }, { reaped: false }]);
+    expect(cluster.values("n3", "k", { r: "all" })).toEqual([]);
   });
 
   it("stays for as long as a client may retry a write to the key, because the retry would bring the value back", () => {
@@ -160,8 +208,7 @@ describe("a tombstone", () => {
 
 describe("a tombstone that is marked for removal", () => {
   /** Runs until the owners have marked the tombstone, then cuts all connections between them. */
-  function markedAndCut(): { readonly cluster: TestCluster; readonly marked: readonly string[] } {
-    const cluster = deleted();
+  function markedAndCut(cluster = deleted()): { readonly cluster: TestCluster; readonly marked: readonly string[] } {
     cluster.timeline.until(
       () => names.every((name) => onDisk(cluster, name, "k")?.reaped !== false),
       60_000,
@@ -195,23 +242,20 @@ describe("a tombstone that is marked for removal", () => {
     const { cluster, marked } = markedAndCut();
     const [name = ""] = marked;
     expect(cluster.get(name, "k", { local: true })).toMatchObject(ok({ body: new Uint8Array() }));
-    const place = cluster.place("k");
-    cluster.member(name).storage.get(place, (outcome) => {
-      if (outcome.kind !== "found") throw new Error(outcome.kind);
-      const { body } = decodeRecord(testPrimitives, place.hash, outcome.value) ?? { body: new Uint8Array() };
-      const { node } = cluster.member(name);
-      const before = onDisk(cluster, name, "k");
-      const { epoch = 0, phase = 3 } = node?.placement(place.partition) ?? {};
-      const owners = { epoch, phase };
-      const link = {
-        hangup: new Hangup(),
-        hello: { kind: "hello", role: "member", name: "n9", instance: 9, process: 0 },
-        reply: () => {},
-      } as const;
-      const message = { kind: "store", id: place.key, body: body.slice(), complete: false, ...owners } as const;
-      node?.dispatcher.receive({ requestId: 1, deadlineMs: 100, message }, link);
-      expect(onDisk(cluster, name, "k")).toEqual(before);
-    });
+    store(cluster, name, "k", bodyOn(cluster, name, "k"));
+    expect(onDisk(cluster, name, "k")).toEqual({ reaped: true });
+  });
+
+  it("counts again when a member sends the deleted value, so that repair can bring it there", () => {
+    const cluster = TestCluster.of(3, 1, quick);
+    cluster.put("n1", "k", "v", { w: "all" });
+    const value = bodyOn(cluster, "n1", "k");
+    cluster.put("n2", "k", undefined, { w: "all" });
+    const [name = ""] = markedAndCut(cluster).marked;
+    const tombstone = bodyOn(cluster, name, "k");
+    store(cluster, name, "k", value);
+    expect(onDisk(cluster, name, "k")).toEqual({ reaped: false });
+    expect(cluster.get(name, "k", { local: true })).toMatchObject(ok({ body: tombstone }));
   });
 });
 
