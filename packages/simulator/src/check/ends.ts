@@ -21,6 +21,8 @@ export class Ends {
   /** When members went down with a wrong clock. The others learn only from the member itself that it was set right. */
   readonly #downWrongAtMs = new Map<string, number>();
   #doubtfulFromMs = Infinity;
+  /** The times in which a clock was wrong, and too few right ones were up to prove the time to a member that starts. */
+  readonly #unproven: { readonly fromMs: number; toMs: number; readonly aheadMs: number }[] = [];
 
   constructor(
     readonly world: EndsWorld,
@@ -59,9 +61,11 @@ export class Ends {
   }
 
   /** Whether every member must consider the value expired at this time. */
-  isOver({ ttlSeconds, endMs }: Lifetime, atMs: number): boolean {
+  isOver({ ttlSeconds, startMs, endMs }: Lifetime, atMs: number): boolean {
     if (ttlSeconds === undefined) return false;
-    return atMs < this.#doubtfulFromMs && atMs > endMs + ttlSeconds * 1_000 + this.#toleranceMs;
+    const during = this.#unproven.filter(({ fromMs, toMs }) => fromMs <= endMs && startMs <= toMs + TOLERANCE_MS);
+    const longerMs = Math.max(0, ...during.map(({ aheadMs }) => aheadMs));
+    return atMs < this.#doubtfulFromMs && atMs > endMs + ttlSeconds * 1_000 + longerMs + this.#toleranceMs;
   }
 
   #look(): void {
@@ -72,12 +76,26 @@ export class Ends {
     // Also the removal of a member with a wrong clock takes time to become known.
     if (wrong < this.#wrong) this.#changedMs = world.nowMs;
     this.#wrong = wrong;
+    this.#noteUnproven();
     if (wrong === 0 || this.#doubtfulFromMs < Infinity) return;
     this.#isSet = true;
     // Members with wrong clocks that run alone have nothing to compare with, and may serve requests for one reply.
     const up = world.standing.filter((name) => world.isUp(name));
     const areAlone = up.length > 0 && up.every((name) => this.#isWrong(name));
     if (areAlone || wrong * 2 >= world.standing.length) this.#doubtfulFromMs = world.nowMs;
+  }
+
+  /** A member without a proven time counts a TTL from the latest clock, unless that is so far ahead that it refuses the write. */
+  #noteUnproven(): void {
+    const { world } = this;
+    const up = world.standing.filter((name) => world.isUp(name));
+    const exact = up.filter((name) => Math.abs(world.clockErrorMs(name)) <= limits.clocksApartMs / 2);
+    const last = this.#unproven.at(-1);
+    if (last !== undefined) last.toMs = Math.min(last.toMs, world.nowMs);
+    if (this.#wrong === 0 || exact.length * 2 > world.standing.length) return;
+    const errorsMs = up.filter((name) => this.#isWrong(name)).map((name) => world.clockErrorMs(name));
+    const near = errorsMs.filter((errorMs) => errorMs <= limits.clockSkewMaxMs + this.apartMs / 2);
+    this.#unproven.push({ fromMs: world.nowMs, toMs: Infinity, aheadMs: Math.max(0, ...near) });
   }
 
   /** Whether others may still count the wrong clock of a member that is down. They stop when they suspect it. */

@@ -351,3 +351,24 @@ it("the wrong clock of a member that is wiped counts until the others can suspec
   };
   expect([areRightAt(3_000), areRightAt(7_000)]).toEqual([false, true]);
 });
+
+it.each([
+  [
+    "half a minute longer beside a clock that is so far ahead, while the third member is down",
+    30_000,
+    ["n1", "n2"],
+    false,
+  ],
+  ["no longer if all members are up", 30_000, OWNERS, true],
+  ["no longer beside a clock that is an hour ahead", 3_600_000, ["n1", "n2"], true],
+])("a value may last %s", (_, aheadMs, up, isOverSoon) => {
+  const world = {
+    nowMs: 0,
+    standing: OWNERS,
+    isUp: (name: string) => up.includes(name),
+    clockErrorMs: (name: string) => (name === "n1" ? aheadMs : 0),
+  };
+  const ends = new Ends(world, 0);
+  const isOverAt = (atMs: number): boolean => ends.isOver({ ttlSeconds: 1, startMs: 0, endMs: 0 }, atMs);
+  expect([isOverAt(10_000), isOverAt(40_000)]).toEqual([isOverSoon, true]);
+});
