@@ -232,7 +232,7 @@ export class ClusterClock implements Clock {
     const tieMs = !isCutOff && readings.length === members ? middleOffset(readings) : undefined;
     const provenMs = this.#isProven ? undefined : agreedOffset(readings, this.#members, limits.clocksApartMs);
     const offsetMs = this.#isProven
-      ? (agreedMs ?? this.#offsetMs)
+      ? (agreedMs ?? this.#unlessFarOff(readings, members))
       : (provenMs ?? this.#toldMs ?? agreedMs ?? tieMs ?? this.#offsetMs);
     const isFirst = this.#offsetMs === undefined;
     if (this.believesMachine) return this.#know();
@@ -246,6 +246,13 @@ export class ClusterClock implements Clock {
     this.#isOff = agreedMs !== undefined && Math.abs(ownMs - agreedMs) > limits.clockSkewMaxMs;
     if (isFirst) this.#replaceGuess(nowMs + offsetMs);
     this.#know();
+  }
+
+  /** The time so far, unless most clocks show roughly another one. Clocks without a time service may never agree more closely. */
+  #unlessFarOff(readings: readonly ClockReading[], members: number): number | undefined {
+    const roughMs = members > 1 ? agreedOffset(readings, members, limits.clockSkewMaxMs) : undefined;
+    const isFarOff = roughMs !== undefined && Math.abs(roughMs - (this.#offsetMs as number)) > limits.clockSkewMaxMs;
+    return isFarOff ? roughMs : this.#offsetMs;
   }
 
   /**

@@ -117,6 +117,15 @@ describe("a member's time", () => {
     expect([0, 1, 2, 3, 4].map((each) => all.error(each))).toEqual([0, 0, 0, 0, 0]);
   });
 
+  it("leaves a founder's time that is a year ahead, also for clocks that are seconds apart", () => {
+    const clocks = new Clocks(YEAR, 0, 10 * SECOND, -10 * SECOND);
+    clocks.clocks[0]?.count([], 1);
+    clocks.meet(0, 1);
+    expect([0, 1].map((each) => clocks.error(each))).toEqual([YEAR, YEAR]);
+    clocks.meet(0, 1, 2, 3);
+    expect([0, 1, 2, 3].map((each) => clocks.error(each))).toEqual([0, 0, 0, 0]);
+  });
+
   it("follows its own clock in a cluster of one, even if that jumps by a year", () => {
     const all = new Clocks(YEAR);
     all.meet(0);
