@@ -33,7 +33,10 @@ function undoGlobalLink() {
   mkdirSync(place);
 }
 
-/** Other people's packages come in the versions of package-lock.json. */
+/**
+ * Other people's packages come in the versions of package-lock.json. If a tool needs another version of one, npm keeps the server's in
+ * packages/server/node_modules, and that folder is packed as it is.
+ */
 async function carryAll() {
   const { packages } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
   // The types of Amazon's client are thousands of files, and none of our public types uses them.

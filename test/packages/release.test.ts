@@ -126,3 +126,11 @@ it.runIf(count(0, 1) === 1)(
     expect(uploads).toEqual(published);
   },
 );
+
+it("an installation from git gets each library, also one that npm has put beside a package instead of at the root", () => {
+  const { files } = JSON.parse(read(root, "package.json"));
+  const { packages } = JSON.parse(read(root, "package-lock.json"));
+  const nested = Object.keys(packages).filter((place) => /^packages\/.*\/node_modules\//.test(place));
+  const isPacked = (place: string) => files.some((folder: string) => place.startsWith(`${folder}/`));
+  expect(nested.filter((place) => !packages[place].dev && !isPacked(place))).toEqual([]);
+});
