@@ -80,7 +80,7 @@ export type WorldEvent =
 export type WorldListener = (event: WorldEvent) => void;
 
 export interface World {
-  readonly shape: Pick<WorldShape, "streams" | "replicas">;
+  readonly shape: Pick<WorldShape, "streams" | "replicas" | "hintRedirectAfterMs">;
   readonly primitives: Primitives;
   /** The injected bugs, in nodes and in clients. */
   readonly plants: ReadonlySet<InjectedBug>;
