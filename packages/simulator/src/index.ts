@@ -7,6 +7,7 @@ export * from "./history.js";
 export * from "./regression.js";
 export * from "./run/config.js";
 export * from "./run/large.js";
+export * from "./run/lull.js";
 export * from "./run/plan.js";
 export type * from "./run/result.js";
 export * from "./run/runner.js";

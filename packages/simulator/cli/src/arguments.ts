@@ -23,6 +23,8 @@ export interface Arguments {
   readonly contending: boolean;
   /** Whether each run has long outages. */
   readonly longOutages: boolean;
+  /** Whether each run has long outages and a lull. */
+  readonly lull: boolean;
   readonly workers: number;
   /** The regression file to replay. */
   readonly replay: string;
@@ -50,6 +52,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --erring         in each run, one member sends invalid messages (otherwise in one of twelve)
   --contending     in each run, many clients use a consistent bucket, and few the available ones
   --long-outages   in each run, outages last up to half a minute (otherwise in one of nine)
+  --lull           the same, and the clients pause for ten minutes in the middle, so that what was kept for retries is reaped
   --workers N      threads (default 2)
   --json           one JSON document on stdout, nothing else
 
@@ -76,6 +79,7 @@ export function readArguments(argv: readonly string[]): Arguments {
     erring: values.erring,
     contending: values.contending,
     longOutages: values["long-outages"],
+    lull: values.lull,
     workers: wholeNumber("workers", values.workers),
     replay: values.replay ?? "",
     scenario: values.scenario ?? "",
@@ -112,6 +116,7 @@ function parse(argv: readonly string[]) {
         erring: { type: "boolean", default: false },
         contending: { type: "boolean", default: false },
         "long-outages": { type: "boolean", default: false },
+        lull: { type: "boolean", default: false },
         workers: { type: "string", default: "2" },
         json: { type: "boolean", default: false },
         help: { type: "boolean", default: false },

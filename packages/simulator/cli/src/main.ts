@@ -15,6 +15,7 @@ import {
   scenarios,
   shrink,
   Story,
+  WITH_LULL,
 } from "@kvorum/simulator";
 import type { RunConfig, RunResult, Scenario, Script } from "@kvorum/simulator";
 import { readArguments, USAGE, UsageError, type Arguments } from "./arguments.js";
@@ -146,21 +147,23 @@ function scriptOf(given: Arguments): Script {
   return drawScript(given.first, configOf(given));
 }
 
-function configOf({ nodes, erring, contending, longOutages }: Arguments): Partial<RunConfig> {
+function configOf({ nodes, erring, contending, longOutages, lull }: Arguments): Partial<RunConfig> {
   return {
     ...(nodes !== undefined && { nodes }),
     ...(contending && MUCH_CONTENTION),
     ...(erring && { errs: true }),
     ...(longOutages && { longOutages }),
+    ...(lull && WITH_LULL),
   };
 }
 
-function optionsOf({ nodes, erring, contending, longOutages }: Arguments): string[] {
+function optionsOf({ nodes, erring, contending, longOutages, lull }: Arguments): string[] {
   const options = [
     nodes !== undefined && `--nodes ${nodes}`,
     contending && "--contending",
     erring && "--erring",
     longOutages && "--long-outages",
+    lull && "--lull",
   ];
   return options.filter((option) => option !== false);
 }

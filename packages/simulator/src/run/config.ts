@@ -43,6 +43,8 @@ export interface RunConfig extends WorldShape {
   readonly errs?: boolean;
   /** Members are down or cut off for up to half a minute (run/long-outages.ts). */
   readonly longOutages?: boolean;
+  /** The clients are silent for about ten minutes in the middle (run/lull.ts). */
+  readonly lull?: boolean;
   /** How many members go down and stay so until the others have made progress without them (run/large.ts). */
   readonly absences?: number;
   /** One more member joins when the clients have finished. */

@@ -55,10 +55,15 @@ export class Injector implements Stage {
   #begin(): void {
     this.#began = true;
     for (const planned of this.plan.faults) {
-      const { when } = planned;
-      if (when.at === "time") this.world.after(when.ms, () => this.#strikeAnywhere(planned));
-      else this.#waiting.push({ planned, moment: when, left: when.nth });
+      if (planned.fromMs === undefined) this.#arm(planned);
+      else this.later(planned.fromMs, () => this.#arm(planned));
     }
+  }
+
+  #arm(planned: PlannedFault): void {
+    const { when } = planned;
+    if (when.at === "time") this.world.after(when.ms, () => this.#strikeAnywhere(planned));
+    else this.#waiting.push({ planned, moment: when, left: when.nth });
   }
 
   #strikeAnywhere(planned: PlannedFault): void {

@@ -4,6 +4,7 @@ import { familyOf, type Fault, type FaultFamily } from "../faults/all.js";
 import { MOMENTS, type Draw, type MomentKind } from "../faults/family.js";
 import type { RunConfig } from "./config.js";
 import { stretchOf } from "./long-outages.js";
+import { lullEndMs } from "./lull.js";
 
 export type When =
   /** This long after the clients have begun. */
@@ -15,8 +16,12 @@ export interface PlannedFault {
   readonly id: number;
   readonly family: FaultFamily;
   readonly when: When;
+  /** How long after the clients have begun its time or its moments begin to count. Default: at once. */
+  readonly fromMs?: number;
   readonly fault: Fault;
 }
+
+type Drawn = Omit<PlannedFault, "id">;
 
 export interface Plan {
   readonly faults: readonly PlannedFault[];
@@ -25,28 +30,42 @@ export interface Plan {
 /** The shortest partition. For shorter interruptions there are storms and clogs. */
 const PARTITION_MIN_MS = 300;
 const OUTAGE_MAX_MS = 4_000;
+const THROUGH_LULL_SHARE = 0.25;
 
 export function drawPlan(rng: Rng, config: RunConfig): Plan {
-  const faults: PlannedFault[] = [];
+  const faults = config.lull === true ? drawAroundLull(rng, config) : drawFaults(rng, config);
+  return { faults: [...faults, ...drawChurn(rng.fork("churn"), config)].map((each, at) => ({ id: at + 1, ...each })) };
+}
+
+/** Each half of the run has faults of its own. Some of the first half last through the lull. */
+function drawAroundLull(rng: Rng, config: RunConfig): Drawn[] {
+  const fromMs = lullEndMs(config);
+  const half = { ...config, activeMs: config.activeMs / 2, operations: config.operations / 2 };
+  const second = drawFaults(rng.fork("after-lull"), half);
+  return [...drawFaults(rng, half, fromMs - half.activeMs), ...second.map((each) => ({ ...each, fromMs }))];
+}
+
+function drawFaults(rng: Rng, config: RunConfig, lullMs = 0): Drawn[] {
+  const faults: Drawn[] = [];
   for (const family of config.families) {
     const mine = rng.fork(family);
     const count = 1 + mine.below(Math.ceil(config.activeMs / stretchOf(config) / 3_000));
     for (let i = 0; i < count; i++) {
       const draw = mine.fork(String(i));
-      const fault = familyOf(family).draw(drawCommon(draw, config), config);
-      faults.push({ id: faults.length + 1, family, when: drawWhen(draw, family, fault, config), fault });
+      const longerMs = draw.fork("lull").chance(THROUGH_LULL_SHARE) ? lullMs : 0;
+      const fault = familyOf(family).draw(drawCommon(draw, config, longerMs), config);
+      faults.push({ family, when: drawWhen(draw, family, fault, config), fault });
     }
   }
-  for (const planned of drawChurn(rng.fork("churn"), config)) faults.push({ id: faults.length + 1, ...planned });
-  return { faults };
+  return faults;
 }
 
 /** The absences of a run, the first of them from its beginning on, and the joins and leaves meanwhile. */
-function drawChurn(rng: Rng, config: RunConfig): Omit<PlannedFault, "id">[] {
+function drawChurn(rng: Rng, config: RunConfig): Drawn[] {
   const { nodes, absences = 0, activeMs, families } = config;
   const names = rng.shuffle(Array.from({ length: nodes }, (_, i) => `n${i + 1}`));
   const anyTime = (): When => ({ at: "time", ms: Math.round(rng.float() * activeMs) });
-  return names.slice(0, absences).flatMap((target, at): Omit<PlannedFault, "id">[] => [
+  return names.slice(0, absences).flatMap((target, at): Drawn[] => [
     {
       family: "crash",
       when: at === 0 ? { at: "time", ms: 0 } : anyTime(),
@@ -61,9 +80,9 @@ function drawChurn(rng: Rng, config: RunConfig): Omit<PlannedFault, "id">[] {
   ]);
 }
 
-function drawCommon(rng: Rng, config: RunConfig): Draw {
+function drawCommon(rng: Rng, config: RunConfig, longerMs: number): Draw {
   const name = (): string => `n${1 + rng.below(config.nodes)}`;
-  const outageMs = (): number => Math.round(rng.float() ** 2 * OUTAGE_MAX_MS * stretchOf(config));
+  const outageMs = (): number => longerMs + Math.round(rng.float() ** 2 * OUTAGE_MAX_MS * stretchOf(config));
   const target = rng.chance(0.5) ? "subject" : name();
   const downMs = 50 + outageMs();
   const forMs = PARTITION_MIN_MS + outageMs();

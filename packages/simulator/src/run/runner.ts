@@ -25,6 +25,7 @@ import { REGISTERS } from "../world/world.js";
 import { Atlas } from "./atlas.js";
 import { ErringMember } from "./erring.js";
 import { Injector } from "./injector.js";
+import { lullEndMs } from "./lull.js";
 import type { RunResult } from "./result.js";
 import { isSloppy, leastCopies, type Script } from "./script.js";
 import { Violations } from "./violations.js";
@@ -134,7 +135,7 @@ class Run {
       this.#contenders.finished &&
       this.#collectors?.finished !== false &&
       this.#erring?.clients.finished !== false;
-    if (!this.world.until(isOver, activeMs + CLIENTS_END_MS)) {
+    if (!this.world.until(isOver, activeMs + lullEndMs(this.script.config) + CLIENTS_END_MS)) {
       this.violations.report("clients-end", "a client still waits for something that must have answered or timed out");
     }
     stopListing();
@@ -144,7 +145,8 @@ class Run {
   #contend(): void {
     const { contention, errs, activeMs } = this.script.config;
     if (contention === undefined || errs === true) return;
-    if (this.#contenders.callers.createBucket()) this.#contenders.start(contention, activeMs);
+    if (this.#contenders.callers.createBucket())
+      this.#contenders.start(contention, activeMs, lullEndMs(this.script.config));
     else this.violations.report("registers-recover", "the consistent bucket could not be created");
   }
 

@@ -40,13 +40,14 @@ export class Client {
     this.#session = hasSession ? new SessionMemory() : undefined;
   }
 
-  /** Performs the steps one after the other, each after its pause. */
-  actOut(steps: readonly Step[], done: () => void): void {
+  /** Performs the steps one after the other, each after its pause. `startMs`: from when `notBeforeMs` counts. */
+  actOut(steps: readonly Step[], startMs: number, done: () => void): void {
+    const { world } = this.all;
     const next = (at: number): void => {
       const step = steps[at];
       if (step === undefined) return done();
       const many = batchAt(steps, at);
-      this.all.world.after(step.thinkMs, () => {
+      world.after(Math.max(0, startMs + (step.notBeforeMs ?? 0) - world.nowMs) + step.thinkMs, () => {
         if (many.length === 0) this.act(step, () => next(at + 1));
         else this.#load(many, () => next(at + many.length));
       });

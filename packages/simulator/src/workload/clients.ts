@@ -45,9 +45,10 @@ export class Clients implements parts.Clients, Company {
   }
 
   start(): void {
+    const startMs = this.world.nowMs;
     this.#configure(() => {
       for (const { name, steps, session } of this.workload.clients) {
-        new Client(this, name, session).actOut(steps, () => this.#active--);
+        new Client(this, name, session).actOut(steps, startMs, () => this.#active--);
       }
     });
   }

@@ -4,6 +4,7 @@
  */
 import type { QuorumArg, Rng } from "@kvorum/core";
 import type { RunConfig } from "../run/config.js";
+import { lullEndMs } from "../run/lull.js";
 
 /**
  * Where a write gets its context from. `blind`: it has none. `fresh`: the client reads the key first. `last`: the
@@ -22,6 +23,8 @@ export interface Step {
   readonly node: number;
   /** The pause after the client's previous step. */
   readonly thinkMs: number;
+  /** How long after the clients were started that pause begins at the earliest. */
+  readonly notBeforeMs?: number;
   readonly timeoutMs: number;
   readonly context: ContextSource;
   readonly quorum?: QuorumArg;
@@ -97,6 +100,8 @@ export type WorkloadShape = Pick<
   | "ownShare"
   | "batchShare"
   | "shortLivedShare"
+  | "lull"
+  | "contention"
 >;
 
 export function drawWorkload(rng: Rng, shape: WorkloadShape): Workload {
@@ -115,7 +120,13 @@ export function drawWorkload(rng: Rng, shape: WorkloadShape): Workload {
     if (own.fork("loads").chance(shape.batchShare ?? 0)) return { name, steps: variedSteps.map(loading) };
     return { name, ...(session && { session }), steps: session ? lookingBack(own, variedSteps) : variedSteps };
   });
-  return { buckets, clients };
+  return { buckets, clients: clients.map((client) => aroundLull(client, lullEndMs(shape))) };
+}
+
+/** Lets the second half of the client's steps wait for the end of the lull. */
+function aroundLull(client: ClientPlan, notBeforeMs: number): ClientPlan {
+  const half = notBeforeMs === 0 ? Infinity : client.steps.length / 2;
+  return { ...client, steps: client.steps.map((step, at) => (at < half ? step : { ...step, notBeforeMs })) };
 }
 
 function drawStep(rng: Rng, name: string, shape: WorkloadShape, isLww: boolean, thinkMs: number): Step {

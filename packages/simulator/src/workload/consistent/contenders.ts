@@ -17,17 +17,20 @@ export class Contenders {
     return this.#active === 0;
   }
 
-  start({ clients, programs, transactionShare }: Contention, activeMs: number): void {
+  start(contention: Contention, activeMs: number, lullEndMs: number): void {
+    const { clients, programs } = contention;
     const { world } = this.callers.all;
+    const secondHalfAtMs = world.nowMs + lullEndMs;
     for (let each = 1; each <= clients; each++) {
       const client = `r${each}`;
       const next = (left: number): void => {
         if (left === 0) return void this.#active--;
         const rng = world.rng(`contender/${client}/${left}`);
-        const pauseMs = rng.float() * 2 * (activeMs / programs);
+        const lullMs = left > programs / 2 ? 0 : Math.max(0, secondHalfAtMs - world.nowMs);
+        const pauseMs = lullMs + rng.float() * 2 * (activeMs / programs);
         const toBeatMs = BEAT_MS / 2 - ((world.nowMs + pauseMs + BEAT_MS / 2) % BEAT_MS);
         world.after(Math.max(0, pauseMs + toBeatMs) + rng.float() * 4, () =>
-          this.#run(drawProgram(rng, transactionShare), client, rng, () => next(left - 1)),
+          this.#run(drawProgram(rng, contention, lullEndMs > 0), client, rng, () => next(left - 1)),
         );
       };
       this.#active++;

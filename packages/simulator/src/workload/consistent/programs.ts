@@ -24,6 +24,7 @@ export const AUDIT = ACCOUNTS.map((key): Access => ({ key, action: "get" }));
 const HOT_KEYS = ["hot-0", "hot-1"];
 const ON_CALL = ["on-call-0", "on-call-1"];
 const NAMES = 6;
+const BRIEF_KEYS = 24;
 
 /** The version that a call has read or written, of its first key unless `at` names another access. */
 export function versionOf(call: Call, at = 0): string | undefined {
@@ -64,6 +65,15 @@ function* lease(rng: Rng): Program {
     : { key: "lease", action: "put", ifAbsent: true, ttlSeconds: 1 };
 }
 
+/** Leaves tombstones and expired values on keys that few others use, so that they are reaped, and comes back to such keys. */
+function* visit(rng: Rng): Program {
+  const key = `brief-${rng.below(BRIEF_KEYS)}`;
+  if (rng.chance(0.25)) return void (yield { key, action: "get" });
+  if (rng.chance(0.25)) return void (yield { key, action: "put", ifAbsent: true, ttlSeconds: 1 });
+  yield { key, action: "put", ifAbsent: true };
+  if (rng.chance(0.8)) yield { key, action: "delete" };
+}
+
 export function* transfer(rng: Rng): Program {
   const keys = rng.shuffle([...ACCOUNTS]).slice(0, 2);
   const read = yield keys.map((key) => ({ key, action: "get" }));
@@ -97,6 +107,8 @@ function* overwrite(rng: Rng): Program {
 const singles = [contend, contend, contend, claim, count, count, lease];
 const transactions = [transfer, transfer, transfer, audit, audit, relieve, overwrite];
 
-export function drawProgram(rng: Rng, transactionShare: number): Program {
+/** `meetsReaping`: whether the run lasts long enough for registers to be reaped. */
+export function drawProgram(rng: Rng, { transactionShare }: Contention, meetsReaping: boolean): Program {
+  if (meetsReaping && rng.chance(0.6)) return visit(rng);
   return rng.pick(rng.chance(transactionShare) ? transactions : singles)(rng);
 }
