@@ -128,7 +128,7 @@ fi
 all_ended "$begun"
 
 [[ $mode != long ]] || step sim npm run --silent sim -- "${sim[@]}"
-[[ $mode != long ]] || step lull npm run --silent sim -- --seeds 150 --contending --lull
+[[ $mode != long ]] || step lull npm run --silent sim -- --contending --lull
 [[ $mode != long ]] || step large npm run --silent sim -- --seeds 4 --nodes 200
 [[ $mode == short ]] || step secure env KVORUM_TEST_SECURE=1 vitest run --project outside test/contract-
 

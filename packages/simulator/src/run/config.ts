@@ -58,7 +58,7 @@ const SIZES = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 5, 6, 7, 7];
 
 /** For runs that are mainly about the consistent bucket. */
 export const MUCH_CONTENTION: Partial<RunConfig> = {
-  contention: { clients: 6, programs: 30, transactionShare: 0.4 },
+  contention: { clients: 6, programs: 48, transactionShare: 0.4 },
   operations: 60,
   editors: 0,
   errs: false,
