@@ -2,7 +2,7 @@
  * The feed of a watcher (I425, I426). Each write that began after its last `ready` or `reset`, and that a majority has
  * acknowledged, was followed by a change of its key. And the last change of each key is what a read shows at the end.
  */
-import { live, type GetCommand, type Got } from "@kvorum/core";
+import { limits, live, type GetCommand, type Got } from "@kvorum/core";
 import type { Company } from "../workload/company.js";
 import { tagOf } from "../workload/values.js";
 import type { Watcher } from "../workload/watcher.js";
@@ -23,6 +23,8 @@ const CATCH_UP_MS = 30_000;
 const ANSWER_MS = 2_000;
 /** A value may expire, or a repair arrive, between the last page and the read. So a difference must last. */
 const ATTEMPTS = 4;
+/** If the network has lost a question for a member's changes, it is asked again only when its time is over. */
+const ASKED_AGAIN_MS = limits.watchWaitMs + limits.requestTimeoutMs;
 
 /** Call it when all faults are healed and the healers have ended. Lets time pass, and leaves the watcher away. */
 export function judgeFeed(stage: FeedStage, watcher: Watcher): void {
@@ -30,7 +32,8 @@ export function judgeFeed(stage: FeedStage, watcher: Watcher): void {
   watcher.pauseMs = () => 0;
   watcher.resume();
   let problems: ReadonlyMap<string, string> | undefined;
-  for (let attempt = 0; attempt < ATTEMPTS && problems?.size !== 0; attempt++) {
+  const askedAgainAtMs = world.nowMs + ASKED_AGAIN_MS;
+  for (let attempt = 0; (attempt < ATTEMPTS || world.nowMs < askedAgainAtMs) && problems?.size !== 0; attempt++) {
     const fromMs = world.nowMs;
     if (!world.until(() => watcher.quietSinceMs >= fromMs, CATCH_UP_MS)) {
       stage.report("a-watcher-catches-up", `${watcher.name} gets no empty page, though all is healed`);
