@@ -23,6 +23,9 @@ export const PHI_DOWN = 16;
  */
 const SUSPECT_INTERVALS_MIN = 4;
 const DOWN_INTERVALS_MIN = 12;
+/** Among so many members a heartbeat passes through several others, and four intervals without one are not rare. */
+const MANY_MEMBERS = 100;
+const SUSPECT_INTERVALS_MIN_AMONG_MANY = 5;
 
 /** Until enough heartbeats were seen, the configured interval counts as this many samples, with this deviation. */
 const PRIOR_SAMPLES = 5;
@@ -119,7 +122,8 @@ export class FailureDetector {
     const silenceMs = this.silenceMs(instance, nowMs);
     if (silenceMs === undefined) return "down";
     const missed = silenceMs / this.#intervalMs;
-    if (missed < SUSPECT_INTERVALS_MIN) return "up";
+    const isAmongMany = this.#watches.size >= MANY_MEMBERS;
+    if (missed < (isAmongMany ? SUSPECT_INTERVALS_MIN_AMONG_MANY : SUSPECT_INTERVALS_MIN)) return "up";
     const phi = this.phi(instance, nowMs);
     if (missed >= DOWN_INTERVALS_MIN && phi >= PHI_DOWN) return "down";
     return phi >= PHI_SUSPECT ? "suspect" : "up";

@@ -1,7 +1,6 @@
 /**
  * The failure detector on top of the real gossip state, with up to 1,000 members (I24): all members suspect a dead one
- * in bounded time, and with one message in a hundred lost, hardly any suspicion of a live one arises. Prints the
- * figures that decision 17 quotes.
+ * in bounded time, and with one message in a hundred lost, hardly any suspicion of a live one arises.
  */
 import { describe, expect, it } from "vitest";
 import { FailureDetector } from "../../src/gossip/detector.js";
