@@ -21,7 +21,7 @@ export { decodeGossip, encodeGossip } from "./gossip/codec.js";
 export * from "./merging/answers.js";
 export { JsonNumber, compareDecimals } from "./merging/decimal.js";
 export * from "./merging/paths.js";
-export { receiptsIn } from "./merging/record/codec.js";
+export { hasReceipt, receiptsIn } from "./merging/record/codec.js";
 export { inSameOrder, partsOf } from "./merging/shapes.js";
 export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
 export type { Access } from "./node/access/access.js";

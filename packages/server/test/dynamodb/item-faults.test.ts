@@ -1,6 +1,6 @@
 /** Items when answers are lost, members die and the network splits. */
 import { describe, expect, it, vi } from "vitest";
-import { fail, versionsOf, type ConflictViews, type Node, type Outcome } from "@kvorum/core";
+import { fail, limits, versionsOf, type ConflictViews, type Node, type Outcome } from "@kvorum/core";
 import { inTurn } from "../../src/doors/dynamodb/items/turns.js";
 import { adding, at, N, ownersOf, S, setting, VirtualTables } from "./virtual-tables.js";
 
@@ -193,6 +193,22 @@ it("I471: a merge sees both dots of an increment that two owners have taken, and
   const got = cluster.get("n1", "", { id: command.id, r: "all" });
   expect(versionsOf(cluster.stateOf(got))).toHaveLength(2);
   expect(await tables.call("GetItem", at("carts", "k"))).toMatchObject({ Item: { n: N(2) } });
+});
+
+it("I465: an available table counts an increment once, also if all owners restart before its retry", async () => {
+  const tables = new VirtualTables();
+  const { cluster } = tables;
+  tables.define("carts", { isAvailable: true });
+  // A member that has just started lets each version name many earlier writes.
+  cluster.timeline.run(2 * limits.clockSkewMaxMs);
+  expect(await tables.call("UpdateItem", adding("carts", "k"), { id: "retried" })).toEqual({});
+  for (let later = 0; later < 3; later++) await tables.call("UpdateItem", setting("carts", "k", "step", N(later)));
+  await tables.pass(100);
+  for (const name of NODES) cluster.kill(name);
+  for (const name of NODES) cluster.restart(name);
+  cluster.settle();
+  expect(await tables.call("UpdateItem", adding("carts", "k"), { id: "retried", attempt: 2, at: "n2" })).toEqual({});
+  expect(await tables.call("GetItem", at("carts", "k"))).toMatchObject({ Item: { n: N(1) } });
 });
 
 describe("an available table", () => {

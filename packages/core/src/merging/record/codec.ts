@@ -17,7 +17,7 @@ import {
   type Kept,
 } from "./record.js";
 import type { KeptValue, Tally, Total } from "./record.js";
-import { NO_RECEIPTS, joined, nameIn, withReceipt } from "./receipts.js";
+import { hasName, NO_RECEIPTS, joined, nameIn, withReceipt } from "./receipts.js";
 import { DIGEST_BYTES } from "./sealing.js";
 import { withOwnCounted } from "./tally.js";
 
@@ -93,6 +93,11 @@ export function withReceipts(root: ChangeNode, record: Uint8Array): Uint8Array {
 export function receiptsIn(changes: Uint8Array | undefined): Uint8Array {
   if (changes?.[0] !== WITH_RECEIPTS || changes.length < RECEIPTS_AT) return NO_RECEIPTS;
   return changes.subarray(RECEIPTS_AT, RECEIPTS_AT + u32At(changes, 1));
+}
+
+/** Whether one of these versions contains the increment with this name. */
+export function hasReceipt(versions: readonly Pick<MergeVersion, "changes">[], name: Uint8Array): boolean {
+  return versions.some(({ changes }) => hasName(receiptsIn(changes), name));
 }
 
 /** Its dot and amount are filled in by the reader. */

@@ -8,8 +8,7 @@ import { limits } from "../../base/limits.js";
 import { printJson, type Json } from "../../merging/json.js";
 import { mergeVersions } from "../../merging/merge.js";
 import { applyPatch, type Patch } from "../../merging/patch.js";
-import { receiptsIn } from "../../merging/record/codec.js";
-import { hasName } from "../../merging/record/receipts.js";
+import { hasReceipt } from "../../merging/record/codec.js";
 import { recordChanges } from "../../merging/recording.js";
 import type { MergeRules } from "../../merging/rules.js";
 import type { Merge, RecordOptions } from "../../merging/types.js";
@@ -123,7 +122,7 @@ export class PatchRound {
   #earlierUse(operation: Operation, receipt: Uint8Array): "same" | "mismatch" | undefined {
     const { clock, replica } = this.node;
     const { siblings, vector } = this.#state;
-    if (siblings.some(({ changes }) => hasName(receiptsIn(changes), receipt))) return "same";
+    if (hasReceipt(siblings, receipt)) return "same";
     const dropped = replica.operations.find(this.key.hash, operationOfReceipt(receipt).id);
     if (dropped.some(({ dot }) => vector.covers(dot))) return "same";
     const own = siblings.flatMap(({ operation: each, dot, stamp }) => (each ? [{ operation: each, dot, stamp }] : []));

@@ -8,6 +8,7 @@ import {
   conflictStory,
   EMPTY_STATE,
   equalBytes,
+  hasReceipt,
   isRestoring,
   NO_CHANGES,
   ok,
@@ -114,7 +115,9 @@ export async function writeAvailable(
   const shown = merged(primitives, versions);
   const key = name.id.toString(16);
   const { id: operationId } = node.operationOf(key, putOf(id, undefined, NOTHING), 1);
-  if (hasOperation(state, operationId)) return repeated(write, shown.bytes);
+  const receipt = operationId.subarray(0, 8);
+  // Owners that have restarted remember no earlier attempt, and a merge finds a second receipt only among siblings.
+  if (hasOperation(state, operationId) || hasReceipt(versions, receipt)) return repeated(write, shown.bytes);
   if (action === "expire" && mayBeHalfRestored(context, versions)) return {};
 
   const { stored, written } = applyWrite(write, shown.bytes);
@@ -134,7 +137,7 @@ export async function writeAvailable(
   // Without any context, a delete would ask for a quorum.
   const isAsRead = part === undefined && (value !== undefined || found.context.length > 0);
   const put = putOf(id, value, isAsRead ? found.context : contextOf(context, id, replaced));
-  const changes = value && changesOf(primitives, replaced, value, update, operationId.subarray(0, 8));
+  const changes = value && changesOf(primitives, replaced, value, update, receipt);
   // Attempts may differ in what they have read. Then the coordinator takes the second for another write, and refuses it.
   const tag = node.operationOf(key, put, 1);
   const operation = action === "expire" ? asExpiring(tag) : hasIncrement(update) ? asCounting(tag) : tag;
