@@ -7,6 +7,7 @@ import { checksumOf, receiptsIn, withReceipts } from "./record/codec.js";
 import { narrowed } from "./narrowing.js";
 import { amountIn, Cursor, isCountable } from "./record/cursor.js";
 import { fitted, recordBytesMax } from "./record/fitting.js";
+import { withIdleCounters } from "./record/idle-counters.js";
 import { NO_MARKS, OWN, OWN_PAST, OWN_STAMP, unionOf } from "./record/marks.js";
 import { ABSENT, NO_EARLIER, creationOf, leafOf } from "./record/record.js";
 import type { ChangeNode, Copy, Earlier, Entry, Kept, KeptValue, Tally } from "./record/record.js";
@@ -42,11 +43,18 @@ export function recordChanges(
   const newest = versions.reduce((stamp, version) => Math.max(stamp, version.stamp), 0);
   const hasReceipts = options.receipt !== undefined || versions.some((each) => receiptsIn(each.changes).length > 0);
   if (hasReceipts) thinReceipts(root, options.isSettled);
+  const rulesAt = RulesAt.root(rules);
+  const keepCounters = (): void => {
+    const content = contentOf(written, text);
+    if (content.kind !== "json") return;
+    Object.assign(root, withIdleCounters(Trail.root(rulesAt, options), Cursor.root(content.value, root)));
+  };
   const record = fitted(root, {
     read: unionOf(versions.map(({ dot }) => [dot])),
     newest,
     valueBytes: written.value.length,
     text,
+    beforeCut: rulesAt.has("sum") ? keepCounters : undefined,
   });
   return record !== undefined && hasReceipts ? withReceipts(root, record) : record;
 }
@@ -143,7 +151,7 @@ class Recorder {
     const isAbsent = next === undefined;
     const isOpen = old.node?.open !== undefined;
     const own = old.node?.entry;
-    const kept = isOpen ? ({ kind: "open" } as const) : this.#kept(trail, old, next);
+    const kept = isOpen ? keptOfOpen(trail, old) : this.#kept(trail, old, next);
     const earlier: Earlier[] = kept === undefined ? [] : [{ since: old.marks, kept, at: isAbsent ? index : undefined }];
     // The value before that is known only if nothing changed below the path in between.
     const [older] = own?.earlier ?? NO_EARLIER;
@@ -177,6 +185,15 @@ class Recorder {
     const { value } = this.written;
     return (this.#point ??= checksumOf(value, value.length, 0) || 1);
   }
+}
+
+/**
+ * Whoever has read a conflict has decided it, so `open` shows a merge that a version without a record has changed the
+ * path. An unknown path shows no such thing: other readers may have had versions that told more, and were not asked.
+ * A counter needs `open` all the same, to count on from one number where writers have decided alike.
+ */
+function keptOfOpen({ rules: { rule } }: Trail, { node }: Cursor): Kept | undefined {
+  return node?.isUnknown === true && rule !== "sum" && rule !== "count" ? undefined : { kind: "open" };
 }
 
 /** One entry is enough for a new value with all its parts, unless counters among them need a place for their receipts. */

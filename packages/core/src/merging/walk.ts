@@ -113,7 +113,12 @@ export class Walk {
     if (isRecorded) {
       const { node } = this.#made(draft, sides);
       const values = candidates.map(({ value }) => value);
-      return { value: undefined, draft, node: { ...(node as ChangeNode), open: "here", candidates: values } };
+      const isUnknown = kind === "unknown";
+      return {
+        value: undefined,
+        draft,
+        node: { ...(node as ChangeNode), open: "here", candidates: values, isUnknown },
+      };
     }
     const open = Object.assign(placeOf(site), { kind, ancestor: ancestors.common(site, sides), candidates });
     const decided = decide?.(open);

@@ -1,6 +1,7 @@
 /** What a merge returns in the cases that people meet (I270, I271). */
 import { describe, expect, it } from "vitest";
 import { applyAnswers, mergeVersions, type MergeRules } from "../../src/checks.js";
+import type { Sibling } from "../../src/versions/sibling.js";
 import { Key, NOTHING_READ, Raw, forked, hashing, plainText, textOf } from "./support.js";
 
 const order = { status: "new", total: 30 };
@@ -128,6 +129,44 @@ describe("long histories", () => {
     expect(key.result()).toEqual(["a"]);
   });
 
+  it("does not bring an element back by taking a writer without a record for the one that added it", () => {
+    const key = new Key({ "/tags": "set" });
+    const start = key.put({ tags: [], note: 0 });
+    const added = key.put({ tags: ["a"], note: 0 });
+    key.put({ tags: [], note: 0 });
+    key.put({ tags: ["a"], note: 0 }, start);
+    key.put(key.result());
+    key.put({ tags: [], note: 0 });
+    key.put({ tags: ["a"], note: 1 }, added, { plain: true });
+    expect(key.result()).toEqual(open({ "/tags/a": "unknown" }));
+  });
+
+  it.each([
+    ["one side counts", 0, 13],
+    ["both count at the end", 1, 14],
+  ])("adds up a counter that was idle while the records overflowed, if %s", (_, more, sum) => {
+    const key = new Key({ "/lines/*/qty": "sum" });
+    const order = (qty: number, side: string, fields: number): unknown => ({
+      lines: [{ sku: "pen", qty }],
+      ...Object.fromEntries(Array.from({ length: fields }, (_, n) => [`${side}${n}`, n])),
+    });
+    const start = key.put(order(10, "", 0));
+    const [a, b] = ["a", "b"].map((side) => key.series(start, 100, (n) => order(10, side, n)));
+    key.series(a!, 3, (n) => order(10 + n, "a", 100));
+    key.put(order(10 + more, "b", 100), b);
+    expect(key.result()).toMatchObject({ lines: [{ qty: sum }] });
+  });
+
+  it("keeps the record of a value with many idle counters small", () => {
+    const key = new Key({ "/counts/*": "sum" });
+    const numbers = (name: string, length: number) =>
+      Object.fromEntries(Array.from({ length }, (_, n) => [`${name}${n}`, n]));
+    const counts = numbers("c", 1_000);
+    key.series(key.put({ counts }), 10, (n) => ({ counts, ...numbers("f", 40 * n) }));
+    const [{ changes, value }] = key.state.siblings as [Sibling];
+    expect(changes?.length).toBeLessThan(value.length / 2);
+  });
+
   it("counts exactly, in bounded space, however many processes count", () => {
     const key = new Key({ "/n": "sum" });
     key.put({ n: 0 });
@@ -173,6 +212,15 @@ describe("versions without records", () => {
     expect(key.result()).toEqual(open({ "/status": "unknown", "/note": "unknown", "/n": "unknown" }));
     expect(key.merge().value).toEqual({ total: 30 });
     expect(key.merge().ancestor()).toBeUndefined();
+  });
+
+  it("applies no rule after an answer about an unknown path, which another writer need not have been asked", () => {
+    const key = new Key({ "/n": "max" });
+    const start = key.put({ n: 1 });
+    key.put({ n: 9 }, start, { plain: true });
+    key.put({ n: 7 }, start, { plain: true });
+    key.race([{ n: 5 }, { n: 9 }], { plain: true });
+    expect(key.result()).toEqual(open({ "/n": "unknown" }));
   });
 
   it("keeps the value beside a delete", () => {

@@ -17,6 +17,8 @@ export interface Fitting {
   readonly newest: number;
   readonly valueBytes: number;
   readonly text: TextCodec;
+  /** May add entries to the record, when it is known to be too large. */
+  readonly beforeCut?: (() => void) | undefined;
 }
 
 export function recordBytesMax(valueBytes: number): number {
@@ -26,14 +28,15 @@ export function recordBytesMax(valueBytes: number): number {
 /** Encodes the record, which it changes. Undefined if not even its root fits. */
 export function fitted(root: ChangeNode, fitting: Fitting): Uint8Array | undefined {
   const limit = recordBytesMax(fitting.valueBytes);
-  for (;;) {
+  for (let { beforeCut } = fitting; ; beforeCut = undefined) {
     const { bytes, sizes } = encoded(root, fitting);
     if (bytes.length <= limit) return bytes;
     const places = placesIn(root, sizes);
     const counted = places.reduce((sum, { isCounted, size }) => sum + (isCounted ? size.all - size.earlier : 0), 0);
     const over = bytes.length - Math.min(counted, sharedLimits.changesCountedBytesMax) - limit;
     if (over <= 0) return bytes;
-    if (!cut(places, over + limit * (1 - CUT_TO), limit, counted > sharedLimits.changesCountedBytesMax))
+    if (beforeCut !== undefined) beforeCut();
+    else if (!cut(places, over + limit * (1 - CUT_TO), limit, counted > sharedLimits.changesCountedBytesMax))
       return undefined;
   }
 }

@@ -1,7 +1,7 @@
 /** The record of a merged value, from the records of its versions. A merge is no change, so it adds no dots. */
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { Shape } from "../shapes.js";
-import { Cursor } from "./cursor.js";
+import { Cursor, type Above } from "./cursor.js";
 import { NO_MARKS, coversAll, sameMarks, unionOf } from "./marks.js";
 import { NO_EARLIER, boundOf, type ChangeNode, type Entry } from "./record.js";
 import { ORDER } from "./trail.js";
@@ -16,12 +16,16 @@ interface Joined {
  * where these differ, it gets an entry of its own for what they said.
  */
 export function takenAmong({ value, node, above }: Cursor, others: readonly Cursor[]): ChangeNode | undefined {
-  const { marks, stamp, earlier } = above.entry;
   if (value === undefined || node?.entry !== undefined) return node;
-  if (others.every((other) => sameMarks(other.above.entry.marks, marks))) return node;
+  if (others.every((other) => sameMarks(other.above.entry.marks, above.entry.marks))) return node;
+  return { entry: entryFrom(above), shape: node?.shape, children: node?.children };
+}
+
+/** What the entries above say about a path that has a value, as an entry of its own. */
+export function entryFrom({ entry }: Above): Entry {
+  const { marks, stamp, earlier } = entry;
   const isCreated = earlier[0]?.kept.kind === "absent";
-  const entry = isCreated ? { ...above.entry, earlier: earlier.slice(0, 1) } : boundOf(marks, NO_MARKS, stamp);
-  return { entry, shape: node?.shape, children: node?.children };
+  return isCreated ? { ...entry, earlier: earlier.slice(0, 1) } : boundOf(marks, NO_MARKS, stamp);
 }
 
 /** The entry of a value that was made of all these values as wholes. */
@@ -50,7 +54,7 @@ export function joinParts(
   const children = new Map<string, ChangeNode>();
   for (const token of tokens) {
     const child = merged.has(token) ? merged.get(token) : joinEqual(below(token));
-    if (child !== undefined) children.set(token, child);
+    if (child !== undefined) children.set(token, shape === "[]" ? withAllRemovals(child, token, sides) : child);
   }
   const entry = joinOwn(sides.map(({ at }) => at));
   if (children.size === 0) return entry && { entry, shape: undefined, children: undefined };
@@ -67,6 +71,19 @@ export function joinParts(
       at: new Cursor(value, nodes[place], aboves[place] as Cursor["above"], isWhole),
     }));
   }
+}
+
+/**
+ * An addition to a set wins over the removals that it has not seen, so these are not among its marks, and its earlier
+ * values don't tell of them. The entry names them, and gives those values up: an ancestor from them could be wrong.
+ */
+function withAllRemovals(element: ChangeNode, token: string, sides: readonly Joined[]): ChangeNode {
+  const { entry } = element;
+  const entries = sides.map(({ at }) => at.node?.children?.get(token)?.entry);
+  const removals = unionOf([entry, ...entries].map((each) => each?.removals ?? NO_MARKS));
+  if (entry === undefined || removals.length === 0) return element;
+  const hasSeenAll = sides.some(({ version }, place) => entries[place] === entry && coversAll(version.clock, removals));
+  return hasSeenAll ? element : { ...element, entry: { ...entry, removals, earlier: NO_EARLIER } };
 }
 
 /** The record of a value that all sides have. */

@@ -17,6 +17,8 @@ export interface ChangeNode {
   open?: "here" | "below";
   /** With `here`: the values among which the writer decides. */
   candidates?: readonly (Json | undefined)[];
+  /** With `here`: whether the path is open only because the records don't say who has changed it. */
+  isUnknown?: boolean;
 }
 
 export interface Entry {
