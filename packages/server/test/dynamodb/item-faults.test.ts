@@ -200,7 +200,7 @@ it("I465: an available table counts an increment once, also if all owners restar
   const { cluster } = tables;
   tables.define("carts", { isAvailable: true });
   // A member that has just started lets each version name many earlier writes.
-  cluster.timeline.run(2 * limits.clockSkewMaxMs);
+  await tables.pass(limits.operationMemoryFreshMs);
   expect(await tables.call("UpdateItem", adding("carts", "k"), { id: "retried" })).toEqual({});
   for (let later = 0; later < 3; later++) await tables.call("UpdateItem", setting("carts", "k", "step", N(later)));
   await tables.pass(100);
