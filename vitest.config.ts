@@ -67,7 +67,10 @@ const builtForSources = {
 /** test/run.sh has just built everything. Otherwise tests run on the sources, so that they need no build. */
 const code = process.env["KVORUM_TEST_BUILT"] === undefined ? sources : builtForSources;
 
-const simulations = "packages/simulator/test/judge/{scenarios,regressions,plants,healers,shrink}.test.ts";
+const simulations = [
+  "packages/simulator/test/judge/{scenarios,regressions,plants,healers,shrink}.test.ts",
+  "packages/server/test/dynamodb/random-runs/runs.test.ts",
+];
 
 /** Tests from outside always run on what `npm run build` made. */
 export default defineConfig({
@@ -79,7 +82,7 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["packages/*/test/**/*.test.ts"],
-          exclude: [simulations],
+          exclude: simulations,
           ...computing,
         },
       },
@@ -95,7 +98,7 @@ export default defineConfig({
       },
       {
         ...code,
-        test: { name: "simulations", include: [simulations], ...computing, sequence: { groupOrder: 2 } },
+        test: { name: "simulations", include: simulations, ...computing, sequence: { groupOrder: 2 } },
       },
       {
         test: {

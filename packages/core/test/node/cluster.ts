@@ -55,6 +55,8 @@ export class TestCluster {
   access: ((name: string) => Pick<AccessOptions, "isWanted" | "joinToken">) | undefined;
   /** Further options of every member, such as functions. Set them before any member starts. */
   more: Partial<StartOptions> = {};
+  /** Is told of each node before it begins. The timers of its clock end with its process. */
+  onNode: ((node: Node, clock: Clock) => void) | undefined;
   /** The files with the key by which members know each other, by member. */
   readonly memberKeys = new Map<string, Uint8Array>();
 
@@ -190,6 +192,7 @@ export class TestCluster {
       onNode: (node, begin) => {
         member.node = node;
         member.access = starter.access;
+        this.onNode?.(node, clock);
         begin({ address: member.address, http: `${member.name}:7400` });
       },
       onDeparted: () => {

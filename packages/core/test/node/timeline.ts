@@ -34,6 +34,11 @@ export class Timeline {
     this.nowMs = until;
   }
 
+  /** Goes on to the time of the next event. */
+  runNext(): void {
+    this.run(Math.max(0, (this.#events[0]?.atMs ?? this.nowMs + 1) - this.nowMs));
+  }
+
   /** Runs until `condition` is true; throws if it is not after `limitMs`. */
   until(condition: () => boolean, limitMs: number, what: string, stepMs = 1): void {
     const end = this.nowMs + limitMs;

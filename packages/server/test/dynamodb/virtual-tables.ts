@@ -1,31 +1,19 @@
-/** Tables on whole nodes in virtual time. Requests go straight to the operations, without HTTP. */
-import { everyone, limits, tableBucket, type Clock, type Outcome } from "@kvorum/core";
+/** Tables on whole nodes in virtual time. */
+import { limits, tableBucket, type Clock, type Outcome } from "@kvorum/core";
 import { TestCluster } from "../../../core/test/node/cluster.js";
-import { testPrimitives as primitives } from "../../../core/test/primitives.js";
-import { type Context, type Operation, perform } from "../../src/doors/dynamodb/operation.js";
-import { operations, streamOperations } from "../../src/doors/dynamodb/operations/all.js";
-import { parseArn } from "../../src/dynamodb/arn.js";
-import { DynamoError } from "../../src/dynamodb/errors.js";
-import { indexDefinitionsOf } from "../../src/dynamodb/items/index-keys.js";
 import { ITEM_RULES } from "../../src/dynamodb/items/merging.js";
-import { tableFunctions } from "../../src/dynamodb/items/write-function.js";
-import { recorderOf } from "../../src/dynamodb/streams/records.js";
 import type { Table } from "../../src/dynamodb/table.js";
-import { Reading, ReadRoom } from "../../src/http/reading.js";
+import { ReadRoom } from "../../src/http/reading.js";
 import { NodeFailure } from "../../src/node-failure.js";
 import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
+import { type Answer, ask, type Attempt, HELD_MS, tableOptions } from "./virtual-door.js";
 
-/** What an SDK says about a request, and the node that gets it. */
-export interface Sent {
+export type { Answer };
+
+export interface Sent extends Attempt {
+  /** The node that gets the request. */
   readonly at?: string;
-  readonly id?: string;
-  readonly attempt?: number;
 }
-
-/** An operation's answer, or its error's members with its type as `error`. */
-export type Answer = Record<string, unknown>;
-
-const HELD_MS = 20_000;
 
 export class VirtualTables {
   readonly cluster = new TestCluster(1);
@@ -40,14 +28,7 @@ export class VirtualTables {
   constructor(members = 3) {
     const { cluster, catalogue } = this;
     const { timeline } = cluster;
-    const optionsOf = (member: string): TestCluster["more"] => {
-      const tableOf = (bucket: string) => (this.#catalogues.get(member) ?? catalogue).ofBucket(bucket);
-      return {
-        functions: tableFunctions,
-        recorderOf: (bucket) => recorderOf(tableOf(bucket)),
-        indexesOf: (bucket) => indexDefinitionsOf(tableOf(bucket)),
-      };
-    };
+    const optionsOf = (member: string) => tableOptions(() => this.#catalogues.get(member) ?? catalogue);
     for (let n = 1; n <= members; n++) {
       cluster.more = optionsOf(`n${n}`);
       cluster.start(`n${n}`);
@@ -96,25 +77,9 @@ export class VirtualTables {
   }
 
   /** The answer comes only while time passes. */
-  async begin(operation: string, request: object, sent: Sent = {}): Promise<Answer> {
-    const body = Buffer.from(JSON.stringify(request));
-    let reading: Reading | undefined;
-    const context = this.#contextOf(operation, body, sent);
-    context.reading = (plan) => (reading = new Reading(this.reads, plan));
-    try {
-      const answer = await perform(
-        (operations[operation] ?? streamOperations[operation]) as Operation,
-        JSON.parse(String(body)),
-        context,
-      );
-      return JSON.parse(answer instanceof Uint8Array ? String(answer) : JSON.stringify(answer)) as Answer;
-    } catch (error) {
-      if (error instanceof NodeFailure) return { error: error.problem.code, effect: error.problem.effect };
-      if (error instanceof DynamoError) return { error: error.type, message: error.message, ...error.members };
-      throw error;
-    } finally {
-      reading?.end();
-    }
+  begin(operation: string, request: object, { at = "n1", ...sent }: Sent = {}): Promise<Answer> {
+    const { clock, catalogue, reads } = this;
+    return ask({ node: this.cluster.node(at), clock, catalogue, reads }, operation, request, sent);
   }
 
   /** Lets time pass until the promise is settled. */
@@ -132,22 +97,6 @@ export class VirtualTables {
 
   pass(ms: number): Promise<void> {
     return this.wait(new Promise((resolve) => this.clock.after(ms, resolve)));
-  }
-
-  #contextOf(operation: string, body: Uint8Array, { at = "n1", id, attempt = 1 }: Sent): Context {
-    const { clock, catalogue } = this;
-    const context: Partial<Context> = {
-      ...{ node: this.cluster.node(at), primitives, clock, catalogue, caller: everyone, operation, body },
-      ...{ accessKeyId: "key", invocationId: id, attempt, deadlineAtMs: clock.monotonicMs() + HELD_MS },
-      options: () => ({ door: "dynamodb", timeoutMs: limits.requestTimeoutMs }),
-      ...{ region: "local", account: "0".repeat(12), allowed: (name: string) => name },
-      table(name) {
-        const table = catalogue.find(parseArn(name)?.table ?? name);
-        if (table === undefined) throw new DynamoError("ResourceNotFoundException", "Requested resource not found");
-        return table;
-      },
-    };
-    return context as Context;
   }
 }
 

@@ -1,0 +1,75 @@
+/** What the clients of an available table do, and what its items must hold in the end (I471). */
+import type { Rng } from "@kvorum/core";
+import { N, S } from "../virtual-tables.js";
+import type { Call, Sdk } from "./sdk.js";
+import { anyExpiry, GROUPS, TableName } from "./table.js";
+
+type Item = Readonly<Record<string, { readonly S?: string; readonly N?: string; readonly SS?: readonly string[] }>>;
+type Change = "count" | "attribute" | "member";
+
+/** These only grow, so every change of them must last. */
+const GROWING = ["a", "b", "c", "d"];
+/** These are put, deleted and expire. */
+const PASSING = ["w", "x", "y", "z"];
+
+const keyOf = (pk: string): Item => ({ pk: S(pk), sk: S("1") });
+
+export class AvailableClients {
+  readonly #changes: { readonly pk: string; readonly change: Change; readonly call: Call }[] = [];
+  readonly #refusals: string[] = [];
+
+  constructor(readonly sdk: Sdk) {}
+
+  get changes(): number {
+    return this.#changes.length;
+  }
+
+  async step(rng: Rng): Promise<void> {
+    const call = await (rng.chance(0.6) ? this.#grow(rng) : this.#pass(rng));
+    if (call.outcome === "refused") this.#refusals.push(`${call.id} has got ${JSON.stringify(call.answer)}`);
+  }
+
+  judge(items: readonly Item[]): string[] {
+    const found = [...this.#refusals];
+    for (const pk of GROWING) {
+      const item = items.find((each) => each["pk"]?.S === pk) ?? {};
+      const calls = (kind: Change): Call[] =>
+        this.#changes.filter((each) => each.pk === pk && each.change === kind).map(({ call }) => call);
+      const done = (kind: Change): string[] => calls(kind).flatMap(({ id, outcome }) => (outcome === "done" ? id : []));
+      const [count, least, most] = [Number(item["n"]?.N ?? 0), done("count").length, calls("count").length];
+      if (count < least || count > most) found.push(`${pk} has counted ${count} instead of ${least} to ${most}`);
+      for (const id of done("attribute")) if (item[id] === undefined) found.push(`${pk} lacks the attribute ${id}`);
+      for (const id of done("member")) if (!item["ids"]?.SS?.includes(id)) found.push(`${pk} lacks the member ${id}`);
+    }
+    return found;
+  }
+
+  async #grow(rng: Rng): Promise<Call> {
+    const [pk, id] = [rng.pick(GROWING), this.sdk.newId()];
+    const change = rng.pick<Change>(["count", "count", "attribute", "member"]);
+    const [UpdateExpression, name, value] = {
+      count: ["ADD #name :value", "n", N(1)],
+      attribute: ["SET #name = :value", id, N(1)],
+      member: ["ADD #name :value", "ids", { SS: [id] }],
+    }[change] as [string, string, object];
+    const request = {
+      ...{ TableName, Key: keyOf(pk), UpdateExpression },
+      ...{ ExpressionAttributeNames: { "#name": name }, ExpressionAttributeValues: { ":value": value } },
+    };
+    const call = await this.sdk.call("UpdateItem", request, id);
+    this.#changes.push({ pk, change, call });
+    return call;
+  }
+
+  #pass(rng: Rng): Promise<Call> {
+    const { sdk } = this;
+    const [Key, grp] = [keyOf(rng.pick(PASSING)), S(rng.pick(GROUPS))];
+    const regroup = { UpdateExpression: "SET grp = :grp", ExpressionAttributeValues: { ":grp": grp } };
+    return rng.pick([
+      () => sdk.call("PutItem", { TableName, Item: { ...Key, grp, ends: anyExpiry(sdk, rng) } }),
+      () => sdk.call("DeleteItem", { TableName, Key }),
+      () => sdk.call("UpdateItem", { TableName, Key: keyOf(rng.pick([...GROWING, ...PASSING])), ...regroup }),
+      () => sdk.call("GetItem", { TableName, Key: keyOf(rng.pick([...GROWING, ...PASSING])) }),
+    ])();
+  }
+}

@@ -1,0 +1,76 @@
+/** DynamoDB's door at a node in virtual time. Requests go straight to the operations, without HTTP. */
+import { everyone, limits } from "@kvorum/core";
+import type { TestCluster } from "../../../core/test/node/cluster.js";
+import { testPrimitives as primitives } from "../../../core/test/primitives.js";
+import { type Context, type Operation, perform } from "../../src/doors/dynamodb/operation.js";
+import { operations, streamOperations } from "../../src/doors/dynamodb/operations/all.js";
+import { parseArn } from "../../src/dynamodb/arn.js";
+import { DynamoError } from "../../src/dynamodb/errors.js";
+import { indexDefinitionsOf } from "../../src/dynamodb/items/index-keys.js";
+import { tableFunctions } from "../../src/dynamodb/items/write-function.js";
+import { recorderOf } from "../../src/dynamodb/streams/records.js";
+import { Reading, type ReadRoom } from "../../src/http/reading.js";
+import { NodeFailure } from "../../src/node-failure.js";
+import type { Catalogue } from "../../src/tables/catalogue.js";
+
+/** Only the operations on tables need `registry` and `sizes`. */
+export interface Door
+  extends Pick<Context, "node" | "clock" | "catalogue">, Partial<Pick<Context, "registry" | "sizes">> {
+  readonly reads: ReadRoom;
+}
+
+/** What an SDK says about a request. */
+export interface Attempt {
+  readonly id?: string;
+  readonly attempt?: number;
+}
+
+/** An operation's answer, or its error's members with its type as `error`. */
+export type Answer = Record<string, unknown>;
+
+export const HELD_MS = 20_000;
+
+/** What a member needs at its start to keep the tables of a catalogue. */
+export function tableOptions(catalogue: () => Catalogue): TestCluster["more"] {
+  return {
+    functions: tableFunctions,
+    recorderOf: (bucket) => recorderOf(catalogue().ofBucket(bucket)),
+    indexesOf: (bucket) => indexDefinitionsOf(catalogue().ofBucket(bucket)),
+  };
+}
+
+export async function ask(door: Door, operation: string, request: object, sent: Attempt): Promise<Answer> {
+  const body = Buffer.from(JSON.stringify(request));
+  let reading: Reading | undefined;
+  const context = contextOf(door, operation, body, sent);
+  context.reading = (plan) => (reading = new Reading(door.reads, plan));
+  try {
+    const run = (operations[operation] ?? streamOperations[operation]) as Operation;
+    const answer = await perform(run, JSON.parse(String(body)), context);
+    return JSON.parse(answer instanceof Uint8Array ? String(answer) || "{}" : JSON.stringify(answer)) as Answer;
+  } catch (error) {
+    if (error instanceof NodeFailure) return { error: error.problem.code, effect: error.problem.effect };
+    if (error instanceof DynamoError) return { error: error.type, message: error.message, ...error.members };
+    throw error;
+  } finally {
+    reading?.end();
+  }
+}
+
+const nameIn = (nameOrArn: string): string => parseArn(nameOrArn)?.table ?? nameOrArn;
+
+function contextOf(door: Door, operation: string, body: Uint8Array, { id, attempt = 1 }: Attempt): Context {
+  const { clock, catalogue } = door;
+  const context: Partial<Context> = {
+    ...{ ...door, primitives, caller: everyone, operation, body },
+    ...{ accessKeyId: "key", invocationId: id, attempt, deadlineAtMs: clock.monotonicMs() + HELD_MS },
+    options: () => ({ door: "dynamodb", timeoutMs: limits.requestTimeoutMs }),
+    ...{ region: "local", account: "0".repeat(12), allowed: nameIn },
+    table(name) {
+      const table = catalogue.find(nameIn(name));
+      if (table === undefined) throw new DynamoError("ResourceNotFoundException", "Requested resource not found");
+      return table;
+    },
+  };
+  return context as Context;
+}
