@@ -7,7 +7,7 @@ import { checksumOf, receiptsIn, withReceipts } from "./record/codec.js";
 import { narrowed } from "./narrowing.js";
 import { amountIn, Cursor, isCountable } from "./record/cursor.js";
 import { fitted, recordBytesMax } from "./record/fitting.js";
-import { withIdleCounters } from "./record/idle-counters.js";
+import { addIdleCounters } from "./record/idle-counters.js";
 import { NO_MARKS, OWN, OWN_PAST, OWN_STAMP, unionOf } from "./record/marks.js";
 import { ABSENT, NO_EARLIER, creationOf, leafOf } from "./record/record.js";
 import type { ChangeNode, Copy, Earlier, Entry, Kept, KeptValue, Tally } from "./record/record.js";
@@ -44,10 +44,9 @@ export function recordChanges(
   const hasReceipts = options.receipt !== undefined || versions.some((each) => receiptsIn(each.changes).length > 0);
   if (hasReceipts) thinReceipts(root, options.isSettled);
   const rulesAt = RulesAt.root(rules);
-  const keepCounters = (): void => {
+  const keepCounters = (): boolean => {
     const content = contentOf(written, text);
-    if (content.kind !== "json") return;
-    Object.assign(root, withIdleCounters(Trail.root(rulesAt, options), Cursor.root(content.value, root)));
+    return content.kind === "json" && addIdleCounters(Trail.root(rulesAt, options), Cursor.root(content.value, root));
   };
   const record = fitted(root, {
     read: unionOf(versions.map(({ dot }) => [dot])),

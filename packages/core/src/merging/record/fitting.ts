@@ -17,8 +17,8 @@ export interface Fitting {
   readonly newest: number;
   readonly valueBytes: number;
   readonly text: TextCodec;
-  /** May add entries to the record, when it is known to be too large. */
-  readonly beforeCut?: (() => void) | undefined;
+  /** Is called once if the record is too large. It may add entries, and returns whether it did. */
+  readonly beforeCut?: (() => boolean) | undefined;
 }
 
 export function recordBytesMax(valueBytes: number): number {
@@ -35,8 +35,8 @@ export function fitted(root: ChangeNode, fitting: Fitting): Uint8Array | undefin
     const counted = places.reduce((sum, { isCounted, size }) => sum + (isCounted ? size.all - size.earlier : 0), 0);
     const over = bytes.length - Math.min(counted, sharedLimits.changesCountedBytesMax) - limit;
     if (over <= 0) return bytes;
-    if (beforeCut !== undefined) beforeCut();
-    else if (!cut(places, over + limit * (1 - CUT_TO), limit, counted > sharedLimits.changesCountedBytesMax))
+    if (beforeCut?.() === true) continue;
+    if (!cut(places, over + limit * (1 - CUT_TO), limit, counted > sharedLimits.changesCountedBytesMax))
       return undefined;
   }
 }

@@ -12,13 +12,12 @@ import type { Trail } from "./trail.js";
 /** Entries for thousands of idle counters would outgrow their value. */
 const COUNTERS_MAX = 64;
 
-/** The record of `root`, in which the first counters have entries. */
-export function withIdleCounters(trail: Trail, root: Cursor): ChangeNode | undefined {
+/** Gives entries to the first counters of a value, in the record that `root` has. Returns whether one was missing. */
+export function addIdleCounters(trail: Trail, root: Cursor): boolean {
   let left = COUNTERS_MAX;
   const visit = (here: Trail, at: Cursor): ChangeNode | undefined => {
     const { node, value } = at;
     const { rules } = here;
-    if (left === 0 || !rules.has("sum")) return node;
     if (rules.rule === "sum" && isCountable(value)) {
       left--;
       // The write that is being recorded has no dot yet, which a tally would need.
@@ -27,14 +26,19 @@ export function withIdleCounters(trail: Trail, root: Cursor): ChangeNode | undef
     }
     const { shape, parts: [parts = []] = [] } = takeApart([value], rules.rule) ?? {};
     if (shape === undefined || shape === "[]" || at.shaped(shape) !== at) return node;
-    const children = new Map(node?.children);
+    let children: Map<string, ChangeNode> | undefined;
     const above = at.forParts;
     for (const [key, part] of parts) {
+      if (left === 0) break;
       const below = here.below(stepTo(shape, key, part));
-      const child = below.rules.has("sum") && visit(below, new Cursor(part, children.get(below.token), above));
-      if (child) children.set(below.token, child);
+      if (!below.rules.has("sum")) continue;
+      const old = node?.children?.get(below.token);
+      const child = visit(below, new Cursor(part, old, above));
+      if (child !== old) (children ??= new Map(node?.children)).set(below.token, child as ChangeNode);
     }
-    return children.size === 0 ? node : { entry: node?.entry, shape, children };
+    return children === undefined ? node : { entry: node?.entry, shape, children };
   };
-  return visit(trail, root);
+  const added = visit(trail, root);
+  Object.assign(root.node as ChangeNode, added);
+  return added !== root.node;
 }
