@@ -89,7 +89,9 @@ export class MergeOracle {
     const lost = heads.filter((head) => head.value !== value);
     if (lost.length === 0 && (heads.length > 0 || value === undefined)) return;
     if (this.#isRuled(path, heads, value, read)) return;
-    if (lost.length > 0 && lost.every((head) => this.#restores(read, path, head))) return void this.#excused.add(path);
+    const counted = heads.filter((head) => head.value === value || !this.#restores(read, path, head));
+    const isRestRight = counted.every((head) => head.value === value) || this.#isRuled(path, counted, value, read);
+    if (counted.length < heads.length && isRestRight) return void this.#excused.add(path);
     const wanted = heads.map((head) => `${String(head.value)} by ${head.write}`).join(", ");
     this.report("no-change-is-lost", `the merge of ${read.join()} has ${String(value)} at ${path}, after ${wanted}`);
   }
