@@ -99,11 +99,14 @@ export class Registry {
   async change(name: string, errand: Errand, edit: (before: Named) => Named): Promise<Entry> {
     const id = errand.id ?? randomUUID();
     let mayBeDecided = false;
+    let decided: Entry | undefined;
     const attempt = async (): Promise<Entry> => {
       const { entry, version } = await this.#read(name);
       if (entry.receipts.includes(id)) {
         mayBeDecided = true;
-        return await this.#publish(entry, entry.table, entry.dropped);
+        await this.#publish(entry, entry.table, entry.dropped);
+        // Other changes may have followed, and even given the name to another table.
+        return decided ?? entry;
       }
       await this.#finish(name, entry);
       const edited = edit(entry);
@@ -116,7 +119,7 @@ export class Registry {
         mayBeDecided ||= error instanceof NodeFailure && error.problem.effect === "unknown";
         throw error;
       });
-      mayBeDecided = true;
+      [mayBeDecided, decided] = [true, next];
       await this.#publish(next, isDefined ? next.table : undefined, isDropped ? next.dropped : undefined);
       // The client need not wait for this. If it fails, the mark is reported.
       this.#unmark(name, next, ballot).catch(() => {});
@@ -191,11 +194,10 @@ export class Registry {
         await this.#publish(entry, undefined, each);
   }
 
-  async #publish(entry: Entry, defined: Table | undefined, dropped: Table | undefined): Promise<Entry> {
+  async #publish(entry: Entry, defined: Table | undefined, dropped: Table | undefined): Promise<void> {
     const { tableBuckets } = this.#options.node;
     if (defined !== undefined) await asked((reply) => tableBuckets.define(bucketOf(defined), reply));
     if (dropped !== undefined) await asked((reply) => tableBuckets.drop(dropped.bucket, revisionOf(entry), reply));
-    return entry;
   }
 
   async #read(name: string): Promise<{ readonly entry: Entry; readonly version: Ballot | undefined }> {

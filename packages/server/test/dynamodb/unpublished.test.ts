@@ -1,6 +1,6 @@
 /** Changes of tables whose member dies between the decision and its publication, in virtual time (I446). */
-import { limits, SYSTEM_BUCKET, type Content, type Outcome } from "@kvorum/core";
-import { expect, test } from "vitest";
+import { fail, limits, SYSTEM_BUCKET, type Content, type Outcome } from "@kvorum/core";
+import { expect, test, vi } from "vitest";
 import { named, newTable } from "../../src/dynamodb/tables/create.js";
 import type { CreateTable } from "../../src/dynamodb/tables/members.js";
 import { Registry, type Named } from "../../src/tables/registry.js";
@@ -52,6 +52,20 @@ test.each(cases)("the others publish the %s that %s has decided before its death
   await decide(world, member, kind, [member]);
   await world.pass(8_000);
   for (const { catalogue } of others) expect(catalogue.all()).toMatchObject(RESULTS[kind]);
+});
+
+test("a creation that is held after its decision returns its own table, also if another has the name by then", async () => {
+  const world = new VirtualTables();
+  const [held, other] = [doorOf(world, "n1"), doorOf(world, "n2")];
+  const later = named(newTable(tableInput(NAME) as CreateTable, { nowMs: 0, unique: "1".repeat(36) }).table, NAME);
+  vi.spyOn(world.cluster.node("n1").tableBuckets, "define").mockImplementationOnce((_, reply) => {
+    void other
+      .change(EDITS.deletion)
+      .then(() => other.change(() => ({ table: later, tags: [] })))
+      .then(() => reply(fail("quorum-not-met", "cut off", "unknown")));
+  });
+  expect((await world.wait(held.change(EDITS.creation))).table?.id).toBe(TABLE.id);
+  expect(held.catalogue.all()).toMatchObject([{ id: later.id }]);
 });
 
 test("a change is published after all members have died and started again, and then needs no more upkeep", async () => {
