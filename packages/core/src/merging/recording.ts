@@ -187,9 +187,9 @@ class Recorder {
 }
 
 /**
- * Whoever has read a conflict has decided it, so `open` shows a merge that a version without a record has changed the
- * path. An unknown path shows no such thing: other readers may have had versions that told more, and were not asked.
- * A counter needs `open` all the same, to count on from one number where writers have decided alike.
+ * Every writer that reads a conflict must decide it. So a later merge concludes from `open` that a version without a
+ * record has changed the path. For an unknown path that would be wrong: another writer may have read more versions, and
+ * merged them without a question. A counter keeps `open` anyway, because `summed` needs it to recognise equal decisions.
  */
 function keptOfOpen({ rules: { rule } }: Trail, { node }: Cursor): Kept | undefined {
   return node?.isUnknown === true && rule !== "sum" && rule !== "count" ? undefined : { kind: "open" };

@@ -1,6 +1,7 @@
 /**
- * A counter that nobody has changed has no entry, and goes by the one above it. A full record widens that entry, as if
- * later writes might have changed the counter, and a merge could then add nothing up. So it gets its own entry first.
+ * An unchanged counter has no entry, so a merge reads the entry above it. When `fitted` cuts a full record, it adds later
+ * writes to that entry. A merge would then suspect them of having changed the counter, and could not compute its sum.
+ * So the writer gives the counter its own entry before the cut.
  */
 import { stepTo, takeApart } from "../shapes.js";
 import { Cursor, isCountable } from "./cursor.js";
