@@ -1,5 +1,6 @@
 /** An owner's side of consensus: it promises, reports what it has, and votes, by the rules of consensus/voting.ts. */
-import { low32, MalformedError } from "../../base/bytes.js";
+import { BusyKeys } from "../../base/busy-keys.js";
+import { MalformedError } from "../../base/bytes.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import { compareBallots, NO_BALLOT, type Term } from "../../consensus/ballot.js";
 import { ballotIn, decodeRegister, NO_REGISTER, receiveRegister, type Register } from "../../consensus/register.js";
@@ -43,16 +44,14 @@ export const ABSTAINS: OwnerSaid = { kind: "abstains" };
 const NO_BODY = new Uint8Array();
 /** A reply takes no further state when it has this size. */
 const REPLY_BYTES_MAX = 4 * 1024 * 1024;
-/** V8 finds a small integer in a map much faster than a bigint. */
-const shortHashOf = ({ hash }: KeyId): number => low32(hash) | 0;
 
 export class Acceptor {
   readonly #options: AcceptorOptions;
   /**
-   * By the key's short hash, how many of its votes are not on disk yet. The store shows their states already. If two
-   * keys share a count, a flushed vote is reported as a copy, which only costs its reader a round.
+   * How many of a key's votes are not on disk yet. The store shows their states already. If two keys share a hash, a
+   * flushed vote is reported as a copy, which only costs its reader a round.
    */
-  readonly #unflushed = new Map<number, number>();
+  readonly #unflushed = new BusyKeys<number>();
 
   constructor(options: AcceptorOptions) {
     this.#options = options;
@@ -110,7 +109,7 @@ export class Acceptor {
     this.#options.longResults.keep(key, longResults);
     const { partition } = key;
     const stored = (status: StoredStatus): void => {
-      const hash = shortHashOf(key);
+      const { hash } = key;
       const left = (this.#unflushed.get(hash) as number) - 1;
       if (left === 0) this.#unflushed.delete(hash);
       else this.#unflushed.set(hash, left);
@@ -145,7 +144,7 @@ export class Acceptor {
   /** Undefined if this node votes for the state, which must then be stored in place of `before`. */
   #vote(key: KeyId, before: Uint8Array | undefined, register: Register, proposer: string): OwnerSaid | undefined {
     const { environment, proposers, archives } = this.#options;
-    const { partition } = key;
+    const { partition, hash } = key;
     const held = before === undefined ? NO_BALLOT : ballotIn(before);
     const refusal = this.#refusal(partition, judgeAccept(this.#standing(partition), held, register.ballot), "mayVote");
     if (refusal !== undefined) return refusal;
@@ -157,7 +156,6 @@ export class Acceptor {
         register,
       );
     }
-    const hash = shortHashOf(key);
     this.#unflushed.set(hash, (this.#unflushed.get(hash) ?? 0) + 1);
     return undefined;
   }
@@ -180,7 +178,8 @@ export class Acceptor {
   /** Whether all votes for the key are on disk. */
   isFlushed(key: KeyId): boolean {
     return (
-      !this.#unflushed.has(shortHashOf(key)) || this.#options.environment.injectedBugs.has("unflushed-vote-is-read")
+      this.#unflushed.get(key.hash) === undefined ||
+      this.#options.environment.injectedBugs.has("unflushed-vote-is-read")
     );
   }
 

@@ -2,6 +2,7 @@
  * Runs operations on registers as their proposer. One round runs for each key, and the operations that arrive meanwhile
  * share the next one. A round that fails is not repeated here: its operations go back to the nodes that took them in.
  */
+import { BusyKeys } from "../../base/busy-keys.js";
 import { CopyPool, equalBytes } from "../../base/bytes.js";
 import { fail } from "../../base/failure.js";
 import { isConsistentKind, type KeyId } from "../../base/key-id.js";
@@ -63,7 +64,7 @@ const DROPPED: Answer = { kind: "refused", failure: fail("kind-fixed", "the key'
 
 export class Proposer {
   readonly #options: ProposerOptions;
-  readonly #lines = new Map<bigint, Line>();
+  readonly #lines = new BusyKeys<Line>();
   readonly #copies = new CopyPool();
 
   constructor(options: ProposerOptions) {
@@ -91,7 +92,7 @@ export class Proposer {
     const isBack = isConsistentKind(buckets.kindOf(bucket));
     const why = isBack ? ownSetback(environment.self, { kind: "outranked" }) : BUCKET_DELETED;
     const isWrite = ({ operation }: Job): boolean => operation.name !== undefined;
-    for (const line of [...this.#lines.values()].filter(({ key }) => buckets.nameOf(key.id) === bucket)) {
+    for (const line of this.#lines.values().filter(({ key }) => buckets.nameOf(key.id) === bucket)) {
       const writes = line.waiting.filter(isWrite);
       line.waiting = line.waiting.filter((job) => !isWrite(job));
       for (const job of writes) job.end(why);
@@ -103,7 +104,7 @@ export class Proposer {
   }
 
   #begin(line: Line): void {
-    if (line.waiting.every(({ isGivenUp }) => isGivenUp)) return void this.#lines.delete(line.key.hash);
+    if (line.waiting.every(({ isGivenUp }) => isGivenUp)) return this.#lines.delete(line.key.hash);
     if (this.#options.buckets.isDropped(line.key.id)) return this.#fail(line, DROPPED);
     this.#options.terms.hold(line.key.partition, (tenure) => {
       if (tenure instanceof Tenure) this.#readOwn(line, tenure);

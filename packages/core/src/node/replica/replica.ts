@@ -3,6 +3,7 @@
  *
  * Reading, changing and writing a key is one step: changes of one key run one after the other.
  */
+import { BusyKeys } from "../../base/busy-keys.js";
 import { assert } from "../../base/assert.js";
 import { equalBytes } from "../../base/bytes.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
@@ -56,7 +57,7 @@ const ABSENT: Held = { kind: "absent" };
 
 export class Replica {
   /** The keys that are being changed, by hash, with the changes that wait for their turn. */
-  readonly #busy = new Map<bigint, Turn[]>();
+  readonly #busy = new BusyKeys<Turn[]>();
   readonly #damaged = new DamagedKeys();
   readonly #options: ReplicaOptions;
   readonly #fast: FastMerge;
@@ -83,7 +84,7 @@ export class Replica {
    */
   glance(key: KeyId): Uint8Array | "absent" | undefined {
     const { storage, placements } = this.#options;
-    if ((this.#busy.size > 0 && this.#busy.has(key.hash)) || placements.isSyncing(key.partition)) return undefined;
+    if (this.#busy.get(key.hash) !== undefined || placements.isSyncing(key.partition)) return undefined;
     if (this.#options.deleted.isUnswept(key.id)) return undefined;
     const record = storage.peek?.(addressOf(key));
     return record === undefined || record === "absent" || isPlainRecord(record) ? record : undefined;

@@ -2,6 +2,7 @@
  * Runs PATCHes at an owner of their key (decision 64). Patches of one key take turns in rounds: those that wait share
  * one read from a quorum and one write, and each becomes a version of its own (patch-round.ts).
  */
+import { BusyKeys } from "../../base/busy-keys.js";
 import { equalBytes } from "../../base/bytes.js";
 import { fail, ok, type Effect, type Failure, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -32,7 +33,7 @@ interface Waiting {
 
 export class Patches {
   /** By the hash of each key that has a round running: the patches that wait for a later one. */
-  readonly #lines = new Map<bigint, Waiting[]>();
+  readonly #lines = new BusyKeys<Waiting[]>();
   readonly #settling: Settling;
 
   constructor(
@@ -64,7 +65,7 @@ export class Patches {
   #next(hash: bigint, waiting: readonly Waiting[]): void {
     const line = waiting.filter(({ isAnswered }) => !isAnswered);
     const [first] = line;
-    if (first === undefined) return void this.#lines.delete(hash);
+    if (first === undefined) return this.#lines.delete(hash);
     const end = line.findIndex((each, at) => at === limits.patchesSharedMax || (at > 0 && !mayShare(first, each)));
     const round = line.splice(0, end < 0 ? line.length : end);
     this.#lines.set(hash, line);
