@@ -15,6 +15,8 @@ import { UndoLog } from "./undo-log.js";
 export interface WriterOptions extends BatchWriterOptions {
   /** Runs `run` later, so that all batches that arrive until then share a group. `lastBatches`: how many the last group had. */
   readonly defer: (run: () => void, lastBatches: number) => void;
+  /** Called after each batch, with the number of batches in its group. */
+  readonly onBatch: ((batches: number) => void) | undefined;
   /** Asks whether a group of this size that writes values or tombstones may be written. The answer may wait for a merge to free space. */
   readonly hasRoom: (bytes: number, hasValues: boolean, done: (hasRoom: boolean) => void) => void;
   /** Called after each group, so that the compactor can look for work. */
@@ -89,6 +91,7 @@ export class LogWriter {
     const group = this.#groupFor();
     this.#batches.write(group, batch);
     group.settles.push(done);
+    this.#options.onBatch?.(group.settles.length);
     this.#schedule();
   }
 

@@ -25,6 +25,8 @@ export interface LogOptions {
   readonly salt: () => bigint;
   /** Runs `run` after the current turn of the event loop, or still later. All batches that arrive until then are flushed together. */
   readonly defer: (run: () => void, lastBatches: number) => void;
+  /** Is told after each batch how many wait for the next flush, so that `defer` can end its wait. */
+  readonly onBatch?: (batches: number) => void;
   readonly pace: Pace;
   readonly segmentBytes: number;
   /** The size of segments while the store is small. By default all have `segmentBytes`. */
@@ -91,7 +93,7 @@ interface Log {
 }
 
 function compose(options: LogOptions, state: Recovered, files: SegmentFiles, active: Segment, unlock: Unlock): Log {
-  const { primitives, disk, pace, segmentBytes, spaceTarget, reserveBytes, defer } = options;
+  const { primitives, disk, pace, segmentBytes, spaceTarget, reserveBytes, defer, onBatch } = options;
   const { index, segments, salt } = state;
   const hash64 = seededHash(primitives, salt);
   const fingerprint = fingerprintOf(primitives, salt);
@@ -106,7 +108,7 @@ function compose(options: LogOptions, state: Recovered, files: SegmentFiles, act
   });
   const writer: LogWriter = new LogWriter(
     {
-      ...{ hash64, fingerprint, encodeName, index, cache, defer },
+      ...{ hash64, fingerprint, encodeName, index, cache, defer, onBatch },
       hasRoom: (bytes, hasValues, done) => compactor.hasRoom(bytes, hasValues, done),
       onSettled: () => compactor.look(),
       nextSegment: (current) => compactor.nextSegment(current),

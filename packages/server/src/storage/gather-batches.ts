@@ -3,21 +3,36 @@
  * answers costs about the same for one batch as for many. So a node with many writes in flight waits a little: each
  * gets back as much time as it waits. With fewer writes, that would only lengthen the median (docs/performance.md).
  */
-
+import type { LogOptions } from "@kvorum/store";
 import { watchUtilization } from "../utilization.js";
 
 const GATHER_MS = 3;
 /** The utilization above which a process counts as busy. */
 const BUSY_FROM = 0.25;
-/** The sizes of the last group after which waiting pays. A still larger one has saved all there is to save. */
-const BATCHES = { min: 17, max: 127 };
+/** Waiting pays after a group of at least this size. */
+const BATCHES_MIN = 17;
+/** A larger group saves little more, and the processor would idle once all writers wait for it. */
+const BATCHES_ENOUGH = 40;
 
-/** Returns a function that calls `flush` at the end of this turn of the event loop, or 3 ms later in a busy process. */
-export function gatherBatches(): (flush: () => void, lastBatches: number) => void {
-  const utilization = watchUtilization();
-  return (flush, lastBatches) => {
-    const waits = lastBatches >= BATCHES.min && lastBatches <= BATCHES.max && utilization() > BUSY_FROM;
-    if (waits) setTimeout(flush, GATHER_MS);
-    else setImmediate(flush);
+/** Flushes at the end of this turn of the event loop. A busy process first waits up to 3 ms for enough batches. */
+export function gatherBatches(utilization = watchUtilization()): Required<Pick<LogOptions, "defer" | "onBatch">> {
+  let gathered = 0;
+  let waiting: { readonly flush: () => void; readonly timer: NodeJS.Timeout } | undefined;
+  const endWait = (): void => {
+    if (waiting === undefined) return;
+    clearTimeout(waiting.timer);
+    setImmediate(waiting.flush);
+    waiting = undefined;
+  };
+  return {
+    defer(flush, lastBatches) {
+      const waits = lastBatches >= BATCHES_MIN && gathered < BATCHES_ENOUGH && utilization() > BUSY_FROM;
+      if (waits) waiting = { flush, timer: setTimeout(endWait, GATHER_MS) };
+      else setImmediate(flush);
+    },
+    onBatch(batches) {
+      gathered = batches;
+      if (gathered >= BATCHES_ENOUGH) endWait();
+    },
   };
 }

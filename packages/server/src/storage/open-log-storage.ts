@@ -32,7 +32,7 @@ export async function openLogStorage({ path, primitives, sizes }: LogStorageOpti
     ...{ cacheBytes: limits.storeCacheBytes, spaceTarget: limits.storeSpaceTarget },
     segmentBytesMin: limits.segmentBytesMin,
     salt: () => new DataView(getRandomValues(new Uint8Array(8)).buffer).getBigUint64(0),
-    defer: gatherBatches(),
+    ...gatherBatches(),
     ...sizes,
   };
   const opened = await new Promise<OpenLog>((resolve) => run(openLog(options), resolve));

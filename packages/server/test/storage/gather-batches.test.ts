@@ -1,0 +1,46 @@
+/** When the log waits for further batches, and for how long. */
+import { setImmediate as turnEnds } from "node:timers/promises";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { gatherBatches } from "../../src/storage/gather-batches.js";
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] }));
+afterEach(() => void vi.useRealTimers());
+
+async function deferred({ utilization = 1, lastBatches = 30, batches = 1 }) {
+  const { defer, onBatch } = gatherBatches(() => utilization);
+  const flush = vi.fn<() => void>();
+  onBatch(batches);
+  defer(flush, lastBatches);
+  await turnEnds();
+  return { flush, onBatch };
+}
+
+it.each([
+  ["the node has time", { utilization: 0.1 }],
+  ["the last group was small", { lastBatches: 16 }],
+  ["enough batches have arrived during the last flush", { batches: 40 }],
+])("flushes in the same turn if %s", async (_, situation) => {
+  expect((await deferred(situation)).flush).toHaveBeenCalledOnce();
+});
+
+it("ends the wait when the group is large enough, and takes the rest of that turn along", async () => {
+  const { flush, onBatch } = await deferred({});
+  onBatch(39);
+  await turnEnds();
+  onBatch(40);
+  onBatch(41);
+  expect(flush).not.toHaveBeenCalled();
+  await turnEnds();
+  expect(flush).toHaveBeenCalledOnce();
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+it("waits at most 3 ms", async () => {
+  const { flush, onBatch } = await deferred({});
+  vi.advanceTimersByTime(3);
+  await turnEnds();
+  expect(flush).toHaveBeenCalledOnce();
+  onBatch(40);
+  await turnEnds();
+  expect(flush).toHaveBeenCalledOnce();
+});
