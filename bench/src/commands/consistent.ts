@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- consistent`: consistent buckets beside available ones on the same three members, and beside three members of etcd. They take turns in
- * short rounds, and each share compares rounds that ran next to each other. Then 64 writers change one key.
+ * `npm run bench -- consistent`: consistent buckets beside available ones on the same three members, and beside three members of etcd and of the null Dynamo.
+ * They take turns in short rounds, and each share compares rounds that ran next to each other. Then 64 writers change one key.
  */
 import { parseArgs } from "node:util";
 import { clientTarget } from "../../../packages/server/dist/cli/bench/client-target.js";
@@ -13,9 +13,10 @@ import { failuresOf, IN_FLIGHT, measureLoad, shareOf, slowest, type Measured } f
 import { median } from "../median.js";
 import { goalText, machine, markdown } from "../output.js";
 import { atLeast } from "../summary.js";
+import { startNull } from "../systems/null.js";
 import { isInstalled, startPeer } from "../systems/peer.js";
 import { etcd } from "../systems/peers.js";
-import { filledOnce } from "../systems/system.js";
+import { filledOnce, type System } from "../systems/system.js";
 import { contend, hotWays } from "./hot-key.js";
 
 const USAGE = `usage: npm run bench -- consistent [--rounds 7] [--seconds 1] [--warmup 6] [--hot-seconds 10] [--records 20000] [--value-size 1024] [--check]
@@ -45,8 +46,11 @@ const client = await cluster.connect();
 const consistent = await onKvorum("consistent bucket", "bench-consistent", true);
 const available = await onKvorum("available bucket", "bench-default", false);
 const lww = await onKvorum("available bucket, last-write-wins", BENCH_BUCKET, false);
-const peer = isInstalled(etcd) ? await onEtcd() : console.error("etcd is not on the PATH, so it is left out");
-const contenders = [consistent, available, lww, ...(peer ? [peer] : [])];
+const bare = await onOther("null Dynamo", await startNull(true, options));
+const peer = isInstalled(etcd)
+  ? await onOther("etcd", await startPeer(etcd, options))
+  : console.error("etcd is not on the PATH, so it is left out");
+const contenders = [consistent, available, lww, bare, ...(peer ? [peer] : [])];
 
 const lines = [];
 for (const op of ["update", "read"] as const) {
@@ -61,6 +65,7 @@ for (const op of ["update", "read"] as const) {
       system: name,
       "a second": median(done[op].map(({ opsPerSecond }) => opsPerSecond)),
       "share of the available bucket": shareOf(done[op], available.done[op]).toFixed(2),
+      ...(peer && { "multiple of etcd": shareOf(done[op], peer.done[op]).toFixed(2) }),
       "servers' µs": median(done[op].map(({ serverMicrosPerOp }) => serverMicrosPerOp ?? NaN)),
       "p99, ms": median(done[op].map((each) => slowest(each, "p99Ms"))).toFixed(1),
       failed: done[op].reduce((sum, each) => sum + failuresOf(each), 0),
@@ -101,10 +106,9 @@ async function onKvorum(name: string, bucket: string, isConsistent: boolean): Pr
   return { name, pids: cluster.pids, target, done: { update: [], read: [] } };
 }
 
-async function onEtcd(): Promise<Contender> {
-  const system = await startPeer(etcd, options);
+async function onOther(name: string, system: System): Promise<Contender> {
   const target = (await system.prepare("put")) as Target;
-  return { name: "etcd", pids: system.servers.pids, target, done: { update: [], read: [] } };
+  return { name, pids: system.servers.pids, target, done: { update: [], read: [] } };
 }
 
 /** The keys take turns, so that no two requests in flight have the same key. */

@@ -1,6 +1,7 @@
 /**
  * `npm run bench -- dynamodb`: DynamoDB's API over bare HTTP, at three members and at one process of dynalite, which keeps its items in memory.
- * The two take turns in short rounds, and each share compares rounds that ran next to each other.
+ * The two take turns in short rounds, and each share compares rounds that ran next to each other. `PutItem` also runs at the null Dynamo,
+ * which shows what HTTP, the copies and the flushes alone cost on this machine.
  */
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
@@ -15,6 +16,7 @@ import { goalText, machine, markdown } from "../output.js";
 import { freePorts } from "../ports.js";
 import type { Goal } from "../summary.js";
 import { BareClient } from "../systems/bare-client.js";
+import { startNullNodes } from "../systems/null.js";
 
 const text = (otherwise: string) => ({ type: "string", default: otherwise }) as const;
 const { values: flags } = parseArgs({
@@ -79,6 +81,12 @@ interface Round {
   readonly serverMicros: number;
 }
 
+/** `other` is dynalite's. */
+interface Pair {
+  readonly own: Round;
+  readonly other: Round;
+}
+
 class System {
   readonly #clients: readonly BareClient[];
   #turn = 0;
@@ -140,26 +148,26 @@ const script = createRequire(import.meta.url).resolve("dynalite/cli.js");
 const { pid } = Child.run("dynalite", process.execPath, [script, "--host", "127.0.0.1", "--port", `${port}`]);
 const [kvorum, dynalite] = [new System(cluster.dynamodbPorts, cluster.pids), new System([port], [pid])];
 for (const system of [kvorum, dynalite]) await system.fill();
+const nullNodes = await startNullNodes(true, 3, note.length);
+const bare = new System(nullNodes.httpPorts, nullNodes.servers.pids);
 
 const lines = [];
 const goals: Goal[] = [];
 for (const call of Object.keys(calls) as Call[]) {
-  for (const system of [kvorum, dynalite]) await system.run(call, warmupMs);
+  const hasNull = call === "PutItem";
+  for (const system of [kvorum, dynalite, ...(hasNull ? [bare] : [])]) await system.run(call, warmupMs);
   const pairs = [];
+  const nullPairs = [];
   for (let round = 0; round < rounds; round++) {
     const own = await kvorum.run(call, roundMs);
     const get = call === "Query" ? await kvorum.run("GetItem", roundMs) : own;
-    pairs.push({ own, get, other: await dynalite.run(call, roundMs) });
+    const other = await dynalite.run(call, roundMs);
+    pairs.push({ own, get, other });
+    if (hasNull) nullPairs.push({ own: await bare.run(call, roundMs), other });
   }
-  const multiple = median(pairs.map(({ own, other }) => own.perSecond / other.perSecond));
-  lines.push({
-    request: call === "Query" ? `Query of ${PAGE} items` : call,
-    "Kvorum, a second": median(pairs.map(({ own }) => own.perSecond)),
-    "dynalite, a second": median(pairs.map(({ other }) => other.perSecond)),
-    multiple: multiple.toFixed(2),
-    "members' µs": median(pairs.map(({ own }) => own.serverMicros)),
-    "dynalite's µs": median(pairs.map(({ other }) => other.serverMicros)),
-  });
+  const multiple = multipleOf(pairs);
+  lines.push(lineOf(call === "Query" ? `Query of ${PAGE} items` : call, pairs));
+  if (hasNull) lines.push(lineOf(`${call} at the null Dynamo`, nullPairs));
   if (call === "Query") {
     const gets = median(pairs.map(({ own, get }) => get.perSecond / own.perSecond));
     goals.push({ what: `GetItems in the time of one Query of ${PAGE}`, wanted: 10, reached: gets, met: gets <= 10 });
@@ -174,3 +182,18 @@ console.log(
 console.log(markdown(lines));
 for (const goal of goals) console.error(goalText(goal));
 if (flags.check && !goals.every(({ met }) => met)) process.exitCode = 1;
+
+function multipleOf(pairs: readonly Pair[]): number {
+  return median(pairs.map(({ own, other }) => own.perSecond / other.perSecond));
+}
+
+function lineOf(request: string, pairs: readonly Pair[]): Record<string, string | number> {
+  return {
+    request,
+    "a second": median(pairs.map(({ own }) => own.perSecond)),
+    "dynalite, a second": median(pairs.map(({ other }) => other.perSecond)),
+    multiple: multipleOf(pairs).toFixed(2),
+    "members' µs": median(pairs.map(({ own }) => own.serverMicros)),
+    "dynalite's µs": median(pairs.map(({ other }) => other.serverMicros)),
+  };
+}

@@ -18,7 +18,7 @@ const QUORUM = 2;
 
 /** A client's request, kept until all asked nodes have answered. */
 interface Waiting {
-  readonly client: FrameWriter;
+  readonly client: Pick<FrameWriter, "send">;
   readonly id: number;
   readonly asked: number;
   readonly value: Buffer | undefined;
@@ -72,7 +72,7 @@ export class NullNode {
   #request(back: FrameWriter, operation: number, id: number, key: string, value: Buffer | undefined): void {
     switch (operation) {
       case operations.put:
-        return this.#put(back, id, key, value as Buffer);
+        return this.put(back, id, key, value as Buffer);
       case operations.get:
         return this.#get(back, id, key);
       case operations.store:
@@ -82,7 +82,7 @@ export class NullNode {
     }
   }
 
-  #put(client: FrameWriter, id: number, key: string, value: Buffer): void {
+  put(client: Waiting["client"], id: number, key: string, value: Buffer): void {
     const asked = this.#wait({ client, id, asked: COPIES, value: undefined, answers: 0 });
     for (const other of this.#replicasOf(key)) other.send(operations.store, asked, key, value);
     this.#store.put(key, value, () => this.#answered(asked));

@@ -11,17 +11,29 @@ import { filledOnce, serversOf, type System, type SystemOptions } from "./system
 
 const nullProcess = fileURLToPath(new URL("../null/process.js", import.meta.url));
 
-export async function startNull(isDurable: boolean, options: SystemOptions): Promise<System> {
-  const { members, valueBytes } = options;
-  const base = await freePorts(members);
+interface NullNodes {
+  readonly servers: System["servers"];
+  readonly ports: readonly number[];
+  /** Where they take `PutItem`. */
+  readonly httpPorts: readonly number[];
+}
+
+export async function startNullNodes(isDurable: boolean, members: number, valueBytes: number): Promise<NullNodes> {
+  const base = await freePorts(2 * members);
   const ports = Array.from({ length: members }, (_, i) => base + i);
   const folder = scratchFolder();
   const started = ports.map((port) => {
     const others = ports.filter((other) => other !== port).map(String);
     const store = isDurable ? join(folder, String(port)) : "memory";
-    return Child.start(`null ${port}`, nullProcess, [String(valueBytes), store, String(port), ...others]);
+    const args = ["--http", String(port + members), String(valueBytes), store, String(port), ...others];
+    return Child.start(`null ${port}`, nullProcess, args);
   });
-  const servers = serversOf(await Promise.all(started));
+  return { servers: serversOf(await Promise.all(started)), ports, httpPorts: ports.map((port) => port + members) };
+}
+
+export async function startNull(isDurable: boolean, options: SystemOptions): Promise<System> {
+  const { members, valueBytes } = options;
+  const { servers, ports } = await startNullNodes(isDurable, members, valueBytes);
   const name = isDurable ? "null" : "null-memory";
   const filled = filledOnce(name, targetOf(await NullClient.connect(ports), valueBytes), options);
   return {
