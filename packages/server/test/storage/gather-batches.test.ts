@@ -18,17 +18,21 @@ async function deferred({ utilization = 1, lastBatches = 30, batches = 1 }) {
 it.each([
   ["the node has time", { utilization: 0.1 }],
   ["the last group was small", { lastBatches: 16 }],
-  ["enough batches have arrived during the last flush", { batches: 40 }],
+  ["the last group was very large", { lastBatches: 128 }],
+  ["enough batches have arrived during the last flush", { batches: 30 }],
 ])("flushes in the same turn if %s", async (_, situation) => {
   expect((await deferred(situation)).flush).toHaveBeenCalledOnce();
 });
 
-it("ends the wait when the group is large enough, and takes the rest of that turn along", async () => {
-  const { flush, onBatch } = await deferred({});
-  onBatch(39);
+it.each([
+  [17, 17],
+  [30, 30],
+  [100, 48],
+])("after a group of %i, waits for %i batches and the rest of their turn", async (lastBatches, enough) => {
+  const { flush, onBatch } = await deferred({ lastBatches });
+  onBatch(enough - 1);
   await turnEnds();
-  onBatch(40);
-  onBatch(41);
+  onBatch(enough);
   expect(flush).not.toHaveBeenCalled();
   await turnEnds();
   expect(flush).toHaveBeenCalledOnce();
