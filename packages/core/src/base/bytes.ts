@@ -17,6 +17,7 @@ export class MalformedError extends Error {
 }
 
 const INITIAL_BYTES = 256;
+const NO_BYTES = new Uint8Array();
 /** What decoders return for bytes that are not UTF-8. It may also be meant. */
 const REPLACEMENT = "\ufffd";
 
@@ -101,6 +102,7 @@ export class Writer {
 
   /** Bytes without a length. */
   raw(value: Uint8Array): void {
+    if (value.length === 0) return;
     this.reserve(value.length);
     this.#bytes.set(value, this.length);
     this.length += value.length;
@@ -257,15 +259,16 @@ export class Reader {
 
   raw(count: number): Uint8Array {
     const at = this.#advance(count);
-    return this.bytes.subarray(at, at + count);
+    return count === 0 ? NO_BYTES : this.bytes.subarray(at, at + count);
   }
 
   blob(): Uint8Array {
     return this.raw(this.uvarint());
   }
 
-  skipBlob(): void {
-    this.#advance(this.uvarint());
+  /** Returns where its bytes begin. */
+  skipBlob(): number {
+    return this.#advance(this.uvarint());
   }
 
   /**

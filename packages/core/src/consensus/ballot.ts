@@ -55,6 +55,13 @@ export function readBallot(reader: Reader): Ballot {
   return { epoch: readBelow(reader, 2 ** 32), round: readBelow(reader, 2 ** 32), n: readBelow(reader, 2 ** 48) };
 }
 
+/** Checks the ballot without making an object of it. @throws MalformedError */
+export function skipBallot(reader: Reader): void {
+  readBelow(reader, 2 ** 32);
+  readBelow(reader, 2 ** 32);
+  readBelow(reader, 2 ** 48);
+}
+
 function readBelow(reader: Reader, end: number): number {
   const number = reader.uvarint();
   if (number >= end) throw new MalformedError(`a ballot with the number ${number}`);
@@ -69,13 +76,19 @@ const VERSION = /^([0-9a-f]{8})-([0-9a-f]{8})-([0-9a-f]{8})-([0-9a-f]{12})$/;
  */
 export class VersionTexts {
   readonly #cluster: string;
+  /** The codes of the last text. A text that is joined from its parts costs several times as much to make and to send. */
+  readonly #codes: number[];
 
   constructor(clusterId: bigint) {
-    this.#cluster = hex(Number(BigInt.asUintN(32, clusterId)), 8);
+    this.#cluster = BigInt.asUintN(32, clusterId).toString(16).padStart(8, "0");
+    this.#codes = Array.from(`${this.#cluster}-00000000-00000000-000000000000`, (each) => each.charCodeAt(0));
   }
 
   format({ epoch, round, n }: Ballot): string {
-    return `${this.#cluster}-${hex(epoch, 8)}-${hex(round, 8)}-${hex(n, 12)}`;
+    writeHex(this.#codes, 9, 8, epoch);
+    writeHex(this.#codes, 18, 8, round);
+    writeHex(this.#codes, 27, 12, n);
+    return String.fromCharCode(...this.#codes);
   }
 
   /** Undefined for a text that is no version of this cluster. */
@@ -86,6 +99,7 @@ export class VersionTexts {
   }
 }
 
-function hex(number: number, digits: number): string {
-  return number.toString(16).padStart(digits, "0");
+function writeHex(codes: number[], from: number, digits: number, number: number): void {
+  for (let at = from + digits - 1, rest = number; at >= from; at--, rest = Math.floor(rest / 16))
+    codes[at] = "0123456789abcdef".charCodeAt(rest & 15);
 }

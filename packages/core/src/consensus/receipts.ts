@@ -4,7 +4,7 @@
  */
 import { CopyPool, high32, low32, MalformedError, Reader, u32At, u64At, Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";
-import { compareBallots, readBallot, writeBallot, type Ballot } from "./ballot.js";
+import { compareBallots, readBallot, skipBallot, writeBallot, type Ballot } from "./ballot.js";
 
 /** Identifies an operation across its attempts. */
 export interface OperationName {
@@ -113,11 +113,12 @@ export function newestSeconds(receipts: Uint8Array): number {
 
 /** Checks receipts that another member has sent, so that reading them later cannot fail. @throws MalformedError */
 export function checkReceipts(receipts: Uint8Array): void {
+  if (receipts.length === 0) return;
   const reader = new Reader(noText, receipts);
   for (let at = 0; at < receipts.length; at = after(receipts, at)) {
     if (after(receipts, at) > receipts.length) throw new MalformedError("a receipt that is cut off");
     reader.moveTo(Math.min(at + BALLOT_AT, after(receipts, at)), after(receipts, at));
-    readBallot(reader);
+    skipBallot(reader);
   }
 }
 

@@ -4,7 +4,7 @@ import { NO_STAMP, readStamp, type Stamp } from "../base/hlc.js";
 import { limits } from "../base/limits.js";
 import { noText } from "../base/no-text.js";
 import { decodeText } from "../versions/text.js";
-import { compareBallots, NO_BALLOT, readBallot, writeBallot, type Ballot } from "./ballot.js";
+import { compareBallots, NO_BALLOT, readBallot, skipBallot, writeBallot, type Ballot } from "./ballot.js";
 import { checkReceipts, newestSeconds, NO_RECEIPTS, type Place } from "./receipts.js";
 import { NO_CHANGES, readOutbox, writeOutbox, type Outbox } from "./streams/outbox.js";
 
@@ -152,14 +152,19 @@ export function valueIn(body: Uint8Array): Uint8Array | undefined {
   const reader = new Reader(noText, body);
   readHeader(reader);
   if (body[1] === 0) return undefined;
-  readBallot(reader);
+  skipBallot(reader);
   reader.u8();
-  readBallot(reader);
+  skipBallot(reader);
   readStamp(reader);
   // The content type and the writer.
   reader.skipBlob();
   reader.skipBlob();
   return reader.blob();
+}
+
+/** Whether it has a value that never expires. */
+export function hasLastingValue(body: Uint8Array): boolean {
+  return body[1] === 1 && body[2] === 0;
 }
 
 /** Reads no more than the flags. @throws MalformedError */
@@ -175,7 +180,7 @@ export function isUnfinished(body: Uint8Array): boolean {
 function flagsIn(body: Uint8Array): number {
   const reader = new Reader(noText, body);
   readHeader(reader);
-  readBallot(reader);
+  skipBallot(reader);
   return reader.u8();
 }
 

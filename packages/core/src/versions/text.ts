@@ -12,27 +12,28 @@ const cached: (string | undefined)[] = new Array<string | undefined>(CACHE_SLOTS
 
 /** @throws MalformedError */
 export function decodeText(reader: Reader): string {
-  const bytes = reader.blob();
-  return asciiOf(bytes) ?? strictText(reader, bytes);
+  const from = reader.skipBlob();
+  const { bytes, offset: end } = reader;
+  return from === end ? "" : (asciiOf(bytes, from, end) ?? strictText(reader, bytes.subarray(from, end)));
 }
 
 /** Decodes short ASCII text, which names of nodes and content types nearly always are. For them a loop is faster than a decoder. */
-function asciiOf(bytes: Uint8Array): string | undefined {
-  if (bytes.length > ASCII_MAX) return undefined;
-  const slot = (bytes.length * 31 + (bytes[bytes.length - 1] ?? 0) + (bytes[0] ?? 0) * 7) & (CACHE_SLOTS - 1);
+function asciiOf(bytes: Uint8Array, from: number, end: number): string | undefined {
+  const length = end - from;
+  if (length > ASCII_MAX) return undefined;
+  const slot = (length * 31 + (bytes[end - 1] as number) + (bytes[from] as number) * 7) & (CACHE_SLOTS - 1);
   const known = cached[slot];
-  if (known !== undefined && isText(bytes, known)) return known;
+  if (known?.length === length && isTextAt(bytes, from, known)) return known;
   let text = "";
-  for (const byte of bytes) {
+  for (const byte of bytes.subarray(from, end)) {
     if (byte >= 0x80) return undefined;
     text += String.fromCharCode(byte);
   }
   return (cached[slot] = text);
 }
 
-function isText(bytes: Uint8Array, ascii: string): boolean {
-  if (bytes.length !== ascii.length) return false;
-  for (let i = 0; i < ascii.length; i++) if (bytes[i] !== ascii.charCodeAt(i)) return false;
+function isTextAt(bytes: Uint8Array, from: number, ascii: string): boolean {
+  for (let i = 0; i < ascii.length; i++) if (bytes[from + i] !== ascii.charCodeAt(i)) return false;
   return true;
 }
 

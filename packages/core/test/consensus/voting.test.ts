@@ -100,6 +100,12 @@ describe("I346: versions as text", () => {
     expect(texts[2]).toBe("00c0ffee-00000001-00000001-000000000010");
   });
 
+  it("have room for the highest ballot, and keep nothing of the text before", () => {
+    const highest = { epoch: 2 ** 32 - 1, round: 2 ** 32 - 2, n: 2 ** 48 - 3 };
+    expect(versions.format(highest)).toBe("00c0ffee-ffffffff-fffffffe-fffffffffffd");
+    expect(versions.format(NO_BALLOT)).toBe("00c0ffee-00000000-00000000-000000000000");
+  });
+
   it("mean nothing in another cluster", () => {
     const text = versions.format(ballot("3.4.5"));
     expect([versions.parse(text), new VersionTexts(1n).parse(text), versions.parse(`${text} `)]).toEqual([

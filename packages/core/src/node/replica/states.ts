@@ -9,6 +9,7 @@ import type { Primitives } from "../../base/primitives.js";
 import {
   decodeRegister,
   isUnfinished,
+  hasLastingValue,
   isRegisterBody,
   laterOf,
   reapableAtMs,
@@ -162,12 +163,11 @@ export class States {
 
   /** A summary without versions. It is the same object for all states with one value that stays. */
   outline(body: Uint8Array): StateSummary {
+    if (isRegisterBody(body) && hasLastingValue(body) && !isUnfinished(body)) return ONE_VALUE;
     const reader = new Reader(this.primitives.text, body);
     const { valued: values, expiries } = peekLive(reader);
     if (isRegisterBody(body)) {
-      const needsUpkeep = isUnfinished(body);
-      if (values === 1 && expiries.length === 0 && !needsUpkeep) return ONE_VALUE;
-      return { valued: values, expiries, mayConflict: false, versions: NO_VERSIONS, needsUpkeep };
+      return { valued: values, expiries, mayConflict: false, versions: NO_VERSIONS, needsUpkeep: isUnfinished(body) };
     }
     const mayConflict = values > 1 || (values === 1 && peekSiblings(reader) > 1);
     if (values === 1 && expiries.length === 0 && !mayConflict) return ONE_VALUE;
