@@ -9,6 +9,9 @@ import { ITEM_TYPE, textOf } from "./stored.js";
 import { type Applied, applyWrite, conditionFailed, type ItemWrite, type WriteRules, type Written } from "./write.js";
 
 const NOTHING_TO_TELL = Buffer.from("{}");
+/** The rules of most puts, which need not be printed and parsed each time. */
+const PLAIN_PUT: WriteRules = { action: "put" };
+const PLAIN_PUT_JSON = JSON.stringify(PLAIN_PUT);
 
 export const WRITE_ITEM: RegisterFunction<ItemWrite> = {
   name: "write-item",
@@ -30,7 +33,7 @@ export const WRITE_ITEM: RegisterFunction<ItemWrite> = {
       : { kind: "done", next, result };
   },
   write(writer, { rules, given }) {
-    writer.string(JSON.stringify(rules));
+    writer.string(isPlainPut(rules) ? PLAIN_PUT_JSON : JSON.stringify(rules));
     writer.blob(given);
   },
   read: (reader) => ({ rules: rulesIn(reader.string()), given: reader.blob() }),
@@ -39,7 +42,13 @@ export const WRITE_ITEM: RegisterFunction<ItemWrite> = {
 /** What every member must be able to run, whether it opens the door or not. */
 export const tableFunctions: readonly RegisterFunction<unknown>[] = [WRITE_ITEM];
 
+function isPlainPut(rules: WriteRules): boolean {
+  for (const name in rules) if (name !== "action" && rules[name as keyof WriteRules] !== undefined) return false;
+  return rules.action === "put";
+}
+
 function rulesIn(json: string): WriteRules {
+  if (json === PLAIN_PUT_JSON) return PLAIN_PUT;
   try {
     const rules = JSON.parse(json) as WriteRules;
     if (typeof rules.action === "string") return rules;

@@ -26,6 +26,7 @@ const DELETE = structure({ ...TABLE, ...RETURNS, Key, ...members.CONDITION_MEMBE
 
 const ITEM_START = Buffer.from('{"Item":');
 const ITEM_END = Buffer.from("}");
+const NO_MEMBERS = Buffer.from("{}");
 
 /** Every read of a consistent table is linearizable, so `ConsistentRead` only changes the units. */
 export const getItem: Operation = async (json, context) => {
@@ -81,9 +82,11 @@ async function write(context: Context, request: Shared, change: WriteRequest): P
   const options = { returns, showsFailed, isMetered: isMetered(metering) || undefined };
   const planned = planWrite(context.table(TableName, rightsToWrite(options)), Object.assign(change, options));
   const { attributes, usage } = await writeItem(context, planned);
+  const metrics = request.ReturnItemCollectionMetrics === "SIZE" ? collectionMetrics(planned) : undefined;
+  if ((attributes ?? usage ?? metrics) === undefined) return NO_MEMBERS;
   return {
     Attributes: attributes,
     ConsumedCapacity: usage && consumedCapacity(metering, TableName, usage),
-    ItemCollectionMetrics: request.ReturnItemCollectionMetrics === "SIZE" ? collectionMetrics(planned) : undefined,
+    ItemCollectionMetrics: metrics,
   };
 }
