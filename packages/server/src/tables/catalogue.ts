@@ -75,7 +75,7 @@ export function encodeTable(table: Table): string {
   return deflateRawSync(JSON.stringify(table), { level: 9 }).toString("base64");
 }
 
-function decodeTable(definition: string): Table | undefined {
+export function decodeTable(definition: string): Table | undefined {
   try {
     const json = inflateRawSync(Buffer.from(definition, "base64"), { maxOutputLength: DEFINITION_BYTES_MAX });
     return JSON.parse(json.toString()) as Table;

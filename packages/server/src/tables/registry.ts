@@ -16,11 +16,13 @@ import type {
   Reply,
   TableBucket,
 } from "@kvorum/core";
+import { DynamoError } from "../dynamodb/errors.js";
 import { ITEM_RULES } from "../dynamodb/items/merging.js";
 import type { Table } from "../dynamodb/table.js";
 import type { Tags } from "../dynamodb/tables/tags.js";
 import { asked, NodeFailure } from "../node-failure.js";
 import { encodeTable, type Catalogue } from "./catalogue.js";
+import { NO_RECEIPTS, refusalOf, tableOf, withReceipt, withRefusal, type Receipts } from "./receipts.js";
 
 export interface Named {
   readonly table: Table | undefined;
@@ -28,11 +30,9 @@ export interface Named {
 }
 
 /** What a register holds. */
-export interface Entry extends Named {
+export interface Entry extends Named, Receipts {
   /** The last table of this name that was deleted, with the revision of its deletion. */
   readonly dropped: Table | undefined;
-  /** The ids of the last changes, so that a retry finds its first attempt (I447). */
-  readonly receipts: readonly string[];
   /** The id of the cluster that has written it. A restored cluster has another one. */
   readonly cluster?: string;
 }
@@ -40,6 +40,8 @@ export interface Entry extends Named {
 export interface Errand {
   /** The same for each attempt of one change. */
   readonly id?: string | undefined;
+  /** Whether an earlier attempt may still arrive. */
+  readonly isRetry?: boolean;
   /** Until then, on the monotonic clock, failures that may pass are waited out. */
   readonly deadlineAtMs: number;
   /** If it returns a failure, the request ends with that before its deadline. */
@@ -54,8 +56,7 @@ export interface RegistryOptions {
   readonly timeoutMs: number;
 }
 
-const NO_ENTRY: Entry = { table: undefined, tags: [], dropped: undefined, receipts: [] };
-const RECEIPTS_MAX = 64;
+const NO_ENTRY: Entry = { table: undefined, tags: [], dropped: undefined, ...NO_RECEIPTS };
 /** A register without a table is kept for retries, and then goes. */
 const DROPPED_MS = 600_000;
 const PAUSE_MS_MAX = 50;
@@ -95,23 +96,33 @@ export class Registry {
   /**
    * Applies `edit` to the newest state of the name, and resolves when all members that are up know the result. `edit`
    * may run several times. It may throw to refuse, or return its argument to change nothing.
+   * The result has the table as the change has left it, or the one that it has deleted.
    */
-  async change(name: string, errand: Errand, edit: (before: Named) => Named): Promise<Entry> {
+  async change(name: string, errand: Errand, edit: (before: Named) => Named): Promise<Named> {
     const id = errand.id ?? randomUUID();
     let mayBeDecided = false;
-    let decided: Entry | undefined;
-    const attempt = async (): Promise<Entry> => {
+    const attempt = async (): Promise<Named> => {
       const { entry, version } = await this.#read(name);
       if (entry.receipts.includes(id)) {
         mayBeDecided = true;
         await this.#publish(entry, entry.table, entry.dropped);
         // Other changes may have followed, and even given the name to another table.
-        return decided ?? entry;
+        return resultOf(entry, id);
       }
       await this.#finish(name, entry);
-      const edited = edit(entry);
+      const refusal = refusalOf(entry, id);
+      if (refusal !== undefined) throw refusal;
+      let edited: Named;
+      try {
+        edited = edit(entry);
+      } catch (error) {
+        if (errand.isRetry === true && error instanceof DynamoError)
+          await this.#keepRefusal(name, withRefusal(entry, id, error), version);
+        throw error;
+      }
       if (edited === entry) return entry;
-      const next = this.#following(entry, edited, id);
+      const following = this.#following(entry, edited);
+      const next = withReceipt(following, id, following.table ?? following.dropped);
       const [isDefined, isDropped] = [next.table !== entry.table, next.dropped !== entry.dropped];
       // Two owners of the name can decide on the smaller side of a split, where nothing can be published.
       if (isDefined) await asked((reply) => this.#options.node.tableBuckets.learn(reply));
@@ -119,11 +130,11 @@ export class Registry {
         mayBeDecided ||= error instanceof NodeFailure && error.problem.effect === "unknown";
         throw error;
       });
-      [mayBeDecided, decided] = [true, next];
+      mayBeDecided = true;
       await this.#publish(next, isDefined ? next.table : undefined, isDropped ? next.dropped : undefined);
       // The client need not wait for this. If it fails, the mark is reported.
       this.#unmark(name, next, ballot).catch(() => {});
-      return next;
+      return resultOf(next, id);
     };
     try {
       return await this.#held(errand, () => this.#unpaused(errand, attempt));
@@ -137,8 +148,14 @@ export class Registry {
     }
   }
 
+  /** Otherwise the first attempt could still be applied, and delete a table that its caller has created since. */
+  async #keepRefusal(name: string, entry: Entry, version: Ballot | undefined): Promise<void> {
+    const { ballot } = await this.#write(name, entry, version);
+    this.#unmark(name, entry, ballot).catch(() => {});
+  }
+
   /** A change between the snapshots of a backup could be restored in the facts and not in the register, which has the tags (I408). */
-  #unpaused(errand: Errand, attempt: () => Promise<Entry>): Promise<Entry> {
+  #unpaused(errand: Errand, attempt: () => Promise<Named>): Promise<Named> {
     return new Promise((resolve, reject) => {
       const giveUp = (failure: Failure): void => reject(new NodeFailure(failure));
       const step = (ended: () => void): void => resolve(attempt().finally(ended));
@@ -170,9 +187,9 @@ export class Registry {
   }
 
   /** @throws NodeFailure if no member could publish it */
-  #following(before: Entry, { table, tags }: Named, id: string): Entry {
+  #following(before: Entry, { table, tags }: Named): Entry {
     const { tableBuckets } = this.#options.node;
-    const next = { ...before, cluster: this.#cluster, tags, receipts: [...before.receipts, id].slice(-RECEIPTS_MAX) };
+    const next = { ...before, tags };
     if (table === before.table) return next;
     const revision = tableBuckets.revisionAfter(revisionOf(before));
     if (table === undefined) return { ...next, table, dropped: before.table && { ...before.table, revision } };
@@ -220,7 +237,7 @@ export class Registry {
   }
 
   #write(name: string, entry: Entry, version: Ballot | undefined): Promise<Ran> {
-    const bytes = Buffer.from(JSON.stringify(entry));
+    const bytes = Buffer.from(JSON.stringify({ ...entry, cluster: this.#cluster }));
     const value = { bytes, contentType: "application/json", expiresAtMs: undefined, writer: undefined };
     const condition = { match: version && [version], noneMatch: version === undefined ? ("any" as const) : undefined };
     const once = { id: randomBytes(8).readBigUInt64LE(), check: 0 };
@@ -250,6 +267,10 @@ export class Registry {
       }
     }
   }
+}
+
+function resultOf(entry: Entry, id: string): Named {
+  return { table: tableOf(entry, id) ?? entry.table, tags: entry.tags };
 }
 
 function isPassing(error: unknown): boolean {

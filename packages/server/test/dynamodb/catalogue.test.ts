@@ -58,6 +58,30 @@ test("I447: a retry through any member succeeds, and does not touch a later tabl
   const second = await send("CreateTable", "c3", 3);
   expect(await send("DeleteTable", "d1", 0)).toBe(first);
   expect((await doors.client().describeTable({ TableName: "retried" })).Table?.TableId).toBe(second);
+  expect(await send("CreateTable", "c1", 1)).toBe(first);
+  expect(await send("DeleteTable", "d2", 1)).toBe(second);
+  expect(await send("DeleteTable", "d1", 2)).toBe(first);
+});
+
+test("I447: after a retry was refused, its delayed first attempt is refused too", async () => {
+  const TableName = "delayed";
+  const send = async (operation: string, body: object, attempt: number): Promise<unknown> => {
+    const headers = { "amz-sdk-invocation-id": "late", "amz-sdk-request": `attempt=${attempt}; max=3` };
+    return (await doors.raw(operation, body, headers, attempt)).json;
+  };
+  const protection = { TableName, DeletionProtectionEnabled: true };
+  const notFound = await send("DeleteTable", { TableName }, 2);
+  expect(notFound).toMatchObject({ message: "Requested resource not found: Table: delayed not found" });
+  expect(await send("UpdateTable", protection, 2)).toEqual(notFound);
+  await doors.client().createTable(tableInput(TableName));
+  expect(await send("DeleteTable", { TableName }, 1)).toEqual(notFound);
+  expect(await send("UpdateTable", protection, 1)).toEqual(notFound);
+
+  const inUse = await send("CreateTable", tableInput(TableName), 2);
+  expect(inUse).toMatchObject({ message: "Table already exists: delayed" });
+  await doors.client().deleteTable({ TableName });
+  expect(await send("CreateTable", tableInput(TableName), 1)).toEqual(inUse);
+  expect((await doors.client().listTables({})).TableNames).not.toContain(TableName);
 });
 
 test("I445: tables change while a member is down; it learns of that, and later knows them without any other", async () => {

@@ -61,14 +61,13 @@ export class Administrators {
 
     const found: string[] = [];
     const [created, deleted] = [calls("CreateTable").map(idIn), calls("DeleteTable").map(idIn)];
-    // A retry is told of the table that has the name now, which need not be the one of its first attempt.
     for (const operation of ["CreateTable", "DeleteTable"]) {
-      const ids = calls(operation).flatMap((call) => (call.attempts === 1 ? idIn(call) : []));
+      const ids = calls(operation).map(idIn);
       if (new Set(ids).size < ids.length) found.push(`two calls of ${operation} have got one table`);
     }
     if (live !== undefined && deleted.includes(live)) found.push("a deleted table is there");
     const gone = new Set(created.filter((id) => id !== live && !deleted.includes(id)));
-    const unsure = all("DeleteTable").filter(({ attempts }) => attempts > 1);
+    const unsure = all("DeleteTable").filter(({ outcome }) => outcome === "unknown");
     if (gone.size > unsure.length) found.push("a table has gone that nobody has deleted");
 
     const creation = calls("CreateTable").find((call) => idIn(call) === live);

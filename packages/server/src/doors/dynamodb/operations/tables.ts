@@ -9,7 +9,8 @@ import { named, newTable } from "../../../dynamodb/tables/create.js";
 import { describeTable as description } from "../../../dynamodb/tables/describe.js";
 import { CREATE_TABLE, keyAttributeName, UPDATE_TABLE, type Occasion } from "../../../dynamodb/tables/members.js";
 import { checkUpdate, isUpdating, updatedTable, withTtl } from "../../../dynamodb/tables/update.js";
-import type { Entry, Named } from "../../../tables/registry.js";
+import type { Named } from "../../../tables/registry.js";
+import { earlierAttemptsMs } from "../items/invocations.js";
 import type { Context, Operation } from "../operation.js";
 
 const OF_TABLE = structure({ TableName: tableCalled });
@@ -29,7 +30,7 @@ export const createTable: Operation = async (json, context) => {
   const { table, tags } = newTable(request, occasionOf(context));
   const name = context.allowed(request.TableName, "configure");
   if (name !== request.TableName) readRequest(OF_TABLE, { TableName: name });
-  const entry = await change(context, name, (before) => {
+  const created = await change(context, name, (before) => {
     if (before.table !== undefined) throw new DynamoError("ResourceInUseException", `Table already exists: ${name}`);
     if (context.catalogue.size >= TABLES_MAX)
       throw new DynamoError(
@@ -38,7 +39,7 @@ export const createTable: Operation = async (json, context) => {
       );
     return { table: named(table, name), tags };
   });
-  return { TableDescription: description(lastOf(entry, name), context, { status: "CREATING" }) };
+  return { TableDescription: description(created, context, { status: "CREATING" }) };
 };
 
 export const updateTable: Operation = async (json, context) => {
@@ -55,14 +56,14 @@ export const updateTable: Operation = async (json, context) => {
 
 export const deleteTable: Operation = async (json, context) => {
   const name = context.allowed(readRequest(OF_TABLE, json).TableName, ["configure", "write"]);
-  const { dropped } = await change(context, name, ({ table }) => {
+  const dropped = await change(context, name, ({ table }) => {
     if (found(table, name).isProtected)
       throw invalid(
         "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.",
       );
     return { table: undefined, tags: [] };
   });
-  const table = { ...found(dropped, name), localIndexes: [], globalIndexes: [] };
+  const table = { ...dropped, localIndexes: [], globalIndexes: [] };
   return { TableDescription: description(table, context, { status: "DELETING" }) };
 };
 
@@ -123,21 +124,17 @@ export function visible(context: Context, nameOrArn: string): string {
   return bucketRights.some((right) => context.caller.may(right, name)) ? name : context.allowed(name, "read");
 }
 
-/** Changes the table of that name or its tags, once for all attempts of the request. */
-export function change(context: Context, name: string, edit: (before: Named) => Named): Promise<Entry> {
+/** Changes the table of that name or its tags, once for all attempts of the request. Returns that table. */
+export async function change(context: Context, name: string, edit: (before: Named) => Named): Promise<Table> {
   const { registry, invocationId, accessKeyId, operation, body, deadlineAtMs, obstacle } = context;
   const hash = createHash("sha256").update(`${accessKeyId}\n${invocationId}\n${operation}\n`).update(body);
   const id = invocationId === undefined ? undefined : hash.digest("base64").slice(0, 22);
-  return registry.change(name, { id, deadlineAtMs, obstacle }, edit);
+  const isRetry = earlierAttemptsMs(context) !== undefined;
+  return found((await registry.change(name, { id, isRetry, deadlineAtMs, obstacle }, edit)).table, name);
 }
 
-async function redefine(context: Context, name: string, edit: (table: Table) => Table): Promise<Table> {
-  return lastOf(await change(context, name, ({ table, tags }) => ({ table: edit(found(table, name)), tags })), name);
-}
-
-/** A retry may find that another client has deleted the table meanwhile. */
-function lastOf({ table, dropped }: Entry, name: string): Table {
-  return found(table ?? dropped, name);
+function redefine(context: Context, name: string, edit: (table: Table) => Table): Promise<Table> {
+  return change(context, name, ({ table, tags }) => ({ table: edit(found(table, name)), tags }));
 }
 
 function described(json: unknown, context: Context): Table {
