@@ -97,7 +97,7 @@ export class Hints {
     return { ...NO_BACKLOG, hints: count, hintBytes: bytes, oldestHintMs: Math.floor(oldestSinceMs) };
   }
 
-  /** The current instances of these members. Names of former members are left out. */
+  /** The current instances of these members. Former members, and those whose join is not known yet, are left out. */
   targetsOf(names: readonly string[]): readonly HintTarget[] {
     const targets: HintTarget[] = [];
     for (const name of names) {

@@ -127,7 +127,8 @@ export class PutDriver<T> implements StoreListener {
         this.#value = value;
         sent = this.#body = change.body;
         this.#before = recordOf(held);
-        if (!this.#keepAsFallback()) return this.#answer(NO_ROOM);
+        const refusal = this.#keepAsFallback();
+        if (refusal !== undefined) return this.#answer(refusal);
         const { body, state, incomplete, lifetime, reaped } = change;
         return { body, state, incomplete, lifetime, reaped, meta: this.#spread(this.node.clock.monotonicMs()) };
       },
@@ -163,16 +164,19 @@ export class PutDriver<T> implements StoreListener {
   }
 
   /**
-   * If this node does not own the key, it keeps the state for the first owner that seems down. Returns false if it has
-   * no room for a hint. It may have owned the key when the request came, so also a strict write gets here. Then its copy
+   * If this node does not own the key, it keeps the state for the first owner that seems down. Returns the reason if it
+   * can keep no hint. It may have owned the key when the request came, so also a strict write gets here. Then its copy
    * does not count.
    */
-  #keepAsFallback(): boolean {
-    const { self } = this.node;
-    if (this.#owners.includes(self)) return true;
-    const owner = this.#owners.find((each) => !this.node.membership.seemsAlive(each)) ?? (this.#owners[0] as string);
+  #keepAsFallback(): Outcome<never> | undefined {
+    const { self, hints, membership } = this.node;
+    if (this.#owners.includes(self)) return undefined;
+    // An owner whose join this node has not heard of gets no hint, and a copy without a hint is swept away (I33).
+    const known = hints.targetsOf(this.#owners).map(({ name }) => name);
+    const owner = known.find((each) => !membership.seemsAlive(each)) ?? known[0];
+    if (owner === undefined) return OWNERS_UNKNOWN;
     if (this.#fallbacks.isAllowed) this.#accumulator.addFallback(self, owner);
-    return this.#takeHints([owner]);
+    return this.#takeHints([owner]) ? undefined : NO_ROOM;
   }
 
   /**
@@ -460,6 +464,12 @@ const NOTHING = new Uint8Array();
 const NONE: readonly string[] = [];
 const NO_META: TakenHints["meta"] = [];
 
+const OWNERS_UNKNOWN = fail(
+  "quorum-not-met",
+  "this node has not heard of the key's new owners yet; try again, or ask another node",
+  "none",
+  { needed: 1, received: 0 },
+);
 const NO_ROOM = fail(
   "overloaded",
   "none of the key's owners can be reached and this node keeps no more hints for others; try another node",
