@@ -76,7 +76,7 @@ const VERSION = /^([0-9a-f]{8})-([0-9a-f]{8})-([0-9a-f]{8})-([0-9a-f]{12})$/;
  */
 export class VersionTexts {
   readonly #cluster: string;
-  /** The codes of the last text. A text that is joined from its parts costs several times as much to make and to send. */
+  /** The codes of the last text. Joining padded parts would make a string for each of them, in every write. */
   readonly #codes: number[];
 
   constructor(clusterId: bigint) {
