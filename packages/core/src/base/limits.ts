@@ -134,6 +134,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** After this time, a write that a transaction blocks aborts it. Each further attempt of the transaction gets as much more, up to the second. */
     transactionPatienceMs: 1_000,
     transactionPatienceMaxMs: 5_000,
+    /** A waiter that holds no key aborts only the transactions that began at least this much later. */
+    transactionCourtesyMs: 100,
     /**
      * A coordinator makes the change record of a write that brings none, if the new value and the values that its writer
      * had read are at most so large.

@@ -36,6 +36,12 @@ export function onlyVersion({ match }: Condition): Ballot | undefined {
   return typeof match === "object" && match.length === 1 ? match[0] : undefined;
 }
 
+/** Versions only rise. So such a condition fails whatever becomes of an intent, and its write need not wait for that. */
+export function isOutdated(condition: Condition, { version }: Content): boolean {
+  const named = onlyVersion(condition);
+  return named !== undefined && compareBallots(named, version) < 0;
+}
+
 export function writeCondition(writer: Writer, { match, noneMatch }: Condition): void {
   writeVersions(writer, match);
   writeVersions(writer, noneMatch);

@@ -5,7 +5,14 @@ import { limits } from "../base/limits.js";
 import type { Primitives } from "../base/primitives.js";
 import { parseJson, printJson } from "../merging/json.js";
 import { applyPatch, parsePatch, patchTypes, type Patch } from "../merging/patch.js";
-import { conditionFailure, onlyVersion, readCondition, writeCondition, type Condition } from "./conditions.js";
+import {
+  conditionFailure,
+  isOutdated,
+  onlyVersion,
+  readCondition,
+  writeCondition,
+  type Condition,
+} from "./conditions.js";
 import type { Occasion, RegisterFunction, Step } from "./operation.js";
 import { readValue, writeValue, type Content, type Value } from "./register.js";
 
@@ -80,7 +87,7 @@ export const PATCH: RegisterFunction<Patching> = {
 export const clientFunctions: readonly RegisterFunction<unknown>[] = [READ, WRITE, TOUCH, PATCH];
 
 function obstacleTo(content: Content, condition: Condition): Step | undefined {
-  if (content.intent !== undefined) return { kind: "blocked" };
+  if (content.intent !== undefined && !isOutdated(condition, content)) return { kind: "blocked" };
   const failure = conditionFailure(condition, content);
   return failure && { kind: "refused", failure };
 }

@@ -6,7 +6,7 @@ import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf } fro
 import { clientRequest, unserved } from "./descriptor.js";
 
 /**
- * For a client that has lost repeatedly. `make`: the transaction only reads, and its keys stay claimed for a moment. `use`: it
+ * For a client that has lost to another. `make`: the transaction only reads, and its keys stay claimed for a moment. `use`: it
  * has the idempotency key of such a one, and takes its keys over. No guarantee depends on a reservation.
  */
 const reservations = ["make", "use"] as const;

@@ -90,6 +90,11 @@ export function isSenior(a: Seniority, b: Seniority): boolean {
   return (a.firstAtMs - b.firstAtMs || compareBytes(a.name, b.name)) < 0;
 }
 
+/** A waiter that holds no key is part of no deadlock, and aborts others only so as not to starve. So it lets some younger ones pass. */
+export function keyless({ name, firstAtMs }: Seniority): Seniority {
+  return { name, firstAtMs: firstAtMs + limits.transactionCourtesyMs };
+}
+
 /** After how long others take an attempt's coordinator for dead. It grows, so that a slow transaction gets through in the end. */
 export function patienceMsOf({ attempts }: TransactionRecord): number {
   return Math.min(attempts * limits.transactionPatienceMs, limits.transactionPatienceMaxMs);

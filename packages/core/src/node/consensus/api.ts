@@ -17,8 +17,8 @@ export interface RegisterAccess {
 
 /** What clients' reads and writes do when they meet a transaction's intent. */
 export interface Intents {
-  /** Resolves the intent, or fails with a conflict. After a success the write runs again. */
-  clear(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<void>): void;
+  /** Resolves the intent, or fails with a conflict. After a success the write runs again. `sinceMs`: the wall time when it met its first intent. */
+  clear(id: Uint8Array, seen: Seen, sinceMs: number, deadlineAtMs: number, done: Reply<void>): void;
   /** What a reader is shown of a register with an intent. */
   view(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<Seen>): void;
 }

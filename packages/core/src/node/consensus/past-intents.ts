@@ -18,7 +18,7 @@ export function readCommitted(registers: Registers, request: Request, reply: Rep
 }
 
 /** A write that meets an intent has it resolved, and runs again. */
-export function runPastIntents(registers: Registers, errand: Errand, reply: Reply<Done>): void {
+export function runPastIntents(registers: Registers, errand: Errand, reply: Reply<Done>, blockedAtMs?: number): void {
   const { intents, stats } = registers;
   const failed = (failure: Failure): void => reply({ ok: false, failure });
   errand.run((outcome) => {
@@ -32,8 +32,9 @@ export function runPastIntents(registers: Registers, errand: Errand, reply: Repl
       // This refusal has left no receipt, so another attempt may still run.
       return failed(code === "clock-skew" ? errand.failed(answer.failure) : answer.failure);
     }
-    intents.clear(errand.key.id, answer.seen, errand.deadlineAtMs, (cleared) => {
-      if (cleared.ok) runPastIntents(registers, errand, reply);
+    const sinceMs = blockedAtMs ?? errand.parts.environment.clock.wallMs();
+    intents.clear(errand.key.id, answer.seen, sinceMs, errand.deadlineAtMs, (cleared) => {
+      if (cleared.ok) runPastIntents(registers, errand, reply, sinceMs);
       else failed(errand.failed({ ...cleared.failure, effect: "none" }));
     });
   });

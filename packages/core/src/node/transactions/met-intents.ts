@@ -1,5 +1,6 @@
 /** What reads, writes, other transactions and the background do when they meet an intent. Only its transaction's record can tell what it means. */
 import { fail, ok } from "../../base/failure.js";
+import { stampMs } from "../../base/hlc.js";
 import { namesOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
@@ -8,18 +9,19 @@ import type { Seen } from "../../consensus/operation.js";
 import { hasExpired, type Content } from "../../consensus/register.js";
 import { decodeIntent, seenResolved, type Intent, type Verdict } from "../../consensus/transactions/intent.js";
 import { isRecordId } from "../../consensus/transactions/record-id.js";
-import { ABORTED, fateOf, isSenior, patienceMsOf, recordIn } from "../../consensus/transactions/record.js";
+import { ABORTED, fateOf, isSenior, keyless, patienceMsOf, recordIn } from "../../consensus/transactions/record.js";
 import type { Fate, Seniority, TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Reply } from "../api/api.js";
 import type { TransactionStats } from "../api/transaction-stats.js";
 import type { Intents } from "../consensus/api.js";
 import type { Environment } from "../environment.js";
+import { KeyLines } from "./key-lines.js";
 import type { Records } from "./records.js";
 
 /** A write or a transaction that needs a key which has an intent. */
 export interface Waiter {
   readonly deadlineAtMs: number;
-  /** For a transaction. A single write holds no key, so it aborts none that is alive. */
+  /** Without it, the waiter aborts no transaction that is alive. */
   readonly seniority?: Seniority;
   /** False once its transaction cannot commit any more. */
   readonly isWanted?: () => boolean;
@@ -41,6 +43,7 @@ export const CONFLICT = fail(
 );
 
 export class MetIntents implements Intents {
+  readonly lines: KeyLines;
   #tidying = 0;
   /** Gets the key of a register that has a mark. */
   onMark: (key: string) => void = () => {};
@@ -49,7 +52,9 @@ export class MetIntents implements Intents {
     readonly environment: Environment,
     readonly records: Records,
     readonly stats: TransactionStats,
-  ) {}
+  ) {
+    this.lines = new KeyLines(environment.clock, environment.primitives, stats);
+  }
 
   /** Until the commit a reader gets the old value, and then the new one (I372). It waits only if that has expired. */
   view(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<Seen>): void {
@@ -89,8 +94,8 @@ export class MetIntents implements Intents {
     });
   }
 
-  clear(id: Uint8Array, { content }: Seen, deadlineAtMs: number, done: Reply<void>): void {
-    this.waitFor(id, content, { deadlineAtMs }, (decided) => {
+  clear(id: Uint8Array, { content }: Seen, sinceMs: number, deadlineAtMs: number, done: Reply<void>): void {
+    this.waitFor(id, content, { deadlineAtMs, seniority: keyless({ name: id, firstAtMs: sinceMs }) }, (decided) => {
       if (!decided.ok && decided.failure.code === "transaction-conflict") this.stats.conflicts++;
       if (!decided.ok) return done(decided);
       // The write follows at once, and so is next in the key's queue. After a round of its own, a transaction would have come between.
@@ -114,7 +119,9 @@ export class MetIntents implements Intents {
       const fate = fateOf(record, id, intent, injectedBugs);
       if (fate !== "pending" || record === undefined) return done(ok(verdictOf(fate, intent)));
       if (isWanted?.() === false) return done(CONFLICT);
-      const ageMs = Math.max(clock.monotonicMs() - sinceMs, clock.wallMs() - record.begunAtMs);
+      // An attempt may have waited long for this key. Its coordinator was alive when it got it.
+      const aliveAtMs = Math.max(record.begunAtMs, stampMs(intent.stamp));
+      const ageMs = Math.max(clock.monotonicMs() - sinceMs, clock.wallMs() - aliveAtMs);
       if (ageMs >= patienceMsOf(record)) return abort(record, "takeovers");
       // Not at the first look: most transactions end sooner than an abort would.
       const isOlder = seniority !== undefined && isSenior(seniority, { firstAtMs: record.firstAtMs, name });

@@ -7,7 +7,7 @@ import { consistentCommand, isTableBucket, notOrderedText, SYSTEM_BUCKET, writer
 import { isWrite, operationFailure, transactionRefusal, valueBytesOf } from "../../base/transaction.js";
 import type { OperationResult } from "../../base/transaction.js";
 import type { VersionTexts } from "../../consensus/ballot.js";
-import type { Condition } from "../../consensus/conditions.js";
+import { onlyVersion, type Condition } from "../../consensus/conditions.js";
 import { droppingAll } from "../../consensus/transactions/key-functions.js";
 import { CLAIM_OPERATION, decodeFound } from "../../consensus/transactions/operation-function.js";
 import type { Found, KeyOperation } from "../../consensus/transactions/operation-function.js";
@@ -176,6 +176,7 @@ export class Transactions {
     const plan: Plan<KeyOperation> = {
       name: recordNameOf(environment, idempotencyKey, reservation === "make" ? "reservation" : "transaction"),
       isReservation: reservation === "make",
+      queued: reserved === undefined ? steps.filter(({ argument }) => !isCompareAndSet(argument)) : [],
       mayHaveCommitted: maybeRetry && isNamed && operations.some(isWrite),
       verdict: reserved && droppingAll(reserved),
       request: isNamed ? primitives.hash64(this.#encode({ kind: "transact", operations })) : 0n,
@@ -192,7 +193,10 @@ export class Transactions {
       },
     };
     new TwoPhaseCommit(this.intents, plan, deadlineAtMs, (outcome) => {
-      if (reserved !== undefined) this.intents.records.release(reserved);
+      if (reserved !== undefined) {
+        this.intents.records.release(reserved);
+        this.intents.lines.release(reserved);
+      }
       reply(outcome.ok ? (isNamed ? this.#decode(outcome.value) : own) : outcome);
     }).begin();
   }
@@ -228,6 +232,11 @@ export class Transactions {
     const reader = new Reader(this.#options.environment.primitives.text, answer);
     return ok(allMessages.decode(allMessages.numberOf("transacted"), reader) as Transacted);
   }
+}
+
+/** Its version would be outdated at the end of a line. And such writes form no crowd: the first commit refuses all others. */
+function isCompareAndSet({ op, condition }: KeyOperation): boolean {
+  return (op === "put" || op === "delete") && onlyVersion(condition) !== undefined;
 }
 
 function isCommitted(answer: Outcome<Transacted>): boolean {

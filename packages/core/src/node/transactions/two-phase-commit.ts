@@ -8,10 +8,11 @@ import type { Ballot } from "../../consensus/ballot.js";
 import type { RegisterFunction } from "../../consensus/operation.js";
 import type { Verdict } from "../../consensus/transactions/intent.js";
 import { decodeClaimed, type Claim, type Claimed } from "../../consensus/transactions/key-functions.js";
-import { isOfAttempt, type Decision, type TransactionRecord } from "../../consensus/transactions/record.js";
+import { isOfAttempt, keyless, type Decision, type TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Reply } from "../api/api.js";
 import { eachOf } from "./each-of.js";
-import { CONFLICT, LEFT_MIN_MS, type MetIntents } from "./met-intents.js";
+import type { Turn } from "./key-lines.js";
+import { CONFLICT, LEFT_MIN_MS, type MetIntents, type Waiter } from "./met-intents.js";
 
 /** What a transaction does at one key. `function` comes from `claiming`. */
 export interface KeyStep<Argument> {
@@ -31,6 +32,8 @@ export interface Plan<Argument> {
   readonly steps: readonly KeyStep<Argument>[];
   /** It never commits: it answers while it is pending, so that its keys stay claimed. */
   readonly isReservation: boolean;
+  /** The steps at whose keys it waits for this node's earlier transactions; by default all. */
+  readonly queued?: readonly KeyStep<Argument>[];
   /** Whether an earlier request may have committed it. Only its record can tell. */
   readonly mayHaveCommitted?: boolean;
   /** On the reservation whose keys it takes over. */
@@ -60,6 +63,7 @@ const FORGOTTEN = fail(
 export class TwoPhaseCommit<Argument> {
   /** Whether a commit may be on its way, from this node or another. Until then a failure has had no effect. */
   #mayCommit: boolean;
+  #turn: Turn | undefined;
 
   /** `done` gets the answer that the record has. */
   constructor(
@@ -72,12 +76,32 @@ export class TwoPhaseCommit<Argument> {
   }
 
   begin(): void {
+    const { name, isReservation, steps, queued = steps } = this.plan;
+    const wish = { ids: queued.map(({ id }) => id), reservation: isReservation ? name : undefined };
+    this.intents.lines.join(wish, this.deadlineAtMs, (turn) => {
+      this.#turn = turn;
+      if (turn === undefined) this.#endWithoutTurn();
+      else this.#attempt();
+    });
+  }
+
+  /** A retry must not be told of a conflict if an earlier request has got through (I373). */
+  #endWithoutTurn(): void {
+    this.intents.records.read(this.plan.name, this.deadlineAtMs, (read) => {
+      if (!read.ok) return this.#fail(read.failure);
+      if (read.value !== undefined && read.value.state !== "aborted") return this.#attempt();
+      this.#mayCommit = false;
+      this.#fail(CONFLICT.failure);
+    });
+  }
+
+  #attempt(): void {
     const { name, request, steps } = this.plan;
     const proposal = { request, keys: steps.map(({ id }) => id) };
     this.intents.records.begin(name, proposal, this.deadlineAtMs, (outcome) => {
       if (!outcome.ok) return this.#fail(outcome.failure);
       const record = outcome.value.record as TransactionRecord;
-      if (record.request !== request) return this.done(MISMATCH);
+      if (record.request !== request) return this.#end(MISMATCH);
       if (record.state !== "pending") return this.#answer(record);
       this.#mayCommit = !outcome.value.isChanged;
       this.#claimAll(record);
@@ -92,8 +116,16 @@ export class TwoPhaseCommit<Argument> {
     let isRefused = false;
     let failure: Failure | undefined;
     const isWanted = (): boolean => !isRefused && failure === undefined;
+    const isContended = record.attempts > 1 || this.#turn?.hasWaited === true;
+    const [first] = isContended ? steps.toSorted((a, b) => compareBytes(a.id, b.id)) : [];
+    const seniority = { name: this.plan.name, firstAtMs: record.firstAtMs };
+    const waiterAt = (step: KeyStep<Argument>): Waiter => ({
+      deadlineAtMs: this.deadlineAtMs,
+      isWanted,
+      seniority: step === first ? keyless(seniority) : seniority,
+    });
     const claim = (step: KeyStep<Argument>, index: number, ended: (goesOn: boolean) => void): void =>
-      this.#claim(record, step, isWanted, this.plan.verdict, (outcome) => {
+      this.#claim(record, step, waiterAt(step), this.plan.verdict, (outcome) => {
         if (!outcome.ok) failure ??= outcome.failure;
         else if (!outcome.value.ok) [isRefused, outcomes[index]] = [true, outcome.value];
         else {
@@ -105,7 +137,7 @@ export class TwoPhaseCommit<Argument> {
         // After a refusal the other steps still run, so that the answer names each condition that fails.
         ended(resultBytes <= resultBytesMax && (isRefused || failure === undefined));
       });
-    inOrderOf(record, steps, claim, () => {
+    beginningWith(first, steps, claim, () => {
       failure ??= this.plan.obstacle?.();
       if (failure !== undefined && !isRefused) return this.#giveUp(record, failure);
       const { answer, commits } = this.plan.answerOf(outcomes);
@@ -120,7 +152,7 @@ export class TwoPhaseCommit<Argument> {
   #claim(
     record: TransactionRecord,
     step: KeyStep<Argument>,
-    isWanted: () => boolean,
+    waiter: Waiter,
     verdict: Verdict | undefined,
     done: Reply<Outcome<Claimed>>,
   ): void {
@@ -132,15 +164,14 @@ export class TwoPhaseCommit<Argument> {
       const answer = outcome.value;
       if (answer.kind === "done") {
         const claimed = decodeClaimed(intents.environment.primitives.text, answer.result);
-        return claimed === undefined ? this.#claim(record, step, isWanted, undefined, done) : done(ok(ok(claimed)));
+        return claimed === undefined ? this.#claim(record, step, waiter, undefined, done) : done(ok(ok(claimed)));
       }
       if (answer.kind === "refused") {
         const refused = { ok: false, failure: answer.failure } as const;
         return done(this.plan.isRefusal(answer.failure) ? ok(refused) : refused);
       }
-      const waiter = { deadlineAtMs, isWanted, seniority: { name, firstAtMs: record.firstAtMs } };
       intents.waitFor(step.id, answer.seen.content, waiter, (decided) =>
-        decided.ok ? this.#claim(record, step, isWanted, decided.value, done) : done(decided),
+        decided.ok ? this.#claim(record, step, waiter, decided.value, done) : done(decided),
       );
     });
   }
@@ -149,10 +180,11 @@ export class TwoPhaseCommit<Argument> {
   #keep(pending: TransactionRecord, answer: Uint8Array): void {
     const { name } = this.plan;
     this.intents.records.read(name, this.deadlineAtMs, (read) => {
-      if (!read.ok) this.#giveUp(pending, read.failure);
-      else if (isOfAttempt(read.value, { name, begun: pending.begun }) && read.value.state === "pending")
-        this.done(ok(answer));
-      else this.#again(pending);
+      if (!read.ok) return this.#giveUp(pending, read.failure);
+      if (!isOfAttempt(read.value, { name, begun: pending.begun }) || read.value.state !== "pending")
+        return this.#again(pending);
+      this.#turn?.keep();
+      this.done(ok(answer));
     });
   }
 
@@ -186,12 +218,13 @@ export class TwoPhaseCommit<Argument> {
 
   /** The next attempt takes over the intents of the aborted one, and a request that meets them before may drop them. */
   #again(aborted: TransactionRecord): void {
-    if (this.intents.hasTimeUntil(this.deadlineAtMs)) this.begin();
+    if (this.intents.hasTimeUntil(this.deadlineAtMs)) this.#attempt();
     else this.#giveUp(aborted, CONFLICT.failure);
   }
 
   /** The client need not wait for the intents to be resolved: a request that meets one asks the record. */
   #answer(record: TransactionRecord): void {
+    this.#turn?.end(record.state === "refused" ? "refused" : "done");
     const isUnrecorded = this.plan.isStreamed === true && record.state === "committed" && record.keys.length > 0;
     if (isUnrecorded) return this.#answerWhenResolved(record);
     this.intents.records.finishOwn(this.plan.name, record);
@@ -219,21 +252,25 @@ export class TwoPhaseCommit<Argument> {
 
   #fail(failure: Failure): void {
     if (failure.code === "transaction-conflict") this.intents.stats.conflicts++;
-    this.done({ ok: false, failure: { ...failure, effect: this.#mayCommit ? "unknown" : "none" } });
+    this.#end({ ok: false, failure: { ...failure, effect: this.#mayCommit ? "unknown" : "none" } });
+  }
+
+  #end(failed: Outcome<never>): void {
+    this.#turn?.end("failed");
+    this.done(failed);
   }
 }
 
 /**
- * A first attempt claims its keys together. A later one has met other transactions, so it claims the least key before the others: transactions over
+ * A transaction claims its keys together. But if it has met others, it claims the `least` key before the others: transactions over
  * the same keys then wait in line at that one. Otherwise each holds some keys, and they abort each other until none ends in time.
  */
-function inOrderOf<Step extends { readonly id: Uint8Array }>(
-  { attempts }: TransactionRecord,
+function beginningWith<Step>(
+  least: Step | undefined,
   steps: readonly Step[],
   claim: (step: Step, index: number, ended: (goesOn: boolean) => void) => void,
   done: () => void,
 ): void {
-  const [least] = attempts === 1 ? [] : steps.toSorted((a, b) => compareBytes(a.id, b.id));
   if (least === undefined) return eachOf(steps, claim, done);
   const claimOther: typeof claim = (step, index, ended) => (step === least ? ended(true) : claim(step, index, ended));
   claim(least, steps.indexOf(least), (goesOn) => (goesOn ? eachOf(steps, claimOther, done) : done()));
