@@ -12,7 +12,7 @@ const FINAL: readonly KvorumErrorCode[] = ["unauthorized", "forbidden", "cluster
 export interface LockKeys {
   /** Aborted when no more requests can be sent. */
   readonly closed: AbortSignal;
-  get(name: string, signal?: AbortSignal): Promise<{ readonly holder: string; readonly version: string } | undefined>;
+  get(name: string, signal?: AbortSignal): Promise<Found | undefined>;
   /** Writes if the key has this version, or without one if it is absent. Resolves with the new version, or undefined if the condition has failed. */
   put(name: string, holder: string, write: LockWrite): Promise<string | undefined>;
   /** False if the key has another version. */
@@ -21,6 +21,11 @@ export interface LockKeys {
   isPassing(error: unknown): boolean;
   /** Whether no later renewal can succeed either. That is true of few errors that do not pass: a full disk, for one, may be freed in time. */
   isFinal(error: unknown): boolean;
+}
+
+export interface Found {
+  readonly holder: string;
+  readonly version: string;
 }
 
 export interface LockWrite {

@@ -5,6 +5,7 @@ import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
 import { onEnd, pause } from "../waits/aborts.js";
 import type { LockKeys } from "./lock-keys.js";
 import { leftOf, Lock } from "./lock.js";
+import { Waiter } from "./waiter.js";
 
 export interface LockOptions {
   /** Seconds after which the lock of a holder that has died is free: a whole number from 1 to 86,400, by default 30. A living holder renews it. */
@@ -21,9 +22,6 @@ export interface LockWaitOptions extends LockOptions {
 }
 
 const TTL_DEFAULT_SECONDS = 30;
-/** A waiting program asks again after a random pause, which grows up to the second. */
-const PAUSE_FIRST_MS = 10;
-const PAUSE_MAX_MS = 250;
 /** How long the last try may outlast the timeout. A program that ended during its write would leave the lock taken for a whole TTL. */
 export const LOCK_GRACE_MS = 250;
 /** If the last try has had no answer for longer, the error blames the silence, and not what the try before has met. */
@@ -32,15 +30,14 @@ const OBSTACLE_FRESH_MS = 1_000;
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /**
- * Undefined if another holder has the lock. `unanswered`: the holders of earlier tries whose write has failed, and may still have taken the lock.
- * A write that is answered too late to rely on is repeated until `endMs`, and at least for the time of one request.
+ * Undefined if another holder has the lock. With a `waiter`, also if another one is next.
+ * A write that is answered too late to rely on is repeated until the wait ends, and at least for the time of one request.
  */
 export async function tryLock(
   locks: LockKeys,
   name: string,
   { ttl = TTL_DEFAULT_SECONDS, signal }: LockOptions,
-  unanswered = new Set<string>(),
-  endMs = 0,
+  waiter?: Waiter,
 ): Promise<Lock | undefined> {
   const most = sharedLimits.lockTtlSecondsMax;
   if (!Number.isInteger(ttl) || ttl < 1 || ttl > most)
@@ -48,11 +45,12 @@ export async function tryLock(
       "bad-parameter",
       `a lock's ttl is a whole number of seconds from 1 to ${most}, not ${ttl}`,
     );
+  const { unanswered = new Set<string>(), endMs = 0 } = waiter ?? {};
   const lastMs = Math.max(endMs, performance.now() + sharedLimits.requestTimeoutMs);
   for (;;) {
     // A read costs less than a write that fails.
-    const found = await locks.get(name, signal);
-    if (found !== undefined && !unanswered.has(found.holder)) return undefined;
+    const found = await (waiter?.look(signal) ?? locks.get(name, signal));
+    if (found === "promised" || (found !== undefined && !unanswered.has(found.holder))) return undefined;
     signal?.throwIfAborted();
     const [holder, sinceMs] = [randomUUID(), performance.now()];
     unanswered.add(holder);
@@ -80,11 +78,23 @@ export class LockHeldError extends TimeoutError {
 }
 
 export async function waitForLock(locks: LockKeys, name: string, options: LockWaitOptions): Promise<Lock> {
-  const { timeout = Infinity, ttl, signal } = options;
+  const { timeout = Infinity } = options;
   if (typeof timeout !== "number" || !(timeout >= 0))
     throw new ValidationError("bad-parameter", `a lock's timeout is a number of milliseconds, not ${timeout}`);
-  const endMs = performance.now() + timeout;
-  const unanswered = new Set<string>();
+  if (timeout === 0) return (await tryLock(locks, name, options)) ?? Promise.reject(new LockHeldError(timeout));
+  const waiter = new Waiter(locks, name, performance.now() + timeout);
+  try {
+    const lock = await keepTrying(waiter, timeout, options);
+    void waiter.leave();
+    return lock;
+  } catch (error) {
+    await waiter.giveUp(waiter.endMs + LOCK_GRACE_MS);
+    throw error;
+  }
+}
+
+async function keepTrying(waiter: Waiter, timeout: number, { ttl, signal }: LockOptions): Promise<Lock> {
+  const { locks, name, endMs, unanswered } = waiter;
   /** Why the last try has not taken the lock; undefined during the first. */
   let obstacle: unknown;
   const tryInTime = (): Promise<Lock | undefined> =>
@@ -99,16 +109,16 @@ export async function waitForLock(locks: LockKeys, name: string, options: LockWa
         over.abort();
       };
       const leftMs = Math.min(endMs + LOCK_GRACE_MS - begunMs, TIMER_MAX_MS);
-      const timer = timeout === 0 ? undefined : setTimeout(giveUp, leftMs);
+      const timer = setTimeout(giveUp, leftMs);
       const forget = onEnd({ signal, closed: locks.closed }, (reason) => over.abort(reason));
-      void tryLock(locks, name, { ttl, signal: over.signal }, unanswered, endMs)
+      void tryLock(locks, name, { ttl, signal: over.signal }, waiter)
         .then(resolve, reject)
         .finally(() => {
           clearTimeout(timer);
           forget();
         });
     });
-  for (let pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
+  for (;;) {
     try {
       const lock = await tryInTime();
       if (lock !== undefined) return lock;
@@ -120,6 +130,6 @@ export async function waitForLock(locks: LockKeys, name: string, options: LockWa
     }
     const leftMs = endMs - performance.now();
     if (leftMs <= 0) throw obstacle;
-    await pause(Math.min(leftMs, Math.random() * pauseMs), { signal, closed: locks.closed });
+    await pause(Math.min(leftMs, waiter.pauseMs), { signal, closed: locks.closed });
   }
 }

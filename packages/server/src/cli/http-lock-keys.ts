@@ -30,6 +30,7 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
     try {
       reply = await http.send(request);
     } catch (error) {
+      closed.throwIfAborted();
       const hasMoved = error instanceof ConnectionError && !error.isUnconnected && (await http.moveFrom(url));
       // A put could fail its condition because of its own first attempt. The lock tells those apart when it tries again.
       if (!hasMoved || request.method === "PUT") throw error;
