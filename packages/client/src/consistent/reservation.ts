@@ -4,7 +4,7 @@
  */
 import type { Operation, OperationResult } from "@kvorum/core/client";
 import { ConditionFailedError } from "../errors.js";
-import { itemKeyOf, type Key } from "../key.js";
+import { itemKeyOf, nameOf, type Key } from "../key.js";
 import type { WriteResult } from "../request-options.js";
 import { Reservation } from "../transactions/reservation.js";
 import type { Deadline } from "../waits/deadline.js";
@@ -12,8 +12,11 @@ import type { ConsistentPutOptions } from "./options.js";
 import { heldFrom, type Held, type Registers } from "./registers.js";
 
 export class UpdateReservation extends Reservation {
-  constructor(readonly registers: Registers<unknown>) {
-    super(registers.transport);
+  constructor(
+    readonly registers: Registers<unknown>,
+    key: Key,
+  ) {
+    super(registers.transport, nameOf(registers.name, key));
   }
 
   async read(key: Key, deadline: Deadline): Promise<Held | undefined> {

@@ -15,8 +15,8 @@ import { sharedBy, type Update } from "./update.js";
 /** Updates through different bucket objects may have different types. They hand each other bytes. */
 type Line = Update<unknown>[];
 
-/** Other updates can win before an update has its turn, and again when turns are shared. Later losses are to other writes. */
-const LOSSES_TO_RESERVE = 4;
+/** Other updates can win before an update has its turn. A loss in its turn shows that turns are not enough. */
+const LOSSES_TO_RESERVE = 2;
 
 /** The lines of one client. */
 export class UpdateLines {
@@ -40,7 +40,9 @@ export class UpdateLines {
       // Updates that come during the round must see what was written before their call, so they wait for the next read.
       const updates = alone-- > 0 ? [first] : sharersOf(first, line);
       const reservation =
-        first.mayReserve && first.losses >= LOSSES_TO_RESERVE ? new UpdateReservation(first.registers) : undefined;
+        first.mayReserve && first.losses >= LOSSES_TO_RESERVE
+          ? new UpdateReservation(first.registers, first.key)
+          : undefined;
       try {
         await round(first, updates, reservation);
       } catch (error) {

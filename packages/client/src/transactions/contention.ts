@@ -1,5 +1,5 @@
 /**
- * How long a transaction pauses after another client has changed its keys first. The unit is the time of the lost run, so that slow runs, as on a
+ * How long a transaction that cannot reserve its keys pauses after another client has changed its keys first. The unit is the time of the lost run, so that slow runs, as on a
  * busy cluster, also become rarer. With pauses that only grow, the transactions that have lost most often would try least often, and starve. So
  * they shrink again when a part of the timeout has passed.
  */

@@ -1,5 +1,5 @@
 /** Keeps other writers from the keys of a read until the write that follows it, for up to a second (decision 70). */
-import { randomUUID } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import { isWrite, type Operation } from "@kvorum/core/client";
 import type { TransactOptions } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
@@ -10,15 +10,18 @@ export type Naming = Pick<TransactOptions, "idempotencyKey" | "reservation" | "a
 const RELEASE_TIMEOUT_MS = 1_000;
 
 export class Reservation {
+  readonly affinity: number;
   readonly #idempotencyKey = randomUUID();
   /** One of the reads, until a write takes their keys over. */
   #unused: Operation | undefined;
 
-  /** `affinity` keeps its requests at one member, so that only one has to find out that a proposer has died. */
+  /** `contested`: the name of the key at which the client has lost. All who lose there reserve at one member, which keeps them in line. */
   constructor(
     readonly transport: Transport,
-    readonly affinity = Math.random(),
-  ) {}
+    contested: string,
+  ) {
+    this.affinity = createHash("sha256").update(contested).digest().readUInt32BE() / 2 ** 32;
+  }
 
   /** The options of a request that is about to be sent: reads make the reservation, and writes use it. */
   naming(operations: readonly Operation[]): Naming {

@@ -50,8 +50,8 @@ function namesIn({ bucket, key, sort }: Names): Names {
 }
 
 export class Run implements Transaction {
-  /** Another client has changed a key that this run has read. So the client calls the function again. */
-  isOutdated = false;
+  /** The name of a key that another client has changed since this run has read it. */
+  contested: string | undefined;
   readonly #options: RunOptions;
   /** Each key that the function has named. */
   readonly named = new Map<string, Names>();
@@ -80,10 +80,15 @@ export class Run implements Transaction {
     this.#options = options;
   }
 
+  /** Whether one request is likely to hold all that this run has asked for. */
+  get canBePreloaded(): boolean {
+    return this.#asked.size > 0 && valueBytesOf([...this.#reads.values()]) <= sharedLimits.transactionBytesMax / 2;
+  }
+
   /** Reads at one moment what an outdated run has asked for. So a function that reads key after key is not outdated at the same place again. */
   async preload(earlier: Run, send: Send): Promise<void> {
+    if (!earlier.canBePreloaded) return;
     const keys = [...earlier.#asked.values()];
-    if (keys.length === 0 || valueBytesOf([...earlier.#reads.values()]) > sharedLimits.transactionBytesMax / 2) return;
     try {
       const { results } = await send(keys.map((each) => ({ op: "get", ...namesIn(each) })));
       for (const [at, each] of keys.entries()) this.#spare.set(nameOf(each), { ...namesIn(each), ...results[at] });
@@ -138,6 +143,19 @@ export class Run implements Transaction {
   /** A function that waits for the cluster is not to blame for a timeout. */
   get waitsFor(): Wait {
     return this.#isFetching ? "read" : "change";
+  }
+
+  /** Whether the client must call the function again. */
+  get isOutdated(): boolean {
+    return this.contested !== undefined;
+  }
+
+  /** Sends operations whose conditions are this run's reads, and notes if one fails. */
+  async sendChecked(operations: readonly Operation[], send: Send): Promise<Transacted["results"]> {
+    const { failed, results } = await send(operations);
+    // The least, so that clients agree on it in whichever order they name their keys.
+    this.contested ??= failed.map((at) => nameOf(operations[at] as Operation)).toSorted()[0];
+    return results;
   }
 
   get namesRead(): string[] {
@@ -229,10 +247,9 @@ export class Run implements Transaction {
     // The answer shows a later moment, at which these may have changed.
     this.#spare.clear();
     const gets = wanted.map((names): Operation => ({ op: "get", ...names }));
-    const sent = this.#options.send([...gets, ...[...this.#reads.values()].map(checkOf)]);
+    const sent = this.sendChecked([...gets, ...[...this.#reads.values()].map(checkOf)], this.#options.send);
     this.#isFetching = true;
-    const { failed, results } = await sent.finally(() => (this.#isFetching = false));
-    this.isOutdated ||= failed.length > 0;
+    const results = await sent.finally(() => (this.#isFetching = false));
     if (this.isOutdated)
       throw new KvorumError("transaction-conflict", "a key has changed since it was read, so the function runs again");
     for (const [at, names] of wanted.entries()) this.#reads.set(nameOf(names), { ...names, ...results[at] });

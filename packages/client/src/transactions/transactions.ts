@@ -15,8 +15,6 @@ import type { Transaction, TransactionOptions } from "./transaction.js";
 
 type Work<R> = (tx: Transaction) => R | Promise<R>;
 
-const LOSSES_TO_RESERVE = 2;
-
 /** The transactions of one client. */
 export class Transactions {
   readonly #turns = new KeyTurns();
@@ -36,15 +34,16 @@ export class Transactions {
     const begunMs = performance.now();
     let earlier: Run | undefined;
     let turn: KeyTurn | undefined;
+    let reservation: Reservation | undefined;
     let isWriter = false;
     let losses = 0;
     const ordered = new Set<string>();
     // Each member has to find out for itself that a proposer has died. With one coordinator, a transaction waits for that only once.
     const affinity = Math.random();
     const sender =
-      (naming: Naming, reservation?: Reservation): Send =>
+      (naming: Naming, reserved?: Reservation): Send =>
       (operations) =>
-        this.#send(operations, deadline, reservation?.naming(operations) ?? { ...naming, affinity }, ordered);
+        this.#send(operations, deadline, reserved?.naming(operations) ?? { ...naming, affinity }, ordered);
     // Commits that meet at a key keep the members busy with waits and aborts. So those of one client go one after the other.
     const mayCommit = async (run: Run): Promise<boolean> => {
       if (turn !== undefined) return true;
@@ -61,9 +60,6 @@ export class Transactions {
       for (; ; losses++) {
         const runBegunMs = performance.now();
         const run = new Run({ deadline, closed, ordered, send: sender({}) });
-        // Quicker writers could come between its reads and its commit for ever. A reservation makes them wait.
-        const reservation =
-          isWriter && losses >= LOSSES_TO_RESERVE ? new Reservation(this.transport, affinity) : undefined;
         try {
           if (earlier !== undefined) await run.preload(earlier, sender({}, reservation));
           const commit = sender({ idempotencyKey: randomUUID() }, reservation);
@@ -75,10 +71,14 @@ export class Transactions {
         earlier = run;
         isWriter ||= run.namesWritten.length > 0;
         turn ??= this.#turns.take([...run.named.keys()]);
-        // The first loss may be to a transaction of this client, later ones are to other clients.
+        // Quicker writers could come between its reads and its commit for ever. A reservation makes them wait.
+        const contested = isWriter && run.canBePreloaded ? run.contested : undefined;
+        reservation = contested === undefined ? undefined : new Reservation(this.transport, contested);
+        // The first loss may be to a transaction of this client, later ones are to other clients. A reservation waits at its member.
         const nowMs = performance.now();
         if (losses === 0) await deadline.within("turn", turn.begun);
-        else await pause(contentionPauseMs(losses, nowMs - runBegunMs, nowMs - begunMs, timeoutMs), deadline.ends);
+        else if (reservation === undefined)
+          await pause(contentionPauseMs(losses, nowMs - runBegunMs, nowMs - begunMs, timeoutMs), deadline.ends);
       }
     } catch (error) {
       if (!(error instanceof TimeoutError) || performance.now() < deadline.endMs - 1) throw error;
@@ -112,8 +112,8 @@ export class Transactions {
     const operations = await run.operations();
     if (operations.length === 0) return { result };
     if (!(await mayCommit(run))) return undefined;
-    const { failed } = await commit(operations);
-    return failed.length === 0 ? { result } : undefined;
+    await run.sendChecked(operations, commit);
+    return run.isOutdated ? undefined : { result };
   }
 
   #send(

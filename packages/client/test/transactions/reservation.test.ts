@@ -4,8 +4,8 @@ import { json, Kvorum, ValidationError } from "../../src/index.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 
 test.each([
-  ["update", 4],
-  ["transaction", 2],
+  ["update", 2],
+  ["transaction", 1],
 ] as const)("%s frees its reserved key when its function throws", async (call, losses) => {
   const node = await startMemoryNode();
   onTestFinished(() => node.close());
@@ -29,6 +29,29 @@ test.each([
     { reservation: "use", idempotencyKey: made?.idempotencyKey, affinity: made?.affinity },
   ]);
   await seats.put("free", 9, { ifVersion: (await seats.get("free"))?.version });
+});
+
+test("clients that lose at one key reserve at one member, whatever other keys they read", async () => {
+  const node = await startMemoryNode();
+  onTestFinished(() => node.close());
+  const transact = vi.spyOn(node, "transact");
+  for (const [own, hot] of [
+    ["a", "hot"],
+    ["z", "hot"],
+    ["a", "warm"],
+  ] as const) {
+    const kv = Kvorum.over(node, { timeout: 60_000 });
+    const counts = kv.consistentBucket("counts", { codec: json<number>() });
+    let runs = 0;
+    await kv.transaction(async (tx) => {
+      for (const key of [own, hot]) tx.put(counts, key, (await tx.get(counts, key)) ?? 0);
+      if (runs++ === 0) await counts.put(hot, 1);
+    });
+  }
+  const made = transact.mock.calls.flatMap(([, { reservation, affinity }]) =>
+    reservation === "make" ? [affinity] : [],
+  );
+  expect(made.map((affinity) => affinity === made[0])).toEqual([true, true, false]);
 });
 
 test("an update whose value is too large for a transaction goes on without a reservation", async () => {

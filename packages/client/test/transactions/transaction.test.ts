@@ -152,7 +152,7 @@ test("a transaction gets through although another writer changes its key during 
     const a = await tx.get(accounts, "a");
     // It is sent before the commit, and so wins, until a reservation makes it wait.
     writes.push(accounts.put("a", writes.length));
-    if (writes.length < 3) await writes.at(-1);
+    if (writes.length < 2) await writes.at(-1);
     tx.put(accounts, "b", a as number);
   });
   await Promise.all(writes);
