@@ -1,5 +1,5 @@
 /** Many writers that add to one counter in a consistent bucket, each again as soon as it has its answer. */
-import { json, type ConsistentBucket } from "@kvorum/client";
+import { json, type ConsistentBucket, type Kvorum } from "@kvorum/client";
 import type { Cluster } from "../cluster.js";
 import { IN_FLIGHT } from "../measure.js";
 
@@ -9,17 +9,29 @@ export interface HotWay {
   readonly title: string;
   /** Clients know nothing of each other, whether they are in one process or not. */
   readonly clients: number;
-  readonly add: (counters: Counters, key: string) => Promise<unknown>;
+  readonly add: (counters: Counters, key: string, kv: Kvorum) => Promise<unknown>;
 }
 
 const update: HotWay["add"] = (counters, key) => counters.update(key, (now) => ({ count: (now?.count ?? 0) + 1 }));
 const patch: HotWay["add"] = (counters, key) => counters.patch(key, { increment: { "/count": 1 } });
+const transaction: HotWay["add"] = (counters, key, kv) =>
+  kv.transaction(async (tx) => tx.put(counters, key, { count: ((await tx.get(counters, key))?.count ?? 0) + 1 }));
+const locked: HotWay["add"] = async (counters, key, kv) => {
+  const lock = await kv.lock(key);
+  try {
+    await counters.put(key, { count: ((await counters.get(key))?.value.count ?? 0) + 1 });
+  } finally {
+    await lock.release();
+  }
+};
 
 export const hotWays: readonly HotWay[] = [
   { title: "`update`, one client", clients: 1, add: update },
   { title: "`update`, 8 clients", clients: 8, add: update },
   { title: `\`update\`, ${IN_FLIGHT} clients`, clients: IN_FLIGHT, add: update },
   { title: `\`patch\`, ${IN_FLIGHT} clients`, clients: IN_FLIGHT, add: patch },
+  { title: `\`transaction\`, ${IN_FLIGHT} clients`, clients: IN_FLIGHT, add: transaction },
+  { title: `\`lock\`, ${IN_FLIGHT} clients`, clients: IN_FLIGHT, add: locked },
 ];
 
 export interface Contended {
@@ -43,10 +55,10 @@ export async function contend(
   for (const bucket of buckets) await bucket.get(title);
   const endMs = performance.now() + durationMs;
   let [longestMs, failed] = [0, 0];
-  const write = async (counters: Counters): Promise<number> => {
+  const write = async (client: number): Promise<number> => {
     let changes = 0;
     for (let beganMs = performance.now(); beganMs < endMs; beganMs = performance.now()) {
-      await add(counters, title).then(
+      await add(buckets[client] as Counters, title, connected[client] as Kvorum).then(
         () => changes++,
         () => failed++,
       );
@@ -54,9 +66,7 @@ export async function contend(
     }
     return changes;
   };
-  const each = await Promise.all(
-    Array.from({ length: IN_FLIGHT }, (_, at) => write(buckets[at % clients] as Counters)),
-  );
+  const each = await Promise.all(Array.from({ length: IN_FLIGHT }, (_, at) => write(at % clients)));
   const changes = each.reduce((sum, count) => sum + count, 0);
   const count = (await buckets[0]?.get(title))?.value.count ?? 0;
   await Promise.all(connected.map((kv) => kv.close()));
