@@ -170,7 +170,8 @@ export class Call<T> implements Waiter {
   #failed(failure: Failure): void {
     this.#isForeign = false;
     this.#metOwn = true;
-    if (isPassing(failure)) this.#member?.refused();
+    // A conflict says nothing against the member, and only there does the retry keep its place in line.
+    if (isPassing(failure) && failure.code !== "transaction-conflict") this.#member?.refused();
     // These errors concern only the member that was asked, so another one may succeed.
     const elsewhere = failure.code === "not-owner" || failure.code === "stopping" || failure.code === "storage-failed";
     const sent = failure.effect === "unknown";

@@ -10,27 +10,19 @@ import type { Deadline } from "../waits/deadline.js";
 /** Half the time for which the cluster remembers a commit. After that time a repetition could write again. */
 const SETTLING_MAX_MS = 5 * 60_000;
 const PAUSE_MS = 20;
-/** The longest pause after a conflict, as a multiple of the time that the last try took. */
-const CROWD_PAUSE_REQUESTS = 2;
 
 export async function settled<T>(send: () => Promise<T>, deadline: Deadline, wait: "read" | "write"): Promise<T> {
   const endMs = Math.min(deadline.endMs, performance.now() + SETTLING_MAX_MS);
   let isInDoubt = false;
-  for (let pauseMs = 0; ;) {
-    const sentMs = performance.now();
+  for (let isFirst = true; ; isFirst = false) {
     try {
-      if (pauseMs > 0) await pause(pauseMs, deadline.ends);
+      if (!isFirst) await pause(PAUSE_MS, deadline.ends);
       return await send();
     } catch (error) {
       if (!(error instanceof KvorumError) || error === deadline.ends.signal?.reason) throw error;
       isInDoubt ||= wait === "write" && error.effect !== "none";
       const isConflict = error.code === "transaction-conflict";
-      const nowMs = performance.now();
-      // The members get through a crowd of transactions only if some of them stay away for a while.
-      pauseMs =
-        PAUSE_MS +
-        (isConflict ? Math.random() * Math.min(CROWD_PAUSE_REQUESTS * (nowMs - sentMs), (endMs - nowMs) / 2) : 0);
-      if ((isInDoubt || isConflict) && isPassing(error) && nowMs + 2 * PAUSE_MS < endMs) continue;
+      if ((isInDoubt || isConflict) && isPassing(error) && performance.now() + 2 * PAUSE_MS < endMs) continue;
       if (!isInDoubt) throw error;
       // A later request that has had no effect says nothing about the first.
       const last = error instanceof TimeoutError ? deadline.over("write") : error;

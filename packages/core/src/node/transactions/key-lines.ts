@@ -13,11 +13,14 @@ const WIDENING = 3;
 const WAITING_SHARE = 0.8;
 /** How long a reservation keeps its turn. Less than a line may stand still, so that a client that is gone does not dissolve it. */
 const KEPT_MS = limits.transactionPatienceMs / 2;
+/** How long the ticket of a transaction whose time has ended is kept for its retry. */
+const RETRY_MS = 2_000;
 
 export interface Wish {
   readonly ids: readonly Uint8Array[];
-  /** The name of its record, if the transaction is a reservation. */
-  readonly reservation?: Uint8Array | undefined;
+  /** Of the transaction's record. */
+  readonly name: Uint8Array;
+  readonly isReservation: boolean;
 }
 
 /** `failed`: it has come to no decision. */
@@ -42,8 +45,11 @@ interface Line {
 
 interface Place {
   readonly lines: readonly Line[];
-  /** The hash of a reservation's name. */
-  readonly name: bigint | undefined;
+  /** The hash of its name. */
+  readonly hash: bigint;
+  readonly isReservation: boolean;
+  /** In every line, the places that wait are in the order of their tickets. So no two wait for each other. */
+  readonly ticket: number;
   readonly run: (turn: Turn | undefined) => void;
   state: "waiting" | "running" | "ended";
   cancel?: () => void;
@@ -51,7 +57,9 @@ interface Place {
 
 export class KeyLines {
   readonly #lines = new BusyKeys<Line>();
-  readonly #reservations = new BusyKeys<Place>();
+  /** By the hash of their name. */
+  readonly #places = new BusyKeys<Place>();
+  #tickets = 0;
   /** Places whose turn may have come. Transactions that fail at once would else nest as deep as their line is long. */
   readonly #due: Place[] = [];
 
@@ -61,14 +69,18 @@ export class KeyLines {
     readonly stats: { waits: number },
   ) {}
 
-  /** Joins the lines of all keys in one step, so that no two places wait for each other. `run` gets undefined if the time is over first. */
-  join({ ids, reservation }: Wish, deadlineAtMs: number, run: Place["run"]): void {
+  /** `run` gets undefined if the time is over first. */
+  join({ ids, name, isReservation }: Wish, deadlineAtMs: number, run: Place["run"]): void {
     const nowMs = this.clock.monotonicMs();
     const lines = [...new Set(ids.map((id) => this.#lineOf(id, nowMs)))];
-    const name = reservation && this.primitives.hash64(reservation);
-    const place: Place = { lines, name, run, state: "waiting" };
-    if (name !== undefined) this.#reservations.set(name, place);
-    for (const line of lines) line.places.push(place);
+    const hash = this.primitives.hash64(name);
+    const ticket = this.#places.get(hash)?.ticket ?? this.#tickets++;
+    const place: Place = { lines, hash, isReservation, ticket, run, state: "waiting" };
+    this.#places.set(hash, place);
+    for (const { places } of lines) {
+      const at = places.findIndex((other) => other.state === "waiting" && other.ticket > ticket);
+      places.splice(at < 0 ? places.length : at, 0, place);
+    }
     if (linesBefore(place).length === 0) return this.#run(place, false);
     this.stats.waits++;
     const leftMs = deadlineAtMs - nowMs;
@@ -77,7 +89,7 @@ export class KeyLines {
 
   /** Ends a reservation's turn. A client that gives up may release it before the turn has come. */
   release(reservation: Uint8Array): void {
-    const place = this.#reservations.get(this.primitives.hash64(reservation));
+    const place = this.#places.get(this.primitives.hash64(reservation));
     if (place?.state === "waiting") this.#dismiss(place);
     else if (place !== undefined) this.#end(place, "done");
   }
@@ -106,7 +118,13 @@ export class KeyLines {
 
   #dismiss(place: Place): void {
     this.#end(place, "failed");
+    this.#places.set(place.hash, place);
+    this.clock.after(RETRY_MS, () => this.#forget(place));
     place.run(undefined);
+  }
+
+  #forget(place: Place): void {
+    if (this.#places.get(place.hash) === place) this.#places.delete(place.hash);
   }
 
   #run(place: Place, hasWaited = true): void {
@@ -123,7 +141,7 @@ export class KeyLines {
     if (place.state === "ended") return;
     place.state = "ended";
     place.cancel?.();
-    if (place.name !== undefined && this.#reservations.get(place.name) === place) this.#reservations.delete(place.name);
+    this.#forget(place);
     const isNested = this.#due.length > 0;
     for (const line of place.lines) {
       line.places.splice(line.places.indexOf(place), 1);
@@ -143,7 +161,7 @@ export class KeyLines {
   }
 }
 
-/** The lines in which it is not yet the place's turn. */
+/** The lines in which it is not yet the place's turn. A reservation has no condition that could be outdated, so it always goes alone. */
 function linesBefore(place: Place): Line[] {
-  return place.lines.filter(({ places, width }) => places.lastIndexOf(place, width - 1) < 0);
+  return place.lines.filter(({ places, width }) => places.lastIndexOf(place, place.isReservation ? 0 : width - 1) < 0);
 }

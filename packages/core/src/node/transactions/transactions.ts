@@ -234,8 +234,9 @@ export class Transactions {
   }
 }
 
-/** Its version would be outdated at the end of a line. And such writes form no crowd: the first commit refuses all others. */
+/** Its condition would be outdated at the end of a line. And such writes form no crowd: the first commit refuses all others. */
 function isCompareAndSet({ op, condition }: KeyOperation): boolean {
+  if (op === "put" && condition.noneMatch === "any") return true;
   return (op === "put" || op === "delete") && onlyVersion(condition) !== undefined;
 }
 

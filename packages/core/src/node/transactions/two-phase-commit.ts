@@ -77,7 +77,7 @@ export class TwoPhaseCommit<Argument> {
 
   begin(): void {
     const { name, isReservation, steps, queued = steps } = this.plan;
-    const wish = { ids: queued.map(({ id }) => id), reservation: isReservation ? name : undefined };
+    const wish = { ids: queued.map(({ id }) => id), name, isReservation };
     this.intents.lines.join(wish, this.deadlineAtMs, (turn) => {
       this.#turn = turn;
       if (turn === undefined) this.#endWithoutTurn();

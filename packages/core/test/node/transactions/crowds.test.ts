@@ -40,9 +40,10 @@ test.each([3, 4])("64 transactions on two keys through %i members hardly abort e
   expect(crowd.total("waits")).toBeLessThan(6 * 64);
 });
 
-test("reservations at one member are served in order, and each one's commit wins", () => {
+test("reservations at one member are served in order, and each one's commit wins, also behind refusals", () => {
   const crowd = new Crowd();
   committed(crowd.run("n1", [put("x", 0)]));
+  for (let at = 0; at < 10; at++) crowd.begin("n1", [{ ...get("x"), op: "check", ifAbsent: true }], () => {});
   const { outcomes } = crowd.all(40, (at, done) =>
     crowd.reserve("n1", `r${at}`, (read) => {
       expect(valuesOf(read)).toEqual([String(at)]);
@@ -53,9 +54,9 @@ test("reservations at one member are served in order, and each one's commit wins
 });
 
 test("transactions whose conditions fail do not go through the line one by one", () => {
-  const [refused, granted] = [true, false].map((ifAbsent) => {
+  const [refused, granted] = ["*", undefined].map((ifVersion) => {
     const crowd = new Crowd();
-    return crowd.all(64, (_, done) => crowd.begin("n1", [put("x", 1, { ifAbsent })], done)).ms;
+    return crowd.all(64, (_, done) => crowd.begin("n1", [put("x", 1, { ifVersion })], done)).ms;
   });
   expect(refused).toBeLessThan(granted! / 3);
 });
@@ -81,6 +82,17 @@ test("when its time ends in a line, a transaction is told of the conflict, and a
   );
   expect(retry).toEqual(first);
   expect(other).toMatchObject({ failure: { code: "transaction-conflict", effect: "none" } });
+});
+
+test("a retry keeps its place in a line that lasts longer than its requests", () => {
+  const crowd = new Crowd();
+  const again = (): void => crowd.begin("n1", both, again);
+  for (let at = 0; at < 60; at++) again();
+  const codes: string[] = [];
+  const command = { operations: both, idempotencyKey: "patient" };
+  while (codes.length < 20 && codes.at(-1) !== "ok")
+    codes.push(codeOf(crowd.cluster.wait((done) => crowd.send("n1", command, done, 300))));
+  expect([codes[0], codes.at(-1)]).toEqual(["transaction-conflict", "ok"]);
 });
 
 test.each([300, 5_000])("without a majority, all in a line are told that within their %i ms", (timeoutMs) => {
