@@ -35,6 +35,7 @@ export const rarePaths = [
   "a condition failed",
   "a retry settled an unknown outcome",
   "a transaction was done",
+  "a reservation was used",
   "a watcher was reset",
   "a watcher's changes were judged",
   "a range was read",

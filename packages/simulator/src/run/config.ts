@@ -58,7 +58,7 @@ const SIZES = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 5, 6, 7, 7];
 
 /** For runs that are mainly about the consistent bucket. */
 export const MUCH_CONTENTION: Partial<RunConfig> = {
-  contention: { clients: 6, programs: 48, transactionShare: 0.4 },
+  contention: { clients: 6, programs: 48, transactionShare: 0.4, reservingShare: 0.25 },
   operations: 60,
   editors: 0,
   errs: false,
@@ -117,7 +117,7 @@ function drawAny(rng: Rng): RunConfig {
 function drawContention(rng: Rng): Pick<RunConfig, "contention" | "streams"> {
   if (!rng.chance(CONTENTION_SHARE)) return {};
   return {
-    contention: { clients: 4, programs: 16, transactionShare: rng.pick([0, 0.3, 0.6]) },
+    contention: { clients: 4, programs: 16, transactionShare: rng.pick([0, 0.3, 0.6]), reservingShare: 0.25 },
     streams: rng.chance(0.5),
   };
 }

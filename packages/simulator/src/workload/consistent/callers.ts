@@ -5,7 +5,7 @@ import { REGISTERS } from "../../world/world.js";
 import type { Company } from "../company.js";
 import { Follower } from "./follower.js";
 import { createBucket } from "../create-bucket.js";
-import { answerIn, messageOf } from "./messages.js";
+import { answerIn, messageOf, type Attempt } from "./messages.js";
 import type { Asked } from "./programs.js";
 
 export interface CallManner {
@@ -17,6 +17,7 @@ export interface CallManner {
   readonly attempts: number;
   /** Whether it has an idempotency key. */
   readonly isKeyed: boolean;
+  readonly reservation?: Attempt["reservation"];
 }
 
 /** What the attempts of a call have in common. */
@@ -73,7 +74,7 @@ export class Callers {
   #send(identity: Identity, manner: CallManner, done: (call: Call) => void): void {
     const { world, lens, taken } = this.all;
     const { name, asked, firstMs } = identity;
-    const { client, place, timeoutMs, attempts, isKeyed } = manner;
+    const { client, place, timeoutMs, attempts, isKeyed, reservation } = manner;
     const accesses = "key" in asked ? [asked] : asked;
     const nodes: string[] = [];
     const begun = { name, nodes, accesses, startMs: world.nowMs, isRepeat: identity.sent > 0 };
@@ -84,6 +85,7 @@ export class Callers {
       if (isUnknown && call.outcome === "done") taken.mark("a retry settled an unknown outcome");
       if (call.outcome === "refused") taken.mark("a condition failed");
       if (call.outcome === "done" && accesses.length > 1) taken.mark("a transaction was done");
+      if (call.outcome === "done" && typeof reservation === "object") taken.mark("a reservation was used");
       this.calls.push(call);
       this.onEnd(call);
       done(call);
@@ -96,7 +98,13 @@ export class Callers {
       const node = this.all.nodeAt(place + tried - 1);
       if (node === undefined) return failed("no member is up", tried);
       nodes.push(node);
-      const message = messageOf(world, asked, { name, isKeyed, number: ++identity.sent, ageMs: world.nowMs - firstMs });
+      const message = messageOf(world, asked, {
+        name,
+        isKeyed,
+        reservation,
+        number: ++identity.sent,
+        ageMs: world.nowMs - firstMs,
+      });
       world.request(client, node, message, timeoutMs, (reply) => {
         const answer = answerIn(lens, accesses, reply);
         if (answer !== undefined) return end(answer);

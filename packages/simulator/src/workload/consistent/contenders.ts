@@ -2,7 +2,7 @@
 import type { Rng } from "@kvorum/core";
 import { onlyReads, type Call } from "../../check/consistent/calls.js";
 import type { CallManner, Callers } from "./callers.js";
-import { drawProgram, type Contention, type Program } from "./programs.js";
+import { drawProgram, type Contention } from "./programs.js";
 
 const TIMEOUTS_MS = [200, 1_000, 2_000];
 /** Clients begin their programs at multiples of this time, so that they meet. */
@@ -38,12 +38,13 @@ export class Contenders {
     }
   }
 
-  #run(program: Program, client: string, rng: Rng, done: () => void): void {
+  #run({ program, reserves }: ReturnType<typeof drawProgram>, client: string, rng: Rng, done: () => void): void {
     const { callers } = this;
+    const shared = reserves ? { ...this.#drawManner(client, rng), attempts: 3, isKeyed: true } : undefined;
     const goOn = (last?: Call): void => {
       const step = last === undefined ? program.next() : program.next(last);
       if (step.done === true) return done();
-      const manner = this.#drawManner(client, rng);
+      const manner: CallManner = shared ? { ...shared, reservation: last ?? "make" } : this.#drawManner(client, rng);
       callers.call(step.value, manner, (call) => {
         if (onlyReads(call) || !manner.isKeyed || call.outcome !== "done" || !rng.chance(0.2)) return goOn(call);
         callers.repeat(call, { ...manner, place: manner.place + 1, attempts: 1 }, () => goOn(call));

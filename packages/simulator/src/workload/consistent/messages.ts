@@ -10,6 +10,8 @@ export interface Attempt {
   readonly name: string;
   /** Whether the client gives the call an idempotency key. */
   readonly isKeyed: boolean;
+  /** Whether the call makes a reservation, or the call whose reservation it uses. */
+  readonly reservation?: "make" | Pick<Call, "name"> | undefined;
   /** From 1. */
   readonly number: number;
   /** The time since the first attempt began. */
@@ -20,10 +22,12 @@ const JSON_TYPE = "application/json";
 const NO_CONTEXT = new Uint8Array();
 
 export function messageOf(world: World, asked: Asked, attempt: Attempt): GetCommand | PutCommand | Transact {
-  const { name, isKeyed, number, ageMs } = attempt;
+  const { name, isKeyed, reservation, number, ageMs } = attempt;
   if (!("key" in asked)) {
     const operations = asked.map((access) => operationOf(access, name));
-    return { kind: "transact", operations, idempotencyKey: isKeyed ? name : undefined };
+    if (typeof reservation === "object")
+      return { kind: "transact", operations, idempotencyKey: reservation.name, reservation: "use" };
+    return { kind: "transact", operations, idempotencyKey: isKeyed ? name : undefined, reservation };
   }
   const { id } = world.keyOf(REGISTERS, asked.key);
   if (asked.action === "get") return { kind: "get", id, r: undefined, sloppy: false, local: false, hops: 0 };

@@ -13,6 +13,8 @@ export interface Contention {
   readonly programs: number;
   /** Of the programs, how many consist of transactions. */
   readonly transactionShare: number;
+  /** Of the programs that read and then commit, how many reserve their keys in between. */
+  readonly reservingShare?: number;
 }
 
 export const ACCOUNTS = ["account-0", "account-1", "account-2", "account-3"] as const;
@@ -108,7 +110,14 @@ const singles = [contend, contend, contend, claim, count, count, lease];
 const transactions = [transfer, transfer, transfer, audit, audit, relieve, overwrite];
 
 /** `meetsReaping`: whether the run lasts long enough for registers to be reaped. */
-export function drawProgram(rng: Rng, { transactionShare }: Contention, meetsReaping: boolean): Program {
-  if (meetsReaping && rng.chance(0.6)) return visit(rng);
-  return rng.pick(rng.chance(transactionShare) ? transactions : singles)(rng);
+export function drawProgram(
+  rng: Rng,
+  contention: Contention,
+  meetsReaping: boolean,
+): { readonly program: Program; readonly reserves: boolean } {
+  const { transactionShare, reservingShare } = contention;
+  if (meetsReaping && rng.chance(0.6)) return { program: visit(rng), reserves: false };
+  const begin = rng.pick(rng.chance(transactionShare) ? transactions : singles);
+  const mayReserve = reservingShare !== undefined && (begin === transfer || begin === relieve);
+  return { program: begin(rng), reserves: mayReserve && rng.chance(reservingShare) };
 }
