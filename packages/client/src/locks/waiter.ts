@@ -64,11 +64,11 @@ export class Waiter {
     return found;
   }
 
-  /** Removes its own notice, or that of a dead waiter. Never rejects. */
+  /** Removes its own notice, or one whose waiter has not taken the free lock. If that one lives, it gives notice again. Never rejects. */
   async leave(): Promise<void> {
     await this.#request;
     const notice = this.#notice;
-    if (notice !== undefined && (notice.holder === this.#rank || this.#isAbandoned(notice)))
+    if (notice !== undefined && (notice.holder === this.#rank || notice.version === this.#yielded?.version))
       await this.locks.delete(this.#key, notice.version).catch(() => {});
   }
 
@@ -83,11 +83,7 @@ export class Waiter {
     // The last try takes a free lock, as `tryLock` does.
     if (notice === undefined || this.#isNext || nowMs + PAUSE_FIRST_MS >= this.endMs) return false;
     if (this.#yielded?.version !== notice.version) this.#yielded = { version: notice.version, sinceMs: nowMs };
-    return !this.#isAbandoned(notice);
-  }
-
-  #isAbandoned({ version }: Found): boolean {
-    return this.#yielded?.version === version && performance.now() - this.#yielded.sinceMs >= ABSENT_MS;
+    return nowMs - this.#yielded.sinceMs < ABSENT_MS;
   }
 
   /** Whether no older waiter is known. */

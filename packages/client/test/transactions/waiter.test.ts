@@ -75,7 +75,10 @@ test("a long wait costs one write, and a waiter that gives up takes its notice b
   expect(written).toEqual(["job", expect.stringMatching(/^_next\//)]);
 });
 
-test("a waiter that has died delays the next one briefly, and makes no try fail", async () => {
+test.each([
+  [undefined, 1_000],
+  [50, 70],
+])("a waiter that has died delays only the next one, and makes no try fail: timeout %s", async (timeout, ms) => {
   const { keys, locks } = bucket();
   const first = await within(10, waitForLock(locks, "job", {}));
   const mortal = { ...locks };
@@ -83,13 +86,10 @@ test("a waiter that has died delays the next one briefly, and makes no try fail"
   await vi.advanceTimersByTimeAsync(1_000);
   mortal.get = never;
   await within(10, first.release());
-  for (const take of [() => tryLock(locks, "job", {}), () => waitForLock(locks, "job", { timeout: 50 })])
-    await within(
-      70,
-      take().then((lock) => lock!.release()),
-    );
+  const tried = await within(10, tryLock(locks, "job", {}));
+  await within(10, tried!.release());
   expect(keys.size).toBe(1);
-  await within(1_000, waitForLock(locks, "job", {}));
+  await within(ms, waitForLock(locks, "job", { timeout }));
   expect([...keys.keys()]).toEqual(["job"]);
 });
 
