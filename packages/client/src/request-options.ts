@@ -2,7 +2,7 @@
  * The options of a request in bytes: those of a bucket's calls, but with milliseconds in their names and contexts as bytes. Only types,
  * in a separate file, so that a program that imports them compiles without Node's types.
  */
-import type { GetCommand, Trace } from "@kvorum/core/client";
+import type { GetCommand, Trace, Transact } from "@kvorum/core/client";
 import type * as buckets from "./buckets/options.js";
 import type { QuorumReport } from "./read-result.js";
 
@@ -31,7 +31,7 @@ export interface KindOptions {
 export interface TransactOptions extends CallOptions {
   /** A transaction that writes is only repeated if it has one. */
   readonly idempotencyKey?: string | undefined;
-  readonly reservation?: "make" | "use" | undefined;
+  readonly reservation?: Transact["reservation"];
   /** From 0 to below 1. Requests with the same number go to the same member, while that answers. */
   readonly affinity?: number | undefined;
 }

@@ -15,8 +15,9 @@ export class UpdateReservation extends Reservation {
   constructor(
     readonly registers: Registers<unknown>,
     key: Key,
+    lost: Reservation | undefined,
   ) {
-    super(registers.transport, nameOf(registers.name, key));
+    super(registers.transport, nameOf(registers.name, key), lost);
   }
 
   async read(key: Key, deadline: Deadline): Promise<Held | undefined> {

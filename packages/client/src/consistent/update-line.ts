@@ -35,13 +35,14 @@ export class UpdateLines {
   async #run(name: string, line: Line): Promise<void> {
     /** How many of the next rounds have one update each. */
     let alone = 0;
+    let reservation: UpdateReservation | undefined;
     for (let first = line[0]; first !== undefined; first = line[0]) {
       this.#lines.set(name, line);
       // Updates that come during the round must see what was written before their call, so they wait for the next read.
       const updates = alone-- > 0 ? [first] : sharersOf(first, line);
-      const reservation =
+      reservation =
         first.mayReserve && first.losses >= LOSSES_TO_RESERVE
-          ? new UpdateReservation(first.registers, first.key)
+          ? new UpdateReservation(first.registers, first.key, reservation)
           : undefined;
       try {
         await round(first, updates, reservation);

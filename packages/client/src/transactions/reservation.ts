@@ -11,15 +11,22 @@ const RELEASE_TIMEOUT_MS = 1_000;
 
 export class Reservation {
   readonly affinity: number;
+  readonly #making: "make" | "remake";
   readonly #idempotencyKey = randomUUID();
   /** One of the reads, until a write takes their keys over. */
   #unused: Operation | undefined;
 
-  /** `contested`: the name of the key at which the client has lost. All who lose there reserve at one member, which keeps them in line. */
+  /**
+   * `contested`: the name of the key at which the client has lost. All who lose there reserve at one member, which keeps them in line.
+   * `lost`: the reservation of the run that has lost, if it had one.
+   */
   constructor(
     readonly transport: Transport,
     contested: string,
+    lost: Reservation | undefined,
   ) {
+    // Only every other time, or a function that is too slow to win would keep the head of the line to itself.
+    this.#making = lost !== undefined && lost.#making === "make" ? "remake" : "make";
     this.affinity = createHash("sha256").update(contested).digest().readUInt32BE() / 2 ** 32;
   }
 
@@ -27,7 +34,11 @@ export class Reservation {
   naming(operations: readonly Operation[]): Naming {
     const writes = operations.some(isWrite);
     this.#unused = writes ? undefined : operations[0];
-    return { idempotencyKey: this.#idempotencyKey, reservation: writes ? "use" : "make", affinity: this.affinity };
+    return {
+      idempotencyKey: this.#idempotencyKey,
+      reservation: writes ? "use" : this.#making,
+      affinity: this.affinity,
+    };
   }
 
   /**

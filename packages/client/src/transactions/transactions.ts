@@ -73,7 +73,7 @@ export class Transactions {
         turn ??= this.#turns.take([...run.named.keys()]);
         // Quicker writers could come between its reads and its commit for ever. A reservation makes them wait.
         const contested = isWriter && run.canBePreloaded ? run.contested : undefined;
-        reservation = contested === undefined ? undefined : new Reservation(this.transport, contested);
+        reservation = contested === undefined ? undefined : new Reservation(this.transport, contested, reservation);
         // The first loss may be to a transaction of this client, later ones are to other clients. A reservation waits at its member.
         const nowMs = performance.now();
         if (losses === 0) await deadline.within("turn", turn.begun);

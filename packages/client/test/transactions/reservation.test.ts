@@ -54,6 +54,20 @@ test("clients that lose at one key reserve at one member, whatever other keys th
   expect(made.map((affinity) => affinity === made[0])).toEqual([true, true, false]);
 });
 
+test("a transaction that loses in its turn asks for the head of the line, but not twice in a row", async () => {
+  const node = await startMemoryNode();
+  onTestFinished(() => node.close());
+  const kv = Kvorum.over(node, { timeout: 60_000 });
+  const counts = kv.consistentBucket("counts", { codec: json<number>() });
+  const reads: unknown[] = [];
+  vi.spyOn(node, "transact").mockImplementation(async ([first], { reservation }) => {
+    if (first?.op === "get") reads.push(reservation);
+    return { kind: "transacted", failed: first?.op === "put" && reads.length < 4 ? [0] : [], results: [{}] };
+  });
+  await kv.transaction(async (tx) => tx.put(counts, "k", (await tx.get(counts, "k")) ?? 0));
+  expect(reads).toEqual([undefined, "make", "remake", "make"]);
+});
+
 test("an update whose value is too large for a transaction goes on without a reservation", async () => {
   const node = await startMemoryNode();
   onTestFinished(() => node.close());

@@ -135,6 +135,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const { clock } = this.#parts.environment;
     this.#stopping = true;
     this.#watch.watches.stop(STOPPING);
+    this.#transactions.stop(STOPPING);
     let busyAtMs = clock.monotonicMs();
     const look = (): void => {
       const isBusy = this.#intake.count > 0;

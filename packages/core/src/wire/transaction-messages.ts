@@ -7,9 +7,10 @@ import { clientRequest, unserved } from "./descriptor.js";
 
 /**
  * For a client that has lost to another. `make`: the transaction only reads, and its keys stay claimed for a moment. `use`: it
- * has the idempotency key of such a one, and takes its keys over. No guarantee depends on a reservation.
+ * has the idempotency key of such a one, and takes its keys over. `remake`: like `make`, but at the head of the line, for a client that has
+ * lost in its turn. No guarantee depends on a reservation.
  */
-const reservations = ["make", "use"] as const;
+const reservations = ["make", "use", "remake"] as const;
 
 export interface Transact {
   readonly kind: "transact";

@@ -6,7 +6,7 @@ export interface TransactionStats {
   /** Transactions and single writes that waited for another transaction, and those that gave up at the end of their time. */
   waits: number;
   conflicts: number;
-  /** Attempts that this node has aborted because an older transaction needed their keys. */
+  /** Attempts that this node has aborted because an older transaction or write needed their keys. */
   wounds: number;
   /** Attempts that this node has aborted or finished because their coordinator was silent. */
   takeovers: number;

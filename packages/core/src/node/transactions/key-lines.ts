@@ -1,8 +1,11 @@
 /**
  * Lets the transactions of this node that need the same key run one after the other, in the order of their arrival. A crowd that runs at
  * once spends the members' time on claims and aborts. A turn only delays a transaction, so no guarantee depends on it (I491).
+ *
+ * Reservations have lines of their own. Their turns last as long as clients' functions, for which other transactions have no time.
  */
 import { BusyKeys } from "../../base/busy-keys.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { Clock } from "../../ports/clock.js";
@@ -15,12 +18,22 @@ const WAITING_SHARE = 0.8;
 const KEPT_MS = limits.transactionPatienceMs / 2;
 /** How long the ticket of a transaction whose time has ended is kept for its retry. */
 const RETRY_MS = 2_000;
+/** The tickets of urgent transactions are this much lower than all others. */
+const HEAD_START = 2 ** 50;
+
+export const CONFLICT = fail(
+  "transaction-conflict",
+  "other transactions held a key until the request's time was over; try again",
+  "none",
+  { retryAfterMs: limits.writeRetryMs },
+);
 
 export interface Wish {
   readonly ids: readonly Uint8Array[];
   /** Of the transaction's record. */
   readonly name: Uint8Array;
   readonly isReservation: boolean;
+  readonly isUrgent: boolean;
 }
 
 /** `failed`: it has come to no decision. */
@@ -28,6 +41,8 @@ type Ending = "done" | "refused" | "failed";
 
 export interface Turn {
   readonly hasWaited: boolean;
+  /** Whether its client has given a reservation up meanwhile. */
+  isReleased(): boolean;
   end(ending: Ending): void;
   /** For a reservation that has succeeded: the turn lasts until its release, or lapses. */
   keep(): void;
@@ -50,7 +65,7 @@ interface Place {
   readonly isReservation: boolean;
   /** In every line, the places that wait are in the order of their tickets. So no two wait for each other. */
   readonly ticket: number;
-  readonly run: (turn: Turn | undefined) => void;
+  readonly run: (turn: Outcome<Turn>) => void;
   state: "waiting" | "running" | "ended";
   cancel?: () => void;
 }
@@ -69,22 +84,30 @@ export class KeyLines {
     readonly stats: { waits: number },
   ) {}
 
-  /** `run` gets undefined if the time is over first. */
-  join({ ids, name, isReservation }: Wish, deadlineAtMs: number, run: Place["run"]): void {
+  /** Calls `run` once. If the transaction has to wait, returns a function that lets it run out of turn. */
+  join(
+    { ids, name, isReservation, isUrgent }: Wish,
+    deadlineAtMs: number,
+    run: Place["run"],
+  ): (() => void) | undefined {
     const nowMs = this.clock.monotonicMs();
-    const lines = [...new Set(ids.map((id) => this.#lineOf(id, nowMs)))];
+    const lines = [...new Set(ids.map((id) => this.#lineOf(this.primitives.hash64(id, BigInt(isReservation)), nowMs)))];
     const hash = this.primitives.hash64(name);
-    const ticket = this.#places.get(hash)?.ticket ?? this.#tickets++;
+    const ticket = this.#places.get(hash)?.ticket ?? this.#tickets++ - (isUrgent ? HEAD_START : 0);
     const place: Place = { lines, hash, isReservation, ticket, run, state: "waiting" };
     this.#places.set(hash, place);
     for (const { places } of lines) {
       const at = places.findIndex((other) => other.state === "waiting" && other.ticket > ticket);
       places.splice(at < 0 ? places.length : at, 0, place);
     }
-    if (linesBefore(place).length === 0) return this.#run(place, false);
+    if (linesBefore(place).length === 0) {
+      this.#run(place, false);
+      return undefined;
+    }
     this.stats.waits++;
     const leftMs = deadlineAtMs - nowMs;
     this.#wait(place, nowMs + leftMs * WAITING_SHARE, Math.min(limits.transactionPatienceMs, leftMs / 2));
+    return () => (place.state === "waiting" ? this.#run(place) : undefined);
   }
 
   /** Ends a reservation's turn. A client that gives up may release it before the turn has come. */
@@ -94,8 +117,13 @@ export class KeyLines {
     else if (place !== undefined) this.#end(place, "done");
   }
 
-  #lineOf(id: Uint8Array, nowMs: number): Line {
-    const hash = this.primitives.hash64(id);
+  /** A node that stops would refuse the commits that follow its reservations. So it sends those that wait elsewhere. */
+  stop(why: Outcome<never>): void {
+    for (const place of this.#places.values())
+      if (place.isReservation && place.state === "waiting") this.#dismiss(place, why);
+  }
+
+  #lineOf(hash: bigint, nowMs: number): Line {
     const line = this.#lines.get(hash) ?? { hash, places: [], width: 1, movedAtMs: nowMs };
     this.#lines.set(hash, line);
     return line;
@@ -116,11 +144,11 @@ export class KeyLines {
     }
   }
 
-  #dismiss(place: Place): void {
+  #dismiss(place: Place, why: Outcome<never> = CONFLICT): void {
     this.#end(place, "failed");
     this.#places.set(place.hash, place);
     this.clock.after(RETRY_MS, () => this.#forget(place));
-    place.run(undefined);
+    place.run(why);
   }
 
   #forget(place: Place): void {
@@ -130,11 +158,13 @@ export class KeyLines {
   #run(place: Place, hasWaited = true): void {
     place.state = "running";
     place.cancel?.();
-    place.run({
+    const turn: Turn = {
       hasWaited,
+      isReleased: () => place.state === "ended",
       end: (ending) => this.#end(place, ending),
       keep: () => void (place.cancel = this.clock.after(KEPT_MS, () => this.#end(place, "done"))),
-    });
+    };
+    place.run(ok(turn));
   }
 
   #end(place: Place, ending: Ending): void {
@@ -161,7 +191,7 @@ export class KeyLines {
   }
 }
 
-/** The lines in which it is not yet the place's turn. A reservation has no condition that could be outdated, so it always goes alone. */
+/** The lines in which it is not yet the place's turn. */
 function linesBefore(place: Place): Line[] {
-  return place.lines.filter(({ places, width }) => places.lastIndexOf(place, place.isReservation ? 0 : width - 1) < 0);
+  return place.lines.filter(({ places, width }) => places.lastIndexOf(place, width - 1) < 0);
 }

@@ -1,5 +1,5 @@
 /** What reads, writes, other transactions and the background do when they meet an intent. Only its transaction's record can tell what it means. */
-import { fail, ok } from "../../base/failure.js";
+import { ok } from "../../base/failure.js";
 import { stampMs } from "../../base/hlc.js";
 import { namesOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -15,7 +15,7 @@ import type { Reply } from "../api/api.js";
 import type { TransactionStats } from "../api/transaction-stats.js";
 import type { Intents } from "../consensus/api.js";
 import type { Environment } from "../environment.js";
-import { KeyLines } from "./key-lines.js";
+import { CONFLICT, KeyLines } from "./key-lines.js";
 import type { Records } from "./records.js";
 
 /** A write or a transaction that needs a key which has an intent. */
@@ -34,13 +34,6 @@ const PAUSE_MAX_MS = 40;
 export const LEFT_MIN_MS = 100;
 /** How many intents the background resolves at once. The next search finds the others again. */
 const TIDYING_MAX = 256;
-
-export const CONFLICT = fail(
-  "transaction-conflict",
-  "other transactions held a key until the request's time was over; try again",
-  "none",
-  { retryAfterMs: limits.writeRetryMs },
-);
 
 export class MetIntents implements Intents {
   readonly lines: KeyLines;

@@ -65,6 +65,10 @@ export class Transactions {
     return this.intents.records.finishing > 0;
   }
 
+  stop(why: Outcome<never>): void {
+    this.intents.lines.stop(why);
+  }
+
   run(command: Transact, timeoutMs: number, maybeRetry: boolean, reply: Reply<Transacted>): void {
     const { environment } = this.#options;
     const { operations, idempotencyKey } = command;
@@ -104,7 +108,7 @@ export class Transactions {
   #refusalOf({ operations, writer, reservation, idempotencyKey }: Transact): Outcome<never> | undefined {
     if (
       reservation !== undefined &&
-      (idempotencyKey === undefined || (reservation === "make" && operations.some(isWrite)))
+      (idempotencyKey === undefined || (reservation !== "use" && operations.some(isWrite)))
     )
       return fail("bad-parameter", "a reservation has an idempotency key, and only reads");
     const { environment, buckets } = this.#options;
@@ -170,12 +174,14 @@ export class Transactions {
     const heard = buckets.deletionsHeard;
     const { idempotencyKey, operations, reservation } = command;
     const reserved = reservation === "use" ? recordNameOf(environment, idempotencyKey, "reservation") : undefined;
+    const isReservation = reservation === "make" || reservation === "remake";
     const isNamed = idempotencyKey !== undefined;
     /** Without an idempotency key no other node asks for the answer, so it is not stored. */
     let own: Outcome<Transacted> = TOO_MUCH_READ;
     const plan: Plan<KeyOperation> = {
-      name: recordNameOf(environment, idempotencyKey, reservation === "make" ? "reservation" : "transaction"),
-      isReservation: reservation === "make",
+      name: recordNameOf(environment, idempotencyKey, isReservation ? "reservation" : "transaction"),
+      isReservation,
+      isUrgent: reservation === "remake",
       queued: reserved === undefined ? steps.filter(({ argument }) => !isCompareAndSet(argument)) : [],
       mayHaveCommitted: maybeRetry && isNamed && operations.some(isWrite),
       verdict: reserved && droppingAll(reserved),
@@ -192,6 +198,8 @@ export class Transactions {
         return { answer: isNamed && own.ok ? this.#encode(own.value) : NO_BYTES, commits: isCommitted(own) };
       },
     };
+    // A request without writes only gives its reservation up, which must not get its turn meanwhile.
+    if (reserved !== undefined && !operations.some(isWrite)) this.intents.lines.release(reserved);
     new TwoPhaseCommit(this.intents, plan, deadlineAtMs, (outcome) => {
       if (reserved !== undefined) {
         this.intents.records.release(reserved);

@@ -11,8 +11,8 @@ import { decodeClaimed, type Claim, type Claimed } from "../../consensus/transac
 import { isOfAttempt, keyless, type Decision, type TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Reply } from "../api/api.js";
 import { eachOf } from "./each-of.js";
-import type { Turn } from "./key-lines.js";
-import { CONFLICT, LEFT_MIN_MS, type MetIntents, type Waiter } from "./met-intents.js";
+import { CONFLICT, type Turn } from "./key-lines.js";
+import { LEFT_MIN_MS, type MetIntents, type Waiter } from "./met-intents.js";
 
 /** What a transaction does at one key. `function` comes from `claiming`. */
 export interface KeyStep<Argument> {
@@ -32,6 +32,8 @@ export interface Plan<Argument> {
   readonly steps: readonly KeyStep<Argument>[];
   /** It never commits: it answers while it is pending, so that its keys stay claimed. */
   readonly isReservation: boolean;
+  /** It goes to the head of its lines. */
+  readonly isUrgent?: boolean;
   /** The steps at whose keys it waits for this node's earlier transactions; by default all. */
   readonly queued?: readonly KeyStep<Argument>[];
   /** Whether an earlier request may have committed it. Only its record can tell. */
@@ -75,24 +77,32 @@ export class TwoPhaseCommit<Argument> {
     this.#mayCommit = plan.mayHaveCommitted === true;
   }
 
+  /** A retry of a transaction that has got through neither waits in line nor is told of a conflict there (I373). */
   begin(): void {
-    const { name, isReservation, steps, queued = steps } = this.plan;
-    const wish = { ids: queued.map(({ id }) => id), name, isReservation };
-    this.intents.lines.join(wish, this.deadlineAtMs, (turn) => {
-      this.#turn = turn;
-      if (turn === undefined) this.#endWithoutTurn();
-      else this.#attempt();
+    const { name, isReservation, isUrgent = false, steps, queued = steps } = this.plan;
+    const wish = { ids: queued.map(({ id }) => id), name, isReservation, isUrgent };
+    const skipLine = this.intents.lines.join(wish, this.deadlineAtMs, (turn) => {
+      if (!turn.ok) return isReservation ? this.#fail(turn.failure) : this.#endWithoutTurn(turn.failure);
+      this.#turn = turn.value;
+      this.#attempt();
+    });
+    if (skipLine !== undefined && !isReservation) this.#hasBegun((begun) => begun.ok && begun.value && skipLine());
+  }
+
+  #endWithoutTurn(failure: Failure): void {
+    this.#hasBegun((begun) => {
+      if (!begun.ok) return this.#fail(begun.failure);
+      if (begun.value) return this.#attempt();
+      this.#mayCommit = false;
+      this.#fail(failure);
     });
   }
 
-  /** A retry must not be told of a conflict if an earlier request has got through (I373). */
-  #endWithoutTurn(): void {
-    this.intents.records.read(this.plan.name, this.deadlineAtMs, (read) => {
-      if (!read.ok) return this.#fail(read.failure);
-      if (read.value !== undefined && read.value.state !== "aborted") return this.#attempt();
-      this.#mayCommit = false;
-      this.#fail(CONFLICT.failure);
-    });
+  /** Whether another request has begun an attempt that is pending or answered. */
+  #hasBegun(done: Reply<boolean>): void {
+    this.intents.records.read(this.plan.name, this.deadlineAtMs, (read) =>
+      done(read.ok ? ok(read.value !== undefined && read.value.state !== "aborted") : read),
+    );
   }
 
   #attempt(): void {
@@ -183,6 +193,7 @@ export class TwoPhaseCommit<Argument> {
       if (!read.ok) return this.#giveUp(pending, read.failure);
       if (!isOfAttempt(read.value, { name, begun: pending.begun }) || read.value.state !== "pending")
         return this.#again(pending);
+      if (this.#turn?.isReleased() === true) return this.#giveUp(pending, CONFLICT.failure);
       this.#turn?.keep();
       this.done(ok(answer));
     });
@@ -218,7 +229,7 @@ export class TwoPhaseCommit<Argument> {
 
   /** The next attempt takes over the intents of the aborted one, and a request that meets them before may drop them. */
   #again(aborted: TransactionRecord): void {
-    if (this.intents.hasTimeUntil(this.deadlineAtMs)) this.#attempt();
+    if (this.intents.hasTimeUntil(this.deadlineAtMs) && this.#turn?.isReleased() !== true) this.#attempt();
     else this.#giveUp(aborted, CONFLICT.failure);
   }
 
@@ -263,7 +274,7 @@ export class TwoPhaseCommit<Argument> {
 
 /**
  * A transaction claims its keys together. But if it has met others, it claims the `least` key before the others: transactions over
- * the same keys then wait in line at that one. Otherwise each holds some keys, and they abort each other until none ends in time.
+ * the same keys then meet only at that one. Otherwise each holds some keys, and they abort each other until none ends in time.
  */
 function beginningWith<Step>(
   least: Step | undefined,

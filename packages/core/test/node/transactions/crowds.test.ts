@@ -73,15 +73,46 @@ test("a single write, and a transaction through another member, get past a long 
   expect(ended).toBeLessThan(40);
 });
 
-test("when its time ends in a line, a transaction is told of the conflict, and a retry gets its first answer (I373)", () => {
+test("in a long line a retry gets its first answer, at once if there is one, and a new transaction a conflict (I373)", () => {
   const crowd = new Crowd();
   const first = crowd.run("n2", both, "paid");
   for (let at = 0; at < 150; at++) crowd.begin("n1", both, () => {});
-  const [retry, other] = ["paid", "new"].map((idempotencyKey) =>
-    crowd.cluster.wait((done) => crowd.send("n1", { operations: both, idempotencyKey }, done, 300)),
-  );
-  expect(retry).toEqual(first);
-  expect(other).toMatchObject({ failure: { code: "transaction-conflict", effect: "none" } });
+  const send = (idempotencyKey: string) =>
+    crowd.all(1, (_, done) => crowd.send("n1", { operations: both, idempotencyKey }, done, 700));
+  const { outcomes, ms } = send("paid");
+  expect([outcomes, ms < 100]).toEqual([[first], true]);
+  crowd.cluster.timeline.after(50, () => crowd.begin("n2", both, committed, "delayed"));
+  send("delayed").outcomes.forEach(committed);
+  expect(send("new").outcomes).toMatchObject([{ failure: { code: "transaction-conflict", effect: "none" } }]);
+});
+
+test("a line of slow reservations holds up no other transaction, no remade reservation, and no stop", () => {
+  const crowd = new Crowd();
+  const { cluster } = crowd;
+  const codes: string[] = [];
+  const useLater =
+    (name: string): Done =>
+    (read) => {
+      codes.push(codeOf(read));
+      if (read.ok) cluster.timeline.after(200, () => crowd.use("n1", name, put("x", name), () => {}));
+    };
+  for (let at = 0; at < 20; at++) crowd.reserve("n1", `r${at}`, useLater(`r${at}`));
+  cluster.timeline.run(100);
+  committed(crowd.run("n1", both));
+  const remade = { operations: [get("x")], idempotencyKey: "again", reservation: "remake" } as const;
+  committed(cluster.wait((done) => crowd.send("n1", remade, done)));
+  expect(codes.length).toBeLessThan(5);
+  cluster.stop("n1");
+  expect(codes.filter((code) => code === "stopping").length).toBeGreaterThan(15);
+});
+
+test("a reservation that is given up while it claims its keys does not keep them", () => {
+  const crowd = new Crowd();
+  committed(crowd.run("n1", both));
+  crowd.reserve("n1", "aborted", () => {});
+  crowd.use("n1", "aborted", { ...get("x"), op: "check", ifAbsent: true }, () => {});
+  crowd.cluster.timeline.run(100);
+  expect(crowd.all(1, (_, done) => crowd.begin("n2", both, done)).ms).toBeLessThan(100);
 });
 
 test("a retry keeps its place in a line that lasts longer than its requests", () => {

@@ -202,7 +202,7 @@ export const clientMessages = {
       ),
       idempotencyKey: text,
       writer: text,
-      reservation: fc.constantFrom("make" as const, "use" as const),
+      reservation: fc.constantFrom("make" as const, "use" as const, "remake" as const),
     },
     { requiredKeys: ["kind", "operations"] },
   ),

@@ -22,7 +22,7 @@ const ofTransactions: Counted<NodeStats["transactions"]> = {
   committed: ["commits", "Transactions that this node has committed, also read-only ones"],
   refused: ["refusals", "Transactions in which a condition failed"],
   waits: ["waits", "Times that a write or a transaction waited for another transaction"],
-  wounds: ["wounds", "Attempts that were aborted for an older transaction"],
+  wounds: ["wounds", "Attempts that were aborted for an older transaction or write"],
   conflicts: ["conflicts", "Writes and transactions that other transactions blocked until their timeout"],
   takeovers: ["takeovers", "Attempts that this node aborted or finished for a silent coordinator"],
 };
