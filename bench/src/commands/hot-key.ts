@@ -52,7 +52,8 @@ export async function contend(
 ): Promise<Contended> {
   const connected = await Promise.all(Array.from({ length: clients }, () => cluster.connect()));
   const buckets = connected.map((kv): Counters => kv.consistentBucket("bench-hot", { codec: json() }));
-  for (const bucket of buckets) await bucket.get(title);
+  // The first call creates the buckets that it needs, which is no wait for the key.
+  for (const [client, kv] of connected.entries()) await add(buckets[client] as Counters, "first", kv);
   const endMs = performance.now() + durationMs;
   let [longestMs, failed] = [0, 0];
   const write = async (client: number): Promise<number> => {
