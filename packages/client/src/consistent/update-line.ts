@@ -15,8 +15,8 @@ import { sharedBy, type Update } from "./update.js";
 /** Updates through different bucket objects may have different types. They hand each other bytes. */
 type Line = Update<unknown>[];
 
-/** Other updates can win before an update has its turn. A loss in its turn shows that turns are not enough. */
-const LOSSES_TO_RESERVE = 2;
+/** Other updates can win before an update has its turn, and again when turns are shared. Later losses are to other writes. */
+const LOSSES_TO_RESERVE = 3;
 
 /** The lines of one client. */
 export class UpdateLines {

@@ -4,7 +4,7 @@ import { json, Kvorum, ValidationError } from "../../src/index.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 
 test.each([
-  ["update", 2],
+  ["update", 3],
   ["transaction", 1],
 ] as const)("%s frees its reserved key when its function throws", async (call, losses) => {
   const node = await startMemoryNode();

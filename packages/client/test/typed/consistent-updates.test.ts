@@ -170,8 +170,8 @@ test("an update gets through although a patch follows each of its reads, and kee
   const updated = await mine!.update("home", async (page) => {
     if (patches.length === 20) throw new Error("the update starves");
     const patch = other!.patch("home", { increment: { "/views": 1 } });
-    // From the third run on, the patch waits for this update.
-    await (patches.push(patch) < 3 ? patch : Promise.race([patch, setTimeout(20)]));
+    // From the fourth run on, the patch waits for this update.
+    await (patches.push(patch) < 4 ? patch : Promise.race([patch, setTimeout(20)]));
     return { ...page!, title: "Home" };
   });
   await Promise.all(patches);
