@@ -16,15 +16,15 @@ function keyAt({ registers }: Scene, member: string, prefix: string): string {
 
 export const transactions: readonly Scenario[] = [
   {
-    name: "a writer whose clock is ahead takes a transaction for abandoned, and its abort arrives after the commit",
+    name: "a writer whose clock jumps ahead takes a transaction for abandoned, and its abort arrives after the commit",
     finds: ["abort-without-compare-and-set"],
     play: (scene) => {
       const { registers, world } = scene;
-      world.skew("n2", 1_500);
       for (const round of ROUNDS) {
         const key = keyAt(scene, "n2", `seat-${round}`);
         const transaction = registers.begin("n1", [{ key, action: "put", ifAbsent: true }]);
         world.until(() => world.stored("n2", REGISTERS, key) !== undefined, 1_000, 0.1);
+        world.skew("n2", 1_500);
         const commit = scene.hold({ from: "n1", to: "n3", kind: "propose" });
         const abort = scene.hold({ from: "n2", to: "n3", kind: "propose" });
         const resolve = scene.hold({ from: "n1", to: "n2", kind: "propose" });
