@@ -157,8 +157,9 @@ export class MemberConnection {
     if (this.#probedForMs !== undefined)
       return (this.#probedForMs += Math.min(nowMs - this.#checkedMs, CHECKS_APART_MS));
     if (!this.greeted || this.#waiters.matching(({ isImpatient }) => isImpatient).length === 0) return 0;
-    // The probe needs no waiter, because `check` takes any byte from the member as its answer.
-    const probe = { requestId: this.#waiters.nextId(), deadlineMs: SILENCE_MS, message: { kind: "ring" } } as const;
+    // The probe needs no waiter, because `check` takes any byte from the member as its answer. Release 0.1 knows no ping.
+    const message: Message = { kind: this.#isEarlier ? "ring" : "ping" };
+    const probe = { requestId: this.#waiters.nextId(), deadlineMs: SILENCE_MS, message };
     if (this.#frames.send(this.peer.clusterId, probe) === "taken") this.#probedForMs = 0;
     return 0;
   }

@@ -56,12 +56,12 @@ test("the retry is patient, so that a very slow network can carry its answer", a
 });
 
 test("a member that is slow, but answers the probe, is waited for", async () => {
-  const { clock, inbox, first, ring, client } = await members(1);
+  const { clock, inbox, first, client } = await members(1);
   const called = transact(client);
   const slow = await inbox.take("transact");
   for (let probes = 0; probes < 5; probes++) {
     clock.advance(300);
-    (await inbox.take("ring")).reply(ring);
+    (await inbox.take("ping")).reply({ kind: "pong" });
     // Its answer follows the probe's on the connection.
     const read = client.get("b", "other", {});
     (await inbox.take("get")).reply(got(bytes()));

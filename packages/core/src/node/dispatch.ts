@@ -209,6 +209,8 @@ export class Dispatcher {
         return membership.receive(message, link);
       case "join":
         return this.#join(message, link, answer);
+      case "ping":
+        return answer({ kind: "pong" });
       case "ring":
         return answer(ringTable(placements, membership.memberTable, environment.settings.valueBytesMax));
       default:

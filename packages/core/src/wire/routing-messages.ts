@@ -1,6 +1,6 @@
-/** The table by which a client finds the owners of a key. */
+/** How a client finds the owners of a key, and learns whether one of them is alive. */
 import { readList, writeList } from "./codec-parts.js";
-import { clientRequest, reply } from "./descriptor.js";
+import { clientRequest, reply, unserved } from "./descriptor.js";
 
 /** Asks for the owners of all partitions, so that a client can send requests directly to a replica. */
 export interface AskRing {
@@ -15,6 +15,15 @@ export interface RingTable {
   readonly owners: readonly (readonly number[])[];
   /** The maximum size of a value in bytes. */
   readonly valueBytesMax: number;
+}
+
+/** Is answered at once. Clients that wait at a member send it several times a second, so it must cost nearly nothing. */
+export interface Ping {
+  readonly kind: "ping";
+}
+
+export interface Pong {
+  readonly kind: "pong";
 }
 
 export const routingMessages = {
@@ -47,4 +56,12 @@ export const routingMessages = {
       valueBytesMax: reader.uvarint(),
     }),
   }),
+  ping: clientRequest<Ping>({
+    number: 200,
+    size: "small",
+    needs: "credential",
+    write: () => {},
+    read: () => ({ kind: "ping" }),
+  }),
+  pong: unserved<Pong>({ number: 201, size: "small", write: () => {}, read: () => ({ kind: "pong" }) }),
 };

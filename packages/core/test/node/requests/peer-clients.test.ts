@@ -36,6 +36,14 @@ class Client {
   }
 }
 
+it("a ping is answered without the other members", () => {
+  const cluster = TestCluster.of(3);
+  for (const name of ["n2", "n3"]) cluster.kill(name);
+  const client = new Client(cluster);
+  client.ask({ kind: "ping" });
+  expect(client.answers).toEqual([{ kind: "pong" }]);
+});
+
 it("a closed connection ends its reads, and its writes are completed", () => {
   const cluster = TestCluster.of(3);
   for (const { storage } of cluster.members.values()) storage.readDelayMs = 300;

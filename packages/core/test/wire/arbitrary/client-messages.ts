@@ -150,6 +150,8 @@ export const clientMessages = {
     }),
   ),
   failed: fc.record({ kind: kind("failed"), failure }),
+  ping: fc.record({ kind: kind("ping") }),
+  pong: fc.record({ kind: kind("pong") }),
   ring: fc.record({ kind: kind("ring") }),
   "ring-table": fc.record({
     kind: kind("ring-table"),
