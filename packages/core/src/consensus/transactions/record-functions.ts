@@ -41,7 +41,10 @@ export const BEGIN: RegisterFunction<Proposal> = {
   read: readProposal,
 };
 
-/** The commit point: only the first decision on an attempt counts (I370). */
+/**
+ * The commit point: only the first decision on an attempt counts (I370). Any but a commit also finishes the record: no
+ * intent of the attempt will be applied, so it needs no list of them.
+ */
 export const DECIDE: RegisterFunction<{ readonly attempt: Attempt; readonly decision: Decision }> = {
   name: "transaction-decide",
   runsInDoubt: true,
@@ -49,7 +52,8 @@ export const DECIDE: RegisterFunction<{ readonly attempt: Attempt; readonly deci
     const record = recordIn(occasion.primitives.text, content);
     if (!isOfAttempt(record, attempt)) return SHOWN;
     const overrides = decision.state === "aborted" && occasion.injectedBugs.has("abort-without-compare-and-set");
-    return record.state === "pending" || overrides ? stored({ ...record, ...decision }, occasion) : SHOWN;
+    if (record.state !== "pending" && !overrides) return SHOWN;
+    return stored({ ...record, ...decision, keys: decision.state === "committed" ? record.keys : [] }, occasion);
   },
   write(writer, { attempt, decision }) {
     writeAttempt(writer, attempt);
@@ -58,7 +62,7 @@ export const DECIDE: RegisterFunction<{ readonly attempt: Attempt; readonly deci
   read: (reader) => ({ attempt: readAttempt(reader), decision: readDecision(reader) }),
 };
 
-/** Notes that all intents of a decided attempt are resolved. Then the record only serves retries, until it expires. */
+/** Notes that all intents of a committed attempt are resolved. Then the record only serves retries, until it expires. */
 export const FINISH: RegisterFunction<Attempt> = {
   name: "transaction-finish",
   runsInDoubt: true,

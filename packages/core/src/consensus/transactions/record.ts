@@ -21,7 +21,7 @@ export type RecordState = (typeof recordStates)[number];
 export interface Proposal {
   /** A hash of the request. It tells a retry from another request with the same idempotency key. */
   readonly request: bigint;
-  /** The ids of its keys. A record forgets them when all intents are resolved. */
+  /** The ids of its keys. A record forgets them when the attempt has failed, or all its intents are resolved. */
   readonly keys: readonly Uint8Array[];
 }
 
@@ -68,12 +68,10 @@ export function fateOf(
 ): Fate {
   if (!isOfAttempt(record, intent.attempt)) return "over";
   if (record.state === "pending") return "pending";
-  if (record.state === "committed" && injectedBugs.has("unlisted-intent-applied")) return "applied";
-  const at = record.keys.findIndex((key) => equalBytes(key, id));
-  if (at < 0) return "over";
-  const listed = record.intents[at];
-  if (listed === undefined) return "dropped";
-  return compareBallots(listed, intent.ballot) === 0 ? "applied" : "over";
+  if (record.state !== "committed") return "dropped";
+  if (injectedBugs.has("unlisted-intent-applied")) return "applied";
+  const listed = record.intents[record.keys.findIndex((key) => equalBytes(key, id))];
+  return listed !== undefined && compareBallots(listed, intent.ballot) === 0 ? "applied" : "over";
 }
 
 /** A transaction's place in the order in which they give way to each other. It keeps it over all its attempts. */

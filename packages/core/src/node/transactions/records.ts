@@ -1,4 +1,5 @@
 /** The records of transactions, as any node reaches them: it begins and decides attempts, and finishes them, also those of other nodes. */
+import { equalBytes } from "../../base/bytes.js";
 import { ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -86,8 +87,8 @@ export class Records {
   }
 
   /**
-   * Ends an attempt in the background: aborts it if it is pending, resolves its intents, and notes that in the record. If
-   * any of this fails, the search for intents comes back to it (I374). `onResolved` is called before the note, when each key has been tried.
+   * Ends an attempt in the background: aborts it if it is pending, resolves its intents at `record.keys`, and notes that in a
+   * committed record. The search for intents finds what this leaves (I374). `onResolved` is called before the note, when each key has been tried.
    */
   finish(
     name: Uint8Array,
@@ -100,7 +101,8 @@ export class Records {
     if (record.state === "pending") {
       return this.decide(name, record, ABORTED, deadlineAtMs, (outcome) => {
         const decided = outcome.ok ? outcome.value.record : undefined;
-        return isOfAttempt(decided, attempt) ? this.finish(name, decided, done) : done(false);
+        if (!isOfAttempt(decided, attempt)) return done(false);
+        this.finish(name, decided.state === "committed" ? decided : { ...decided, keys: record.keys }, done);
       });
     }
     if (record.keys.length === 0) return done(false);
@@ -112,7 +114,8 @@ export class Records {
       });
     eachOf(record.keys, resolveKey, () => {
       onResolved?.();
-      if (isResolved) this.#noteFinished(attempt, done);
+      if (record.state !== "committed") done(true);
+      else if (isResolved) this.#noteFinished(attempt, done);
       else done(false);
     });
   }
@@ -134,10 +137,12 @@ export class Records {
     this.finish(name, record, () => this.finishing--, onResolved);
   }
 
-  /** Ends a reservation, so that those who wait for it go on. */
-  release(name: Uint8Array): void {
+  /** Ends a reservation, so that those who wait for it go on. `takenOver`: the keys at which a commit has replaced its intents. */
+  release(name: Uint8Array, takenOver: readonly Uint8Array[]): void {
     this.read(name, this.clock.monotonicMs() + limits.requestTimeoutMs, (read) => {
-      if (read.ok && read.value !== undefined) this.finishOwn(name, read.value);
+      if (!read.ok || read.value === undefined) return;
+      const keys = read.value.keys.filter((key) => !takenOver.some((id) => equalBytes(id, key)));
+      this.finishOwn(name, { ...read.value, keys });
     });
   }
 

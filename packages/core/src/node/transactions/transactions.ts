@@ -201,11 +201,12 @@ export class Transactions {
     // A request without writes only gives its reservation up, which must not get its turn meanwhile.
     if (reserved !== undefined && !operations.some(isWrite)) this.intents.lines.release(reserved);
     new TwoPhaseCommit(this.intents, plan, deadlineAtMs, (outcome) => {
+      const answer = outcome.ok ? (isNamed ? this.#decode(outcome.value) : own) : outcome;
       if (reserved !== undefined) {
-        this.intents.records.release(reserved);
+        this.intents.records.release(reserved, isCommitted(answer) ? steps.map(({ id }) => id) : []);
         this.intents.lines.release(reserved);
       }
-      reply(outcome.ok ? (isNamed ? this.#decode(outcome.value) : own) : outcome);
+      reply(answer);
     }).begin();
   }
 

@@ -152,7 +152,7 @@ export class TwoPhaseCommit<Argument> {
       if (failure !== undefined && !isRefused) return this.#giveUp(record, failure);
       const { answer, commits } = this.plan.answerOf(outcomes);
       const isCommit = commits && !isRefused;
-      if (!isCommit) this.#decide(record, { state: "refused", intents: [], answer });
+      if (!isCommit) this.#refuse(record, outcomes, answer);
       else if (this.plan.isReservation) this.#keep(record, answer);
       else this.#commit(record, { state: "committed", intents: ballots, answer });
     });
@@ -186,16 +186,25 @@ export class TwoPhaseCommit<Argument> {
     });
   }
 
-  /** If the attempt is still pending, it has held all its keys at one moment, so its results show that moment. */
+  /** A key whose step has refused needs no cleaning, unless an earlier attempt has left an intent there. */
+  #refuse(pending: TransactionRecord, outcomes: readonly StepOutcome[], answer: Uint8Array): void {
+    const keys = pending.keys.filter((_, at) => pending.attempts > 1 || outcomes[at]?.ok !== false);
+    this.#decide({ ...pending, keys }, { state: "refused", intents: [], answer });
+  }
+
+  /** If the attempt is still pending, it has held all its keys at one moment, so its results show that moment. One key needs no such proof. */
   #keep(pending: TransactionRecord, answer: Uint8Array): void {
-    const { name } = this.plan;
-    this.intents.records.read(name, this.deadlineAtMs, (read) => {
-      if (!read.ok) return this.#giveUp(pending, read.failure);
-      if (!isOfAttempt(read.value, { name, begun: pending.begun }) || read.value.state !== "pending")
-        return this.#again(pending);
+    const { name, steps } = this.plan;
+    const kept = (): void => {
       if (this.#turn?.isReleased() === true) return this.#giveUp(pending, CONFLICT.failure);
       this.#turn?.keep();
       this.done(ok(answer));
+    };
+    if (steps.length === 1) return kept();
+    this.intents.records.read(name, this.deadlineAtMs, (read) => {
+      if (!read.ok) return this.#giveUp(pending, read.failure);
+      if (isOfAttempt(read.value, { name, begun: pending.begun }) && read.value.state === "pending") kept();
+      else this.#again(pending);
     });
   }
 

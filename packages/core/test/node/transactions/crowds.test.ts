@@ -2,6 +2,9 @@
 import { expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import type { Operation } from "../../../src/base/transaction.js";
+import { hasIntent } from "../../../src/consensus/register.js";
+import type { ReadOutcome } from "../../../src/ports/storage.js";
+import { bodyIn } from "../../../src/replication/record.js";
 import type { Transact, Transacted } from "../../../src/wire/messages.js";
 import { Bank, committed, get, put, valuesOf } from "./bank.js";
 
@@ -20,6 +23,13 @@ class Crowd extends Bank {
 
   use(name: string, idempotencyKey: string, operation: Operation, done: Done): void {
     this.send(name, { operations: [operation], idempotencyKey, reservation: "use" }, done);
+  }
+
+  hasIntent(key: string): boolean {
+    const { id, hash, partition } = this.cluster.node("n1").keyOf("a", key);
+    const { storage } = this.cluster.member("n1");
+    const read = this.cluster.wait<ReadOutcome>((done) => storage.get({ key: id, hash, partition }, done));
+    return read.kind === "found" && hasIntent(bodyIn(read.value));
   }
 
   /** Begins so many requests at once. Returns their outcomes in the order of their ends, and the time of the last. */
@@ -51,6 +61,40 @@ test("reservations at one member are served in order, and each one's commit wins
     }),
   );
   outcomes.forEach(committed);
+});
+
+test("a contended transaction spends no round on keys that have no intent of its own", () => {
+  const crowd = new Crowd();
+  const { cluster } = crowd;
+  const roundsSoFar = () => ["n1", "n2", "n3"].reduce((sum, n) => sum + cluster.node(n).stats().consensus.rounds, 0);
+  const roundsOf = (command: Omit<Transact, "kind">) => {
+    const before = roundsSoFar();
+    cluster.wait((done) => crowd.send("n1", command, done));
+    cluster.timeline.run(300);
+    return roundsSoFar() - before;
+  };
+  // Begin, claim, decide, resolve, finish.
+  expect(roundsOf({ operations: [put("x", 0)] })).toBe(5);
+  // Begin, decide. The claim stores nothing.
+  expect(roundsOf({ operations: [put("x", 1, { ifAbsent: true })] })).toBe(2);
+  expect(roundsOf({ operations: [get("x")], idempotencyKey: "r", reservation: "make" })).toBe(2);
+  // One more ends the reservation.
+  expect(roundsOf({ operations: [put("x", 1)], idempotencyKey: "r", reservation: "use" })).toBe(6);
+});
+
+test.each([
+  ["refused", put("y", 2, { ifAbsent: true })],
+  ["committed", put("y", 2)],
+])("a %s transaction leaves no intent, nor one of its reservation at a key that it does not name", (_, operation) => {
+  const crowd = new Crowd();
+  const { cluster } = crowd;
+  committed(crowd.run("n1", both));
+  const send = (operations: Operation[], reservation: "make" | "use") =>
+    cluster.wait((done) => crowd.send("n1", { operations, idempotencyKey: "r", reservation }, done));
+  committed(send([get("x"), get("y")], "make"));
+  send([operation, put("z", 2)], "use");
+  cluster.timeline.run(300);
+  for (const key of ["x", "y", "z"]) expect(crowd.hasIntent(key), key).toBe(false);
 });
 
 test("transactions whose conditions fail do not go through the line one by one", () => {

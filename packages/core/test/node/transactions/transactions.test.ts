@@ -336,8 +336,10 @@ test("a retry that cannot reach its record is not told that nothing was written"
 test("tries to finish a transaction whose keys lack a majority do not count as takeovers", () => {
   const bank = new Bank(5);
   const { cluster } = bank;
-  for (const name of ["n4", "n5"]) cluster.kill(name);
   const writes = keys(20).map((key) => put(key, 1));
+  // Killed at the answer, before they have resolved the intents.
+  bank.begin("n1", writes, (outcome) => committed(outcome) && ["n4", "n5"].forEach((name) => cluster.kill(name)));
+  cluster.timeline.run(1_000);
   for (let tries = 0; tries < 5; tries++) expect(failureOf(bank.run("n1", writes))).toMatch(/^quorum-not-met/);
   cluster.timeline.run(60_000);
   expect(bank.total("takeovers")).toBe(0);
