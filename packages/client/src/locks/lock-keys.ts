@@ -1,4 +1,5 @@
-/** The three requests of which locks consist. The client sends them to a consistent bucket, the command line over HTTP. */
+/** The requests of which locks consist. The client sends them to a consistent bucket, the command line over HTTP. */
+import { MERGE_PATCH_TYPE } from "@kvorum/core/client";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import { ConditionFailedError, KvorumError, type KvorumErrorCode } from "../errors.js";
 import { isPassing, NodeEndedError } from "../passing.js";
@@ -15,6 +16,8 @@ export interface LockKeys {
   get(name: string, signal?: AbortSignal): Promise<Found | undefined>;
   /** Writes if the key has this version, or without one if it is absent. Resolves with the new version, or undefined if the condition has failed. */
   put(name: string, holder: string, write: LockWrite): Promise<string | undefined>;
+  /** Applies a JSON merge patch, and resolves with the new value. `ttl` is in seconds. */
+  patch(name: string, json: string, ttl: number): Promise<Found>;
   /** False if the key has another version. */
   delete(name: string, ifVersion: string): Promise<boolean>;
   /** Whether a request that has failed with this error may succeed later. */
@@ -38,8 +41,9 @@ export interface LockWrite {
 
 /** The values are bytes, because a program that locks over HTTP may store anything. */
 export function lockKeysIn(bucket: ConsistentBucket<Uint8Array>): LockKeys {
+  const { registers } = bucket;
   return {
-    closed: bucket.registers.transport.closed,
+    closed: registers.transport.closed,
     async get(name, signal) {
       const found = await bucket.get(name, { signal });
       return found && { holder: Buffer.from(found.value).toString(), version: found.version };
@@ -47,6 +51,11 @@ export function lockKeysIn(bucket: ConsistentBucket<Uint8Array>): LockKeys {
     async put(name, holder, write) {
       const options = { ...write, ifAbsent: write.ifVersion === undefined };
       return bucket.put(name, Buffer.from(holder), options).then(({ version }) => version, unlessFailed);
+    },
+    async patch(name, json, ttl) {
+      const options = { ttl, patch: { r: undefined } };
+      const written = await registers.write(name, Buffer.from(json), MERGE_PATCH_TYPE, options, registers.deadline({}));
+      return { holder: Buffer.from(written.value as Uint8Array).toString(), version: written.version as string };
     },
     delete: async (name, ifVersion) =>
       (await bucket.delete(name, { ifVersion }).then(() => true, unlessFailed)) ?? false,

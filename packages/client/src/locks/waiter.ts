@@ -1,36 +1,47 @@
 /**
- * Keeps a program that waits for a lock from starving. A holder that takes the lock again at once is quicker than any waiter. So the oldest waiter
- * names itself in a second key, the lock's *notice*, and the others leave the free lock to it. No guarantee depends on a notice, so its errors are ignored.
+ * Serves the programs that wait for a lock in the order of their arrival. A holder that takes the lock again at once is quicker than any waiter. So
+ * waiters enter their names in a second key, the lock's *queue*, and leave the free lock to the first. No guarantee depends on the queue, so its
+ * errors are ignored.
  */
-import { createHash, randomUUID } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import type { Found, LockKeys } from "./lock-keys.js";
 
-/** A waiter asks again after a random pause, which grows with its wait from the first to the second. */
-const PAUSE_FIRST_MS = 4;
+/** A waiter asks again after a random pause, which lies between these. */
+const PAUSE_FIRST_MS = 3;
 const PAUSE_MAX_MS = 250;
-/** The pause of the waiter that is next, as a share of the time for which it has been. The lock lies idle for about that long. */
-const NEXT_PAUSE_SHARE = 0.2;
-/** Shorter waits are not worth the two writes of a notice. */
-const NOTICE_AFTER_MS = 100;
-const NOTICE_TTL_SECONDS = 60;
-/** A waiter that leaves the lock free for so long is taken for dead. */
+/** The pause is a share of the time that the waiters ahead are likely to take, and of the time for which the queue has stood still. */
+const EXPECTED_SHARE = 0.35;
+const STILL_SHARE = 0.2;
+/** Shorter waits are not worth the writes of a new queue. */
+const SHORT_WAIT_MS = 100;
+const QUEUE_TTL_SECONDS = 60;
+/** A first waiter that leaves the lock free for so long is taken for dead. */
 const ABSENT_MS = 2 * PAUSE_MAX_MS;
-/** How long a request for the notice may delay the program. The notice has other owners than the lock, which may be down. */
-const NOTICE_PATIENCE_MS = 100;
+/** How long a request for the queue may delay the program. The queue has other owners than the lock, which may be down. */
+const QUEUE_PATIENCE_MS = 100;
+
+/** A waiter's name and its ticket. The queue is a JSON object of these. */
+type Entry = readonly [id: string, ticket: number];
 
 export class Waiter {
   /** The holders of earlier tries whose write has failed, and may still have taken the lock. */
   readonly unanswered = new Set<string>();
   readonly #key: string;
-  readonly #begunMs = performance.now();
-  /** Begins with the first version of the lock that it has seen. So an older waiter has a lesser rank, whatever the clocks say. */
-  #rank: string | undefined;
-  #notice: Found | undefined;
-  /** The running request for the notice. It never rejects. */
+  readonly #id = `w${randomBytes(6).toString("base64url")}`;
+  /** Above all that were in the queue when it first joined. It keeps it, and so its place, if its entry expires or is removed. */
+  #ticket: number | undefined;
+  #isListed = false;
+  /** The waiters before it, the first one first. */
+  #ahead: readonly Entry[] = [];
+  /** When it last moved up, or else when it began. */
+  #movedMs = performance.now();
+  /** How long a place is likely to take. It rises slowly: after one long hold, all would else sleep through their turns. */
+  #placeMs = 2 * PAUSE_FIRST_MS;
+  /** Since when it has left the lock free for the same first waiter. */
+  #yieldedMs: number | undefined;
+  #hasTried = false;
+  /** The running request for the queue. It never rejects. */
   #request: Promise<void> | undefined;
-  #nextSinceMs: number | undefined;
-  /** The notice for which it has left the lock free, and since when. */
-  #yielded: { readonly version: string; readonly sinceMs: number } | undefined;
 
   constructor(
     readonly locks: LockKeys,
@@ -38,77 +49,106 @@ export class Waiter {
     readonly endMs: number,
   ) {
     // A hash, because the lock's name may be as long as a key can be.
-    this.#key = `_next/${createHash("sha256").update(String(name)).digest("base64url")}`;
+    this.#key = `_queue/${createHash("sha256").update(String(name)).digest("base64url")}`;
   }
 
   get pauseMs(): number {
-    const nowMs = performance.now();
-    const grown =
-      this.#nextSinceMs === undefined ? nowMs - this.#begunMs : (nowMs - this.#nextSinceMs) * NEXT_PAUSE_SHARE;
-    return Math.random() * Math.min(PAUSE_FIRST_MS + grown, PAUSE_MAX_MS);
+    const expectedMs = this.#ahead.length * this.#placeMs * EXPECTED_SHARE;
+    const grownMs = this.#stillMs * (this.#ticket === undefined ? 1 : STILL_SHARE);
+    const longestMs = Math.min(PAUSE_FIRST_MS + expectedMs + grownMs, PAUSE_MAX_MS);
+    return (longestMs * (1 + Math.random())) / 2;
   }
 
-  /** Reads the lock and its notice. `promised`: the lock is free, but another waiter is next. */
+  /** Reads the queue and the lock. `promised`: it is another waiter's turn. */
   async look(signal: AbortSignal | undefined): Promise<Found | "promised" | undefined> {
-    const reading = this.locks.get(this.name, signal);
-    const noticed = this.#ask(() => this.locks.get(this.#key, signal));
-    const found = await reading;
-    await atMost(NOTICE_PATIENCE_MS, noticed);
+    // The last try takes a free lock, as `tryLock` does.
+    const isLast = performance.now() + PAUSE_FIRST_MS >= this.endMs;
+    const read = this.#ask(() => this.locks.get(this.#key, signal));
+    if (this.#ahead.length > 0 && !isLast) {
+      await atMost(QUEUE_PATIENCE_MS, read);
+      signal?.throwIfAborted();
+      // While the queue moves, the lock concerns only the first. Reads of a whole crowd would slow its holder.
+      if (this.#ahead.length > 0 && this.#stillMs < SHORT_WAIT_MS) return this.#wait("promised");
+    }
+    const found = await this.locks.get(this.name, signal);
+    await atMost(QUEUE_PATIENCE_MS, read);
     signal?.throwIfAborted();
-    this.#rank ??= found && `${found.version} ${randomUUID()}`;
-    const nowMs = performance.now();
-    const isDue = this.#isNext && nowMs - this.#begunMs >= NOTICE_AFTER_MS;
-    this.#nextSinceMs = isDue ? (this.#nextSinceMs ?? nowMs) : undefined;
-    if (found === undefined) return this.#yields() ? "promised" : undefined;
-    if (isDue) this.#giveNotice(this.#rank as string);
-    return found;
+    if (found !== undefined) this.#yieldedMs = undefined;
+    if (isLast) return found;
+    if (found !== undefined) return this.#wait(found);
+    if (this.#ahead.length > 0 && performance.now() - (this.#yieldedMs ??= performance.now()) < ABSENT_MS)
+      return this.#wait("promised");
+    // It may find the lock free each time, and each time another one is quicker.
+    if (this.#hasTried) this.#join();
+    this.#hasTried = true;
+    return undefined;
   }
 
-  /** Removes its own notice, or one whose waiter has not taken the free lock. If that one lives, it gives notice again. Never rejects. */
+  /** Removes its entry, and those before it if the first has not taken the free lock. The living ones among them join again. Never rejects. */
   async leave(): Promise<void> {
     await this.#request;
-    const notice = this.#notice;
-    if (notice !== undefined && (notice.holder === this.#rank || notice.version === this.#yielded?.version))
-      await this.locks.delete(this.#key, notice.version).catch(() => {});
+    if (this.#ticket === undefined) return;
+    const gone = [this.#id, ...(this.#yieldedMs === undefined ? [] : this.#ahead.map(([id]) => id))];
+    try {
+      const left = await this.#patch(Object.fromEntries(gone.map((id) => [id, null])));
+      if (entriesIn(left).length === 0) await this.locks.delete(this.#key, left.version);
+    } catch {
+      // The next waiter removes the entry, or else it expires.
+    }
   }
 
-  /** A program that gives up may end at once, before its notice is removed. So this waits briefly, until `lastMs` at most. */
+  /** A program that gives up may end at once, before its entry is removed. So this waits briefly, until `lastMs` at most. */
   giveUp(lastMs: number): Promise<void> {
-    return atMost(Math.min(NOTICE_PATIENCE_MS, lastMs - performance.now()), this.leave());
+    return atMost(Math.min(QUEUE_PATIENCE_MS, lastMs - performance.now()), this.leave());
   }
 
-  #yields(): boolean {
-    const notice = this.#notice;
-    const nowMs = performance.now();
-    // The last try takes a free lock, as `tryLock` does.
-    if (notice === undefined || this.#isNext || nowMs + PAUSE_FIRST_MS >= this.endMs) return false;
-    if (this.#yielded?.version !== notice.version) this.#yielded = { version: notice.version, sinceMs: nowMs };
-    return nowMs - this.#yielded.sinceMs < ABSENT_MS;
+  get #stillMs(): number {
+    return performance.now() - this.#movedMs;
   }
 
-  /** Whether no older waiter is known. */
-  get #isNext(): boolean {
-    return this.#rank !== undefined && this.#rank <= (this.#notice?.holder ?? this.#rank);
+  #wait<Obstacle>(obstacle: Obstacle): Obstacle {
+    this.#join();
+    return obstacle;
   }
 
-  #giveNotice(rank: string): void {
-    if (this.#notice?.holder === rank) return;
-    const write = { ifVersion: this.#notice?.version, ttl: NOTICE_TTL_SECONDS };
-    void this.#ask(async () => {
-      const version = await this.locks.put(this.#key, rank, write);
-      return version === undefined ? this.locks.get(this.#key) : { holder: rank, version };
-    });
+  #join(): void {
+    const last = this.#ahead.at(-1);
+    if (this.#isListed || (last === undefined && this.#ticket === undefined && this.#stillMs < SHORT_WAIT_MS)) return;
+    void this.#ask(() => this.#patch({ [this.#id]: (this.#ticket ??= (last?.[1] ?? 0) + 1) }));
   }
 
-  /** One request at a time, so that they do not pile up while the notice's owners are silent. */
+  #patch(entries: Record<string, number | null>): Promise<Found> {
+    return this.locks.patch(this.#key, JSON.stringify(entries), QUEUE_TTL_SECONDS);
+  }
+
+  /** One request at a time, so that they do not pile up while the queue's owners are silent. */
   #ask(request: () => Promise<Found | undefined>): Promise<void> {
     return (this.#request ??= request()
-      .then(
-        (notice) => void (this.#notice = notice),
-        () => {},
-      )
+      .then((queue) => this.#see(entriesIn(queue)))
+      .catch(() => {})
       .finally(() => (this.#request = undefined)));
   }
+
+  #see(entries: readonly Entry[]): void {
+    const own: Entry = [this.#id, this.#ticket ?? Infinity];
+    const ahead = entries.filter((entry) => compareEntries(entry, own) < 0).sort(compareEntries);
+    const places = this.#ahead.length - ahead.length;
+    if (places > 0) this.#placeMs = Math.min(2 * this.#placeMs, Math.max(1, this.#stillMs / places));
+    if (ahead[0]?.[0] !== this.#ahead[0]?.[0]) [this.#movedMs, this.#yieldedMs] = [performance.now(), undefined];
+    this.#ahead = ahead;
+    this.#isListed = entries.some(([id]) => id === this.#id);
+  }
+}
+
+/** Waiters that join at the same time may draw the same ticket. */
+function compareEntries([a, aTicket]: Entry, [b, bTicket]: Entry): number {
+  return aTicket - bTicket || Number(a > b) - Number(a < b);
+}
+
+/** @throws if the key holds no JSON. */
+function entriesIn(queue: Found | undefined): Entry[] {
+  const entries = Object.entries(JSON.parse(queue?.holder ?? "{}") as object);
+  return entries.filter(([, ticket]) => Number.isSafeInteger(ticket));
 }
 
 async function atMost(ms: number, work: Promise<void>): Promise<void> {

@@ -77,7 +77,7 @@ test.each([
 describe("a lock with a TTL of ten seconds", () => {
   afterEach(() => void vi.useRealTimers());
 
-  /** One key, whose requests can fail before or after they have taken effect. It takes no notices: waiter.test.ts has those. */
+  /** One key, whose requests can fail before or after they have taken effect. It has no queue: waiter.test.ts has that. */
   async function held() {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
     const key = { value: undefined as { holder: string; version: string } | undefined, writes: 0, trouble: "" };
@@ -86,8 +86,8 @@ describe("a lock with a TTL of ten seconds", () => {
       get: async (name) => (name === "job" ? key.value : undefined),
       isPassing: (error) => (error as Error).message !== "forbidden",
       isFinal: (error) => (error as Error).message === "forbidden",
-      async put(name, holder, { ifVersion }) {
-        if (name !== "job") throw new Error("forbidden");
+      patch: () => Promise.reject(new Error("forbidden")),
+      async put(_, holder, { ifVersion }) {
         if (key.trouble === "no majority" || key.trouble === "forbidden") throw new Error(key.trouble);
         if (key.value?.version !== ifVersion) return undefined;
         key.value = { holder, version: `v${++key.writes}` };

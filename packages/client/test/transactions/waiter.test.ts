@@ -1,4 +1,4 @@
-/** No program that waits for a lock starves (I492). In virtual time. */
+/** Programs that wait for a lock get it in the order of their arrival (I492). In virtual time. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Rng } from "../../../core/src/base/rng.js";
 import type { Found, LockKeys } from "../../src/locks/lock-keys.js";
@@ -21,6 +21,11 @@ const never = () => new Promise<never>(() => {});
 function bucket() {
   const keys = new Map<string, Found>();
   const written: string[] = [];
+  const store = (name: string, holder: string): Found => {
+    const found = { holder, version: String(written.push(name)) };
+    keys.set(name, found);
+    return found;
+  };
   const locks: LockKeys = {
     closed: new AbortController().signal,
     isPassing: () => false,
@@ -28,10 +33,15 @@ function bucket() {
     get: (name) => sleep(1).then(() => keys.get(name)),
     async put(name, holder, { ifVersion }) {
       await sleep(1);
-      if (keys.get(name)?.version !== ifVersion) return undefined;
-      const version = String(written.push(name)).padStart(9, "0");
-      keys.set(name, { holder, version });
-      return version;
+      return keys.get(name)?.version === ifVersion ? store(name, holder).version : undefined;
+    },
+    async patch(name, json) {
+      await sleep(1);
+      const patched = { ...JSON.parse(keys.get(name)?.holder ?? "{}"), ...JSON.parse(json) };
+      return store(
+        name,
+        JSON.stringify(patched, (_, value) => value ?? undefined),
+      );
     },
     delete: (name, ifVersion) => sleep(1).then(() => keys.get(name)?.version === ifVersion && keys.delete(name)),
   };
@@ -49,30 +59,73 @@ test.each([
   [2, 200],
   [4, 50],
   [32, 10],
-])("%i workers that hold it for %i ms and take it again at once all get it soon", async (workers, holdMs) => {
+  [64, 5],
+])(
+  "%i workers that hold it for %i ms and take it again at once each wait for about one round",
+  async (workers, holdMs) => {
+    const { keys, locks } = bucket();
+    const endMs = performance.now() + 6_000;
+    const waits: number[] = [];
+    const work = async () => {
+      for (let begunMs = performance.now(); begunMs < endMs; begunMs = performance.now()) {
+        const lock = await waitForLock(locks, "job", {});
+        waits.push(performance.now() - begunMs);
+        await sleep(holdMs);
+        await lock.release();
+      }
+    };
+    await within(10_000, Promise.all(Array.from({ length: workers }, work)));
+    const roundMs = waits.reduce((sum, ms) => sum + ms) / waits.length;
+    expect(Math.max(...waits)).toBeLessThan(roundMs + 250);
+    expect(roundMs).toBeLessThan(workers * (1.3 * holdMs + 8));
+    expect([keys.size, vi.getTimerCount()]).toEqual([0, 0]);
+  },
+);
+
+/** The lock is held while waiters arrive one after the other. `order` gets the number of each when it has the lock. */
+async function lineOf(waiters: readonly LockKeys[], locks: LockKeys) {
+  const holder = await within(10, waitForLock(locks, "job", { ttl: 600 }));
+  const order: number[] = [];
+  for (const [number, own] of waiters.entries()) {
+    void waitForLock(own, "job", {}).then((lock) => (order.push(number), lock.release()));
+    await vi.advanceTimersByTimeAsync(number === 0 ? 300 : 10);
+  }
+  return { holder, order };
+}
+
+test.each([
+  ["", () => {}],
+  [", also after their queue has expired", (keys: Map<string, Found>) => keys.delete([...keys.keys()][1]!)],
+])("waiters are served in the order of their arrival%s", async (_, meanwhile) => {
   const { keys, locks } = bucket();
-  const endMs = performance.now() + 6_000;
-  const waits: number[] = [];
-  const work = async () => {
-    for (let begunMs = performance.now(); begunMs < endMs; begunMs = performance.now()) {
-      const lock = await waitForLock(locks, "job", {});
-      waits.push(performance.now() - begunMs);
-      await sleep(holdMs);
-      await lock.release();
-    }
-  };
-  await within(10_000, Promise.all(Array.from({ length: workers }, work)));
-  expect(Math.max(...waits)).toBeLessThan(2_000);
-  expect(waits.length * holdMs).toBeGreaterThan(3_000);
-  expect([keys.size, vi.getTimerCount()]).toEqual([0, 0]);
+  const { holder, order } = await lineOf(Array(12).fill(locks), locks);
+  meanwhile(keys);
+  await vi.advanceTimersByTimeAsync(1_000);
+  await within(3_000, holder.release());
+  expect([order, keys.size]).toEqual([[...Array(12).keys()], 0]);
 });
 
-test("a long wait costs one write, and a waiter that gives up takes its notice back", async () => {
+test("many waiters that die together delay the others only once", async () => {
+  const { keys, locks } = bucket();
+  const mortal = { ...locks };
+  const { holder, order } = await lineOf([...Array(30).fill(mortal), locks, locks, locks], locks);
+  mortal.get = never;
+  await within(1_500, holder.release());
+  expect([order.toSorted((a, b) => a - b), keys.size]).toEqual([[30, 31, 32], 0]);
+});
+
+test.each(["not JSON", "null", '{"a":"b"}'])("a queue that holds %s keeps no one from the lock", async (holder) => {
+  const { locks } = bucket();
+  const get: LockKeys["get"] = async (name) => (name === "job" ? locks.get(name) : { holder, version: "0" });
+  expect((await within(10, waitForLock({ ...locks, get }, "job", {}))).name).toBe("job");
+});
+
+test("a long wait costs two writes, and a waiter that gives up leaves nothing behind", async () => {
   const { keys, written, locks } = bucket();
   await within(10, waitForLock(locks, "job", { ttl: 600 }));
   const left = waitForLock(locks, "job", { timeout: 20_000 }).catch(() => [...keys.keys()]);
   expect(await within(21_000, left)).toEqual(["job"]);
-  expect(written).toEqual(["job", expect.stringMatching(/^_next\//)]);
+  expect(written).toEqual(["job", ...Array(2).fill(expect.stringMatching(/^_queue\//))]);
 });
 
 test.each([
@@ -96,7 +149,7 @@ test.each([
 test.each([
   ["silent", never],
   ["refusing", () => Promise.reject(new Error("no majority"))],
-])("a lock is taken while the owners of its notice are %s", async (_, trouble) => {
+])("a lock is taken while the owners of its queue are %s", async (_, trouble) => {
   const { locks } = bucket();
   const get: LockKeys["get"] = (name) => (name === "job" ? locks.get(name) : trouble());
   expect((await within(150, waitForLock({ ...locks, get }, "job", {}))).name).toBe("job");

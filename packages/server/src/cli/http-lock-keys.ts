@@ -1,7 +1,7 @@
 /** The requests of a lock, over HTTP. */
 import { randomUUID } from "node:crypto";
 import type { LockKeys } from "@kvorum/client/internal";
-import { consistentCommand, entityTag, versionOfTag } from "@kvorum/core/checks";
+import { consistentCommand, entityTag, MERGE_PATCH_TYPE, versionOfTag } from "@kvorum/core/checks";
 import { ConnectionError } from "./http/connection-error.js";
 import { expect, problemOf } from "./http/replies.js";
 import { keyPath } from "./http/paths.js";
@@ -17,11 +17,14 @@ const SILENCE_PER_TIMEOUT = 1.2;
 export async function httpLockKeys(api: KvorumApi, bucket: string, closed: AbortSignal): Promise<LockKeys> {
   await makeConsistent(api, bucket);
   const { http, writer } = api;
-  const headersOf = (ifVersion: string | undefined): Record<string, string> => ({
-    ...(ifVersion === undefined ? { "if-none-match": "*" } : { "if-match": entityTag(ifVersion) }),
+  const writing = (): Record<string, string> => ({
     ...(writer !== undefined && { "kvorum-writer": encodeURIComponent(writer) }),
     "idempotency-key": randomUUID(),
     "kvorum-attempt": "1",
+  });
+  const headersOf = (ifVersion: string | undefined): Record<string, string> => ({
+    ...(ifVersion === undefined ? { "if-none-match": "*" } : { "if-match": entityTag(ifVersion) }),
+    ...writing(),
   });
   // Also leaves a node that may have got the request: a machine that is off refuses no connection.
   const send = async (request: HttpRequest): Promise<HttpReply> => {
@@ -56,6 +59,13 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
         412,
       );
       return reply.status === 412 ? undefined : versionOf(reply);
+    },
+    async patch(name, json, ttl) {
+      await makeConsistent(api, bucket);
+      const headers = { ...writing(), "content-type": MERGE_PATCH_TYPE, "kvorum-ttl": String(ttl) };
+      const request = { method: "PATCH", path: keyPath(bucket, name), headers, body: Buffer.from(json) } as const;
+      const reply = expect(await send(request), 200);
+      return { holder: reply.body.toString(), version: versionOf(reply) };
     },
     async delete(name, ifVersion) {
       const reply = await send({ method: "DELETE", path: keyPath(bucket, name), headers: headersOf(ifVersion) });
