@@ -3,7 +3,7 @@
  * waiters enter their names in a second key, the lock's *queue*, and leave the free lock to the first. No guarantee depends on the queue, so its
  * errors are ignored.
  */
-import { createHash, randomBytes } from "node:crypto";
+import { createHash } from "node:crypto";
 import type { Found, LockKeys } from "./lock-keys.js";
 
 /** A waiter asks again after a random pause, which lies between these. */
@@ -15,8 +15,6 @@ const STILL_SHARE = 0.2;
 /** Shorter waits are not worth the writes of a new queue. */
 const SHORT_WAIT_MS = 100;
 const QUEUE_TTL_SECONDS = 60;
-/** A first waiter that leaves the lock free for so long is taken for dead. */
-const ABSENT_MS = 2 * PAUSE_MAX_MS;
 /** How long a request for the queue may delay the program. The queue has other owners than the lock, which may be down. */
 const QUEUE_PATIENCE_MS = 100;
 
@@ -27,7 +25,7 @@ export class Waiter {
   /** The holders of earlier tries whose write has failed, and may still have taken the lock. */
   readonly unanswered = new Set<string>();
   readonly #key: string;
-  readonly #id = `w${randomBytes(6).toString("base64url")}`;
+  readonly #id = Math.random().toString(36).slice(2, 12);
   /** Above all that were in the queue when it first joined. It keeps it, and so its place, if its entry expires or is removed. */
   #ticket: number | undefined;
   #isListed = false;
@@ -37,8 +35,11 @@ export class Waiter {
   #movedMs = performance.now();
   /** How long a place is likely to take. It rises slowly: after one long hold, all would else sleep through their turns. */
   #placeMs = 2 * PAUSE_FIRST_MS;
-  /** Since when it has left the lock free for the same first waiter. */
-  #yieldedMs: number | undefined;
+  /** For about how long it has left the lock free for the same first waiter. Calls that ignore the queue may have held it in between. */
+  #idleMs = 0;
+  #lookedMs = 0;
+  /** Whether it has seen the lock held, or the queue move. */
+  #hasSeenLife = false;
   #hasTried = false;
   /** The running request for the queue. It never rejects. */
   #request: Promise<void> | undefined;
@@ -61,45 +62,56 @@ export class Waiter {
 
   /** Reads the queue and the lock. `promised`: it is another waiter's turn. */
   async look(signal: AbortSignal | undefined): Promise<Found | "promised" | undefined> {
-    // The last try takes a free lock, as `tryLock` does.
-    const isLast = performance.now() + PAUSE_FIRST_MS >= this.endMs;
     const read = this.#ask(() => this.locks.get(this.#key, signal));
-    if (this.#ahead.length > 0 && !isLast) {
+    if (this.#ahead.length > 0) {
       await atMost(QUEUE_PATIENCE_MS, read);
       signal?.throwIfAborted();
       // While the queue moves, the lock concerns only the first. Reads of a whole crowd would slow its holder.
-      if (this.#ahead.length > 0 && this.#stillMs < SHORT_WAIT_MS) return this.#wait("promised");
+      if (this.#ahead.length > 0 && this.#stillMs < SHORT_WAIT_MS && !this.#isLastTry) return this.#wait("promised");
     }
     const found = await this.locks.get(this.name, signal);
     await atMost(QUEUE_PATIENCE_MS, read);
     signal?.throwIfAborted();
-    if (found !== undefined) this.#yieldedMs = undefined;
-    if (isLast) return found;
-    if (found !== undefined) return this.#wait(found);
-    if (this.#ahead.length > 0 && performance.now() - (this.#yieldedMs ??= performance.now()) < ABSENT_MS)
-      return this.#wait("promised");
+    const nowMs = performance.now();
+    if (found === undefined) this.#idleMs += nowMs - Math.max(this.#lookedMs, this.#movedMs);
+    else this.#hasSeenLife = true;
+    this.#lookedMs = nowMs;
+    if (this.#isLastTry) return found;
+    if (found !== undefined || this.#idleMs < patienceMsAt(this.#ahead.length)) return this.#wait(found ?? "promised");
     // It may find the lock free each time, and each time another one is quicker.
     if (this.#hasTried) this.#join();
     this.#hasTried = true;
     return undefined;
   }
 
-  /** Removes its entry, and those before it if the first has not taken the free lock. The living ones among them join again. Never rejects. */
-  async leave(): Promise<void> {
-    await this.#request;
-    if (this.#ticket === undefined) return;
-    const gone = [this.#id, ...(this.#yieldedMs === undefined ? [] : this.#ahead.map(([id]) => id))];
-    try {
-      const left = await this.#patch(Object.fromEntries(gone.map((id) => [id, null])));
-      if (entriesIn(left).length === 0) await this.locks.delete(this.#key, left.version);
-    } catch {
-      // The next waiter removes the entry, or else it expires.
-    }
+  /**
+   * After it has taken the lock: also removes the waiters that it has passed, if they seem dead. The living ones among them join again. A short
+   * timeout allows only a guess, but without one each such call would wait in vain. Never rejects.
+   */
+  leave(): Promise<void> {
+    const seemDead = this.#idleMs >= patienceMsAt(1) || !this.#hasSeenLife;
+    return this.#remove([this.#id, ...(seemDead ? this.#ahead.map(([id]) => id) : [])]);
   }
 
   /** A program that gives up may end at once, before its entry is removed. So this waits briefly, until `lastMs` at most. */
   giveUp(lastMs: number): Promise<void> {
-    return atMost(Math.min(QUEUE_PATIENCE_MS, lastMs - performance.now()), this.leave());
+    return atMost(Math.min(QUEUE_PATIENCE_MS, lastMs - performance.now()), this.#remove([this.#id]));
+  }
+
+  async #remove(ids: readonly string[]): Promise<void> {
+    await this.#request;
+    if (this.#ticket === undefined) return;
+    try {
+      const left = await this.#patch(Object.fromEntries(ids.map((id) => [id, null])));
+      if (entriesIn(left).length === 0) await this.locks.delete(this.#key, left.version);
+    } catch {
+      // The next waiter removes the entries, or else they expire.
+    }
+  }
+
+  /** The last try takes a free lock, as `tryLock` does. */
+  get #isLastTry(): boolean {
+    return performance.now() + PAUSE_FIRST_MS >= this.endMs;
   }
 
   get #stillMs(): number {
@@ -133,11 +145,20 @@ export class Waiter {
     const own: Entry = [this.#id, this.#ticket ?? Infinity];
     const ahead = entries.filter((entry) => compareEntries(entry, own) < 0).sort(compareEntries);
     const places = this.#ahead.length - ahead.length;
+    this.#hasSeenLife ||= places > 0;
     if (places > 0) this.#placeMs = Math.min(2 * this.#placeMs, Math.max(1, this.#stillMs / places));
-    if (ahead[0]?.[0] !== this.#ahead[0]?.[0]) [this.#movedMs, this.#yieldedMs] = [performance.now(), undefined];
+    if (ahead[0]?.[0] !== this.#ahead[0]?.[0]) [this.#movedMs, this.#idleMs] = [performance.now(), 0];
     this.#ahead = ahead;
     this.#isListed = entries.some(([id]) => id === this.#id);
   }
+}
+
+/**
+ * How long the lock must lie free before so many waiters ahead are taken for dead. The first may need a whole pause to notice it, and this waiter
+ * may count a pause too much. The second and third in the queue get the same lead over those behind them, so that the order survives two deaths.
+ */
+function patienceMsAt(ahead: number): number {
+  return ahead === 0 ? 0 : PAUSE_MAX_MS * (0.5 + 2 * Math.min(ahead, 3));
 }
 
 /** Waiters that join at the same time may draw the same ticket. */

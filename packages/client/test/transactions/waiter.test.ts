@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Rng } from "../../../core/src/base/rng.js";
 import type { Found, LockKeys } from "../../src/locks/lock-keys.js";
+import type { Lock } from "../../src/locks/lock.js";
 import { tryLock, waitForLock } from "../../src/locks/take-lock.js";
 
 beforeEach(() => {
@@ -64,7 +65,7 @@ test.each([
   "%i workers that hold it for %i ms and take it again at once each wait for about one round",
   async (workers, holdMs) => {
     const { keys, locks } = bucket();
-    const endMs = performance.now() + 6_000;
+    const endMs = performance.now() + 3_000;
     const waits: number[] = [];
     const work = async () => {
       for (let begunMs = performance.now(); begunMs < endMs; begunMs = performance.now()) {
@@ -87,7 +88,8 @@ async function lineOf(waiters: readonly LockKeys[], locks: LockKeys) {
   const holder = await within(10, waitForLock(locks, "job", { ttl: 600 }));
   const order: number[] = [];
   for (const [number, own] of waiters.entries()) {
-    void waitForLock(own, "job", {}).then((lock) => (order.push(number), lock.release()));
+    const served = (lock: Lock) => (order.push(number), lock.release());
+    void waitForLock(own, "job", {}).then(served, () => {});
     await vi.advanceTimersByTimeAsync(number === 0 ? 300 : 10);
   }
   return { holder, order };
@@ -110,8 +112,62 @@ test("many waiters that die together delay the others only once", async () => {
   const mortal = { ...locks };
   const { holder, order } = await lineOf([...Array(30).fill(mortal), locks, locks, locks], locks);
   mortal.get = never;
-  await within(1_500, holder.release());
+  await within(2_500, holder.release());
   expect([order.toSorted((a, b) => a - b), keys.size]).toEqual([[30, 31, 32], 0]);
+});
+
+test.each([0, 1, 2, 3, 4])("the order survives the first one's death, and others' aborts: seed %i", async (seed) => {
+  const rng = new Rng(seed);
+  vi.spyOn(Math, "random").mockImplementation(() => rng.float());
+  const { locks } = bucket();
+  const [mortal, quitting] = [{ ...locks }, new AbortController()];
+  const quitter = { ...locks, closed: quitting.signal };
+  const { holder, order } = await lineOf([mortal, locks, locks, quitter, quitter, locks, locks], locks);
+  mortal.get = never;
+  await vi.advanceTimersByTimeAsync(1_500);
+  await within(300, holder.release());
+  quitting.abort();
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(order).toEqual([1, 2, 5, 6]);
+});
+
+test("a dead waiter is passed also while others take the lock in between", async () => {
+  const { locks } = bucket();
+  const mortal = { ...locks };
+  const { holder, order } = await lineOf([mortal, locks], locks);
+  mortal.get = never;
+  await within(10, holder.release());
+  for (let round = 0; round < 8; round++) {
+    const taken = await within(250, tryLock(locks, "job", {}));
+    await within(250, Promise.resolve(taken?.release()));
+  }
+  expect(order).toEqual([1]);
+});
+
+test("a last try that passes living waiters leaves them in their queue", async () => {
+  const { keys, locks } = bucket();
+  const { holder, order } = await lineOf([locks, locks], locks);
+  const [name, queue] = [...keys][1]!;
+  // Released, and taken by the last try, before the first waiter looks again.
+  const lastMs = performance.now() + 47;
+  const get: LockKeys["get"] = (key) => {
+    if (key === "job" && performance.now() > lastMs) keys.delete(key);
+    return locks.get(key);
+  };
+  const lock = await within(100, waitForLock({ ...locks, get }, "job", { timeout: 50 }));
+  expect([keys.get(name)?.holder, order]).toEqual([queue.holder, []]);
+  await within(1_000, Promise.all([lock.release(), holder.release()]));
+  expect(order).toEqual([0, 1]);
+});
+
+test("a try that ends after the timeout takes a free lock", async () => {
+  const { locks } = bucket();
+  const get: LockKeys["get"] = (name) =>
+    sleep(20).then(() => (name === "job" ? undefined : { holder: '{"dead":1}', version: "0" }));
+  for (let timeout = 1; timeout < 60; timeout += 2) {
+    const lock = await within(120, waitForLock({ ...locks, get }, "job", { timeout }));
+    await within(10, lock.release());
+  }
 });
 
 test.each(["not JSON", "null", '{"a":"b"}'])("a queue that holds %s keeps no one from the lock", async (holder) => {
