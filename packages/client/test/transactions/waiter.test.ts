@@ -65,7 +65,7 @@ test.each([
   "%i workers that hold it for %i ms and take it again at once each wait for about one round",
   async (workers, holdMs) => {
     const { keys, locks } = bucket();
-    const endMs = performance.now() + 3_000;
+    const endMs = performance.now() + 6_000;
     const waits: number[] = [];
     const work = async () => {
       for (let begunMs = performance.now(); begunMs < endMs; begunMs = performance.now()) {
@@ -78,6 +78,8 @@ test.each([
     await within(10_000, Promise.all(Array.from({ length: workers }, work)));
     const roundMs = waits.reduce((sum, ms) => sum + ms) / waits.length;
     expect(Math.max(...waits)).toBeLessThan(roundMs + 250);
+    expect(Math.max(...waits)).toBeLessThan(2_000);
+    expect(waits.length * holdMs).toBeGreaterThan(3_000);
     expect(roundMs).toBeLessThan(workers * (1.3 * holdMs + 8));
     expect([keys.size, vi.getTimerCount()]).toEqual([0, 0]);
   },
