@@ -41,7 +41,9 @@ async function bundle(contents: string): Promise<string> {
 }
 
 const programs = [
-  ...readdirSync(join(root, "examples/src")).map((file) => `examples/src/${file}`),
+  ...readdirSync(join(root, "examples/src"))
+    .filter((file) => file.endsWith(".ts"))
+    .map((file) => `examples/src/${file}`),
   ...["program.ts", "client-only.ts", "smoke.mjs"].map((file) => `test/packages/${file}`),
 ];
 const files = {
