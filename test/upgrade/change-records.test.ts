@@ -1,3 +1,4 @@
+// tier: more
 /** Release e6a9945 never meets a state with a change record, and its clients go on working beside such states. The same holds for registers (I278, I279, I355). */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";

@@ -3,13 +3,15 @@
  * backups, and packs them into `stored/NAME.tar.gz`. `contents.json` in that archive lists them, with what the release
  * itself answered for each key. stored-data.test.ts opens every archive.
  */
-import { execFileSync, spawn } from "node:child_process";
+import { execFile, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { promisify } from "node:util";
+import { features } from "./keep-features.mjs";
 
 const [checkout, release] = process.argv.slice(2);
 if (release === undefined) throw new Error("usage: node test/upgrade/keep-data.mjs CHECKOUT NAME");
@@ -21,12 +23,14 @@ mkdirSync(cwd);
 // The release's clock is years behind, so that the test opens old data from its first day on.
 const WRITTEN_AT = Date.UTC(2024, 0, 1);
 const CENTURY = 100 * 365 * 86_400;
-writeFileSync(join(scratch, "clock"), String(WRITTEN_AT - Date.now()));
+const offsetMs = WRITTEN_AT - Date.now();
+writeFileSync(join(scratch, "clock"), String(offsetMs));
 const preload = new URL("../support/moved-clock.mjs", import.meta.url).href;
 const env = { PATH: process.env.PATH, NODE_OPTIONS: `--import=${preload}`, KVORUM_TEST_CLOCK: join(scratch, "clock") };
 const bin = join(server, "bin/kvorum.js");
 const node = (...args) => execFileSync(process.execPath, args, { cwd, env, encoding: "utf8" });
 const kvorum = (...args) => node(bin, ...args);
+const kvorumBeside = (...args) => promisify(execFile)(process.execPath, [bin, ...args], { cwd, env });
 
 const running = new Set();
 process.on("exit", () => {
@@ -35,7 +39,7 @@ process.on("exit", () => {
 });
 
 // Folders remember these addresses, and no test listens on them.
-const [httpOf, peerOf] = [(n) => `127.0.60.${n}:9600`, (n) => `127.0.60.${n}:9601`];
+const [httpOf, peerOf, dynamodbOf] = [9600, 9601, 9602].map((port) => (n) => `127.0.60.${n}:${port}`);
 
 async function start(n, data, ...flags) {
   const args = ["start", "--name", `n${n}`, "--data", data, "--http", httpOf(n), "--listen", peerOf(n), ...flags];
@@ -201,7 +205,9 @@ async function cluster() {
 
 const singles = [await single("log"), await single("lmdb")];
 const contents = { writtenAt: WRITTEN_AT, singles, embedded: await embedded(), ...(await cluster()) };
-writeFileSync(join(cwd, "contents.json"), JSON.stringify(contents));
+if (kvorum("start", "--help").includes("--dynamodb"))
+  contents.features = await features({ start, call, contextOf, until, httpOf, peerOf, dynamodbOf, kvorumBeside });
+writeFileSync(join(cwd, "contents.json"), JSON.stringify({ ...contents, endedAt: Date.now() + offsetMs }));
 const archive = fileURLToPath(new URL(`stored/${release}.tar.gz`, import.meta.url));
 const plain = ["--owner=0", "--group=0", "--numeric-owner", "--sort=name", "--hard-dereference"];
 execFileSync("tar", ["-czf", archive, ...plain, "-C", cwd, "."]);

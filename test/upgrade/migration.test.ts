@@ -1,3 +1,4 @@
+// tier: more
 /** The migration of a folder of format 2 loses nothing when it is killed or has no space, and continues (I211, I212). */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";

@@ -1,3 +1,4 @@
+// tier: more
 /** Programs and scripts that were written for any release work with today's packages (I215). */
 import { execFile } from "node:child_process";
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";

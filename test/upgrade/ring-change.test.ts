@@ -1,12 +1,13 @@
-/** A change of the ring that the last release has begun is completed during the upgrade, and the new rules follow it (I311). */
+// tier: more
+/** A change of the ring that 0.1.0 has begun is completed during the upgrade, and the new rules follow it (I311). */
 import { expect, it } from "vitest";
 import { useCluster } from "../support/cluster.js";
 import { kv } from "../support/http.js";
 import type { KvorumNode } from "../support/node.js";
 import { until } from "../support/until.js";
-import { releases, useRelease } from "./releases.js";
+import { useRelease } from "./releases.js";
 
-const release = useRelease(String(releases.at(-1)));
+const release = useRelease("e6a9945");
 const cluster = useCluster({ program: release.program, flags: ["--partitions", "64"] });
 const keys = Array.from({ length: 60 }, (_, at) => `k${at}`);
 

@@ -1,3 +1,4 @@
+// tier: more
 /** The data folders and backups that each release wrote open whole (I210). */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
@@ -5,38 +6,19 @@ import { open, text } from "kvorum";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { Clocks } from "../support/clocks.js";
 import type { ClusterView } from "../support/cluster.js";
-import type { KvorumNode, NodeOptions } from "../support/node.js";
-import { kvorum } from "../support/program.js";
+import type { KvorumNode } from "../support/node.js";
 import { until } from "../support/until.js";
-import { byDot, expectContent, nodeOn, releases, siblingsAt, unpack, type Content } from "./stored.js";
-
-async function succeeds(cwd: string, ...args: readonly string[]): Promise<string> {
-  const { code, stdout, stderr } = await kvorum(args, { cwd });
-  expect(code, stderr).toBe(0);
-  return stdout.toString();
-}
-
-/** Starts the members n1, n2, … on their folders, and waits until they agree. */
-async function started(
-  folders: readonly string[],
-  optionsOf: (name: string) => Partial<NodeOptions> = () => ({}),
-): Promise<readonly [KvorumNode, ...KvorumNode[]]> {
-  const nodes: KvorumNode[] = [];
-  for (const data of folders) {
-    const name = `n${nodes.length + 1}`;
-    const { flags = [], ...options } = optionsOf(name);
-    const seeds = nodes.map(({ peer }) => peer);
-    nodes.push(await nodeOn(data, { name, seeds, flags: ["--gossip-interval", "100ms", ...flags], ...options }));
-  }
-  await Promise.all(nodes.map((node) => node.start()));
-  for (const { name, http } of nodes) {
-    await until(`${name} sees all members up and settled`, async () => {
-      const { settled, members } = await http.json<ClusterView>("/v1/cluster");
-      return settled && members.every(({ status }) => status === "up");
-    });
-  }
-  return nodes as [KvorumNode, ...KvorumNode[]];
-}
+import {
+  byDot,
+  expectContent,
+  nodeOn,
+  releases,
+  siblingsAt,
+  started,
+  succeeds,
+  unpack,
+  type Content,
+} from "./stored.js";
 
 /** A context that the release handed out replaces exactly the versions that it covers. */
 async function expectContextWorks(node: KvorumNode, { keys }: Content): Promise<void> {

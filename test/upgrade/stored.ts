@@ -7,6 +7,8 @@ import { expect, onTestFinished } from "vitest";
 import type { ClusterView } from "../support/cluster.js";
 import { ENVELOPE, jsonOf, type Envelope, type Sibling } from "../support/http.js";
 import { freePort, KvorumNode, type NodeOptions } from "../support/node.js";
+import { kvorum } from "../support/program.js";
+import { until } from "../support/until.js";
 
 /** What the release answered: for each `bucket/key` its siblings and context, and for each bucket its settings. */
 export interface Content {
@@ -18,6 +20,15 @@ export interface Stored {
   /** Where the archive was unpacked. All other paths are below it. */
   readonly root: string;
   readonly writtenAt: number;
+  readonly endedAt: number;
+  /** From 0.2.0 on: see keep-features.mjs. */
+  readonly features: {
+    readonly folders: readonly string[];
+    readonly content: object;
+    readonly first: object;
+    readonly moved: Readonly<Record<string, number>>;
+    readonly backup: { readonly place: string; readonly moved: Readonly<Record<string, number>> };
+  };
   readonly singles: readonly { readonly folder: string; readonly engine: string; readonly content: Content }[];
   readonly embedded: { readonly folder: string; readonly content: Content };
   readonly cluster: {
@@ -54,6 +65,37 @@ export async function nodeOn(data: string, options: Partial<NodeOptions> = {}): 
     await node.kill();
   });
   return node;
+}
+
+export async function succeeds(cwd: string, ...args: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await kvorum(args, { cwd });
+  expect(code, stderr).toBe(0);
+  return stdout.toString();
+}
+
+/** Starts the members n1, n2, … on their folders, and waits until they agree. */
+export async function started(
+  folders: readonly string[],
+  optionsOf: (name: string) => Partial<NodeOptions> = () => ({}),
+): Promise<readonly [KvorumNode, ...KvorumNode[]]> {
+  const nodes: KvorumNode[] = [];
+  for (const data of folders) {
+    const name = `n${nodes.length + 1}`;
+    const { flags = [], ...options } = optionsOf(name);
+    const seeds = nodes.map(({ peer }) => peer);
+    const dynamodbPort = await freePort();
+    nodes.push(
+      await nodeOn(data, { name, seeds, dynamodbPort, flags: ["--gossip-interval", "100ms", ...flags], ...options }),
+    );
+  }
+  await Promise.all(nodes.map((node) => node.start()));
+  for (const { name, http } of nodes) {
+    await until(`${name} sees all members up and settled`, async () => {
+      const { settled, members } = await http.json<ClusterView>("/v1/cluster");
+      return settled && members.every(({ status }) => status === "up");
+    });
+  }
+  return nodes as [KvorumNode, ...KvorumNode[]];
 }
 
 /** Releases list siblings in different orders. */

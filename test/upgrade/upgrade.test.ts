@@ -1,3 +1,4 @@
+// tier: more
 /** Today's members and clients meet the real ones of each release (I196, I216). */
 import { once } from "node:events";
 import { connect as dial } from "node:net";
@@ -80,8 +81,42 @@ async function changeSettings(nodes: readonly KvorumNode[], settings: Record<str
   }
 }
 
-describe("a cluster of the last release", () => {
-  const release = useRelease(String(releases.at(-1)));
+async function expectNewCallsRefused(kvorum: today.Kvorum): Promise<void> {
+  const names = kvorum.consistentBucket("names", { codec: today.text() });
+  await expect(names.put("ada", "1")).rejects.toThrow(/consistentBucket.*upgrade all members/);
+  const later = kvorum.bucket("later", { codec: today.text() });
+  for (const call of [
+    () => later.watch().next(),
+    () => later.entries().next(),
+    () => later.collection("k").range().next(),
+    () => later.collection("k").put("s", "1"),
+    () => kvorum.deleteBucket("later"),
+  ])
+    await expect(call()).rejects.toThrow("needs every member to run release 0.2");
+}
+
+/** Moves 1 between two accounts, again and again. Returns the function that stops it and tells how much it has moved. */
+function keepTransferring(client: Client, kvorum: today.Kvorum): () => Promise<number> {
+  const accounts = kvorum.consistentBucket("accounts", { codec: client.json<number>() });
+  const transfer = async (tx: today.Transaction): Promise<void> => {
+    const [from = 0, to = 0] = await Promise.all([tx.get(accounts, "from"), tx.get(accounts, "to")]);
+    tx.put(accounts, "from", from - 1);
+    tx.put(accounts, "to", to + 1);
+  };
+  const stop = new AbortController();
+  const moving = (async () => {
+    let moved = 0;
+    for (; !stop.signal.aborted; moved++, await sleep(100)) await kvorum.transaction(transfer, { timeout: 120_000 });
+    return moved;
+  })();
+  return () => {
+    stop.abort();
+    return moving;
+  };
+}
+
+describe.each(releases.filter((name) => name !== FIRST_RELEASE))("a cluster of %s", (releaseName) => {
+  const release = useRelease(releaseName);
   // With tokens, because then members also prove to each other who they are.
   const cluster = useCluster({
     program: release.program,
@@ -102,16 +137,9 @@ describe("a cluster of the last release", () => {
     );
     const [old, current] = programs as [(typeof programs)[number], (typeof programs)[number]];
     const names = current.kvorum.consistentBucket("names", { codec: today.text() });
-    await expect(names.put("ada", "1")).rejects.toThrow(/consistentBucket.*upgrade all members/);
-    const later = current.kvorum.bucket("later", { codec: today.text() });
-    for (const call of [
-      () => later.watch().next(),
-      () => later.entries().next(),
-      () => later.collection("k").range().next(),
-      () => later.collection("k").put("s", "1"),
-      () => current.kvorum.deleteBucket("later"),
-    ])
-      await expect(call()).rejects.toThrow("needs every member to run release 0.2");
+    const hasRegisters = releaseName !== "e6a9945";
+    if (!hasRegisters) await expectNewCallsRefused(current.kvorum);
+    const transfers = hasRegisters ? programs.map(({ client, kvorum }) => keepTransferring(client, kvorum)) : [];
     const settings = {};
     await changeSettings(nodes, settings);
     const ready = new Set(nodes);
@@ -127,6 +155,13 @@ describe("a cluster of the last release", () => {
     await clients.stop();
     expect(clients.failures).toEqual([]);
     for (const { check } of programs) await check();
+    if (hasRegisters) {
+      const moved = (await Promise.all(transfers.map((stop) => stop()))).reduce((a, b) => a + b);
+      const balances = await current.kvorum
+        .consistentBucket("accounts", { codec: today.json() })
+        .getMany(["from", "to"]);
+      expect(balances).toMatchObject([{ found: { value: -moved } }, { found: { value: moved } }]);
+    }
     for (const [at, key] of clients.written.entries()) {
       if (at % 10 > 0) continue;
       const { status, body } = await cluster()

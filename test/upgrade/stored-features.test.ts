@@ -1,0 +1,68 @@
+// tier: more
+/** Registers, open transactions, collections, change records, tables, indexes and streams of each release open whole (I210). */
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { Clocks } from "../support/clocks.js";
+import { until } from "../support/until.js";
+import { ask, balancesOf, featuresOf, order, transfer } from "./features.mjs";
+import { releases, started, succeeds, unpack } from "./stored.js";
+
+/** Starts the members at the time of their end, so that streams and receipts have not expired. */
+async function doorsOf(folders, endedAt) {
+  const clocks = new Clocks();
+  onTestFinished(() => clocks.destroy());
+  const offsetMs = endedAt - Date.now();
+  const [{ http, dynamodb }] = await started(folders, (name) => {
+    const env = clocks.env(name);
+    clocks.prepare(name, offsetMs);
+    return { env };
+  });
+  return { http: http.url, dynamodb };
+}
+
+async function expectWholeTransfers(node, moved) {
+  for (const [pair, acknowledged] of Object.entries(moved)) {
+    const [plus, minus] = await until(`the pair ${pair} is read`, () => balancesOf(node, pair));
+    expect(plus + minus, pair).toBe(0);
+    expect(plus, pair).toBeGreaterThanOrEqual(acknowledged);
+    await until(`the pair ${pair} is free`, () => transfer(node, pair, 1e6));
+  }
+}
+
+async function expectTableGoesOn(node, { stream, orders }) {
+  await ask(node, "PutItem", { TableName: "Orders", Item: order(12) });
+  await until("index and stream have the new item beside the old ones", async () => {
+    const now = await featuresOf(node);
+    expect(now.orders.paid).toEqual([...orders.paid, order(12)]);
+    expect(now.stream).toHaveLength(stream.length + 1);
+    return true;
+  });
+}
+
+describe.each(releases.filter((release) => !["b8fd16d", "e6a9945"].includes(release)))("what %s stored", (release) => {
+  it("a cluster that was killed during transactions starts with all that it had", async () => {
+    const { root, features, endedAt } = unpack(release);
+    const folders = features.folders.map((folder) => join(root, folder));
+    const node = await doorsOf(folders, endedAt);
+    expect(await until("all is read", () => featuresOf(node))).toMatchObject(features.content);
+    // The retry of the first transfer changes nothing, and the third was never committed.
+    expect(await until("the retry is answered", () => transfer(node, "held", 1))).toEqual(features.first);
+    expect(await until("the pair is read", () => balancesOf(node, "held"))).toEqual([2, -2]);
+    await expectWholeTransfers(node, features.moved);
+    await expectTableGoesOn(node, features.content);
+  });
+
+  it("a backup that was taken during transactions is restored with all that it had", async () => {
+    const { root, features, endedAt } = unpack(release);
+    await succeeds(root, "restore", "--from", features.backup.place, "--data", "restored");
+    const folders = features.folders.map((_, at) => join(root, "restored", `n${at + 1}`));
+    const node = await doorsOf(folders, endedAt);
+    // Contexts and ETags belong to one cluster, and a restored cluster is a new one.
+    const content = JSON.stringify(features.content, (name, value) =>
+      /^(context|etag)$/.test(name) ? undefined : value,
+    );
+    expect(await until("all is read", () => featuresOf(node))).toMatchObject(JSON.parse(content));
+    await expectWholeTransfers(node, features.backup.moved);
+    await expectTableGoesOn(node, features.content);
+  });
+});
