@@ -3,6 +3,7 @@ import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import { count } from "./packages/core/test/counts.js";
 import { LongestFirst } from "./test/longest-first.js";
+import { filesOutside } from "./test/tiers.mjs";
 
 const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -64,13 +65,10 @@ const builtForSources = {
   ],
 };
 
-/** test/run.sh has just built everything. Otherwise tests run on the sources, so that they need no build. */
+/** test/run.mjs has just built everything. Otherwise tests run on the sources, so that they need no build. */
 const code = process.env["KVORUM_TEST_BUILT"] === undefined ? sources : builtForSources;
 
-const simulations = [
-  "packages/simulator/test/judge/{scenarios,regressions,plants,healers,shrink}.test.ts",
-  "packages/server/test/dynamodb/random-runs/runs.test.ts",
-];
+const otherTier = filesOutside(process.env["KVORUM_TEST_TIER"] || undefined, source("."));
 
 /** Tests from outside always run on what `npm run build` made. */
 export default defineConfig({
@@ -82,7 +80,7 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["packages/*/test/**/*.test.ts"],
-          exclude: simulations,
+          exclude: otherTier,
           ...computing,
         },
       },
@@ -97,13 +95,10 @@ export default defineConfig({
         },
       },
       {
-        ...code,
-        test: { name: "simulations", include: simulations, ...computing, sequence: { groupOrder: 2 } },
-      },
-      {
         test: {
           name: "outside",
           include: ["test/**/*.test.ts"],
+          exclude: otherTier,
           ...built,
           // Waits have shorter deadlines of their own, which name what did not happen.
           testTimeout: timeoutMs,
@@ -111,7 +106,7 @@ export default defineConfig({
           // Each file has nodes, ports and folders of its own, and waits half of its time: three at once keep two cores busy.
           maxWorkers: 3,
           // After the units, when both are asked for: those have another number of workers.
-          sequence: { groupOrder: 3 },
+          sequence: { groupOrder: 2 },
         },
       },
     ],

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Access control and TLS on three real nodes: every route and every message of the peer port is tried without a
  * credential, with a wrong one, and with one for another bucket; and everything that a user needs to work with tokens

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Members whose addresses change: after a reboot, Kubernetes pods may get each other's former addresses. A node then dials its own address, and must
  * not take itself for a second process on a copy of its data folder. The members restart without seeds here, so they must find each other at the

@@ -1,3 +1,4 @@
+// tier: more
 /** Each alert of deploy/monitoring fires when it should, and no other one with it. Prometheus's own `promtool test rules` decides. */
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

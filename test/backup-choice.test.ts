@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Backups of four real members in a folder, when files are lost, members are down and the cluster is replaced: what the
  * commands say, and which backup comes back.

@@ -1,3 +1,4 @@
+// tier: more
 /** A backup of four real members, while transactions move money between accounts, restores the same sum (I487). */
 import { randomInt } from "node:crypto";
 import { once } from "node:events";

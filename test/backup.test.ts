@@ -1,3 +1,4 @@
+// tier: more
 /**
  * `check`, `backup` and `restore` on real nodes. A backup that is taken during writes contains every write that was acknowledged before it began. One
  * restored member joins its cluster as a new instance, and does not bring back keys that were deleted since the backup. The backups of all members

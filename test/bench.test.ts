@@ -1,3 +1,4 @@
+// tier: more
 /** `npm run bench` works from end to end: it starts every system, no operation fails, and it writes the figures to a file. */
 import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";

@@ -1,3 +1,4 @@
+// tier: more
 /** Settings and the deletion of buckets on three real nodes, at every entrance, and the revocation of a token. */
 import { connect, text } from "@kvorum/client";
 import { expect, it } from "vitest";

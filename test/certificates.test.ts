@@ -1,3 +1,4 @@
+// tier: more
 /** Members at addresses that their certificates do not list, with certificates that end soon. */
 import { join } from "node:path";
 import { expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// tier: more
 /** The Helm chart, as Helm renders it. */
 import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * The command line as a script uses it: exit codes, one JSON document with `--json`, `--help` for every command, configuration, import and export.
  */

@@ -1,3 +1,4 @@
+// tier: more
 /** Wall clocks that are hours or a year wrong, on real processes: expiry, locks, and the timestamps of writes made meanwhile. */
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
 import { Clocks } from "./support/clocks.js";

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Backups of a whole cluster to a bucket of SeaweedFS with Object Lock, while clients write. After all data folders are lost, a restore brings back
  * every write that was acknowledged before the backup began, and nothing that was deleted before.

@@ -1,3 +1,4 @@
+// tier: more
 /** Consistent buckets on real processes that are killed and cut off from each other, judged by the simulator's checkers (I397). */
 import { Rng } from "@kvorum/core";
 import { audit, AUDIT, BANK, contradictions, explained, OPENING, relieve, transfer } from "@kvorum/simulator";

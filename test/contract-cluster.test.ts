@@ -1,3 +1,4 @@
+// tier: short
 /** The HTTP interface to the cluster on three real nodes: members, ring, explain, health, metrics, the OpenAPI description and the console's page. */
 import { describe, expect, it } from "vitest";
 import { Cluster, useContractCluster, type ClusterView } from "./support/cluster.js";

@@ -1,3 +1,4 @@
+// tier: short
 /** The HTTP interface to keys, on three real nodes: names, values, contexts, siblings, the envelope, HEAD and DELETE. */
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";

@@ -1,3 +1,4 @@
+// tier: short
 /**
  * The HTTP interface to buckets and lists, on three real nodes: every key exactly once while writes continue, conflicts, and the settings of a
  * bucket.

@@ -1,3 +1,4 @@
+// tier: short
 /** Sort keys, ranges, entries and batches on real processes: over HTTP, and through the client and the command line. */
 import { readFile } from "node:fs/promises";
 import { connect, text, type Kvorum } from "kvorum";

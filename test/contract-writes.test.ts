@@ -1,3 +1,4 @@
+// tier: short
 /**
  * The HTTP interface to writes that are repeated, conditional, too large, too many or impossible, on three real nodes with at most 4 siblings a key.
  */

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Increments through three real nodes add up exactly, although the network splits, nodes are killed, and each increment is repeated under its
  * idempotency key through any node (I292).

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Flipped bits in a node's data files: the node never serves a wrong value, and heals every damaged record from the other owners, whether it is read
  * or not (known disaster 28).

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * A node refuses a data folder with one line when the folder has a newer format, is in use, or belongs to another cluster or member. A node with an
  * empty folder takes over the place of a member that is down, and gets its data from the other owners (known disaster 3).

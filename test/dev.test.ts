@@ -1,3 +1,4 @@
+// tier: more
 /** `kvorum dev`, and the commands of the README's first minute exactly as printed; only the ports differ, since port 7400 may be in use. */
 import { execFile, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";

@@ -1,3 +1,4 @@
+// tier: more
 /** Runs the examples and the guides' code blocks as a reader would, against a real cluster, and compares their output with what the pages say. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,3 +1,4 @@
+// tier: more
 /** Expiry on real processes: values with a TTL, tombstones that are reaped, and what `kvorum risk` reports meanwhile. */
 import { expect, test } from "vitest";
 import { useCluster } from "./support/cluster.js";

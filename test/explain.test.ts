@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Explained reads, writes and deletes on real processes, over HTTP and through the client: the trace is right when an owner is slow or dead, or a
  * fallback replaces it (SPEC I121).

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Faults of one member's machine on real processes: a hanging disk, a failed flush, a full disk, no file descriptors. The
  * others go on, the fault is reported, no acknowledged write is lost, and the member recovers when the cause is gone.

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * A node acknowledges a write only after its flush (known disaster 27). strace delays the system calls that make a commit durable, and the tests
  * check that the answers wait for them. Without the delay, and where enough other disks are fast, answers are fast.

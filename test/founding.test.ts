@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Nodes that all get the same list of seeds, which includes themselves, found one cluster; and they tell the operator when they can't find each
  * other.

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * A cluster of real processes grows from 3 to 5 nodes and shrinks to 4 under load: no request fails, strict quorum reads return the latest writes,
  * the keys end up evenly spread, and the transfers carry few keys more than necessary.

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * The commands of docs/guide/kubernetes.md against a real API server of Kubernetes. There is no kubelet, so no pod runs,
  * and the commands that wait for one are left out. There are no controllers either, which alone could orphan pods.

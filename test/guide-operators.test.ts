@@ -1,3 +1,4 @@
+// tier: more
 /** Runs the guides whose commands start nodes of their own, as an operator would. */
 import { readFile } from "node:fs/promises";
 import { it } from "vitest";

@@ -1,3 +1,4 @@
+// tier: short
 /**
  * Tests of the checks that the tests with failures use (support/operations.ts): each check finds its own kind of violation, and accepts correct
  * histories.

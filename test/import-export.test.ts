@@ -1,3 +1,4 @@
+// tier: more
 /** I244, I247: what `export` writes, `import` brings back on real nodes, and an import harms no live value. */
 import { gzipSync } from "node:zlib";
 import { expect, it } from "vitest";

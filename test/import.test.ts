@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Real input: imports node_modules, with files of all sizes, through one node and compares every file byte for byte through each other node. A second
  * folder holds the cases that a tree of packages may lack. The short form imports some of the folders; the long form imports all of them, into

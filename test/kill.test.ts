@@ -1,3 +1,4 @@
+// tier: more
 /**
  * `kill -9` at any moment loses no acknowledged write, whether one node dies or all at once. The tests check the histories of real clients
  * (support/operations.ts). They can't show what a power failure does, since the kernel's page cache outlives the process (known disaster 31;

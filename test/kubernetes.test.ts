@@ -1,3 +1,4 @@
+// tier: more
 /**
  * What a pod does before it stops: its member leaves if the cluster shrinks, and otherwise waits while another one is down. A server of
  * the test answers in place of Kubernetes.

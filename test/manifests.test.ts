@@ -1,3 +1,4 @@
+// tier: more
 /** The files in `deploy/` start nodes: their settings exist, and have allowed values. */
 import { spawnSync } from "node:child_process";
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";

@@ -1,3 +1,4 @@
+// tier: more
 /** Eight real processes, of which one is dead: the others go on without it in all partitions that it does not own (I330). */
 import { expect, test } from "vitest";
 import { useCluster, type ClusterView } from "./support/cluster.js";

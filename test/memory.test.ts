@@ -1,3 +1,4 @@
+// tier: more
 /** A real node stays within 1 GB while its cache is full and both of its ports are flooded at once (I153, I198). */
 import { readFile } from "node:fs/promises";
 import type { Socket } from "node:net";

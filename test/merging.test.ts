@@ -1,3 +1,4 @@
+// tier: more
 /** Merging and patching through plain HTTP and the command line, on three real nodes. */
 import { randomUUID } from "node:crypto";
 import { connect, type Kvorum } from "@kvorum/client";

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * The network between real processes fails under load: it splits in two, loses one direction, or isolates one node; and one process is stopped with
  * SIGSTOP. Each side keeps accepting sloppy writes, and after the repair every owner holds every acknowledged write. Only hinted handoff may repair

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Only one process at a time can use a data folder, and the kernel enforces it: between containers that share only a volume, after `kill -9`, and
  * when a worker thread that had opened the folder is gone.

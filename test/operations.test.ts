@@ -1,3 +1,4 @@
+// tier: more
 /** What an operator sees of a cluster: its log, its metrics, the dashboard and the alert rules (I190, I191). */
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";

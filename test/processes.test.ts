@@ -1,3 +1,4 @@
+// tier: more
 /** `kvorum start --processes`: two machines, each with two members that one command runs. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

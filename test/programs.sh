@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the programs that the tests on real processes need, where they are missing.
+# Installs the programs that the tier `more` needs, where they are missing.
 set -euo pipefail
 
 # Each program with its Debian packages. The console's tests need a browser. Others delay and fail a node's system calls with strace, give

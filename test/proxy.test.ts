@@ -1,3 +1,4 @@
+// tier: more
 /** The console in a real browser, and the command line, behind Debian's nginx. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,3 +1,4 @@
+// tier: short
 /** The pages of docs/reference are what `npm run reference` makes of today's code. */
 import { spawnSync } from "node:child_process";
 import { appendFileSync, cpSync, mkdtempSync, rmSync } from "node:fs";

@@ -1,3 +1,4 @@
+// tier: more
 /** Anti-entropy on real processes: it repairs keys that no client reads, and its cost depends on the number of differences. */
 import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";

@@ -1,3 +1,4 @@
+// tier: more
 /** A rolling restart as the Helm chart does it: one node after the other, while clients send 500 requests a second through the service. */
 import { expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";

@@ -1,4 +1,5 @@
-/** The simulator's command line as developers of Kvorum use it. `test/run.sh` runs it for longer. */
+// tier: more
+/** The simulator's command line as developers of Kvorum use it. `test/run.mjs` runs it for longer. */
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Always writable (Dynamo §4.6), with five nodes and N = 3: when two of a key's three owners are killed, sloppy requests succeed, and strict ones
  * report how many answers are missing. When the nodes return, hinted handoff gives them every missed write without a request to any key, and deletes

@@ -1,3 +1,4 @@
+// tier: short
 /** Each rule of `npm run structure` can fail: a small tree of sources breaks all of them, one at a time, and each is reported. */
 import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

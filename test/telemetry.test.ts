@@ -1,3 +1,4 @@
+// tier: more
 /** Real nodes with the file from docs/guide/observability.md send their spans to a collector. */
 import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";

@@ -1,3 +1,4 @@
+// tier: more
 /** Transactions and locks through HTTP, the client and the command line, on real processes. */
 import { once } from "node:events";
 import { connect, json } from "kvorum";

@@ -1,3 +1,4 @@
+// tier: more
 /** What a last-write-wins bucket overwrites can be viewed and restored, also after every node was killed and started again. */
 import { expect, test } from "vitest";
 import { useCluster } from "./support/cluster.js";

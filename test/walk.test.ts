@@ -1,3 +1,4 @@
+// tier: more
 /**
  * The design's own walk (Dynamo §4.4): two clients write one key through two nodes from one old context; both versions are shown with their
  * clocks; one is chosen or they are merged and written back; every node then gives one version.

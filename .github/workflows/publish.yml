@@ -18,12 +18,8 @@ jobs:
       options: --privileged --shm-size=1g
     steps:
       - uses: actions/checkout@v4
-      - name: tools
-        run: apt-get update -qq && apt-get install -y -qq --no-install-recommends strace iproute2
-      - name: install
-        run: npm ci
       - name: test
-        run: npm test
+        run: .ci/run
       - name: compare the tag with the version
         run: test "$GITHUB_REF_NAME" = "v$(node -p "require('./packages/server/package.json').version")"
       - name: pack

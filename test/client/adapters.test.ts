@@ -1,3 +1,4 @@
+// tier: more
 /** The stores for Keyv, unstorage and express-session, each driven by its library, on every kind of client and bucket. */
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";

@@ -1,3 +1,4 @@
+// tier: more
 /** The typed client against real processes: a typical program, the same data over HTTP, and nodes that fail and return. */
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import {

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * When a program ends: never while it awaits a call, and by itself when no call is open, even if it closed nothing. Each case is a process of its
  * own.

@@ -1,3 +1,4 @@
+// tier: more
 /** Several processes update one key concurrently while nodes are killed: every acknowledged update is in the result, and none is there twice. */
 import { spawn, type ChildProcessByStdio } from "node:child_process";
 import { once } from "node:events";

@@ -1,3 +1,4 @@
+// tier: more
 /** A person resolves conflicts in a real browser, and undoes that; drafts and writes that come meanwhile survive. */
 import type { Route } from "playwright-core";
 import { beforeAll, expect, test } from "vitest";

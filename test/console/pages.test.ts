@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Every page of the console, in light, in dark and on a phone: axe finds no mistake, and the page contacts no other host and breaks no rule of its policy.
  * `npm run screenshots` also writes a picture of each into docs/console.

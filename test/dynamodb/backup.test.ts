@@ -1,3 +1,4 @@
+// tier: more
 /** The backups of all members start a new cluster with every table whole (I408). */
 import { join } from "node:path";
 import { expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// tier: more
 /** Programs for DynamoDB run unchanged on three real nodes: each library is used as its own documentation shows it. */
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";

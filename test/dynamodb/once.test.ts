@@ -1,3 +1,4 @@
+// tier: more
 /** An unchanged SDK writes through a balancer that loses answers, while nodes are killed. */
 import { ConditionalCheckFailedException, DynamoDB } from "@aws-sdk/client-dynamodb";
 import { DynamoDBDocument } from "@aws-sdk/lib-dynamodb";

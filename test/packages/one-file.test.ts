@@ -1,3 +1,4 @@
+// tier: more
 /** `npm run bundle` makes one file that runs wherever Node.js does: a cluster, the commands and the console, without an installation. */
 import { execFile, spawn } from "node:child_process";
 import { copyFile, mkdtemp, rm } from "node:fs/promises";

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Kvorum as a user gets it: installed from a git URL and from the tarballs into empty projects. It needs the npm registry, or what `npm ci` has left in npm's
  * cache. The long form (`npm run packages`) adds `-g`, `npx`, other versions of npm, Node.js and TypeScript, publint and attw.

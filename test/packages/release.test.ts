@@ -1,3 +1,4 @@
+// tier: more
 /** A release: the new version everywhere, and the steps of the workflow with a registry of the test. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -100,14 +101,7 @@ it.runIf(count(0, 1) === 1)(
     const steps = new Map(
       [...workflow.matchAll(/- name: (.*)\n(?:(?! +- ).*\n)*? +run: (.*)$/gm)].map(([, name, line]) => [name, line]),
     );
-    expect([...steps.keys()]).toEqual([
-      "tools",
-      "install",
-      "test",
-      "compare the tag with the version",
-      "pack",
-      "publish",
-    ]);
+    expect([...steps.keys()]).toEqual(["test", "compare the tag with the version", "pack", "publish"]);
     const version = String(versionOf(root, "packages/server"));
     const step = (name: string, env = {}): ReturnType<typeof run> =>
       run(String(steps.get(name)), root, { GITHUB_REF_NAME: `v${version}`, ...env });

@@ -1,3 +1,4 @@
+// tier: more
 /** The store on a failing disk: a full one, one whose flush fails, a slow one; and a process that is killed. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";

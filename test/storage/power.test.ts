@@ -1,3 +1,4 @@
+// tier: more
 /**
  * A power failure while the store is written to. The store is on an ext4 image that the test shuts down, so that unflushed data in the page cache is
  * lost; `kill -9` never does that (known disaster 31). Every acknowledged record must survive. The test is skipped, with a message, where it can't

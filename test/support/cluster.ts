@@ -184,7 +184,7 @@ export class Cluster {
   }
 }
 
-/** Like {@link useCluster}, with tokens and TLS if `KVORUM_TEST_SECURE` is set. test/run.sh runs the contract's tests both ways. */
+/** Like {@link useCluster}, with tokens and TLS if `KVORUM_TEST_SECURE` is set. test/run.mjs runs the contract's tests both ways. */
 export function useContractCluster(options: ClusterOptions = {}): () => Cluster {
   if (process.env["KVORUM_TEST_SECURE"] === undefined) return useCluster({ ...options, hasAllPartitions: true });
   const flags = [...(options.flags ?? []), "--auth", "--join-token", `kvorum_${"1f".repeat(26)}`];

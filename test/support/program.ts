@@ -1,5 +1,5 @@
 /** The program under test: `kvorum …` as a child process that ends with the test, either run to completion or watched while it serves. */
-import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
+import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { isLong } from "../../packages/core/test/counts.js";
@@ -15,6 +15,9 @@ export const SHORT_LIVED = isLong
   ? []
   : ["--interrupt-budget=1000000", "--single-threaded-gc", "--min-semi-space-size=16"];
 
+/** With setpriv, the kernel ends a child also if this process is killed. `npm test` does without it. */
+const TIED =
+  spawnSync("setpriv", ["--pdeathsig", "KILL", "true"]).status === 0 ? ["setpriv", "--pdeathsig", "KILL"] : [];
 const alive = new Set<ChildProcessWithoutNullStreams>();
 process.on("exit", () => {
   for (const child of alive) child.kill("SIGKILL");
@@ -29,12 +32,12 @@ export interface ProgramOptions {
   readonly program?: string | undefined;
 }
 
-/** Starts the program as a child that the kernel kills when this process ends for any reason. */
+/** Starts the program as a child that ends with this process. */
 export function spawnKvorum(args: readonly string[], options: ProgramOptions = {}): ChildProcessWithoutNullStreams {
   const { env = {}, cwd, wrapper = [], program = bin } = options;
   const flags = args[0] === "start" ? SHORT_LIVED : [];
-  const command = ["--pdeathsig", "KILL", ...wrapper, process.execPath, ...flags, program, ...args];
-  const child = spawn("setpriv", command, { cwd, env: { ...cleanEnvironment(), ...env }, stdio: "pipe" });
+  const [command = "", ...rest] = [...TIED, ...wrapper, process.execPath, ...flags, program, ...args];
+  const child = spawn(command, rest, { cwd, env: { ...cleanEnvironment(), ...env }, stdio: "pipe" });
   alive.add(child);
   child.once("exit", () => alive.delete(child));
   // Writing to a child that has ended fails; callers learn of its end elsewhere.

@@ -1,3 +1,4 @@
+// tier: more
 /** `lock` outlasts its node, and no program of its command outlasts the lock. */
 import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";

@@ -1,3 +1,4 @@
+// tier: more
 /** The commands as a whole: their help, the scripts for shells, and buckets. */
 import { execFileSync } from "node:child_process";
 import { PassThrough } from "node:stream";

@@ -1,3 +1,4 @@
+// tier: more
 /** The command line takes what people type and paste, and prints commands that they can paste. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * `kvorum resolve` without a key, at a terminal, on a real node in memory: it shows the conflicts, and a person
  * resolves them and undoes that.

@@ -1,3 +1,4 @@
+// tier: more
 /** `kvorum conflicts` and `kvorum resolve` take and show the names of tables and items. */
 import { Readable } from "node:stream";
 import { expect, test } from "vitest";

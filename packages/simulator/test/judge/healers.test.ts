@@ -1,3 +1,4 @@
+// tier: more
 /** Each healer alone makes replicas equal. With the others on, a weakness of one would be hidden (known disaster 32). */
 import { describe, expect, it } from "vitest";
 import { count } from "../../../core/test/counts.js";

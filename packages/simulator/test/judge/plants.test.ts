@@ -1,3 +1,4 @@
+// tier: more
 /** Tests the tests: every injected bug is found, by random seeds or by a scenario written for it (known disasters 31 to 33). */
 import { injectedBugs, type InjectedBug } from "@kvorum/core";
 import { describe, expect, it } from "vitest";

@@ -1,3 +1,4 @@
+// tier: more
 /** Replays every bug that a seed has ever found, from the small script that was kept of it. */
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";

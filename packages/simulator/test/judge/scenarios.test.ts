@@ -1,3 +1,4 @@
+// tier: more
 /** Each directed scenario holds on the normal code, and fails with every injected bug that it claims to find. */
 import { describe, expect, it } from "vitest";
 import { count } from "../../../core/test/counts.js";

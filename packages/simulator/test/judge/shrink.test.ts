@@ -1,3 +1,4 @@
+// tier: more
 /** Shrinking keeps the failure and drops everything that it does not need. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,3 +1,4 @@
+// tier: more
 /** Tables under random faults, in virtual time. A seed determines its run, and a failure lists that run's faults. */
 import { describe, expect, it } from "vitest";
 import { count } from "../../../../core/test/counts.js";

@@ -1,11 +1,12 @@
+// tier: more
 /** A cluster of real processes grows from 3 to 30 members under load, while one of the first three is dead throughout (I330). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, resolvers, text } from "@kvorum/client";
 import { expect, onTestFinished, test } from "vitest";
-import { count } from "../../packages/core/test/counts.js";
-import { useCluster, type ClusterView } from "../support/cluster.js";
-import { inTurns } from "../support/in-turns.js";
-import { until } from "../support/until.js";
+import { count } from "../packages/core/test/counts.js";
+import { useCluster, type ClusterView } from "./support/cluster.js";
+import { inTurns } from "./support/in-turns.js";
+import { until } from "./support/until.js";
 
 const MEMBERS = count(6, 30);
 const JOINING_AT_ONCE = count(3, 9);

@@ -1,9 +1,10 @@
+// tier: more
 /** Watchers on real processes: they are away while a node is killed, and end with the same state as a fresh list (I426). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { text } from "@kvorum/client";
 import { startCluster } from "kvorum/testing";
 import { it } from "vitest";
-import { count } from "../../packages/core/test/counts.js";
+import { count } from "../packages/core/test/counts.js";
 
 it("a watcher resumes on another member, without a reset, whichever member dies", async () => {
   await using cluster = await startCluster(3);

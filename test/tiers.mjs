@@ -1,0 +1,32 @@
+/**
+ * Each test file belongs to one tier, and states it in its first line:
+ *
+ *     // tier: short    `npm test`: it is quick, and needs Node.js alone
+ *     // tier: more     `npm run test:more`: it is slow, or needs other programs, root or a registry
+ *
+ * A file in a package is `short` unless it says otherwise. CI runs both tiers, so no file can be left out.
+ */
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+
+const TIERS = ["short", "more"];
+
+function testFiles(root) {
+  const folders = ["test", ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/test`)];
+  return folders
+    .filter((folder) => existsSync(join(root, folder)))
+    .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((file) => `${folder}/${file}`))
+    .filter((file) => file.endsWith(".test.ts"));
+}
+
+function tierOf(root, file) {
+  const [, stated] = /^\/\/ tier: (.*)/.exec(readFileSync(join(root, file), "utf8")) ?? [];
+  const tier = stated ?? (file.startsWith("packages/") ? "short" : undefined);
+  if (!TIERS.includes(tier)) throw new Error(`the first line of ${file} must be "// tier: short" or "// tier: more"`);
+  return tier;
+}
+
+/** The files that a run of this tier leaves out. Without a tier, all files run. */
+export function filesOutside(tier, root) {
+  return tier === undefined ? [] : testFiles(root).filter((file) => tierOf(root, file) !== tier);
+}
