@@ -1,7 +1,7 @@
 /** `kvorum backups`: what is in a place, and how much of it can be restored. */
 import { bytesOf } from "../../tools/backups/catalogue.js";
 import { lackOf } from "../../tools/backups/choose.js";
-import { NOT_PAUSED } from "../../tools/backups/pause.js";
+import { isGood } from "../../tools/backups/coverage.js";
 import { Place, type Judged } from "../../tools/backups/place.js";
 import { openStore } from "../../tools/backups/open-store.js";
 import type { Cli } from "../cli.js";
@@ -19,8 +19,8 @@ export async function showBackups(cli: Cli, address: string, { json, verify = fa
   const { unreadable } = place;
   const backups: Judged[] = [];
   for (const each of place.backups) backups.push(await place.judge(each));
-  const damaged = backups.filter(({ isDamaged }) => isDamaged);
-  if (verify && damaged.length + unreadable.length > 0) cli.exit = exitCodes.failed;
+  const flawed = backups.filter(({ isDamaged, state }) => isDamaged || !isGood(state));
+  if (verify && flawed.length + unreadable.length > 0) cli.exit = exitCodes.failed;
   const rows = backups.map(({ name, backup, state, members, missing, isDamaged }) => ({
     ...{ name, at: new Date(backup.at).toISOString(), cluster: backup.cluster, state, damaged: isDamaged, members },
     missing: missing.map((member) => member.name),
@@ -41,8 +41,6 @@ export async function showBackups(cli: Cli, address: string, { json, verify = fa
   const head = ["time", "size", "members", "missing", "encrypted", "state", "cluster"];
   if (rows.length > 0) await cli.print(columns(cli.colours, head, cells));
   else if (unreadable.length === 0) cli.say(`${place.store.place}: no backups`);
-  for (const each of damaged) cli.say(printable(`${each.name}: ${lackOf(each)}`));
-  const unpaused = rows.filter(({ paused }) => paused === false).map(({ name }) => name);
-  if (unpaused.length > 0) cli.say(`${unpaused.join(", ")}: ${NOT_PAUSED}`);
+  for (const each of flawed) cli.say(printable(`${each.name}: ${lackOf(each)}`));
   for (const { name, why } of unreadable) cli.say(printable(`${name} can't be restored: ${why}`));
 }

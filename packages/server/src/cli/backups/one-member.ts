@@ -22,7 +22,7 @@ export async function memberAtUrl(
   cli: Cli,
   options: ChoiceOptions,
 ): Promise<{ readonly member: string; readonly at: string }> {
-  const { found } = await chosen(cli, options, { orFragment: true });
+  const { found } = await chosen(cli, options, { orFlawed: true });
   const { via, members } = found.backup;
   const names = members.map(({ name }) => name);
   const name = via ?? (names.length === 1 ? names[0] : undefined);

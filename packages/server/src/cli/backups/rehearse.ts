@@ -10,6 +10,8 @@ import { openConfigOf } from "../../config/open-options.js";
 import type { NodeConfig } from "../../config/node-config.js";
 import { ADMIN_TOKEN_FILE } from "../../data-folder/member-key.js";
 import type { RunningNode } from "../../runtime/running-node.js";
+import { verdictOf } from "../../tools/backups/choose.js";
+import { isGood } from "../../tools/backups/coverage.js";
 import { checkFolder } from "../../tools/check-folder.js";
 import type { Restored } from "../../tools/restore-folder.js";
 import type { KvorumApi } from "../api.js";
@@ -41,7 +43,7 @@ export async function rehearsed(
   cli: Cli,
   options: ChoiceOptions & { readonly json: boolean | undefined },
 ): Promise<void> {
-  const choice = await chosen(cli, options, { orFragment: true });
+  const choice = await chosen(cli, options, { orFlawed: true });
   const { found, skipped } = choice;
   const { name: backup, state, missing } = found;
   const members: Member[] = [];
@@ -55,7 +57,7 @@ export async function rehearsed(
     return await bucketsOf(cli, restored);
   });
   const isDamaged = members.some(({ damages }) => damages > 0);
-  if (isDamaged || missing.length + skipped.length > 0) cli.exit = exitCodes.failed;
+  if (isDamaged || state !== "whole" || skipped.length > 0) cli.exit = exitCodes.failed;
   const at = new Date(found.backup.at).toISOString();
   if (options.json === true) {
     return await cli.printJson({
@@ -70,7 +72,7 @@ export async function rehearsed(
       buckets,
     });
   }
-  const verdict = state === "fragment" ? "is a fragment" : isDamaged ? "has damage" : "comes back";
+  const verdict = !isGood(state) ? `is ${verdictOf(found)}` : isDamaged ? "has damage" : "comes back";
   const lines = [
     `the backup of ${at} ${verdict}`,
     ...members.map(({ name, keys, bytes, damages }) => {

@@ -2,8 +2,8 @@
 import type { KeyObject } from "node:crypto";
 import { ConfigError } from "../../config/config-error.js";
 import { bytesOf, timeOf, type Backup } from "../../tools/backups/catalogue.js";
-import { findBackup, lackOf, type Found, type Wish } from "../../tools/backups/choose.js";
-import { NOT_PAUSED } from "../../tools/backups/pause.js";
+import { findBackup, verdictOf, type Found, type Wish } from "../../tools/backups/choose.js";
+import { isGood } from "../../tools/backups/coverage.js";
 import { Place, type Judged } from "../../tools/backups/place.js";
 import { restoreBackup, type RestoreBackupOptions } from "../../tools/backups/restore-backup.js";
 import { openStore } from "../../tools/backups/open-store.js";
@@ -40,7 +40,7 @@ export interface RestoredFrom extends Pick<Judged, "state" | "missing">, Pick<Ba
 }
 
 /** Chooses the backup, and says which newer ones it passes over, and which other clusters the place has. */
-export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, "orFragment"> = {}): Promise<Choice> {
+export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, "orFlawed"> = {}): Promise<Choice> {
   const { from, at, cluster, key } = options;
   const identities = await readKeys(key);
   const time = at === undefined ? {} : timeWished(at);
@@ -77,7 +77,7 @@ export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promis
   const { data, member, newCluster } = options;
   // A member that returns to its cluster needs only the cluster's id, which any backup has.
   const isJoining = member !== undefined && newCluster === undefined;
-  const choice = await chosen(cli, options, { orFragment: isJoining });
+  const choice = await chosen(cli, options, { orFlawed: isJoining });
   const { name, state, missing, isDamaged, backup } = choice.found;
   const target = { data, member, newCluster };
   const restored = isJoining ? await restoreBackup({ ...choice, ...target }) : await fetched(cli, choice, target);
@@ -90,6 +90,7 @@ export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promis
     // The caller may have seen this backup when it was better.
     if (isDamaged && options.at !== undefined) cli.exit = exitCodes.partial;
   }
+  if (!isJoining && !isGood(state)) cli.exit = exitCodes.partial;
   return { restored, backup: name, state, missing, paused: backup.paused };
 }
 
@@ -100,14 +101,12 @@ export async function fetched(
   target: Pick<RestoreBackupOptions, "data" | "member" | "newCluster">,
 ): Promise<readonly Restored[]> {
   const { found, identities } = choice;
-  const { recipients, at, cluster, members, paused } = found.backup;
+  const { recipients, at, cluster, members } = found.backup;
   if (recipients.length > 0 && identities.length === 0) {
     throw new ConfigError(`the backup is encrypted for ${recipients.join(", ")}: give --key with its secret key`);
   }
   cli.say(`restoring the backup of ${new Date(at).toISOString()}, of cluster ${printable(cluster)}`);
-  if (found.state !== "whole")
-    cli.say(printable(`it is ${found.state === "fragment" ? "a fragment" : found.state}: ${lackOf(found)}`));
-  if (paused === false) cli.say(NOT_PAUSED);
+  if (found.state !== "whole") cli.say(printable(`it is ${verdictOf(found)}`));
   const wanted = members.filter(({ name }) => found.members.includes(name) && name === (target.member ?? name));
   const bar = progressBar(cli.io.stderr, bytesOf({ ...found.backup, members: wanted }));
   let current: string | undefined;

@@ -5,11 +5,10 @@ import { bytesOf, filesOf } from "../../tools/backups/catalogue.js";
 import { lackOf } from "../../tools/backups/choose.js";
 import { ExpiredKeysError } from "../../tools/backups/place-errors.js";
 import { Place } from "../../tools/backups/place.js";
-import { NOT_PAUSED } from "../../tools/backups/pause.js";
 import { pruneBackups } from "../../tools/backups/prune.js";
 import { openStore } from "../../tools/backups/open-store.js";
 import type { BackupStore } from "../../tools/backups/store.js";
-import { NoBackupError, takeBackup } from "../../tools/backups/take-backup.js";
+import { MissedMomentError, NoBackupError, takeBackup, type TakenBackup } from "../../tools/backups/take-backup.js";
 import type { Cli, ClientOptions } from "../cli.js";
 import { exitCodes, messageOf, type ExitCode } from "../exit.js";
 import { formatBytes, plural, printable } from "../output.js";
@@ -30,6 +29,8 @@ export interface ClusterBackupOptions extends ClientOptions {
  * partial backup in a row, so that those that are kept span more than some minutes.
  */
 const RETRY_MS = 60_000;
+const ATTEMPTS_MAX = 3;
+const ATTEMPT_PAUSE_MS = 1_000;
 /** The longest time that a timer of Node.js can wait is 24 days. */
 const WAIT_MS_MAX = 86_400_000;
 
@@ -87,11 +88,25 @@ async function firstDueMs(cli: Cli, store: BackupStore, options: ClientOptions, 
   return last.backup.at + every;
 }
 
+/** Each attempt lists the members anew. The last is kept in any case: a torn backup is better than none. */
+async function attempted(cli: Cli, store: BackupStore, options: ClusterBackupOptions): Promise<TakenBackup> {
+  const { encryptTo: recipients = [], verify = false } = options;
+  for (let attempt = 1; ; attempt++) {
+    const api = cli.apiOf(options, 1);
+    const sources = await sourcesOf(api).finally(() => api.http.close());
+    try {
+      return await takeBackup({ ...sources, store, recipients, verify, canRepeat: attempt < ATTEMPTS_MAX });
+    } catch (error) {
+      if (!(error instanceof MissedMomentError)) throw error;
+      cli.say(printable(`${error.message}; trying again`));
+      await sleep(attempt * ATTEMPT_PAUSE_MS);
+    }
+  }
+}
+
 async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOptions): Promise<ExitCode> {
-  const { keep, encryptTo: recipients = [], verify = false } = options;
-  const api = cli.apiOf(options, 1);
-  const sources = await sourcesOf(api).finally(() => api.http.close());
-  const { place, taken, faults, newBytes } = await takeBackup({ ...sources, store, recipients, verify });
+  const { keep } = options;
+  const { place, taken, faults, newBytes } = await attempted(cli, store, options);
   const { name, backup, state, members, missing } = taken;
   const { at, cluster, paused } = backup;
   if (state === "lost") throw new NoBackupError(`${name} was written, but can't be restored: ${lackOf(taken)}`);
@@ -100,9 +115,8 @@ async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOp
     const size = `${formatBytes(bytes)}, ${formatBytes(newBytes)} of it new`;
     cli.say(`${name}: ${plural(members.length, "member")}, ${size}, in ${store.place}`);
     for (const { name: member, why } of missing) cli.say(`without ${printable(member)}: ${printable(why)}`);
-    if (state !== "whole") cli.say(verdicts[state]);
   }
-  if (paused === false) cli.say(`${NOT_PAUSED}; if the cluster has any, back up again`);
+  if (state !== "whole") cli.say(verdicts[state]);
   if (faults.length > 0) {
     cli.say(
       printable(
@@ -125,5 +139,6 @@ async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOp
 
 const verdicts = {
   partial: "the backup is partial, with enough owners of each partition",
+  torn: "the backup is torn, and may hold parts of transactions: restore takes it only by its name",
   fragment: "the backup is a fragment, with too few owners of some partitions: restore takes it only by its name",
 };

@@ -62,7 +62,7 @@ export function addBackupCommands(program: Command, cli: Cli): void {
 
   addCommand(program, "backups", "list the backups in a place")
     .argument("<place>", PLACE)
-    .option("--verify", "read every file; the exit code is 1 if a backup is damaged")
+    .option("--verify", "read every file; the exit code is 1 if a backup is damaged, torn or a fragment")
     .option("--json", "one JSON document on stdout")
     .action(async (place: string, options: ListOptions) => {
       const { showBackups } = await import("../backups/list.js");
@@ -103,17 +103,17 @@ export function addBackupCommands(program: Command, cli: Cli): void {
 const backupHelp = `
 A backup contains every write that was acknowledged before it began. Files that
 the place still holds unchanged are not sent again. The exit code is 6 if a
-member is missing in the backup, and 1 if there is no backup.
+member is missing or the backup is torn (it may hold half a transaction), and 1
+if there is no backup.
 
---keep never removes a whole backup for a partial one, nor backups of another
-cluster.
+--keep never removes a backup for a worse one, nor backups of another cluster.
 
 s3:// takes the variables, profiles and roles of the AWS command line, and
 AWS_ENDPOINT_URL for other servers than Amazon's.`;
 
 const restoreHelp = `
---from takes the newest backup that has enough owners of each partition. One with
-fewer is restored only if --at gives its name.
+--from takes the newest backup that is whole or partial. A torn one or a fragment
+is restored only if --at gives its name, and the exit code is then 6.
 
 A lost cluster comes back with its data. On one machine, --data gets a folder for
 each member. On the members' own machines, each is restored with --member, and

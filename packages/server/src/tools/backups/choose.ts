@@ -1,17 +1,17 @@
 /** Which backup a restore takes. The newest one is not always the best. */
 import { DataFolderError } from "../../data-folder/errors.js";
 import { backupName } from "./catalogue.js";
-import { isAtLeast } from "./coverage.js";
+import { isGood } from "./coverage.js";
 import type { Judged, Place, Trouble } from "./place.js";
 
 export interface Wish {
-  /** In ms since the epoch. The backup of exactly this time is taken as it is, even a fragment. */
+  /** In ms since the epoch. The backup of exactly this time is taken even if it is torn or a fragment. */
   readonly at?: number | undefined;
   /** No older backup will do in the place of the one of `at`. */
   readonly isExact?: boolean;
   readonly cluster?: string | undefined;
-  /** Take the newest fragment if there is nothing better. */
-  readonly orFragment?: boolean;
+  /** Take the newest torn backup, or else the newest fragment, if there is nothing better. */
+  readonly orFlawed?: boolean;
 }
 
 export interface Found {
@@ -22,7 +22,7 @@ export interface Found {
   readonly others: readonly Judged[];
 }
 
-/** The newest backup with enough owners of each partition. @throws DataFolderError with what there is instead */
+/** The newest backup that is whole or partial. @throws DataFolderError with what there is instead */
 export async function findBackup(place: Place, wish: Wish = {}): Promise<Found> {
   const { at = Infinity, cluster } = wish;
   const refusal = (why: string): Error => new DataFolderError(`${place.store.place}: ${why}`);
@@ -43,21 +43,21 @@ export async function findBackup(place: Place, wish: Wish = {}): Promise<Found> 
   for (const each of ofCluster.filter(({ backup }) => backup.at <= at).toReversed()) {
     if (best.has(each.backup.cluster)) continue;
     const judged = await place.judge(each);
-    if (isAtLeast(judged.state, "partial")) best.set(each.backup.cluster, judged);
+    if (isGood(judged.state)) best.set(each.backup.cluster, judged);
     else if (best.size === 0) passed.push(judged);
   }
-  const fragment = passed.find(({ state }) => state === "fragment");
-  const [found = wish.orFragment === true ? fragment : undefined, ...others] = best.values();
-  const newer = found === undefined || found !== fragment ? passed : passed.slice(0, passed.indexOf(found));
+  const flawed = passed.find(({ state }) => state === "torn") ?? passed.find(({ state }) => state === "fragment");
+  const [found = wish.orFlawed === true ? flawed : undefined, ...others] = best.values();
+  const newer = found === undefined || found !== flawed ? passed : passed.slice(0, passed.indexOf(found));
   const skipped = [
     ...newer.map((each) => ({ name: each.name, why: lackOf(each) })),
     ...unreadable.filter((each) => found === undefined || each.name > found.name),
   ].toSorted((a, b) => (a.name < b.name ? 1 : -1));
   if (found !== undefined) return { found, skipped, others };
 
-  if (fragment !== undefined) {
+  if (flawed !== undefined) {
     throw refusal(
-      `no backup has enough members. ${fragment.name} is a fragment: ${lackOf(fragment)}. To restore it all the same, give --at ${fragment.name}`,
+      `no backup is whole or partial. ${flawed.name} is ${verdictOf(flawed)}. To restore it all the same, give --at ${flawed.name}`,
     );
   }
   if (skipped[0] !== undefined) throw refusal(`no backup can be restored. ${skipped[0].name}: ${skipped[0].why}`);
@@ -66,9 +66,18 @@ export async function findBackup(place: Place, wish: Wish = {}): Promise<Found> 
   throw refusal(`there is no backup${clusters === "" ? "" : ` of cluster ${cluster}, only of ${clusters}`}`);
 }
 
+const TORN =
+  "its members' snapshots are not of one moment, so transactions, streams and changes of tables may be restored in part";
+
+/** The state of a backup that is not whole, with the reason. */
+export function verdictOf(judged: Judged): string {
+  return `${judged.state === "fragment" ? "a fragment" : judged.state}: ${lackOf(judged)}`;
+}
+
 /** What a backup that is not whole lacks, for people. */
 export function lackOf({ state, missing, partitions }: Judged): string {
   const members = `it lacks ${missing.map(({ name, why }) => `${name} (${why})`).join(", ")}`;
+  if (state === "torn") return missing.length === 0 ? TORN : `${members}, and ${TORN}`;
   if (state !== "fragment") return members;
   if (partitions === undefined) return `${members}, so keys may be absent or old`;
   const { all, short, absent } = partitions;

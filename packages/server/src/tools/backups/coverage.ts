@@ -1,11 +1,12 @@
-/** Whether some members of a cluster have all of its data between them. */
+/** How good a backup is. Every decision about a backup uses this one verdict (I500). */
 import type { Backup, PartitionGroup } from "./catalogue.js";
 
 /** From worst to best. */
-export const states = ["lost", "fragment", "partial", "whole"] as const;
+export const states = ["lost", "fragment", "torn", "partial", "whole"] as const;
 /**
  * - `whole`: all members.
  * - `partial`: not all members, but enough owners of each partition.
+ * - `torn`: enough owners, but their snapshots do not fit together, so it may hold half a transaction.
  * - `fragment`: too few owners of some partitions.
  * - `lost`: no member.
  */
@@ -19,6 +20,11 @@ export interface Coverage {
 
 export function isAtLeast(state: State, other: State): boolean {
   return states.indexOf(state) >= states.indexOf(other);
+}
+
+/** Whether a backup in this state restores each transaction whole, and each write that a majority acknowledged. */
+export function isGood(state: State): boolean {
+  return isAtLeast(state, "partial");
 }
 
 /** Groups the partitions by their owners. `isFilled` is false for an owner that is still receiving the partition. */
@@ -37,7 +43,12 @@ export function partitionGroups(
 }
 
 /** What the members named in `present` have of the backup's cluster. */
-export function coverageOf({ members, missing, partitions }: Backup, present: readonly string[]): Coverage {
+export function coverageOf(backup: Backup, present: readonly string[]): Coverage {
+  const coverage = ownersIn(backup, present);
+  return backup.paused === false && isGood(coverage.state) ? { ...coverage, state: "torn" } : coverage;
+}
+
+function ownersIn({ members, missing, partitions }: Backup, present: readonly string[]): Coverage {
   const lacking = members.length + missing.length - present.length;
   if (lacking === 0) return { state: "whole" };
   if (present.length === 0) return { state: "lost" };

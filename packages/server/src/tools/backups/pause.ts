@@ -9,9 +9,6 @@ export interface Pausable {
   pause(): Promise<Resume>;
 }
 
-export const NOT_PAUSED =
-  "not all running members were paused during the snapshots, so transactions and streams of that moment may be restored in part";
-
 /** A member that is slow to pause must leave the others time for their snapshots. */
 const BEGIN_MS_MAX = limits.backupPauseMs / 2;
 

@@ -45,6 +45,8 @@ export interface BackupOptions {
   readonly partitions: readonly PartitionGroup[];
   /** Read all files of earlier backups before counting on them. */
   readonly verify?: boolean;
+  /** Keep nothing, and throw {@link MissedMomentError}, if another attempt may give snapshots that fit better. */
+  readonly canRepeat?: boolean;
 }
 
 export interface TakenBackup {
@@ -68,6 +70,11 @@ const HAVE_MAX = 50_000;
 /** No member could be backed up. Nothing was kept. */
 export class NoBackupError extends Error {
   override readonly name = "NoBackupError";
+}
+
+/** The members' snapshots do not fit together. Nothing was kept. */
+export class MissedMomentError extends Error {
+  override readonly name = "MissedMomentError";
 }
 
 export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
@@ -159,7 +166,7 @@ async function begin(
 }
 
 async function receiveAll(
-  { store, members, recipients }: BackupOptions,
+  { store, members, recipients, canRepeat = false }: BackupOptions,
   backup: string,
   usable: readonly Held[],
 ): Promise<Pick<Backup, "members" | "missing" | "paused">> {
@@ -167,6 +174,7 @@ async function receiveAll(
   const snapshots: Promise<unknown>[] = [];
   const startedMs = performance.now();
   const missing: Trouble[] = [];
+  const missed = new AbortController();
   const receiving = Promise.all(
     members.map(async (member, place) => {
       const { name, away } = member;
@@ -179,7 +187,7 @@ async function receiveAll(
         snapshots.push(snapshot);
         const stream = await snapshot;
         if (performance.now() - startedMs > SPREAD_MS_MAX) throw new Error("its snapshot came too late");
-        return { name, files: await receive(stream, { store, folder, held, recipients }) };
+        return { name, files: await receive(until(missed.signal, stream), { store, folder, held, recipients }) };
       } catch (error) {
         missing.push({ name, why: (error as Error).message });
         // Repeated attempts would fill the place. What can't be removed now is pruned after a day.
@@ -188,12 +196,25 @@ async function receiveAll(
       }
     }),
   );
-  const [received, paused] = await Promise.all([receiving, Promise.allSettled(snapshots).then(resume)]);
+  const paused = await Promise.allSettled(snapshots).then(resume);
+  if (!paused && canRepeat) missed.abort();
+  const received = await receiving;
+  if (missed.signal.aborted) {
+    await removeFolder(store, `${FILES_FOLDER}${backup}/`);
+    throw new MissedMomentError("not all running members were paused during the snapshots");
+  }
   const complete = received.filter((member) => member !== undefined);
   if (complete.length > 0) return { members: complete, missing, paused };
   throw new NoBackupError(
     `no member could be backed up: ${missing.map(({ name, why }) => `${name}: ${why}`).join("; ")}`,
   );
+}
+
+async function* until(signal: AbortSignal, stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const chunk of stream) {
+    signal.throwIfAborted();
+    yield chunk;
+  }
 }
 
 async function removeFolder(store: BackupStore, folder: string): Promise<void> {

@@ -285,22 +285,50 @@ describe("the pause (I487)", () => {
     ["lasts", async () => async () => true, true],
     ["has ended early", async () => async () => false, false],
     ["is refused", () => Promise.reject(new Error("refused")), false],
-  ])("that %s on one member is reported, and the backup is whole", async (_, pause, paused) => {
+  ])("that %s on one member decides whether the backup is torn", async (_, pause, paused) => {
     const members = NAMES.map((name, at) => ({ ...memberOf(name, LOG), ...(at === 1 && { pause }) }));
-    expect(await take({ members })).toMatchObject({ taken: { state: "whole", backup: { paused } } });
+    expect(await take({ members })).toMatchObject({ taken: { state: paused ? "whole" : "torn", backup: { paused } } });
+  });
+});
+
+describe("a torn backup (I500)", () => {
+  const members = NAMES.map((name) => ({ ...memberOf(name, LOG), pause: () => Promise.reject(new Error("no")) }));
+
+  it("leaves nothing if it can be repeated", async () => {
+    await expect(take({ members, canRepeat: true })).rejects.toThrow("not all running members were paused");
+    expect(store.files.size).toBe(0);
   });
 
-  it("that has failed is named by the list, and by a restore of that backup", async () => {
-    const folder = await mkdtemp(join(tmpdir(), "kvorum-pause-"));
+  it("displaces no good backup, and gives way to one", async () => {
+    await take();
+    const partial = await take({ without: ["n1"] });
+    for (let i = 0; i < 2; i++) await take({ members });
+    await prune(1);
+    expect(await states()).toEqual(["whole", "partial", "torn"]);
+    expect((await find()).found.name).toBe(partial.taken.name);
+    await take({ without: ["n1"] });
+    await prune(1);
+    expect(await states()).toEqual(["whole", "partial"]);
+  });
+
+  it("is restored only by its name, and is advised before a newer fragment", async () => {
+    const { name, backup } = (await take({ members })).taken;
+    await take({ without: ["n1", "n2"] });
+    await expect(find()).rejects.toThrow(`give --at ${name}`);
+    expect((await find({ at: backup.at })).found.state).toBe("torn");
+  });
+
+  it("is named by the list and by a restore, and fails verification", async () => {
+    const folder = await mkdtemp(join(tmpdir(), "kvorum-torn-"));
     onTestFinished(() => rm(folder, { recursive: true, force: true }));
     const place = join(folder, "place");
-    const members = NAMES.map((name) => ({ ...memberOf(name, LOG), pause: () => Promise.reject(new Error("no")) }));
     const { name } = (await take({ store: new FolderStore(place), members })).taken;
     await take({ store: new FolderStore(place) });
-    const warning = "not all running members were paused";
+    const warning = "its members' snapshots are not of one moment";
     expect((await runCli(["backups", place])).err).toContain(`${name}: ${warning}`);
-    const { json } = await runCli(["backups", place, "--json"]);
-    expect(json).toMatchObject({ backups: [{ paused: false }, { paused: true }] });
+    const { json, exit } = await runCli(["backups", place, "--json", "--verify"]);
+    expect(json).toMatchObject({ backups: [{ state: "torn", paused: false }, { paused: true }] });
+    expect(exit).toBe(1);
     const restore = (data: string, ...flags: string[]) =>
       runCli(["restore", "--from", place, "--data", join(folder, data), ...flags]);
     expect((await restore("first", "--at", name)).err).toContain(warning);
