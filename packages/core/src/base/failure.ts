@@ -93,5 +93,12 @@ export function fail(
   return { ok: false, failure: { ...more, code, detail, effect } };
 }
 
+/** Without the middle of a long text. An error may quote what a client has sent, and says why at its end. */
+export function abridged(text: string, charsMax = 4096): string {
+  if (text.length <= charsMax) return text;
+  const [head, tail] = [text.slice(0, charsMax / 2), text.slice(1 - charsMax / 2)];
+  return `${head.replace(/[\ud800-\udbff]$/, "")}…${tail.replace(/^[\udc00-\udfff]/, "")}`;
+}
+
 /** Ends a read or a list whose connection has closed. No client ever receives it. */
 export const CLIENT_GONE = /* @__PURE__ */ fail("stopping", "the client is gone");

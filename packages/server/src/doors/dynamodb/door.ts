@@ -1,10 +1,11 @@
 /** DynamoDB's API: every request is a POST of JSON, and a header names its operation. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createGunzip } from "node:zlib";
-import type { Clock } from "@kvorum/core";
+import { JSON_PIECE_BYTES, type Clock } from "@kvorum/core";
 import { accountOf } from "../../dynamodb/arn.js";
 import { DynamoError, echo } from "../../dynamodb/errors.js";
-import { parseBody } from "../../dynamodb/body.js";
+import { withPauses } from "../../pacing.js";
+import { parseBody, parsingBody } from "../../dynamodb/body.js";
 import { unreadable } from "../../dynamodb/json.js";
 import { readBody } from "../../http/body.js";
 import type { HttpContext } from "../../http/context.js";
@@ -77,8 +78,11 @@ function take(served: Served, exchange: Exchange, target: Target): void {
   const senderOf = authenticate(served.access, request);
   readBody(exchange, REQUEST_BYTES_MAX, (arrived) => {
     const sender = senderOf(arrived);
-    const run = (body: Uint8Array): Promise<object> => {
-      const json = parseBody(body);
+    const run = (body: Uint8Array): Promise<object> =>
+      body.length <= JSON_PIECE_BYTES
+        ? runOn(body, parseBody(body))
+        : withPauses(parsingBody(body)).then((json) => runOn(body, json));
+    const runOn = (body: Uint8Array, json: unknown): Promise<object> => {
       exchange.asking();
       return perform(target.run, json, contextOf(served, exchange, sender, { operation: target.name, body }));
     };

@@ -2,7 +2,7 @@
  * The errors of the HTTP API as `application/problem+json` (RFC 9457). Each kind has a name, a status and a title that
  * never change.
  */
-import type { Failure, FailureCode } from "@kvorum/core";
+import { abridged, type Failure, type FailureCode } from "@kvorum/core";
 import type { Answer } from "../../http/refusal.js";
 
 /** Failures of the node have the same name here. The others occur only over HTTP. */
@@ -125,7 +125,7 @@ export function problemDocument(
     type: `urn:kvorum:${problem.code}`,
     title,
     status,
-    detail: detailOf(problem, method, takesKey),
+    detail: abridged(detailOf(problem, method, takesKey)),
   };
   if (changesSomething(method)) document["effect"] = problem.effect;
   if (problem.needed !== undefined) document["needed"] = problem.needed;

@@ -5,7 +5,7 @@
 import { limits, ok } from "@kvorum/core";
 import { readBody } from "../../../http/body.js";
 import type { Exchange } from "../exchange.js";
-import { readDocument } from "../json-body.js";
+import { readDocument, USUAL_EXTENT } from "../json-body.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { backupOrder } from "../openapi/schemas.js";
@@ -56,7 +56,7 @@ function changed(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   const snapshots = snapshotsOf(exchange);
   readBody(exchange, exchange.door.limits.valueBytesMax, (body) => {
-    const { have } = readDocument(backupOrder, body, '{"have":[]}');
+    const { have } = readDocument(backupOrder, body, '{"have":[]}', { ...USUAL_EXTENT, parts: 60_000 });
     take(exchange, snapshots, have);
   });
 }

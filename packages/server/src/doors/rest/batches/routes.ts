@@ -2,6 +2,7 @@
 import { ok } from "@kvorum/core";
 import { readBody } from "../../../http/body.js";
 import { eachOf } from "../../../inbox/at-once.js";
+import { paced } from "../../../pacing.js";
 import type { Exchange } from "../exchange.js";
 import { operationsIn, refuseHeadersOfOneKey } from "../keys/operation-body.js";
 import { writeHeadersOf } from "../keys/write-headers.js";
@@ -32,7 +33,11 @@ function batch(exchange: Exchange, target: Target): void {
     const running = new Batch(exchange, query, quorum, headers, operations);
     exchange.ask<object[]>(
       (reply) =>
-        void eachOf([...operations.entries()], ([at, each]) => running.run(each, at), batchOperationsAtOnce).then(
+        void eachOf(
+          [...operations.entries()],
+          ([at, each]) => paced(() => running.run(each, at)),
+          batchOperationsAtOnce,
+        ).then(
           (results) => reply(ok(results)),
           (error: unknown) =>
             exchange.run(() => {

@@ -7,8 +7,7 @@ import { ProblemError } from "../problem.js";
 import { isContentType } from "./write-headers.js";
 
 const EXAMPLE = '{"operations":[{"op":"get","bucket":"accounts","key":"ada"}]}';
-/** Not `z.array`, which would look at each of millions of elements before their number is refused. */
-const operationsBody = z.strictObject({ operations: z.custom<unknown[]>(Array.isArray, "expected array") });
+const operationsBody = z.strictObject({ operations: z.array(z.unknown()) });
 const HEADERS_OF_ONE_KEY = [
   ["if-match", "ifMatch"],
   ["if-none-match", "ifAbsent"],

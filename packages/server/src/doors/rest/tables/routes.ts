@@ -6,11 +6,13 @@ import { bucketRights, fail, ok, refusalTexts, type FailureCode, type Outcome } 
 import { DynamoError } from "../../../dynamodb/errors.js";
 import { namesOfTyped } from "../../../dynamodb/items/keys.js";
 import type { Table } from "../../../dynamodb/table.js";
+import { ITEMS_EXTENT } from "../../../dynamodb/body.js";
+import { paced, withPauses } from "../../../pacing.js";
 import { readBody } from "../../../http/body.js";
 import { eachOf } from "../../../inbox/at-once.js";
 import { NodeFailure } from "../../../node-failure.js";
 import type { Exchange, TableItems } from "../exchange.js";
-import { readDocument } from "../json-body.js";
+import { checkDocument, parsing, USUAL_EXTENT } from "../json-body.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { decodeSegment, parseQuery, type Target } from "../target.js";
@@ -61,8 +63,12 @@ function putItems(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   const table = tableOf(exchange, target, "PutItem");
   readBody(exchange, batchBytesMax, (body) => {
-    const { items } = readDocument(tableDocuments.TableItems, body);
-    answer(exchange, async () => ({ refused: await putAll(table, items, batchOperationsAtOnce) }));
+    answer(exchange, async () => {
+      // An item that an import has let through is refused alone.
+      const document = await withPauses(parsing(body, { ...ITEMS_EXTENT, levels: 2 * USUAL_EXTENT.levels }));
+      const { items } = checkDocument(tableDocuments.TableItems, document);
+      return { refused: await putAll(table, items, batchOperationsAtOnce) };
+    });
   });
 }
 
@@ -78,7 +84,7 @@ async function putAll(table: TableItems, items: readonly unknown[], atOnce: numb
   const putInOrder = async (indexes: readonly number[]): Promise<void> => {
     for (const index of indexes) {
       try {
-        await table.put(items[index]);
+        await paced(() => table.put(items[index]));
         mayHaveStored = true;
       } catch (error) {
         mayHaveStored ||= error instanceof NodeFailure && error.problem.effect === "unknown";

@@ -1,0 +1,40 @@
+/** Lets long work on the main thread pause, so that health checks, gossip and other requests go on (decision 78). */
+import type { Steps } from "@kvorum/core";
+
+/** For all paced work together, in one turn of the event loop. */
+const SLICE_MS = 10;
+
+const waiting: (() => void)[] = [];
+/** Undefined until the turn's first step. */
+let spentMs: number | undefined;
+
+function runWaiting(): void {
+  while ((spentMs ?? 0) < SLICE_MS && waiting.length > 0) {
+    if (spentMs === undefined) setImmediate(nextTurn);
+    const [beforeMs, fromMs] = [spentMs ?? 0, performance.now()];
+    // A step that asks for another one must not run it itself.
+    spentMs = Infinity;
+    waiting.shift()?.();
+    spentMs = beforeMs + performance.now() - fromMs;
+  }
+}
+
+function nextTurn(): void {
+  spentMs = undefined;
+  runWaiting();
+}
+
+/** Runs `step` at once if this turn has time left, and else in a later one. Steps run in the order of the calls. */
+export function paced<T>(step: () => T | Promise<T>): Promise<T> {
+  return new Promise((resolve) => {
+    waiting.push(() => resolve((async () => step())()));
+    runWaiting();
+  });
+}
+
+export async function withPauses<T>(steps: Steps<T>): Promise<T> {
+  for (;;) {
+    const step = await paced(() => steps.next());
+    if (step.done === true) return step.value;
+  }
+}
