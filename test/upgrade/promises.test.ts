@@ -52,11 +52,12 @@ describe.each(releases)("the programs of %s", (release) => {
   });
   afterAll(() => cluster?.close());
 
+  const hasMerging = !["b8fd16d", "e6a9945"].includes(release);
   it.each([
-    ["shopping-cart.js", "1 version: book, lamp, pen, ink"],
+    ["shopping-cart.js", hasMerging ? "1 version: 3 pen, 1 lamp, 1 ink" : "1 version: book, lamp, pen, ink"],
     ["stock-count.js", "1 version after the write-back"],
     ["account-balance.js", "2 balances, the latest: 7500 cents"],
-    ["document.js", '"tags":["dynamo","new","paper"],"title":"Ready"'],
+    ["document.js", hasMerging ? "/title: Ready or Rings?" : '"tags":["dynamo","new","paper"],"title":"Ready"'],
     ["person-decides.js", "decided: delivery in June"],
     ["likes.js", "17 likes"],
   ])("compile and run: the example %s", async (file, line) => {

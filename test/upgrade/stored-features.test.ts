@@ -12,12 +12,12 @@ async function doorsOf(folders, endedAt) {
   const clocks = new Clocks();
   onTestFinished(() => clocks.destroy());
   const offsetMs = endedAt - Date.now();
-  const [{ http, dynamodb }] = await started(folders, (name) => {
+  const members = await started(folders, (name) => {
     const env = clocks.env(name);
     clocks.prepare(name, offsetMs);
     return { env };
   });
-  return { http: http.url, dynamodb };
+  return { http: members[0].http.url, dynamodb: members[0].dynamodb, members };
 }
 
 async function expectWholeTransfers(node, moved) {
@@ -27,6 +27,10 @@ async function expectWholeTransfers(node, moved) {
     expect(plus, pair).toBeGreaterThanOrEqual(acknowledged);
     await until(`the pair ${pair} is free`, () => transfer(node, pair, 1e6));
   }
+  await until("a member has ended a transaction that was open", async () => {
+    const replies = await Promise.all(node.members.map(({ http }) => http.get("/metrics")));
+    return replies.some(({ body }) => /^kvorum_transaction_takeovers_total\S* [1-9]/m.test(body.toString()));
+  });
 }
 
 async function expectTableGoesOn(node, { stream, orders }) {
@@ -57,9 +61,9 @@ describe.each(releases.filter((release) => !["b8fd16d", "e6a9945"].includes(rele
     await succeeds(root, "restore", "--from", features.backup.place, "--data", "restored");
     const folders = features.folders.map((_, at) => join(root, "restored", `n${at + 1}`));
     const node = await doorsOf(folders, endedAt);
-    // Contexts and ETags belong to one cluster, and a restored cluster is a new one.
+    // Contexts, ETags and the account in ARNs belong to one cluster, and a restored cluster is a new one.
     const content = JSON.stringify(features.content, (name, value) =>
-      /^(context|etag)$/.test(name) ? undefined : value,
+      /^(context|etag|.*Arn)$/.test(name) ? undefined : value,
     );
     expect(await until("all is read", () => featuresOf(node))).toMatchObject(JSON.parse(content));
     await expectWholeTransfers(node, features.backup.moved);
