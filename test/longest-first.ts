@@ -9,6 +9,11 @@ const long = [
   "packages/server/test/storage/",
   "/test/packages/packages.",
   "/test/examples.",
+  "/test/simulation.",
+  "/test/bench.",
+  "/test/cluster-backup.",
+  "/test/thirty.",
+  "/test/watch.",
   "/test/console/",
   "/test/upgrade/",
   "/test/backup.",
@@ -28,7 +33,6 @@ const long = [
   "/test/client/client.",
   "/test/network.",
   "/test/clocks.",
-  "/test/simulation.",
 ];
 
 export class LongestFirst extends BaseSequencer {

@@ -7,11 +7,12 @@ import { connect, resolvers, text, type Kvorum, type TlsOptions } from "@kvorum/
 import { expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf } from "./support/http.js";
+import { DEADLINE_MS, until } from "./support/until.js";
 
 const cluster = useCluster();
 const PAUSE_MS = 5;
-/** So many requests in a round show that the program was served throughout. */
-const REQUESTS_MIN = 100;
+/** So many requests must be served while each member is down. */
+const REQUESTS_MIN = 40;
 
 /** A program that writes and reads its own key until it is stopped, and expects every request to succeed. */
 class Program {
@@ -29,7 +30,7 @@ class Program {
 
   static async start(name: string, options: { readonly token: string; readonly tls?: TlsOptions }): Promise<Program> {
     const seeds = cluster().nodes.map(({ peer }) => peer);
-    return new Program(await connect(seeds, options), name);
+    return new Program(await connect(seeds, { ...options, timeout: DEADLINE_MS }), name);
   }
 
   async stop(): Promise<void> {
@@ -66,9 +67,11 @@ it("turning on tokens and TLS by restarting one member after the other loses no 
   for (const { http } of cluster().nodes) http.token = token;
 
   /** Restarts all members with these flags. The other ones are up each time. */
-  const restart = async (...flags: readonly string[]): Promise<void> => {
+  const restart = async (program: Program, ...flags: readonly string[]): Promise<void> => {
     for (const node of cluster().nodes) {
       await node.stop();
+      const served = program.requests;
+      await until(`the program goes on without ${node.name}`, () => program.requests > served + REQUESTS_MIN);
       const certificates = join(cluster().folder, "certs", node.name);
       await node.start({ flags: [...cluster().flags, "--auth", "--tls", certificates, ...flags] });
       if (flags.length === 0) node.http.secure(tls);
@@ -77,14 +80,13 @@ it("turning on tokens and TLS by restarting one member after the other loses no 
   };
 
   const before = await Program.start("before", { token });
-  await restart("--tls-optional");
+  await restart(before, "--tls-optional");
   const after = await Program.start("after", { token, tls });
   await before.stop();
-  await restart();
+  await restart(after);
   await after.stop();
 
   expect([before.failures, after.failures]).toEqual([[], []]);
-  expect(Math.min(before.requests, after.requests)).toBeGreaterThan(REQUESTS_MIN);
   const seeds = cluster().nodes.map(({ peer }) => peer);
   await expect(connect(seeds, { token, timeout: 500 })).rejects.toThrow();
   await expect(connect(seeds, { tls })).rejects.toMatchObject({ code: "unauthorized" });

@@ -62,6 +62,7 @@ test("no request fails, and nothing is lost or comes back when the dead member r
     }
     await all.sees(dead.name, "down");
     for (const { name } of all.running) await all.sees(name, "up", [all.node(MEMBERS - 1)]);
+    await until("a hundred new keys are written without it", () => expected.size > 400);
     // It owns every partition, so only now can they move.
     await dead.start();
     await until("all have settled", async () => (await dead.http.json<ClusterView>("/v1/cluster")).settled, SETTLE_MS);
@@ -70,7 +71,6 @@ test("no request fails, and nothing is lost or comes back when the dead member r
     await lanes;
   }
   expect(failures).toEqual([]);
-  expect(expected.size).toBeGreaterThan(400);
 
   await all.settled();
   const { members } = await dead.http.json<ClusterView>("/v1/cluster");
