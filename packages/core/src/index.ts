@@ -79,3 +79,4 @@ export { parseTouch } from "./versions/touch.js";
 export { allMessages, conflictOrders } from "./wire/messages.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";
 export { callersKey, callersPut, callersTransaction } from "./node/access/own-keys.js";
+export { conflictsIfKnown, unknownList } from "./quorum/partial-lists.js";

@@ -1,6 +1,6 @@
 /** What the parts of a node and its doors use of access control. `node/access/access.ts` implements it. */
 import { fail, type Outcome } from "../base/failure.js";
-import { everyone, type Authorizer, type Caller } from "./rights.js";
+import { everyone, type Authorizer, type Caller, type Credential } from "./rights.js";
 import type { TokenRecord } from "./token-record.js";
 
 type Reply<T> = (outcome: Outcome<T>) => void;
@@ -24,6 +24,10 @@ export interface AccessControl extends Authorizer {
    * composed.
    */
   onQuorum: <T>(make: (done: Reply<T>) => void, reply: Reply<T>, isUrgent: boolean) => void;
+  /** Whether this member may have missed a new token. The node sets this when it is composed. */
+  seemsCutOff: () => boolean;
+  /** Whether the credential could be that of a token which this member has not heard of. */
+  isUnheardOf(credential: Credential): boolean;
   /** By which members know each other; undefined if they don't prove anything. A new member gets it with its welcome. */
   readonly memberKey: Uint8Array | undefined;
   /** The usable token with this id, for a door that checks a signature itself. The id alone proves nothing. */
@@ -53,6 +57,8 @@ export const openAccess: AccessControl & TokenAdmin = {
   nowMs: () => 0,
   members: () => [],
   onQuorum: (make, reply) => make(reply),
+  seemsCutOff: () => false,
+  isUnheardOf: () => false,
   memberKey: undefined,
   identify: () => everyone,
   holderOf: () => undefined,

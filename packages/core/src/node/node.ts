@@ -366,6 +366,15 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     if (answer !== undefined) this.#admin.riskReport.ask(bounded(timeoutMs), answer);
   }
 
+  confirm(timeoutMs: number, reply: api.Reply<true>): void {
+    this.#admin.confirmations.confirm(bounded(timeoutMs), reply);
+  }
+
+  knowsBucket(bucket: string): boolean {
+    const { buckets, stats, clock } = this.#parts;
+    return buckets.configured().includes(bucket) || stats.liveByBucket(() => true, clock.wallMs()).has(bucket);
+  }
+
   isCaughtUp(): boolean {
     return this.#parts.catchUp.isDone();
   }

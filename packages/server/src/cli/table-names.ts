@@ -35,12 +35,22 @@ export interface NamedTable {
 
 /** Undefined if the token knows no table of this name. */
 export async function tableNamed(api: KvorumApi, name: string): Promise<NamedTable | undefined> {
-  const bucket = await bucketOfTable(api, name);
+  const bucket = await bucketOfTable(api, name).catch(async (error: unknown) => {
+    // Without a majority no table can be ruled out. But a bucket of that name would go first anyway.
+    const isUnknown = error instanceof CliError && error.problem.type === "urn:kvorum:quorum-not-met";
+    if (isUnknown && (await hasBucket(api, name)) !== false) return undefined;
+    throw error;
+  });
   if (bucket === undefined) return undefined;
-  const list = await api.http.send({ method: "GET", path: "/v1/buckets" });
-  if (list.status === 403) return { bucket, hasNamesake: undefined };
+  return { bucket, hasNamesake: await hasBucket(api, name) };
+}
+
+/** Undefined if the token may not list the buckets. */
+async function hasBucket({ http }: KvorumApi, name: string): Promise<boolean | undefined> {
+  const list = await http.send({ method: "GET", path: "/v1/buckets" });
+  if (list.status === 403) return undefined;
   const { buckets } = jsonOf(expect(list, 200)) as { buckets: { name: string }[] };
-  return { bucket, hasNamesake: buckets.some((each) => each.name === name) };
+  return buckets.some((each) => each.name === name);
 }
 
 /** The bucket of a table's items, if only a table has the name; otherwise the name. */

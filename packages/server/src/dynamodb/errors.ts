@@ -95,6 +95,16 @@ const ECHO_LENGTH_MAX = 8192;
 export const echo = (text: string): string =>
   text.length > ECHO_LENGTH_MAX ? `${text.slice(0, ECHO_LENGTH_MAX)}...` : text;
 
+/**
+ * Rests only on what this member has not heard of, such as a table. The request begins again when a majority was heard,
+ * so it must have done nothing yet (I520).
+ */
+export class Denial extends DynamoError {
+  constructor({ type, message }: DynamoError) {
+    super(type, message);
+  }
+}
+
 /** In the words of the calls on items. Those on tables also name it. */
 export const noSuchTable = (): DynamoError =>
   new DynamoError("ResourceNotFoundException", "Requested resource not found");

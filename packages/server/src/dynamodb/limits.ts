@@ -49,4 +49,6 @@ export const TRANSACTION_BYTES_MAX = 4 * 1024 * 1024;
 
 /** What a Query or a Scan reads for one page. The item that passes the limit is the page's last. */
 export const PAGE_BYTES_MAX = 1024 * 1024;
+/** Not Amazon's: the stored items that are read for one page of an index, each as 1 KB at least. A megabyte of entries can belong to gigabytes. */
+export const INDEX_PAGE_READ_BYTES_MAX = 256 * 1024 * 1024;
 export const SEGMENTS_MAX = 1_000_000;

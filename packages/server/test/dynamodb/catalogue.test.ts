@@ -96,6 +96,10 @@ test("I445: tables change while a member is down; it learns of that, and later k
   expect(TableNames).not.toContain(gone);
   await Promise.all(members.map((at) => doors.stop(at)));
   await doors.start(3);
-  expect((await doors.client(3).listTables({})).TableNames).toEqual(TableNames);
+  expect((await doors.client(3).describeTable({ TableName })).Table).toMatchObject({ TableName });
+  const { buckets } = (await (await doors.rest("GET", "/v1/buckets", undefined, 3)).json()) as {
+    buckets: { table: string }[];
+  };
+  expect(new Set(buckets.map(({ table }) => table))).toEqual(new Set(TableNames));
   expect(doors.errors).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { type Context, type Operation, perform } from "../../src/doors/dynamodb/operation.js";
 import { operations, streamOperations } from "../../src/doors/dynamodb/operations/all.js";
 import { parseArn } from "../../src/dynamodb/arn.js";
-import { DynamoError } from "../../src/dynamodb/errors.js";
+import { DynamoError, Denial } from "../../src/dynamodb/errors.js";
 import { indexDefinitionsOf } from "../../src/dynamodb/items/index-keys.js";
 import { tableFunctions } from "../../src/dynamodb/items/write-function.js";
 import { recorderOf } from "../../src/dynamodb/streams/records.js";
@@ -68,7 +68,8 @@ function contextOf(door: Door, operation: string, body: Uint8Array, { id, attemp
     ...{ region: "local", account: "0".repeat(12), allowed: nameIn },
     table(name) {
       const table = catalogue.find(nameIn(name));
-      if (table === undefined) throw new DynamoError("ResourceNotFoundException", "Requested resource not found");
+      if (table === undefined)
+        throw new Denial(new DynamoError("ResourceNotFoundException", "Requested resource not found"));
       return table;
     },
   };

@@ -44,7 +44,7 @@ export class VirtualTables {
     this.reads = new ReadRoom(limits.httpReadsBytesMax, this.clock);
   }
 
-  /** Gives a member's streams and indexes a catalogue of its own, until it is restarted. */
+  /** Gives a member's door, streams and indexes a catalogue of its own, until it is restarted. */
   catalogueAt(member: string): Catalogue {
     const catalogue = new Catalogue();
     catalogue.follow(this.cluster.node(member).tableBuckets, () => {});
@@ -78,7 +78,8 @@ export class VirtualTables {
 
   /** The answer comes only while time passes. */
   begin(operation: string, request: object, { at = "n1", ...sent }: Sent = {}): Promise<Answer> {
-    const { clock, catalogue, reads } = this;
+    const { clock, reads } = this;
+    const catalogue = this.#catalogues.get(at) ?? this.catalogue;
     return ask({ node: this.cluster.node(at), clock, catalogue, reads }, operation, request, sent);
   }
 

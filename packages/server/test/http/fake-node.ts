@@ -308,6 +308,14 @@ export class FakeNode implements NodeApi {
     return clusterView;
   }
 
+  confirm(_timeoutMs: number, reply: Reply<true>): void {
+    reply({ ok: true, value: true });
+  }
+
+  knowsBucket(): boolean {
+    return true;
+  }
+
   isCaughtUp(): boolean {
     return true;
   }

@@ -126,8 +126,9 @@ export function ConflictsPage() {
           <a href={link("conflicts", [], { ...filter, show: "history" })}>History</a>
         </p>
         <Loaded of={list} what="conflicts">
-          {({ total, postponed }) => (
+          {({ total, postponed, partial }) => (
             <>
+              {partial && <p class="about">Too few members have answered, so there may be more.</p>}
               <InboxList {...{ rows, total, postponed, foresee, filter }} open={rows[found]} />
               {waiting > 0 && (
                 <button type="button" class="fresh" onClick={showAll}>

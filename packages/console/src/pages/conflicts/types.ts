@@ -33,6 +33,7 @@ export interface InboxPage {
   readonly cursor: string | null;
   readonly total: number;
   readonly postponed: number;
+  readonly partial?: true;
 }
 
 export interface Version {

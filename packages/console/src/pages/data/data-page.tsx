@@ -24,13 +24,14 @@ export function DataPage() {
   const find = route.value.query.get("find") ?? "";
   const [isNew, setNew] = useState(false);
   const buckets = useResource(
-    async (signal) => (await get<{ readonly buckets: readonly Bucket[] }>("v1/buckets", { signal })).buckets,
+    (signal) => get<{ readonly buckets: readonly Bucket[]; readonly partial?: true }>("v1/buckets", { signal }),
     // A search must know the buckets as they are now.
     [find],
     { everyMs: EVERY_MS },
   );
-  const all = (buckets.value ?? []).toSorted((a, b) => Number(a.table !== undefined) - Number(b.table !== undefined));
-  const isLoaded = buckets.value !== undefined || buckets.error !== undefined;
+  const all = (buckets.value?.buckets ?? []).toSorted(
+    (a, b) => Number(a.table !== undefined) - Number(b.table !== undefined),
+  );
   const bucket = chosen || (find === "" ? (all[0]?.name ?? "") : "");
   useKeys([
     {
@@ -63,6 +64,7 @@ export function DataPage() {
             </ul>
           )}
         </Loaded>
+        {buckets.value?.partial && <p class="about">Too few members have answered, so there may be more.</p>}
         {isNew && <BucketSettings close={() => setNew(false)} changed={buckets.again} />}
       </aside>
       <div class="one">
@@ -74,7 +76,9 @@ export function DataPage() {
             changed={buckets.again}
           />
         )}
-        {bucket === "" && find !== "" && isLoaded && <FindView key={find} text={find} buckets={all} />}
+        {bucket === "" && find !== "" && buckets.value !== undefined && (
+          <FindView key={find} text={find} buckets={all} />
+        )}
         {bucket === "" && find === "" && <h1 class="sr">Data</h1>}
         {bucket === "" && find === "" && buckets.value !== undefined && (
           <Empty title="No buckets">One appears with its first key, or when you make it.</Empty>

@@ -44,7 +44,7 @@ export function FindView({ text, buckets }: { readonly text: string; readonly bu
         <p class="dim" role="status">
           {end === undefined
             ? "Searching…"
-            : `${names.length === SHOWN_MAX ? "Stopped after " : ""}${count(names.length, "key")}.`}
+            : `${names.length === SHOWN_MAX || end !== true ? "Stopped after " : ""}${count(names.length, "key")}.`}
           {hasLarge && ` In buckets with more than ${number(SMALL_BUCKET_KEYS)} keys, only those that begin so.`}
         </p>
       </header>

@@ -1,5 +1,6 @@
 /** Looks for a text among the keys of all buckets. Keys are not stored by name, so what is certain and cheap comes first. */
 import { bucketProblem, keyProblem } from "@kvorum/core/checks";
+import { ApiError } from "../../data/api.js";
 import type { KeyName } from "../../data/names.js";
 import { listKeys, readPreviews, readRange, storedKey } from "./actions.js";
 import type { Bucket, Listed } from "./types.js";
@@ -11,8 +12,7 @@ const BUCKETS_AT_ONCE = 6;
 
 /** The keys of exactly this name: `bucket/key`, or a key in any bucket. */
 export async function keysNamed(text: string, buckets: readonly Bucket[], signal: AbortSignal): Promise<Listed[]> {
-  // The user may have no right to read a bucket. Its keys are then found by listing them.
-  const look = (name: KeyName): Promise<Listed[]> => keyIfThere(name, buckets, signal).catch(() => []);
+  const look = (name: KeyName): Promise<Listed[]> => keyIfThere(name, buckets, signal).catch(noneIfRefused);
   const whole = asWholeName(text, buckets);
   const found = whole === undefined ? [] : await look(whole);
   if (found.length > 0) return found;
@@ -21,6 +21,12 @@ export async function keysNamed(text: string, buckets: readonly Bucket[], signal
     found.push(...(await Promise.all(some.map(({ name }) => look({ bucket: name, key: text })))).flat());
   }
   return found;
+}
+
+/** The text may be no key of that bucket, or the user may only list it. Any other error leaves open whether the key is there. */
+function noneIfRefused(error: unknown): Listed[] {
+  if (error instanceof ApiError && [400, 403, 404].includes(error.problem.status ?? 0)) return [];
+  throw error;
 }
 
 async function keyIfThere(
@@ -37,11 +43,10 @@ async function keyIfThere(
     isCollection: ordered,
     ...(table !== undefined && { table: { name: table, key: typed } }),
   };
-  const isThere =
-    ordered === true
-      ? (await readRange(name, { limit: 1 }, signal)).rows.length > 0
-      : (await readPreviews(bucket, [name], signal))[0]?.newest !== undefined;
-  return isThere ? [name] : [];
+  if (ordered === true) return (await readRange(name, { limit: 1 }, signal)).rows.length > 0 ? [name] : [];
+  const [preview] = await readPreviews(bucket, [name], signal);
+  if (preview?.problem !== undefined) throw new Error(preview.problem);
+  return preview?.newest === undefined ? [] : [name];
 }
 
 /** Keys that have the text in their name, a few at a time, the small buckets first. */
@@ -51,9 +56,9 @@ export async function* keysLike(
   signal: AbortSignal,
 ): AsyncGenerator<Listed[]> {
   const whole = asWholeName(text, buckets);
-  for (const { name: bucket, total, ordered } of buckets.toSorted((a, b) => a.total - b.total)) {
+  for (const { name: bucket, total, estimated, ordered } of buckets.toSorted((a, b) => a.total - b.total)) {
     const part = whole?.bucket === bucket ? whole.key : text;
-    if (total === 0 || keyProblem(part) !== undefined) continue;
+    if ((total === 0 && !estimated) || keyProblem(part) !== undefined) continue;
     const prefix = total <= SMALL_BUCKET_KEYS ? "" : part;
     let cursor: string | null | undefined;
     while (cursor !== null) {

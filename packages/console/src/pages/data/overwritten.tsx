@@ -24,7 +24,7 @@ export function Overwritten({ shown, changed }: { readonly shown: StoredKey; rea
   );
   const [error, setError] = useState<Error>();
   const versions = history.value?.versions ?? [];
-  if (versions.length === 0) return null;
+  if (versions.length === 0) return history.error === undefined ? null : <Trouble error={history.error} />;
   const restore = async (version: Version): Promise<void> => {
     setError(undefined);
     try {

@@ -55,6 +55,7 @@ export class Access implements AccessControl, TokenAdmin {
   #isRequired: boolean;
   nowMs: () => number = () => 0;
   members: AccessControl["members"] = () => [];
+  seemsCutOff = (): boolean => false;
   onQuorum: AccessControl["onQuorum"] = (make, reply) => make(reply);
   /** Undefined if members need not prove anything. */
   readonly proofs: MemberProofs | undefined;
@@ -101,6 +102,12 @@ export class Access implements AccessControl, TokenAdmin {
       : undefined;
   }
 
+  isUnheardOf({ token, certificate }: Credential): boolean {
+    if (token === undefined) return certificate !== undefined && this.#recordNamed(certificate) === undefined;
+    // A wrong secret counts too, so that the answer does not tell which ids exist.
+    return tokenIdOf(token) !== undefined && this.#recordOf(token) === undefined;
+  }
+
   holderOf(id: string): ReturnType<AccessControl["holderOf"]> {
     const record = this.#records.get(id);
     if (record?.kind !== "access" || !this.#isUsable(record)) return undefined;
@@ -127,8 +134,11 @@ export class Access implements AccessControl, TokenAdmin {
   refusalOf(hello: Hello, certified?: Certified, own?: Hello): string | undefined {
     if (!this.#isRequired || hello.role === "joiner") return undefined;
     if (hello.role === "member") return this.#unproven(hello, this.proofs?.isProvenOpener(hello, own));
-    if (this.identify(credentialOf(hello, certified)) !== undefined) return undefined;
+    const credential = credentialOf(hello, certified);
+    if (this.identify(credential) !== undefined) return undefined;
     this.denied({ door: "peer", name: hello.name, why: "no valid token" });
+    if (this.isUnheardOf(credential) && this.seemsCutOff())
+      return "this member does not know the token, and hears no majority";
     return `${UNAUTHORIZED}a token that is valid here is needed`;
   }
 

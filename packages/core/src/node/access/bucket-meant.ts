@@ -1,6 +1,7 @@
 /** Which bucket a request is about if its caller has rights on a single name, which may be a table's. */
 import type { Scope } from "../../access/rights.js";
 import { ok } from "../../base/failure.js";
+import { conflictsIfKnown } from "../../quorum/partial-lists.js";
 import type { ConflictQuery, ConflictViews, NodeApi, Reply } from "../api/api.js";
 
 /** As on the command line, a bucket with the table's name goes first. Undefined stands for all buckets. */
@@ -23,9 +24,10 @@ export function listConflictsIn(
   timeoutMs: number,
   reply: Reply<ConflictViews>,
 ): void {
+  const listed: Reply<ConflictViews> = (page) => reply(page.ok ? conflictsIfKnown(page.value) : page);
   findBucketMeant(api, scope, timeoutMs, (meant) =>
     meant.ok
-      ? api.listConflicts({ ...query, ...(meant.value && { bucket: meant.value }) }, timeoutMs, reply)
+      ? api.listConflicts({ ...query, ...(meant.value && { bucket: meant.value }) }, timeoutMs, listed)
       : reply(meant),
   );
 }

@@ -1,6 +1,7 @@
 /** Lists that every member is asked for: the buckets, and the keys in conflict. */
 import { fail, ok } from "../../base/failure.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
+import { mayMissWrites, unknownList } from "../../quorum/partial-lists.js";
 import type { Message } from "../../wire/messages.js";
 import type { BucketCount, ConflictQuery, ConflictViews, Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
@@ -53,10 +54,18 @@ export class Overview {
       const average = sum(copies) / copies.length || 1;
       const hasEachAll = average === answered.size;
       const estimated = !membership.settled() || copies.some((count) => count !== average);
+      const partial = this.#isPartial(replies, "inventoried");
+      if (partial && counts.size === 0) return reply(unknownList("buckets"));
       const named = [...counts].map(([name, each]) => {
         const keys = Math.max(0, ...each);
         const total = hasEachAll ? keys : Math.max(keys, Math.round(sum(each) / average));
-        return { name, keys, total, estimated: !hasWhole || (estimated && !hasEachAll) };
+        return {
+          name,
+          keys,
+          total,
+          estimated: partial || !hasWhole || (estimated && !hasEachAll),
+          ...(partial && { partial }),
+        };
       });
       reply(ok(named.sort((a, b) => (a.name < b.name ? -1 : 1))));
     });
@@ -72,8 +81,17 @@ export class Overview {
     }
     this.#askAll(request, timeoutMs, (replies) => {
       const pages = [...replies.values()].filter((listed) => listed.kind === "conflicts-listed");
-      reply(ok(mergeConflicts(primitives, request, pages)));
+      const partial = this.#isPartial(replies, "conflicts-listed");
+      reply(ok({ ...mergeConflicts(primitives, request, pages), ...(partial && { partial }) }));
     });
+  }
+
+  #isPartial(replies: Gathered, kind: Message["kind"]): boolean {
+    const { placements } = this.#options;
+    const hasAnswered = (owner: string): boolean => replies.get(owner)?.kind === kind;
+    for (let partition = 0; partition < placements.ring.partitions; partition++)
+      if (mayMissWrites(placements.of(partition).reads, hasAnswered)) return true;
+    return false;
   }
 
   #askAll(message: ReplicaRequest, timeoutMs: number, done: (replies: Gathered) => void): void {

@@ -175,5 +175,9 @@ export interface NodeApi {
   whenCaughtUp(run: () => void, withinMs?: number): void;
   /** Whether {@link NodeApi.whenCaughtUp} would not wait. */
   isCaughtUp(): boolean;
+  /** Whether this node has settings or keys of the bucket. */
+  knowsBucket(bucket: string): boolean;
+  /** Hears a majority of the members. Afterwards this node knows each table, setting and token that was acknowledged before. */
+  confirm(timeoutMs: number, reply: Reply<true>): void;
   stats(): NodeStats;
 }

@@ -43,6 +43,8 @@ export interface BucketCount {
   readonly total: number;
   /** Whether `total` is worked out from a part of the copies, because members did not answer or data is moving. */
   readonly estimated: boolean;
+  /** Too few members have answered, so there may be more keys, and more buckets. */
+  readonly partial?: true;
 }
 
 export interface KeyPage {
@@ -88,6 +90,8 @@ export interface ConflictView {
 
 export interface ConflictViews extends ConflictPage {
   readonly conflicts: readonly ConflictView[];
+  /** Too few members have answered, so there may be more. */
+  readonly partial?: true;
 }
 
 export interface ConflictQuery {

@@ -2,6 +2,7 @@
 import { AdminQuorum } from "../admin/admin-quorum.js";
 import { BucketAdmin } from "../admin/bucket-admin.js";
 import { Collections } from "../admin/collections.js";
+import { Confirmations } from "../admin/confirmations.js";
 import { DoorReports } from "../admin/door-reports.js";
 import { Explainer } from "../admin/explainer.js";
 import { MembershipAdmin } from "../admin/membership-admin.js";
@@ -19,6 +20,7 @@ import type { NodeParts } from "./parts.js";
 import type { RequestParts } from "./requests.js";
 
 export interface AdminParts {
+  readonly confirmations: Confirmations;
   readonly bucketAdmin: BucketAdmin;
   readonly tableBuckets: TableAdmin;
   readonly transferService: TransferService;
@@ -53,6 +55,10 @@ export function composeAdmin(
     if (refusal === undefined) quorum.change(make, reply, { isUrgent });
     else reply(refusal);
   };
+  const { self, clock } = environment;
+  const confirmations = new Confirmations({ self, clock, catchUp: parts.catchUp, membership, quorum });
+  intake.confirm = (timeoutMs, reply) => confirmations.confirm(timeoutMs, reply);
+  environment.access.seemsCutOff = () => confirmations.seemsCutOff();
   const bucketAdmin = new BucketAdmin({ environment, facts, peers, membership, buckets, sweeper, quorum, lister });
   const tableBuckets = new TableAdmin({
     ...{ facts, membership, buckets, quorum, intake, bucketAdmin },
@@ -120,6 +126,6 @@ export function composeAdmin(
   const roomWatch = new RoomWatch({ environment, peers, membership, storage, hasEnded });
   return {
     ...{ bucketAdmin, tableBuckets, transferService, explainer, overview, membershipAdmin },
-    ...{ repairAdmin, doorReports, valueHistory, riskReport, roomWatch },
+    ...{ repairAdmin, doorReports, valueHistory, riskReport, roomWatch, confirmations },
   };
 }

@@ -7,6 +7,7 @@ import { concat, spanOf } from "../../ordering/span.js";
 import type { Reply } from "../api/api.js";
 import type { ItemPage, RangeQuery, RangeReads, ScanQuery } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
+import { denial } from "../requests/denials.js";
 import { boundsOf, takePage, type PageIntakeParts } from "./page-intake.js";
 import { Walk, type WalkParts } from "./walk.js";
 
@@ -26,7 +27,7 @@ export class Ranges implements RangeReads {
     takePage(parts, query, options, reply, {
       plan(kind) {
         if (!isOrderedKind(kind))
-          return fail(options.door === "http" ? "bad-parameter" : "kind-fixed", notOrderedText(bucket));
+          return denial(fail(options.door === "http" ? "bad-parameter" : "kind-fixed", notOrderedText(bucket)));
         const problem = keyProblem(key, true);
         if (problem !== undefined) return fail("bad-parameter", problem);
         const prefix = idOf(primitives, bucket, key, kind);

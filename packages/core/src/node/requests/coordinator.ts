@@ -14,6 +14,7 @@ import type { GetCommand, Got, PutCommand, PutDone } from "../../wire/messages.j
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
 import type { CoordinatorParts } from "./collaborators.js";
+import { denial } from "./denials.js";
 import { Forwarding } from "./forwarding.js";
 import { FastReads } from "../fast-path/fast-reads.js";
 import { readKey, repairOwners, type ReadDone, type ReadOrder } from "./get-driver.js";
@@ -25,7 +26,7 @@ import type { Copy } from "../replica/states.js";
 import { putBatch } from "./batch.js";
 import { Patches } from "./patches.js";
 import { RegisterRequests } from "./register-requests.js";
-import { planWrite, type RefusedWrite, type RegisterPlan, type WritePlan } from "./write-plan.js";
+import { planWrite, type RefusedWrite, type RegisterPlan, type WritePlan, NO_VERSIONS } from "./write-plan.js";
 import { Writes } from "./writes.js";
 
 const NOTHING = new Uint8Array();
@@ -110,7 +111,10 @@ export class Coordinator {
     const done = this.#remembering(command, reply);
     if (done === undefined) return;
     const plan = this.#plan(command);
-    if (plan.path === "refuse") return done({ ok: false, failure: plan.failure });
+    if (plan.path === "refuse") {
+      const refused = { ok: false, failure: plan.failure } as const;
+      return done(plan.failure.detail === NO_VERSIONS ? denial(refused) : refused);
+    }
     if (plan.path === "register") return this.#registers.put(request, command, plan, done);
     const context = this.node.states.openContext(key, command.context);
     if (context === undefined) {

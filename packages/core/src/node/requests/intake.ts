@@ -2,7 +2,7 @@
  * The first step of every request, from HTTP, the peer protocol or an embedding program. Refuses requests while this
  * node can't serve them, limits how many run at once (in-flight.ts), and delays them until the node knows the time.
  */
-import { fail, type Failure, type Outcome } from "../../base/failure.js";
+import { fail, type Failure, type Outcome, ok } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { isWrite, valueBytesOf } from "../../base/transaction.js";
 import type { Faults } from "../../ports/faults.js";
@@ -17,6 +17,7 @@ import type { Placements } from "../membership/placements.js";
 import { HAS_LEFT } from "../membership/refusals.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "../replica/watched-storage.js";
 import type { Budget } from "../rpc/budget.js";
+import { isDenial } from "./denials.js";
 import { InFlight } from "./in-flight.js";
 import type { RequestLog } from "./request-log.js";
 
@@ -48,6 +49,8 @@ const TOO_MANY_BYTES = fail(
 
 export class Intake {
   observer: RequestObserver | undefined;
+  /** Hears a majority of the members. The node sets this when it is composed. */
+  confirm = (_timeoutMs: number, reply: Reply<true>): void => reply(ok(true));
   readonly #options: IntakeOptions;
   readonly #inFlight: InFlight;
   readonly #onOver: (request: Request) => void;
@@ -88,7 +91,7 @@ export class Intake {
     const refusal = this.#options.refusal();
     if (refusal !== undefined) return answering(refusal);
     this.#inFlight.enterInTurn(answering, (answer) => {
-      this.#whenTimeIsKnown(request.deadlineAtMs, () => begin(answer));
+      this.#whenTimeIsKnown(request.deadlineAtMs, () => this.#confirming(request.deadlineAtMs, answer, begin));
     });
   }
 
@@ -204,7 +207,20 @@ export class Intake {
     const answer = this.enter(reply);
     if (answer === undefined) return;
     const deadlineAtMs = clock.monotonicMs() + bounded(timeoutMs);
-    this.#whenTimeIsKnown(deadlineAtMs, () => begin(deadlineAtMs - clock.monotonicMs(), answer));
+    const run = (done: Reply<T>): void => begin(deadlineAtMs - clock.monotonicMs(), done);
+    this.#whenTimeIsKnown(deadlineAtMs, () => this.#confirming(deadlineAtMs, answer, run));
+  }
+
+  #confirming<T>(deadlineAtMs: number, answer: Reply<T>, begin: (answer: Reply<T>) => void): void {
+    begin((outcome) => {
+      if (!isDenial(outcome)) return answer(outcome);
+      const leftMs = Math.max(0, deadlineAtMs - this.#options.clock.monotonicMs());
+      this.confirm(leftMs / 2, (heard) => {
+        const refusal = heard.ok ? this.#options.refusal() : heard;
+        if (refusal === undefined) begin(answer);
+        else answer(refusal);
+      });
+    });
   }
 
   /**

@@ -4,6 +4,7 @@ import { isItem, isRegister } from "../../base/key-id.js";
 import { isTableBucket, notOrderedText, SYSTEM_BUCKET } from "../../base/names.js";
 import type { Request } from "../api/request.js";
 import type { Buckets } from "../membership/buckets.js";
+import { denial } from "./denials.js";
 
 /** The node's own requests are not checked. Nor is one that another member has checked and forwarded, unless this node knows more. */
 export function kindRefusal(
@@ -16,7 +17,7 @@ export function kindRefusal(
   if (door === "member" && !buckets.isStray(id)) return undefined;
   const bucket = buckets.nameOf(id);
   if (isItem(id) && !ordered && door !== "member" && door !== "dynamodb") {
-    return fail(door === "http" ? "bad-parameter" : "kind-fixed", notOrderedText(bucket));
+    return denial(fail(door === "http" ? "bad-parameter" : "kind-fixed", notOrderedText(bucket)));
   }
   // No program has chosen this id, but a member that had not heard of the bucket's creation or deletion yet. In an ordered
   // bucket, it adds the empty sort key for clients too.
@@ -26,9 +27,11 @@ export function kindRefusal(
   if (isConsistent)
     return fail("bad-parameter", `the bucket ${bucket} is consistent: open it with consistentBucket, not with bucket`);
   if (bucket === SYSTEM_BUCKET) return fail("forbidden", `the registers of ${bucket} belong to the cluster itself`);
-  return fail(
-    "kind-fixed",
-    `the bucket ${bucket} is not consistent, as far as this node knows: it was deleted, or never created`,
+  return denial(
+    fail(
+      "kind-fixed",
+      `the bucket ${bucket} is not consistent, as far as this node knows: it was deleted, or never created`,
+    ),
   );
 }
 

@@ -24,6 +24,7 @@ import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import { agreedExpiry } from "../requests/clock-check.js";
+import { denial } from "../requests/denials.js";
 import { tableText } from "../requests/kind-check.js";
 import { MetIntents } from "./met-intents.js";
 import { recordNameOf } from "./record-name.js";
@@ -127,14 +128,14 @@ export class Transactions {
       return operationFailure(index, `${bucket} belongs to the cluster itself`, "forbidden");
     const hasSort = operations.some((each) => each.bucket === bucket && each.sort !== undefined);
     const advice = `${consistentCommand(bucket, hasSort)} makes an empty one so`;
-    return operationFailure(index, `the bucket ${bucket} is not consistent; ${advice}`, "kind-fixed");
+    return denial(operationFailure(index, `the bucket ${bucket} is not consistent; ${advice}`, "kind-fixed"));
   }
 
   #sortRefusal(operations: Transact["operations"]): Outcome<never> | undefined {
     const { buckets } = this.#options;
     const index = operations.findIndex(({ bucket, sort }) => sort !== undefined && !buckets.config(bucket).ordered);
     const bucket = operations[index]?.bucket;
-    return bucket === undefined ? undefined : operationFailure(index, notOrderedText(bucket), "kind-fixed");
+    return bucket === undefined ? undefined : denial(operationFailure(index, notOrderedText(bucket), "kind-fixed"));
   }
 
   #stepsOf({ operations, writer }: Transact): Outcome<KeyStep<KeyOperation>[]> {

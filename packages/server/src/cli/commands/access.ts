@@ -8,6 +8,7 @@ import { addClientCommand, addCommand, duration, urlOf, type Cli, type ClientOpt
 import { usageError } from "../exit.js";
 import { readAll } from "../io.js";
 import { formatTime, plural, printable } from "../output.js";
+import { warnIfPartial } from "../partial-list.js";
 import { saveToken } from "../saved-tokens.js";
 import { columns } from "../table.js";
 
@@ -113,6 +114,7 @@ async function create(cli: Cli, api: KvorumApi, path: string, order: object, opt
 async function list(cli: Cli, options: ClientOptions): Promise<void> {
   await cli.client(options, async (api) => {
     const found = await api.json<{ required: boolean; tokens: readonly TokenView[] }>("/v1/tokens");
+    warnIfPartial(cli, found);
     if (options.json === true) return await cli.printJson(found);
     const rows = found.tokens.map(({ name, id, kind, rights, buckets, expires }) => [
       ...[printable(name), id, kind === "join" ? "join" : rights.join(" ")],

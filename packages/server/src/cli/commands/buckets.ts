@@ -7,6 +7,7 @@ import { secondsOf } from "../http/request-options.js";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
 import { printable } from "../output.js";
+import { warnIfPartial } from "../partial-list.js";
 import { columns } from "../table.js";
 import { refuseTable } from "../table-names.js";
 
@@ -31,6 +32,7 @@ export function addBucketCommands(program: Command, cli: Cli): void {
       const found = await api.json<{
         readonly buckets: readonly { name: string; keys: number; consistency?: string; ordered?: boolean }[];
       }>("/v1/buckets");
+      warnIfPartial(cli, found);
       if (options.json === true) return await cli.printJson(found);
       const hasKinds = found.buckets.some(({ consistency, ordered }) => (consistency ?? ordered) !== undefined);
       const rows = found.buckets.map(({ name, keys, consistency = "available", ordered }) => [

@@ -11,6 +11,7 @@ import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../
 import { CliError } from "../exit.js";
 import type { Name } from "../inbox/inbox-api.js";
 import { formatTime, keyLine, plural, printable } from "../output.js";
+import { warnIfPartial } from "../partial-list.js";
 import { columns } from "../table.js";
 import { resolveCommand, walkCommand } from "../resolve-command.js";
 import { bucketMeant, readableName, refuseTable } from "../table-names.js";
@@ -78,12 +79,15 @@ async function listConflicts(
   const walk = walkCommand(cli, named, options);
   const found: (ConflictPage["conflicts"][number] & Name)[] = [];
   let total: number;
+  let doubt = {};
   let cursor: string | null = null;
   do {
     const page: ConflictPage = await api.conflicts({ bucket, deletes, limit: limits.listLimitDefault, cursor });
     found.push(...page.conflicts);
     ({ total, cursor } = page);
+    if ("partial" in page) doubt = { partial: true };
   } while (cursor !== null);
+  warnIfPartial(cli, doubt);
   if (found.length === 0 && json !== true) {
     cli.say("no key has siblings");
     return await tellOfDeletes(cli, api, bucket, walk);
@@ -98,7 +102,7 @@ async function listConflicts(
     }
   });
   const conflicts = found.map((each) => ({ ...each, context: contexts.get(each) ?? null }));
-  if (json === true) return await cli.printJson({ conflicts, cursor, total });
+  if (json === true) return await cli.printJson({ conflicts, cursor, total, ...doubt });
   // The commands are for scripts. At a terminal they would break the lines, and `resolve` needs no context there.
   const isTerminal = cli.io.stdout.isTTY === true;
   const hasSorts = conflicts.map(readableName).some(({ sort }) => sort !== undefined);

@@ -37,7 +37,7 @@ export class BulkItems {
   async scan(ExclusiveStartKey: unknown): Promise<ScanPage> {
     const request = { TableName: this.#table.name, ConsistentRead: !this.#table.isAvailable, ExclusiveStartKey };
     // One owner may lack acknowledged items, and the export would look complete all the same.
-    const page = await perform(scan, request, { ...this.#contextOf("Scan"), needsQuorum: true });
+    const page = await perform(scan, request, Object.assign(this.#contextOf("Scan"), { needsQuorum: true }));
     return (page instanceof Uint8Array ? JSON.parse(textOf(page)) : page) as ScanPage;
   }
 

@@ -1,7 +1,7 @@
 /** The {@link Context} of one request. */
 import { fail, refusalOf, type Failure, type RequestOptions, type Right } from "@kvorum/core";
 import { parseArn, tableArn } from "../../dynamodb/arn.js";
-import { DynamoError, echo, invalid, noSuchTable } from "../../dynamodb/errors.js";
+import { DynamoError, echo, invalid, noSuchTable, Denial } from "../../dynamodb/errors.js";
 import type { Table } from "../../dynamodb/table.js";
 import type { HttpExchange } from "../../http/exchange.js";
 import type { Sender } from "./callers.js";
@@ -27,7 +27,7 @@ export function contextOf(
 
   const options = (kind?: "read" | "write"): RequestOptions => ({
     door: "dynamodb",
-    timeoutMs: Math.max(1, Math.min(limits.requestTimeoutMs, deadlineAtMs - clock.monotonicMs())),
+    timeoutMs: Math.max(1, Math.min(limits.requestTimeoutMs, context.deadlineAtMs - clock.monotonicMs())),
     requestId: exchange.id,
     caller: caller.name === "" ? undefined : caller.name,
     hangup: kind === "read" ? exchange.connection.hangup : undefined,
@@ -59,13 +59,13 @@ export function contextOf(
 
   const table = (nameOrArn: string, needs: Right | readonly Right[]): Table => {
     const found = catalogue.find(allowed(nameOrArn, needs));
-    if (found === undefined) throw noSuchTable();
+    if (found === undefined) throw new Denial(noSuchTable());
     return found;
   };
 
   // One literal without spreads: every request builds it.
   // prettier-ignore
-  return {
+  const context: Context = {
     node, primitives, clock, log, catalogue, registry, sizes, account, region, caller, accessKeyId, operation, body,
     deadlineAtMs, obstacle, options, allowed, table,
     reading: (plan) => exchange.reading(plan),
@@ -75,4 +75,5 @@ export function contextOf(
     invocation: undefined,
     attempt: attempt === undefined ? undefined : Number(attempt),
   };
+  return context;
 }

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import { everyone, type AccessControl, type Caller } from "@kvorum/core";
 import { accessKeyOf, tokenIdOfKey } from "../../dynamodb/access-keys.js";
-import { DynamoError } from "../../dynamodb/errors.js";
+import { DynamoError, Denial } from "../../dynamodb/errors.js";
 import { checkScope, checkSignature, readSignature, signerOf } from "./signature.js";
 
 export interface Sender {
@@ -15,7 +15,11 @@ export interface Sender {
  * Checks the headers, so that a stranger's body is not read. Returns the step that checks the body, and only that
  * gives the sender. Both throw DynamoError.
  */
-export function authenticate(access: AccessControl, request: IncomingMessage): (body: Uint8Array) => Sender {
+export function authenticate(
+  access: AccessControl,
+  request: IncomingMessage,
+  isConfirmed: boolean,
+): (body: Uint8Array) => Sender {
   const { authorization } = request.headers;
   if (!access.isRequired) {
     const { accessKeyId, region } = signerOf(authorization);
@@ -26,7 +30,7 @@ export function authenticate(access: AccessControl, request: IncomingMessage): (
     try {
       return check();
     } catch (error) {
-      if (error instanceof DynamoError)
+      if (error instanceof DynamoError && !(error instanceof Denial))
         access.denied({ door: "dynamodb", from: request.socket.remoteAddress, why: error.type });
       throw error;
     }
@@ -34,7 +38,9 @@ export function authenticate(access: AccessControl, request: IncomingMessage): (
   return audited(() => {
     const signature = readSignature(authorization);
     const { accessKeyId, region } = signature;
-    const holder = access.holderOf(tokenIdOfKey(accessKeyId) ?? "");
+    const id = tokenIdOfKey(accessKeyId);
+    const holder = access.holderOf(id ?? "");
+    if (holder === undefined && id !== undefined && !isConfirmed) throw new Denial(unrecognized());
     if (holder === undefined || memberKey === undefined) throw unrecognized();
     const time = checkScope(signature, request, access.nowMs());
     return (body) =>

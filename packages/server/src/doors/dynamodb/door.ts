@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { createGunzip } from "node:zlib";
 import { JSON_PIECE_BYTES, type Clock } from "@kvorum/core";
 import { accountOf } from "../../dynamodb/arn.js";
-import { DynamoError, echo } from "../../dynamodb/errors.js";
+import { Denial, DynamoError, echo } from "../../dynamodb/errors.js";
 import { withPauses } from "../../pacing.js";
 import { parseBody, parsingBody } from "../../dynamodb/body.js";
 import { unreadable } from "../../dynamodb/json.js";
@@ -73,9 +73,19 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
   });
 }
 
-function take(served: Served, exchange: Exchange, target: Target): void {
+function take(served: Served, exchange: Exchange, target: Target, isConfirmed = false): void {
+  try {
+    carryOut(served, exchange, target, authenticate(served.access, exchange.request, isConfirmed));
+  } catch (error) {
+    if (!(error instanceof Denial)) throw error;
+    served.node.confirm(exchange.door.limits.requestTimeoutMs, (heard) =>
+      heard.ok ? exchange.run(() => take(served, exchange, target, true)) : exchange.fail(heard.failure),
+    );
+  }
+}
+
+function carryOut(served: Served, exchange: Exchange, target: Target, senderOf: ReturnType<typeof authenticate>): void {
   const { request } = exchange;
-  const senderOf = authenticate(served.access, request);
   readBody(exchange, REQUEST_BYTES_MAX, (arrived) => {
     const sender = senderOf(arrived);
     const run = (body: Uint8Array): Promise<object> =>

@@ -1,8 +1,10 @@
 /** An operation of DynamoDB's API, and what it knows of its request beside the members. */
 import type { AccessControl, Caller, Clock, Failure, Log, Node, Primitives, RequestOptions, Right } from "@kvorum/core";
 import type { Home } from "../../dynamodb/arn.js";
+import { Denial } from "../../dynamodb/errors.js";
 import type { Table } from "../../dynamodb/table.js";
 import type { Reading, ReadPlan } from "../../http/reading.js";
+import { asked } from "../../node-failure.js";
 import type { HotKeys } from "../../observability/traffic/hot-keys.js";
 import type { Catalogue } from "../../tables/catalogue.js";
 import type { TableSizes } from "../../tables/sizes.js";
@@ -18,10 +20,27 @@ export type Operation = (request: unknown, context: Context) => Promise<object |
  * An operation looks up its table before it calls the node. A member that has just started or was paused may still know
  * a table that was replaced, and would acknowledge writes to it. So the lookup waits until it has caught up (I445).
  */
-export function perform(operation: Operation, request: unknown, context: Context): ReturnType<Operation> {
+export async function perform(operation: Operation, request: unknown, context: Context): ReturnType<Operation> {
   const { node } = context;
-  if (node.isCaughtUp()) return operation(request, context);
-  return new Promise<void>((resolve) => node.whenCaughtUp(resolve)).then(() => operation(request, context));
+  if (!node.isCaughtUp()) await new Promise<void>((resolve) => node.whenCaughtUp(resolve));
+  try {
+    return await operation(request, context);
+  } catch (error) {
+    if (!(error instanceof Denial) || context.isConfirmed === true) throw error;
+    await confirm(context);
+    return await operation(request, context);
+  }
+}
+
+/** Afterwards the catalogue has each change that was acknowledged before the request. @throws NodeFailure, which SDKs retry */
+export async function confirm(context: Context): Promise<void> {
+  await asked((reply) => context.node.confirm(context.options().timeoutMs, reply));
+  context.isConfirmed = true;
+}
+
+/** For an operation whose answer also tells what does not exist, such as a list. */
+export function confirmed(operation: Operation): Operation {
+  return (request, context) => confirm(context).then(() => operation(request, context));
 }
 
 /** What all requests share. */
@@ -53,8 +72,10 @@ export interface Context extends Home, Omit<Served, "access"> {
   readonly attempt: number | undefined;
   /** The request's JSON as it arrived, without compression. */
   readonly body: Uint8Array;
-  /** Until when the request may be held, on the monotonic clock. That is several timeouts of the node. */
-  readonly deadlineAtMs: number;
+  /** Until when the request may be held, on the monotonic clock. That is several timeouts of the node; a page that advances gets more. */
+  deadlineAtMs: number;
+  /** Set by {@link confirm}. */
+  isConfirmed?: boolean;
   /** Whether a page of an available table fails without a quorum. Otherwise one owner is enough for it. */
   readonly needsQuorum?: boolean;
   /** Why the request must not be tried again, although it has time left. */

@@ -1,5 +1,5 @@
 /** Holds back requests while a member may have missed a token, a table or a bucket's settings, before its start or in a pause (I445). */
-import type { Needs } from "@kvorum/core";
+import type { Needs, Reply } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 import { parseTarget } from "./target.js";
 
@@ -8,16 +8,30 @@ export function mustWait({ door }: Exchange, needs: Needs): boolean {
   return needs !== "nothing" && needs !== "observe" && !door.node.isCaughtUp();
 }
 
-/** A request waits for at most half of its timeout, and that time is not given to it again. */
 export function whenCaughtUp(exchange: Exchange, step: () => void): void {
-  const { node, clock, limits } = exchange.door;
-  const { query } = parseTarget(exchange.request.url as string);
+  const { node, limits } = exchange.door;
+  node.whenCaughtUp(afterWait<void>(exchange, step), Math.min(waitMsOf(exchange), limits.clockWaitMs));
+}
+
+/** Runs `step` when a majority of the members was heard, or was not (I520). */
+export function whenHeard(exchange: Exchange, step: Reply<true>): void {
+  exchange.door.node.confirm(waitMsOf(exchange), afterWait(exchange, step));
+}
+
+/** A request waits for at most half of the time that it has left. */
+function waitMsOf({ request, door, waitedMs }: Exchange): number {
+  const { query } = parseTarget(request.url as string);
   // The route refuses a wrong timeout.
-  const timeoutMs = Number(/(?:^|&)timeout=(\d+)/.exec(query)?.[1] ?? limits.requestTimeoutMs);
+  const timeoutMs = Number(/(?:^|&)timeout=(\d+)/.exec(query)?.[1] ?? door.limits.requestTimeoutMs);
+  return Math.max(0, timeoutMs - waitedMs) / 2;
+}
+
+/** The time of the wait is not given to the request again. */
+function afterWait<T>(exchange: Exchange, step: (result: T) => void): (result: T) => void {
+  const { clock } = exchange.door;
   const sinceMs = clock.monotonicMs();
-  const run = (): void => {
-    exchange.waitedMs = Math.floor(clock.monotonicMs() - sinceMs);
-    exchange.run(step);
+  return (result) => {
+    exchange.waitedMs += Math.floor(clock.monotonicMs() - sinceMs);
+    exchange.run(() => step(result));
   };
-  node.whenCaughtUp(run, Math.min(timeoutMs / 2, limits.clockWaitMs));
 }

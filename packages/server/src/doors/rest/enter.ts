@@ -6,12 +6,12 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { everyone, refusalOf, refusalText } from "@kvorum/core";
 import { begin } from "../../http/exchange.js";
 import type { CorsRules } from "../../http/origins.js";
-import { mustWait, whenCaughtUp } from "./caught-up.js";
+import { mustWait, whenCaughtUp, whenHeard } from "./caught-up.js";
 import { credentialOf } from "./credentials.js";
 import { Exchange, type DoorContext } from "./exchange.js";
 import { refuseChangedPath } from "./mangled-paths.js";
 import { bucketOf } from "./parameters.js";
-import { ProblemError } from "./problem.js";
+import { ProblemError, Denial } from "./problem.js";
 import type { Route } from "./routes.js";
 import { parseTarget } from "./target.js";
 
@@ -47,12 +47,25 @@ export function enter(
 }
 
 function admit(exchange: Exchange, entry: Entry, isOfKey: boolean, step: (exchange: Exchange) => void): void {
+  try {
+    check(exchange, entry, isOfKey, false);
+    step(exchange);
+  } catch (error) {
+    if (!(error instanceof Denial)) throw error;
+    whenHeard(exchange, (heard) => {
+      if (!heard.ok) return exchange.fail(heard.failure);
+      check(exchange, entry, isOfKey, true);
+      step(exchange);
+    });
+  }
+}
+
+function check(exchange: Exchange, entry: Entry, isOfKey: boolean, isConfirmed: boolean): void {
   const { request, operation } = exchange;
-  authorize(exchange, entry);
+  authorize(exchange, entry, isConfirmed);
   refuseChangedPath(request);
   refuseDate(request);
   if (!isOfKey && operation !== "transaction" && operation !== "batch") refuseConditions(request);
-  step(exchange);
 }
 
 /** No route can make a change depend on a date (I382). */
@@ -70,7 +83,7 @@ function refuseConditions({ method, headers }: IncomingMessage): void {
 }
 
 /** A client without a valid token learns nothing: all paths, buckets and keys have the same answer. */
-function authorize(exchange: Exchange, { needs, path }: Entry): void {
+function authorize(exchange: Exchange, { needs, path }: Entry, isConfirmed: boolean): void {
   const { door, request } = exchange;
   if (needs === "nothing") return;
   const caller = door.access.identify(credentialOf(request));
@@ -82,8 +95,10 @@ function authorize(exchange: Exchange, { needs, path }: Entry): void {
   const about = { door: "http", by: caller?.name, from: request.socket.remoteAddress, method: request.method };
   if (caller === undefined || refusal !== undefined) {
     const code = refusal ?? "unauthorized";
-    door.access.denied({ ...about, path, why: code });
-    throw new ProblemError(code, refusalText(code, needs));
+    // It was written to the log before the majority was asked.
+    if (!isConfirmed || caller !== undefined) door.access.denied({ ...about, path, why: code });
+    const Refused = door.access.isUnheardOf(credentialOf(request)) ? Denial : ProblemError;
+    throw new Refused(code, refusalText(code, needs));
   }
   exchange.caller = caller;
   if (isAudited) door.log("info", "audit", { ...about, target: request.url?.slice(0, TARGET_SHOWN) });

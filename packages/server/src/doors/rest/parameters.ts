@@ -2,7 +2,7 @@
 import { bucketProblem, keyNamesProblem, keyProblem, notOrderedText, parseQuorumArg } from "@kvorum/core";
 import type { KeyNames, QuorumArg } from "@kvorum/core";
 import type { DoorContext, Exchange } from "./exchange.js";
-import { ProblemError } from "./problem.js";
+import { ProblemError, Denial } from "./problem.js";
 import { decodeSegment, parameterOf, parseQuery } from "./target.js";
 import type { Query, Target } from "./target.js";
 
@@ -50,7 +50,8 @@ export function checkedNames(
 ): KeyNames {
   const { bucket, key, sort } = names;
   const isOrdered = node.bucketConfig(checkedBucket(bucket)).ordered === true;
-  const problem = sort !== undefined && !isOrdered ? notOrderedText(bucket) : keyNamesProblem(names, isOrdered);
+  if (sort !== undefined && !isOrdered) throw new Denial("bad-parameter", notOrderedText(bucket));
+  const problem = keyNamesProblem(names, isOrdered);
   if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
   return isOrdered ? { bucket, key, sort: sort ?? "" } : { bucket, key };
 }

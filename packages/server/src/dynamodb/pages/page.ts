@@ -4,7 +4,7 @@ import { project } from "../expressions/project.js";
 import { readUnits, sumOf, unitsOf, type Usage } from "../items/capacity.js";
 import { entryOf, isIndexed } from "../items/entries.js";
 import { decodeItem } from "../items/stored.js";
-import { PAGE_BYTES_MAX } from "../limits.js";
+import { PAGE_BYTES_MAX, INDEX_PAGE_READ_BYTES_MAX } from "../limits.js";
 import { isGlobal } from "../table.js";
 import { itemSize } from "../values/size.js";
 import type { Item } from "../values/value.js";
@@ -27,6 +27,7 @@ export class Page {
   /** The part of the size that is charged to the table, and not to the local index. */
   #fetchedBytes = 0;
   #fetchUnits = 0;
+  #indexReadBytes = 0;
 
   constructor(private readonly selection: Selection) {}
 
@@ -38,7 +39,7 @@ export class Page {
   get room(): number {
     const { limit = Infinity, bytesMax = PAGE_BYTES_MAX } = this.selection;
     if (this.#bytes + this.#unsizedBytes >= bytesMax && this.size >= bytesMax) return 0;
-    return limit - this.#count;
+    return this.#indexReadBytes >= INDEX_PAGE_READ_BYTES_MAX ? 0 : limit - this.#count;
   }
 
   /** The key of the last item that was read. */
@@ -54,6 +55,7 @@ export class Page {
   add(stored: Uint8Array): void {
     const { table, index, range, filter, projection, isFetched, isWhole, isConsistent } = this.selection;
     this.#last = stored;
+    if (index !== undefined) this.#indexReadBytes += Math.max(1024, stored.length);
     // The scan of a local index reads the whole table.
     if (index && !isGlobal(index) && range === undefined && !isIndexed(index.key, decodeItem(stored))) return;
     this.#count++;

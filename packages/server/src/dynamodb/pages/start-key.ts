@@ -19,7 +19,7 @@ const ANY_KEY = "1000";
 
 /**
  * In an index it has the index's key attributes and the table's, since index keys repeat. The scan of a local index may
- * run out of time at an item that the index lacks. It goes on by the table's key alone, so any value does for the rest.
+ * end its page at an item that the index lacks. It goes on by the table's key alone, so any value does for the rest.
  */
 export function pageKeyOf({ table, index }: Source, item: Item): Item {
   const ofIndex = (index ? attributesOf(index.key) : []).map(

@@ -89,3 +89,13 @@ export function heldFor<T>(context: Calling, table: Table, index: Index | undefi
     throw error;
   });
 }
+
+/** Only a limit ends a page, so the time of its parts that have succeeded does not count towards its deadline (I521). */
+export async function advancing<T>(context: Calling, part: () => Promise<T>): Promise<T> {
+  const leftMs = context.deadlineAtMs - context.clock.monotonicMs();
+  const obstacle = context.obstacle?.();
+  if (obstacle !== undefined) throw new NodeFailure(obstacle);
+  const result = await part();
+  context.deadlineAtMs = context.clock.monotonicMs() + leftMs;
+  return result;
+}

@@ -1,5 +1,5 @@
 /** The operations that the door serves. All others are answered with `UnknownOperationException`. */
-import type { Operation } from "../operation.js";
+import { confirmed, type Operation } from "../operation.js";
 import { batchGetItem, batchWriteItem } from "./batches.js";
 import { deleteItem, getItem, putItem, updateItem } from "./items.js";
 import { query, scan } from "./pages.js";
@@ -13,12 +13,12 @@ import { transactGetItems, transactWriteItems } from "./transactions.js";
 export const operations: Readonly<Record<string, Operation>> = {
   CreateTable: tables.createTable,
   DescribeTable: tables.describeTable,
-  ListTables: tables.listTables,
+  ListTables: confirmed(tables.listTables),
   UpdateTable: tables.updateTable,
   DeleteTable: tables.deleteTable,
   UpdateTimeToLive: tables.updateTimeToLive,
-  DescribeTimeToLive: tables.describeTimeToLive,
-  DescribeContinuousBackups: tables.describeContinuousBackups,
+  DescribeTimeToLive: confirmed(tables.describeTimeToLive),
+  DescribeContinuousBackups: confirmed(tables.describeContinuousBackups),
   DescribeLimits: tables.describeLimits,
   DescribeEndpoints: tables.describeEndpoints,
   TagResource: tags.tagResource,
@@ -41,7 +41,7 @@ export const operations: Readonly<Record<string, Operation>> = {
 
 /** Those of the target `DynamoDBStreams_20120810`. */
 export const streamOperations: Readonly<Record<string, Operation>> = {
-  ListStreams: listStreams,
+  ListStreams: confirmed(listStreams),
   DescribeStream: describeStream,
   GetShardIterator: getShardIterator,
   GetRecords: getRecords,

@@ -1,5 +1,5 @@
 /** PartiQL's operations: ExecuteStatement, BatchExecuteStatement and ExecuteTransaction. */
-import { DynamoError, invalid, rewording } from "../../../dynamodb/errors.js";
+import { DynamoError, invalid, rewording, Denial } from "../../../dynamodb/errors.js";
 import { project } from "../../../dynamodb/expressions/project.js";
 import { consumedByTable, consumedCapacity, isMetered, readUnits, unitsOf } from "../../../dynamodb/items/capacity.js";
 import type { Metering, Usage } from "../../../dynamodb/items/capacity.js";
@@ -173,6 +173,7 @@ export const batchExecuteStatement: Operation = async (json, context) => {
         : writeStep(context, plan(table, statement, given, metering));
       return { ...step, name: statement.table };
     } catch (error) {
+      if (error instanceof Denial && context.isConfirmed !== true) throw error;
       return { refusal: { TableName, Error: shownError(ownError(error)) } };
     }
   });

@@ -1,7 +1,7 @@
 /** The four operations of DynamoDB Streams. */
 import { firstPageAt, limits, refusalOf, type StreamPosition, type StreamRead } from "@kvorum/core";
 import { parseArn, tableArn, type Arn } from "../../../dynamodb/arn.js";
-import { DynamoError, invalid, invalidParameter } from "../../../dynamodb/errors.js";
+import { DynamoError, invalid, invalidParameter, Denial } from "../../../dynamodb/errors.js";
 import { tableName } from "../../../dynamodb/members.js";
 import { double, integer, oneOf, readRequest, required, structure, text } from "../../../dynamodb/shapes.js";
 import { iteratorText, positionOf, readIterator, sequenceNumberOf } from "../../../dynamodb/streams/positions.js";
@@ -240,7 +240,7 @@ function find(context: Context, arn: string): Found {
   const { table: name, part, account } = streamArnIn(arn);
   const table = account === context.account ? context.catalogue.find(context.allowed(name, RIGHTS)) : undefined;
   const stream = table && streamsOf(context, table).find(({ label }) => part === `stream/${label}`);
-  if (stream === undefined) throw notFound(`Stream: ${arn} not found`);
+  if (stream === undefined) throw new Denial(notFound(`Stream: ${arn} not found`));
   return stream;
 }
 

@@ -1,4 +1,4 @@
-/** The operations on tables. Those that only describe one are answered from memory, also in a split. */
+/** The operations on tables. */
 import { createHash, randomUUID } from "node:crypto";
 import { bucketRights } from "@kvorum/core";
 import { DynamoError, invalid } from "../../../dynamodb/errors.js";
@@ -11,7 +11,7 @@ import { CREATE_TABLE, keyAttributeName, UPDATE_TABLE, type Occasion } from "../
 import { checkUpdate, isUpdating, updatedTable, withTtl } from "../../../dynamodb/tables/update.js";
 import type { Named } from "../../../tables/registry.js";
 import { earlierAttemptsMs } from "../items/invocations.js";
-import type { Context, Operation } from "../operation.js";
+import { confirm, type Context, type Operation } from "../operation.js";
 
 const OF_TABLE = structure({ TableName: tableCalled });
 const LIST_TABLES = structure({ Limit: integer({ min: 1, max: 100 }), ExclusiveStartTableName: plainName });
@@ -68,6 +68,9 @@ export const deleteTable: Operation = async (json, context) => {
 };
 
 export const describeTable: Operation = async (json, context) => {
+  const known = context.catalogue.find(visible(context, readRequest(OF_TABLE, json).TableName));
+  // Libraries describe a table before they use it, and an available one must work on every side of a split (I470).
+  if (known?.isAvailable !== true) await confirm(context);
   const table = described(json, context);
   return { Table: description(table, context, { status: "ACTIVE", size: await context.sizes.of(table) }) };
 };

@@ -17,16 +17,12 @@ export interface PageRead {
 
 export async function readPage(context: Context, selection: Selection): Promise<PageRead> {
   checkStartsInSegment(context, selection);
-  const { clock, deadlineAtMs } = context;
-  // The small entries of a megabyte can belong to gigabytes of items. A short page is better than none.
-  const enoughAtMs = (clock.monotonicMs() + deadlineAtMs) / 2;
   const page = new Page(selection);
   for await (const batch of storedItems(context, selection, () => page.room)) {
     for (const stored of batch) {
       page.add(stored);
       if (page.room === 0) return { page, lastKey: page.lastKey };
     }
-    if (batch.length > 0 && clock.monotonicMs() > enoughAtMs) return { page, lastKey: page.lastKey };
   }
   return { page, lastKey: undefined };
 }

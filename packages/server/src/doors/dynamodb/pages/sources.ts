@@ -11,7 +11,7 @@ import { FirstInIndex } from "../../../dynamodb/pages/first-in-index.js";
 import type { Selection } from "../../../dynamodb/pages/selection.js";
 import { isGlobal, type Index } from "../../../dynamodb/table.js";
 import { keyText } from "../../../dynamodb/values/keys.js";
-import { heldFor } from "../items/holding.js";
+import { heldFor, advancing } from "../items/holding.js";
 import type { Context } from "../operation.js";
 
 type Batches = AsyncIterable<readonly Uint8Array[]>;
@@ -107,7 +107,7 @@ async function* batches(
       cursor,
       orFewer: table.isAvailable && context.needsQuorum !== true,
     };
-    const page = await heldFor<ItemPage>(context, table, index, (reply) => ask(query, reply));
+    const page = await advancing(context, () => heldFor<ItemPage>(context, table, index, (reply) => ask(query, reply)));
     cursor = page.cursor;
     yield page.items.map(storedOf).filter((stored) => stored !== undefined);
   }

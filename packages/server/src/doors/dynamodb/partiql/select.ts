@@ -13,6 +13,7 @@ import type { Select } from "../../../dynamodb/partiql/statement.js";
 import { readItem } from "../../../dynamodb/values/read.js";
 import type { Item } from "../../../dynamodb/values/value.js";
 import type { Reading } from "../../../http/reading.js";
+import { advancing } from "../items/holding.js";
 import { fetchInTurn, readingOf } from "../items/several.js";
 import type { Context } from "../operation.js";
 import { type PageRead, readPage } from "../pages/read-page.js";
@@ -53,8 +54,6 @@ export async function readRows(context: Context, select: Select, paging: Paging)
   let room = paging.limit ?? Infinity;
   let bytes = 0;
   const pages: Page[] = [];
-  const { clock, deadlineAtMs } = context;
-  const enoughAtMs = (clock.monotonicMs() + deadlineAtMs) / 2;
   // A whole key has one item at most, so as many of them as the page has room for can be read at once.
   const atOnce = ranges.every((range) => keyIn({ ...selection, range }) !== undefined) ? KEYS_AT_ONCE : 1;
   const tables = ranges.slice(at, at + room).map(() => table);
@@ -62,8 +61,8 @@ export async function readRows(context: Context, select: Select, paging: Paging)
   while (at < ranges.length) {
     const wave = ranges.slice(at, at + Math.min(room, atOnce));
     const rest = { ...selection, startKey: after, limit: room, bytesMax: PAGE_BYTES_MAX - bytes };
-    const reads = wave.map((range) => readRange(context, reading, { ...rest, range }));
-    for (const read of await Promise.all(reads)) {
+    const readAll = () => Promise.all(wave.map((range) => readRange(context, reading, { ...rest, range })));
+    for (const read of await advancing(context, readAll)) {
       if (read === undefined || bytes >= PAGE_BYTES_MAX) break;
       const { page, lastKey } = read;
       pages.push(page);
@@ -72,7 +71,7 @@ export async function readRows(context: Context, select: Select, paging: Paging)
       after = lastKey;
       if (after === undefined) at++;
     }
-    if (after !== undefined || room === 0 || bytes >= PAGE_BYTES_MAX || clock.monotonicMs() > enoughAtMs) break;
+    if (after !== undefined || room === 0 || bytes >= PAGE_BYTES_MAX) break;
   }
   const next: Position = { of, at, after };
   return {

@@ -41,7 +41,7 @@ export const bucketOperations: readonly OperationDescription[] = [
     tags: ["buckets"],
     summary: "How a bucket is read and written",
     parameters: [parameters.bucketInPath],
-    responses: { "200": json("BucketConfig", "Its configuration"), ...problems("bad-parameter") },
+    responses: { "200": json("BucketConfig", "Its configuration"), ...problems("bad-parameter", "quorum-not-met") },
   },
   {
     method: "put",

@@ -1,9 +1,17 @@
 /** Buckets over HTTP: lists their names, reads and changes their settings, and deletes them. */
-import { isTableBucket, mergeRulesProblem, type BucketChange, type BucketConfig, type BucketCount } from "@kvorum/core";
+import {
+  isTableBucket,
+  mergeRulesProblem,
+  type BucketChange,
+  type BucketConfig,
+  type BucketCount,
+  unknownList,
+} from "@kvorum/core";
 import { parseLifetime } from "@kvorum/core/checks";
 import type { Table } from "../../../dynamodb/table.js";
 import { emptyPage } from "../../../inbox/empty-bucket.js";
 import { readBody } from "../../../http/body.js";
+import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument } from "../json-body.js";
 import { order, SMALL } from "../keys/key-work.js";
@@ -35,11 +43,13 @@ function list(exchange: Exchange, { query }: Target): void {
         .filter(({ name }) => exchange.caller.may("list", name))
         // A table that was just deleted may still be counted.
         .filter(({ name }) => !isTableBucket(name) || door.tables?.catalogue.ofBucket(name) !== undefined)
-        .map((bucket) => {
+        .map(({ partial: _, ...bucket }) => {
           const { consistency, ordered } = door.node.bucketConfig(bucket.name);
           return { ...bucket, consistency, ordered, table: door.tables?.catalogue.ofBucket(bucket.name)?.name };
         });
-      exchange.json(200, { buckets });
+      const partial = all[0]?.partial;
+      if (partial && buckets.length === 0) exchange.fail(unknownList("buckets").failure);
+      else exchange.json(200, { buckets, partial });
     },
   );
 }
@@ -49,7 +59,9 @@ function get(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);
   parseQuery(target.query, []);
   const { node, tables } = exchange.door;
-  answerConfig(exchange, node.bucketConfig(bucket), tables?.catalogue.ofBucket(bucket));
+  const answer = (): void => answerConfig(exchange, node.bucketConfig(bucket), tables?.catalogue.ofBucket(bucket));
+  if (node.knowsBucket(bucket)) answer();
+  else whenHeard(exchange, (heard) => (heard.ok ? answer() : exchange.fail(heard.failure)));
 }
 
 function put(exchange: Exchange, target: Target): void {

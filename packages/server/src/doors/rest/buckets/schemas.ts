@@ -81,6 +81,7 @@ export const emptied = z.object({
 });
 
 export const bucketList = z.object({
+  partial: z.literal(true).optional().meta({ description: "Too few members have answered, so there may be more" }),
   buckets: z.array(
     z.object({
       name,

@@ -11,12 +11,13 @@ import { contextText, siblingDocument } from "../keys/envelope.js";
 
 type Json = Readonly<Record<string, unknown>>;
 
-export function inboxDocument({ conflicts, cursor, total, postponed }: InboxPage): Json {
+export function inboxDocument({ conflicts, cursor, total, postponed, partial }: InboxPage): Json {
   return {
     conflicts: conflicts.map(({ note, ...view }) => ({ ...view, ...noteDocument(note) })),
     cursor,
     total,
     postponed,
+    ...(partial && { partial }),
   };
 }
 

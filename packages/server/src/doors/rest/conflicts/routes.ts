@@ -2,7 +2,14 @@
  * The conflict inbox over HTTP: list, compare, resolve, undo, postpone, assign, and resolve many at once
  * (docs/guide/inbox.md).
  */
-import { conflictOrders, findBucketMeant, type ConflictQuery, type Scope } from "@kvorum/core";
+import {
+  conflictOrders,
+  findBucketMeant,
+  type ConflictQuery,
+  type Scope,
+  conflictsIfKnown,
+  type ConflictViews,
+} from "@kvorum/core";
 import type { z } from "zod";
 import { applyRule, undoRule } from "../../../inbox/bulk.js";
 import { linesOf, readHistory, type Resolution } from "../../../inbox/history.js";
@@ -12,6 +19,7 @@ import { NOTES_MAX, setNote } from "../../../inbox/notes.js";
 import { resolve, type Decision } from "../../../inbox/resolve.js";
 import { tableNameOf } from "../../../inbox/table-items.js";
 import { undo } from "../../../inbox/undo.js";
+import { NodeFailure } from "../../../node-failure.js";
 import { hasAll, requireAll, scoped } from "../credentials.js";
 import * as documents from "./documents.js";
 import { bulkOrder, bulkUndoOrder, noteChange, resolveOrder, undoOrder } from "./schemas.js";
@@ -75,18 +83,25 @@ function list(exchange: Exchange, target: Target): void {
   const keys = keysOf(exchange, timeoutMs);
   const asked = bucketMeant(exchange, keys, scope).then((bucket) => ({ ...paging, ...(bucket && { bucket }) }));
   if (query.get("state") === undefined && !asksQuestions) {
-    const page = asked.then((all) => keys.conflicts(all));
-    return work(exchange, page, ({ conflicts, cursor, total }) => ({
+    const page = asked.then((all) => keys.conflicts(all)).then(known);
+    return work(exchange, page, ({ conflicts, cursor, total, partial }) => ({
       conflicts: conflicts.map((each) => withTable(keys, each)),
       cursor,
       total,
+      partial,
     }));
   }
   const mayRead = (name: string): boolean => exchange.caller.may("read", name);
-  const page = asked.then((all) => listInbox(keys, all, state));
+  const page = asked.then((all) => listInbox(keys, all, state)).then(known);
   work(exchange, asksQuestions ? page.then((all) => withQuestions(keys, all, mayRead)) : page, (all) =>
     documents.inboxDocument({ ...all, conflicts: all.conflicts.map((each) => withTable(keys, each)) }),
   );
+}
+
+function known<Page extends ConflictViews>(page: Page): Page {
+  const outcome = conflictsIfKnown(page);
+  if (outcome.ok) return page;
+  throw new NodeFailure(outcome.failure);
 }
 
 function show(exchange: Exchange, target: Target): void {

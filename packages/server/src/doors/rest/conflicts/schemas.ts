@@ -56,6 +56,7 @@ export const conflictPage = z.object({
   ),
   cursor,
   total: count,
+  partial: z.literal(true).optional().meta({ description: "Too few members have answered, so there may be more" }),
   postponed: count.optional().meta({ description: "With `state`: how many of them are put off" }),
 });
 

@@ -7,7 +7,7 @@ import { previewOrder } from "../console/overview-schemas.js";
 import { pageJson } from "./page-json.js";
 import { bucketOf, checkedNames, flag, keyNamesOf, pageOf, quorumsOf, timeoutOf, wholeNumber } from "../parameters.js";
 import { previewsOf } from "./previews.js";
-import { ProblemError } from "../problem.js";
+import { ProblemError, Denial } from "../problem.js";
 import type { Route } from "../routes.js";
 import { parseQuery } from "../target.js";
 import type { Query, Target } from "../target.js";
@@ -56,7 +56,7 @@ function range(exchange: Exchange, target: Target): void {
   const { door } = exchange;
   const query = parseQuery(target.query, ["prefix", "start", "end", "reverse", "limit", "cursor", "r", "timeout"]);
   const { bucket, key, sort } = keyNamesOf(door, target);
-  if (sort === undefined) throw new ProblemError("bad-parameter", notOrderedText(bucket));
+  if (sort === undefined) throw new Denial("bad-parameter", notOrderedText(bucket));
   const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
   // An empty parameter is one that a form has left out. No sort key is below an empty end.
   const [prefix, start, end] = ["prefix", "start", "end"].map((name) => query.get(name) || undefined);

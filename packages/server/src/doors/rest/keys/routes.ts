@@ -14,7 +14,7 @@ import { reading, writing, type Write, type Written } from "./key-calls.js";
 import { mergedEnvelope } from "./merge-document.js";
 import { keyNamesOf, quorumParametersOf } from "../parameters.js";
 import type { SiblingsAnswer } from "../parameters.js";
-import { PROBLEM_TYPE, ProblemError, problemDocument } from "../problem.js";
+import { PROBLEM_TYPE, ProblemError, problemDocument, Denial } from "../problem.js";
 import type { Route } from "../routes.js";
 import type { Target } from "../target.js";
 import {
@@ -45,7 +45,7 @@ function get(exchange: Exchange, target: Target): void {
   const asEnvelope = quorum.explain || wantsEnvelope(request.headers.accept);
   const { id } = door.node.keyOf(names.bucket, names.key, undefined, names.sort);
   const conditions = conditionsOf(request.headers);
-  if (conditions.ifMatch !== undefined && !isRegister(id)) throw new ProblemError("bad-parameter", NO_VERSIONS);
+  if (conditions.ifMatch !== undefined && !isRegister(id)) throw new Denial("bad-parameter", NO_VERSIONS);
   exchange.ask<Got>(reading(exchange, id, quorum), (got) =>
     answerRead(exchange, names, got, { form: quorum.siblings, asEnvelope, conditions }),
   );

@@ -13,7 +13,7 @@ import { eachOf } from "../../../inbox/at-once.js";
 import { NodeFailure } from "../../../node-failure.js";
 import type { Exchange, TableItems } from "../exchange.js";
 import { checkDocument, parsing, USUAL_EXTENT } from "../json-body.js";
-import { ProblemError } from "../problem.js";
+import { Denial, ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { decodeSegment, parseQuery, type Target } from "../target.js";
 import { tableDocuments } from "./schemas.js";
@@ -135,7 +135,7 @@ function nameOf({ path }: Target): string {
 }
 
 function noTable(name: string): ProblemError {
-  return new ProblemError("not-found", `there is no table ${name}; DynamoDB's CreateTable makes one`);
+  return new Denial("not-found", `there is no table ${name}; DynamoDB's CreateTable makes one`);
 }
 
 function keyIn(cursor: string): unknown {

@@ -12,7 +12,7 @@ export const tokenOperations: readonly OperationDescription[] = [
     operationId: "listTokens",
     tags,
     summary: "The tokens that are valid, without their secrets",
-    responses: { "200": json("TokenList", "The tokens"), ...problems("overloaded") },
+    responses: { "200": json("TokenList", "The tokens"), ...problems("overloaded", "quorum-not-met") },
   },
   {
     method: "post",

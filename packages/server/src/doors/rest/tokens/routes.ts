@@ -12,6 +12,7 @@ import {
 import type { z } from "zod";
 import { accessKeyOf } from "../../../dynamodb/access-keys.js";
 import { readBody } from "../../../http/body.js";
+import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument } from "../json-body.js";
 import type { Route } from "../routes.js";
@@ -40,7 +41,12 @@ export function newToken(
 function list(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
   const { access } = exchange.door;
-  exchange.json(200, { required: access.isRequired, tokens: access.tokens().map(documentOf) });
+  // Also without a majority, because a token can be revoked then.
+  whenHeard(exchange, (heard) => {
+    const tokens = access.tokens().map(documentOf);
+    if (!heard.ok && tokens.length === 0) return exchange.fail(heard.failure);
+    exchange.json(200, { required: access.isRequired, tokens, partial: !heard.ok || undefined });
+  });
 }
 
 function create(exchange: Exchange, target: Target): void {

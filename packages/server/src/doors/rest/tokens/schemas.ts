@@ -53,6 +53,7 @@ export const tokenDocuments = {
   TokenList: z.object({
     required: z.boolean().meta({ description: "Whether this cluster asks for tokens" }),
     tokens: z.array(token),
+    partial: z.literal(true).optional().meta({ description: "Too few members have answered, so there may be more" }),
   }),
   TokenOrder: tokenOrder,
 } as const;
