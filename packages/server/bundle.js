@@ -34,6 +34,9 @@ const withoutFolder = {
     onLoad({ filter: /server[\\/]dist[\\/]version\.js$/ }, () => ({
       contents: `export const version = ${JSON.stringify(version)};`,
     }));
+    onLoad({ filter: /workers[\\/]program\.js$/ }, () => ({
+      contents: "export const workerProgram = new URL(import.meta.url);",
+    }));
     // Native code, which must be installed for the machine.
     const refusal = "this file has no engine lmdb: install the package kvorum for it";
     onLoad({ filter: /lmdb-storage\.js$/ }, () => ({
@@ -75,7 +78,9 @@ const nodeAsOneFunction = (plugins = []) => ({
 });
 
 if (process.argv.includes("--one-file")) {
-  const contents = 'import { main } from "./dist/cli/main.js"; await main(process.argv);';
+  const contents = `import { main } from "./dist/cli/main.js";
+    import { WORKER_ARGUMENT } from "./dist/workers/messages.js";
+    await (process.argv[2] === WORKER_ARGUMENT ? import("./dist/workers/worker-main.js") : main(process.argv));`;
   await build({
     ...common,
     stdin: { contents, resolveDir: pathOf("./") },
@@ -86,6 +91,13 @@ if (process.argv.includes("--one-file")) {
   });
 } else {
   rmSync(pathOf("dist/bundle"), { recursive: true, force: true });
+  await build({
+    ...common,
+    entryPoints: [pathOf("dist/workers/worker-main.js")],
+    banner: { js: require },
+    outdir: pathOf("dist/bundle"),
+    external,
+  });
   await build({
     ...common,
     entryPoints: [pathOf("dist/cli/main.js")],

@@ -1,5 +1,6 @@
 /** Lets long work on the main thread pause, so that health checks, gossip and other requests go on (decision 78). */
-import type { Steps } from "@kvorum/core";
+import { compute, type Computation, type Primitives, type Steps } from "@kvorum/core";
+import { asked } from "./node-failure.js";
 
 /** For all paced work together, in one turn of the event loop. */
 const SLICE_MS = 10;
@@ -37,4 +38,15 @@ export async function withPauses<T>(steps: Steps<T>): Promise<T> {
     const step = await paced(() => steps.next());
     if (step.done === true) return step.value;
   }
+}
+
+/** In a worker process if the input is large, and else {@link paced}. workers/computations.ts must list it. @throws NodeFailure */
+export function computed<Input, Result>(
+  primitives: Primitives,
+  computation: Computation<Input, Result>,
+  input: Input,
+): Promise<Result> {
+  const run = (): Promise<Result> => asked((reply) => void compute(primitives, computation, input, reply));
+  // A node without workers runs in virtual time, which the real clock must not influence.
+  return primitives.offload === undefined ? run() : paced(run);
 }

@@ -210,7 +210,16 @@ export const limits = /* @__PURE__ */ (() =>
     operationsTransferredMax: 16 * 1024,
     /** How many patches of one key share a read and a write, and after how many bytes of values no further one joins them. */
     patchesSharedMax: 128,
-    patchRoundBytesMax: 1024 * 1024,
+    patchRoundBytesMax: 256 * 1024,
+    /** Patches and merges of more bytes run in a worker process. Many siblings count as more than their size. */
+    inlineWorkBytesMax: 64 * 1024,
+    /** A patch or a merge that needs more time or heap there, or whose view is larger, is refused as too large. */
+    workerTimeoutMs: 60_000,
+    workerHeapBytes: 512 * 1024 * 1024,
+    mergeViewBytesMax: 32 * 1024 * 1024,
+    /** The values that may wait for a worker process, and how long an idle one stays. */
+    workerQueueBytesMax: 256 * 1024 * 1024,
+    workerIdleMs: 60_000,
     /** After an owner has failed to show its state, patches do not ask all owners for this long. */
     receiptsPauseMs: 2_000,
     /** For how long after its start a node assumes that it has missed earlier writes of every key (operation-memory.ts). */

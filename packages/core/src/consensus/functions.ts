@@ -1,10 +1,9 @@
 /** The functions behind clients' requests: read, put and delete, touch, and patch. */
-import { isUtf8, MalformedError, type Reader, type Writer } from "../base/bytes.js";
-import { fail, type FailureCode } from "../base/failure.js";
+import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
+import { fail, type FailureCode, type Outcome } from "../base/failure.js";
 import { limits } from "../base/limits.js";
-import type { Primitives } from "../base/primitives.js";
-import { parseJson, printJson } from "../merging/json.js";
-import { applyPatch, parsePatch, patchTypes, type Patch } from "../merging/patch.js";
+import { patchTypes } from "../merging/patch.js";
+import { PATCH_VALUE, type SentPatch } from "../merging/patching.js";
 import {
   conditionFailure,
   isOutdated,
@@ -59,7 +58,7 @@ export const TOUCH: RegisterFunction<Write> = {
 export interface Patching extends Write {
   /** The patch as its client has sent it, with the expiry and the writer of the result. */
   readonly value: Value;
-  readonly patch: Patch;
+  readonly patch: SentPatch;
   /** Whether a value that exists keeps its expiry. */
   readonly keepsExpiry: boolean;
   readonly valueBytesMax: number;
@@ -69,6 +68,10 @@ export const PATCH: RegisterFunction<Patching> = {
   name: "patch",
   apply: (content, patching, occasion) =>
     obstacleTo(content, patching.condition) ?? patched(content, patching, occasion),
+  workOn: (content, { condition, patch, valueBytesMax }) =>
+    obstacleTo(content, condition) === undefined
+      ? { computation: PATCH_VALUE, input: { patch, old: content.value, valueBytesMax } }
+      : undefined,
   replaces: ({ condition }) => onlyVersion(condition),
   write(writer, patching) {
     writeWrite(writer, patching);
@@ -78,9 +81,14 @@ export const PATCH: RegisterFunction<Patching> = {
   read(reader) {
     const { condition, value } = readWrite(reader);
     const type = patchTypes.find((each) => each === value?.contentType);
-    const parsed = value && type && parsePatch(type, reader.text.decode(value.bytes, 0, value.bytes.length));
-    if (value === undefined || parsed?.ok !== true) throw new MalformedError("not a patch");
-    return { condition, value, patch: parsed.patch, keepsExpiry: reader.u8() === 1, valueBytesMax: reader.uvarint() };
+    if (value === undefined || type === undefined) throw new MalformedError("not a patch");
+    return {
+      condition,
+      value,
+      patch: { type, bytes: value.bytes },
+      keepsExpiry: reader.u8() === 1,
+      valueBytesMax: reader.uvarint(),
+    };
   },
 };
 
@@ -96,20 +104,13 @@ function obstacleTo(content: Content, condition: Condition): Step | undefined {
  * The new value is the result, so that a retry is told the value that its first attempt has made. A large one is not:
  * patches that share a round would each send a copy to all owners.
  */
-function patched({ value: old }: Content, patching: Patching, { ballot, primitives }: Occasion): Step {
+function patched({ value: old }: Content, patching: Patching, { ballot, primitives, computed }: Occasion): Step {
   const { patch, keepsExpiry, valueBytesMax } = patching;
-  const oldText = old && textOf(primitives, old);
-  const parsed = oldText === undefined ? undefined : parseJson(oldText);
-  if (old !== undefined && parsed?.ok !== true)
-    return refusal("unpatchable", `only JSON can be patched, and this value is none; its type is ${old.contentType}`);
-  const result = applyPatch(parsed?.ok === true ? parsed.value : undefined, patch);
-  if (!result.ok) return refusal("unpatchable", result.reason);
-  const json = printJson(result.value, oldText);
-  const room = new Uint8Array(json.length * 3);
-  const bytes = room.slice(0, primitives.text.encodeInto(json, room, 0));
-  if (bytes.length > valueBytesMax)
-    return refusal("too-large", `the patched value would be ${bytes.length} bytes, and the limit is ${valueBytesMax}`);
-  const contentType = old !== undefined && /json/i.test(old.contentType) ? old.contentType : "application/json";
+  const result =
+    (computed as Outcome<Pick<Value, "bytes" | "contentType">> | undefined) ??
+    PATCH_VALUE.run({ patch, old, valueBytesMax }, primitives);
+  if (!result.ok) return { kind: "refused", failure: result.failure };
+  const { bytes, contentType } = result.value;
   const { expiresAtMs } = keepsExpiry && old !== undefined ? old : patching.value;
   const next = {
     version: ballot,
@@ -117,10 +118,6 @@ function patched({ value: old }: Content, patching: Patching, { ballot, primitiv
     intent: undefined,
   };
   return { kind: "done", next, result: bytes.length <= limits.patchResultBytesMax ? bytes : undefined, shows: true };
-}
-
-function textOf({ text }: Primitives, { bytes }: Value): string | undefined {
-  return isUtf8(text, bytes) ? text.decode(bytes, 0, bytes.length) : undefined;
 }
 
 function refusal(code: FailureCode, detail: string): Step {

@@ -3,9 +3,9 @@
  * runs there in the key's queue, so nothing can come between its read and its write.
  */
 import type { Reader, Writer } from "../base/bytes.js";
-import type { Failure } from "../base/failure.js";
+import type { Failure, Outcome } from "../base/failure.js";
 import type { Stamp } from "../base/hlc.js";
-import type { Primitives } from "../base/primitives.js";
+import type { Computation, Primitives } from "../base/primitives.js";
 import type { Ballot } from "./ballot.js";
 import type { OperationName } from "./receipts.js";
 import type { Content, Register } from "./register.js";
@@ -21,6 +21,13 @@ export interface Occasion {
   readonly stamp: Stamp;
   readonly primitives: Primitives;
   readonly injectedBugs: ReadonlySet<string>;
+  /** The outcome of the function's `workOn` for this content, if it was computed ahead. */
+  readonly computed?: Outcome<unknown> | undefined;
+}
+
+export interface Work {
+  readonly computation: Computation<unknown, unknown>;
+  readonly input: unknown;
 }
 
 /**
@@ -53,6 +60,8 @@ export interface RegisterFunction<Argument> {
   readonly runsInDoubt?: boolean;
   /** A value that has expired is deleted before. */
   apply(content: Content, argument: Argument, occasion: Occasion): Step;
+  /** The part of `apply` that may take long. The proposer may have it computed elsewhere, while the key waits. */
+  workOn?(content: Content, argument: Argument): Work | undefined;
   /** The one version that the operation can replace, if there is such. It settles retries whose receipt may be gone. */
   replaces?(argument: Argument): Ballot | undefined;
   write(writer: Writer, argument: Argument): void;

@@ -2,13 +2,14 @@
  * Computes one proposal: applies the operations that wait for a key to its state, in order, each with a ballot of its
  * own. Only the last state is proposed, and no answer is given before it is chosen.
  */
-import { fail, failureCodes, type Failure } from "../base/failure.js";
+import { failureOfThrown } from "../base/computation.js";
+import { fail, failureCodes, type Failure, type Outcome } from "../base/failure.js";
 import type { Stamp } from "../base/hlc.js";
 import { limits } from "../base/limits.js";
 import type { Primitives } from "../base/primitives.js";
 import type { Archive, Horizon } from "./archive.js";
 import { NO_BALLOT, type Ballot } from "./ballot.js";
-import type { Answer, Seen, Step } from "./operation.js";
+import type { Answer, Occasion, Operation, Seen, Step, Work } from "./operation.js";
 import { findReceipt, RESULT_BYTES_MAX, withReceipts, type OperationName, type Receipt } from "./receipts.js";
 import { hasExpired, type Content, type Register } from "./register.js";
 import { isBeyond, type Attempt, type Now } from "./retries.js";
@@ -40,6 +41,8 @@ export interface RoundSetting extends Now {
   readonly primitives: Primitives;
   readonly injectedBugs: ReadonlySet<string>;
 }
+
+type Refused = Extract<Answer, { kind: "refused" }>;
 
 const NO_RESULT = new Uint8Array();
 
@@ -111,28 +114,42 @@ export class Round {
     return name !== undefined && !this.#mayRun(attempt) && this.#repeated(name) === undefined;
   }
 
-  apply(attempt: Attempt): Answer {
+  /** What the attempt would compute if it were applied next. */
+  workOf({ operation }: Attempt): Work | undefined {
+    if (operation.function.workOn === undefined) return undefined;
+    if (operation.name !== undefined && this.#repeated(operation.name)?.kind === "done") return undefined;
+    const content = this.#content;
+    return operation.function.workOn(
+      hasExpired(content, this.setting.earliestMs) ? { ...content, value: undefined } : content,
+      operation.argument,
+    );
+  }
+
+  /** `computed`: the outcome of {@link workOf}. */
+  apply(attempt: Attempt, computed?: Outcome<unknown>): Answer {
     const { operation, isRetry } = attempt;
     const { name } = operation;
     const { wallMs: nowMs, earliestMs, latestMs, stamp, primitives, injectedBugs } = this.setting;
-    if (hasExpired(this.#content, earliestMs))
-      this.#change({ version: this.#next(), value: undefined, intent: undefined }, true);
+    if (hasExpired(this.#content, earliestMs)) {
+      const refusal = this.#change({ version: this.#next(), value: undefined, intent: undefined }, true);
+      if (refusal !== undefined) return refusal;
+    }
     const ballot = this.#next();
-    const occasion = { ballot, nowMs, stamp, primitives, injectedBugs };
+    const occasion = { ballot, nowMs, stamp, primitives, injectedBugs, computed };
     const repeated = name && this.#repeated(name);
     if (repeated !== undefined) {
       this.repeats++;
       if (repeated.kind !== "refused") return repeated;
       // A receipt has only the code of its refusal. If the function still refuses like that, its words say more.
-      const again = operation.function.apply(this.#content, operation.argument, occasion);
+      const again = this.#stepOf(operation, occasion);
       return again.kind === "refused" && again.failure.code === repeated.failure.code ? again : repeated;
     }
     if (name !== undefined && !this.#mayRun(attempt)) return UNSETTLED;
     if (hasExpired(this.#content, latestMs) && operation.function.runsInDoubt !== true) return TIME_IN_DOUBT;
-    const step = operation.function.apply(this.#content, operation.argument, occasion);
+    let step = this.#stepOf(operation, occasion);
     if (step.kind === "done" && step.next !== undefined) {
       if (!this.#hasRoomFor(step.next)) return { kind: "refused", failure: OUTBOX_FULL };
-      this.#change(step.next, step.isExpiry === true, step.stamp);
+      step = this.#change(step.next, step.isExpiry === true, step.stamp) ?? step;
     }
     if (step.kind === "done" && step.published !== undefined) this.#outbox = without(this.#outbox, step.published);
     if (name !== undefined) this.#note(name, isRetry, ballot, step);
@@ -167,17 +184,32 @@ export class Round {
     return (this.#ballot = this.setting.nextBallot());
   }
 
-  #change(next: Content, isExpiry: boolean, earlierStamp?: Stamp): void {
+  #stepOf(operation: Operation, occasion: Occasion): Step {
+    try {
+      return operation.function.apply(this.#content, operation.argument, occasion);
+    } catch (error) {
+      return refused({ failure: failureOfThrown(occasion.primitives, operation.function.name, error) });
+    }
+  }
+
+  /** A change whose record for the stream cannot be made is refused. */
+  #change(next: Content, isExpiry: boolean, earlierStamp?: Stamp): Refused | undefined {
     const before = this.#content;
+    if (next.version === before.version) return void (this.#content = next);
+    const { stamp, recorder, floorOf, primitives } = this.setting;
+    let record: Uint8Array | undefined;
+    try {
+      record = recorder?.recordOf(before.value?.bytes, next.value?.bytes, isExpiry);
+    } catch (error) {
+      return refused({ failure: failureOfThrown(primitives, "stream record", error) });
+    }
     this.#content = next;
-    if (next.version === before.version) return;
-    const { stamp, recorder, floorOf } = this.setting;
     this.#stamp = earlierStamp || stamp;
-    const record = recorder?.recordOf(before.value?.bytes, next.value?.bytes, isExpiry);
-    if (recorder === undefined || record === undefined) return;
+    if (recorder === undefined || record === undefined) return undefined;
     const { shard } = recorder;
     this.#outbox = [...this.#outbox, { shard, version: next.version, floor: floorOf?.(shard), record }];
     this.hasRecorded = true;
+    return undefined;
   }
 
   /** An intent can always be resolved: its transaction was let in while there was room, and may have committed. */
@@ -225,6 +257,6 @@ export class Round {
   }
 }
 
-function refused({ failure }: { readonly failure: Failure }): Answer {
+function refused({ failure }: { readonly failure: Failure }): Refused {
   return { kind: "refused", failure };
 }

@@ -1,5 +1,6 @@
 /** JSON values whose numbers keep their digits: reading, comparing and writing them. */
 import { STRING_OR_NUMBER, nestingProblem } from "../base/json-text.js";
+import { sharedLimits } from "../base/limits.js";
 import { JsonNumber, canonicalNumber, numberOf } from "./decimal.js";
 
 /** What `JSON.parse` returns, but with a {@link JsonNumber} for each number that JavaScript would write differently. */
@@ -20,14 +21,14 @@ const NO_ESCAPES = /^[\w .:@/-]{0,64}$/;
 /** Refuses what is not JSON, and what is nested too deeply. */
 export function parseJson(text: string): ParsedJson {
   const json = text.startsWith("\ufeff") ? text.slice(1) : text;
+  const tooDeep = nestingProblem(json);
+  if (tooDeep !== undefined) return { ok: false, reason: tooDeep };
   let value: Json;
   try {
     value = JSON.parse(json) as Json;
   } catch {
     return { ok: false, reason: "is not JSON" };
   }
-  const tooDeep = nestingProblem(json);
-  if (tooDeep !== undefined) return { ok: false, reason: tooDeep };
   return { ok: true, value: ODD_NUMBER.test(json) ? withDigits(json) : value };
 }
 
@@ -89,21 +90,41 @@ export function canonicalJson(value: Json): string {
   return `{${names.map((name) => `${JSON.stringify(name)}:${canonicalJson(value[name] as Json)}`).join(",")}}`;
 }
 
-/** As `JSON.stringify`, with the byte order mark, the indentation and the line ends of the text `like`. */
+/**
+ * As `JSON.stringify`, with the byte order mark, the indentation and the line ends of the text `like`. Indentation can
+ * make a deep value thousands of times larger. Then it is left out.
+ */
 export function printJson(value: Json, like = ""): string {
   if (typeof value !== "object" && like === "") return JSON.stringify(value);
+  const laidOut = like === "" ? undefined : printJsonWithin(sharedLimits.valueBytesMax + 4 * like.length, value, like);
+  return laidOut ?? (printJsonWithin(Infinity, value) as string);
+}
+
+/** Always with the layout of `like`. Gives up as soon as the text is longer than `charsMax`. */
+export function printJsonWithin(charsMax: number, value: Json, like = ""): string | undefined {
   const [, lineEnd = "", indent = ""] = /^\s*[{[](\r?\n)([ \t]+)/.exec(like) ?? [];
   const colon = indent === "" ? ":" : ": ";
-  const print = (part: Json, margin: string): string => {
-    if (part instanceof JsonNumber) return part.text;
-    if (typeof part !== "object" || part === null) return JSON.stringify(part);
+  const pieces: string[] = [];
+  let chars = 0;
+  const add = (piece: string): boolean => (pieces.push(piece), (chars += piece.length) <= charsMax);
+  const print = (part: Json, margin: string): boolean => {
+    if (part instanceof JsonNumber) return add(part.text);
+    if (typeof part !== "object" || part === null) return add(JSON.stringify(part));
     const inner = margin + indent;
-    const lines = isJsonList(part)
-      ? part.map((element) => print(element, inner))
-      : Object.entries(part).map(([name, member]) => JSON.stringify(name) + colon + print(member, inner));
-    const body = lines.length === 0 ? "" : inner + lines.join(`,${inner}`) + margin;
-    return isJsonList(part) ? `[${body}]` : `{${body}}`;
+    const next = `,${inner}`;
+    if (isJsonList(part)) {
+      const fits = part.every((element, at) => add(at === 0 ? `[${inner}` : next) && print(element, inner));
+      return fits && add(part.length === 0 ? "[]" : `${margin}]`);
+    }
+    const names = Object.keys(part);
+    const fits = names.every(
+      (name, at) =>
+        add((at === 0 ? `{${inner}` : next) + JSON.stringify(name) + colon) && print(part[name] as Json, inner),
+    );
+    return fits && add(names.length === 0 ? "{}" : `${margin}}`);
   };
   const end = like.endsWith("\r\n") ? "\r\n" : like.endsWith("\n") ? "\n" : "";
-  return (like.startsWith("\ufeff") ? "\ufeff" : "") + print(value, lineEnd) + end;
+  return add(like.startsWith("\ufeff") ? "\ufeff" : "") && print(value, lineEnd) && add(end)
+    ? pieces.join("")
+    : undefined;
 }

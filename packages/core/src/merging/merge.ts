@@ -1,6 +1,6 @@
 /** The three-way merge of a key's versions (decision 62). */
 import { assert } from "../base/assert.js";
-import { compareBytes, equalBytes, type TextCodec } from "../base/bytes.js";
+import { compareBytes, equalBytes } from "../base/bytes.js";
 import { compareDots } from "../versions/actor.js";
 import { Ancestors } from "./ancestors.js";
 import { changedPaths } from "./changed.js";
@@ -10,7 +10,7 @@ import { Trail } from "./record/trail.js";
 import { RulesAt, type MergeRules } from "./rules.js";
 import { Site } from "./site.js";
 import type { Hashing, Merge, MergeOptions, MergeVersion } from "./types.js";
-import { contentOf, isFirst, recordOf } from "./values.js";
+import { bytesOfText, contentOf, isFirst, recordOf } from "./values.js";
 import { Walk, type Outcome } from "./walk.js";
 
 /** A version that has a value, and its place in the caller's list. */
@@ -48,7 +48,7 @@ export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRul
     open: walk.open,
     value,
     draft: same?.at.value ?? draft,
-    bytes: same?.version.value ?? (isComplete ? encoded(print(value), options.text) : undefined),
+    bytes: same?.version.value ?? (isComplete ? bytesOfText(print(value), options.text) : undefined),
     contentType: contentTypeOf(placed, kind),
     ancestor: () => ancestors.common(root, root.sides),
     changed: () => changedPaths(root, ancestors, versions.length),
@@ -126,9 +126,4 @@ function contentTypeOf(placed: readonly Placed[], kind: "json" | "text"): string
   const { contentType } = (placed.at(-1) as Placed).version;
   const isShared = placed.every(({ version }) => version.contentType === contentType);
   return isShared || kind === "text" ? contentType : "application/json";
-}
-
-function encoded(source: string, text: TextCodec): Uint8Array {
-  const room = new Uint8Array(source.length * 3);
-  return room.slice(0, text.encodeInto(source, room, 0));
 }

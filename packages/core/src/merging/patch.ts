@@ -1,9 +1,11 @@
 /** Patches: JSON Merge Patch (RFC 7396), and Kvorum's own for counters and sets. */
 import { limits } from "../base/limits.js";
+import { setMember } from "../base/members.js";
 import { bucketCommand } from "../base/names.js";
 import { quoted } from "../base/shell.js";
 import { addDecimals, isAddable, type Decimal } from "./decimal.js";
 import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, parseJson, type Json } from "./json.js";
+import { ListIndex } from "./list-index.js";
 import { namesOfPointer, pointerOf } from "./paths.js";
 import { RulesAt, type MergeRules } from "./rules.js";
 
@@ -68,8 +70,8 @@ export function applyPatch(
 ): { readonly ok: true; readonly value: Json } | Refused {
   if (patch.type === MERGE_PATCH_TYPE) return { ok: true, value: mergePatched(value, patch.value) };
   return refusing(() => {
-    const owned = new Set<Json>();
-    const patched = patch.operations.reduce((result, operation) => operated(result, operation, 0, owned), value);
+    const draft = new Draft();
+    const patched = patch.operations.reduce((result, operation) => draft.operated(result, operation, 0), value);
     return { ok: true, value: patched === undefined ? {} : patched };
   });
 }
@@ -132,32 +134,61 @@ function depthOf(value: Json): number {
   return 1 + Object.values(value).reduce((most: number, part) => Math.max(most, depthOf(part)), 0);
 }
 
-/** `owned`: the copies that earlier operations made. They are changed in place, so that a long patch copies an object once. */
-function operated(value: Json | undefined, operation: Operation, depth: number, owned: Set<Json>): Json | undefined {
-  const name = operation.names[depth];
-  if (name === undefined) return operatedHere(value, operation);
-  if (isJsonList(value)) {
-    const at = placeIn(value, name);
-    const element = value[at];
-    if (element === undefined) throw mismatch(operation, depth, `a list without the element ${JSON.stringify(name)}`);
-    return value.with(at, operated(element, operation, depth + 1, owned) as Json);
-  }
-  if (value !== undefined && !isJsonObject(value)) throw mismatch(operation, depth, `${kindOf(value)}, not an object`);
-  const member = operated(value && memberOf(value, name), operation, depth + 1, owned);
-  if (member === undefined) return value;
-  const copy = value !== undefined && owned.has(value) ? value : { ...value };
-  owned.add(copy);
-  return Object.defineProperty(copy, name, { value: member, enumerable: true, writable: true, configurable: true });
-}
+/** Only a patch that has many names for one place reads it more often. Its time would grow with the square of its size. */
+const READS_MAX = 16;
 
-function placeIn(list: readonly Json[], name: string): number {
-  if (/^(?:0|[1-9]\d*)$/.test(name)) return Number(name);
-  const by = name.slice(0, name.indexOf("="));
-  const wanted = pointerOf([name]);
-  return list.findIndex((element) => {
-    const id = isJsonObject(element) ? memberOf(element, by) : undefined;
-    return id !== undefined && pointerOf([{ by, id }]) === wanted;
-  });
+/** The value while a patch's operations change it. */
+class Draft {
+  /** The copies that earlier operations made. They are changed in place, so that a long patch copies each part once. */
+  readonly #owned = new Set<Json>();
+  readonly #indexes = new Map<Json, ListIndex>();
+  /** How often each set, and each identity that is a list or an object, was read as a whole. */
+  readonly #reads = new Map<Json | undefined, number>();
+
+  operated(value: Json | undefined, operation: Operation, depth: number): Json | undefined {
+    const name = operation.names[depth];
+    if (name === undefined) {
+      const result = operatedHere(value, operation);
+      this.#noteRead(value, result);
+      return result;
+    }
+    if (isJsonList(value))
+      return this.#operatedIn(this.#owned.has(value) ? (value as Json[]) : [...value], operation, depth);
+    if (value !== undefined && !isJsonObject(value))
+      throw mismatch(operation, depth, `${kindOf(value)}, not an object`);
+    const member = this.operated(value && memberOf(value, name), operation, depth + 1);
+    if (member === undefined) return value;
+    const copy = value !== undefined && this.#owned.has(value) ? value : { ...value };
+    this.#owned.add(copy);
+    setMember(copy, name, member);
+    return copy;
+  }
+
+  #operatedIn(list: Json[], operation: Operation, depth: number): Json {
+    this.#owned.add(list);
+    const [name = "", member] = operation.names.slice(depth, depth + 2);
+    const at = /^(?:0|[1-9]\d*)$/.test(name) ? Number(name) : this.#indexOf(list).find(name);
+    const element = list[at];
+    if (element === undefined) throw mismatch(operation, depth, `a list without the element ${JSON.stringify(name)}`);
+    list[at] = this.operated(element, operation, depth + 1) as Json;
+    if (member !== undefined && isJsonObject(element)) this.#indexes.get(list)?.changed(at, member);
+    return list;
+  }
+
+  #indexOf(list: readonly Json[]): ListIndex {
+    const index = this.#indexes.get(list) ?? new ListIndex(list, (id) => this.#noteRead(id, id));
+    this.#indexes.set(list, index);
+    return index;
+  }
+
+  /** `next` takes the place of `part`. */
+  #noteRead(part: Json | undefined, next: Json | undefined): void {
+    if (!isJsonList(next) && !isJsonObject(next)) return;
+    const reads = (this.#reads.get(part) ?? 0) + 1;
+    if (reads > READS_MAX)
+      throw new Refusal(`the patch changes one set or identity more than ${READS_MAX} times; use one path for it`);
+    this.#reads.set(next, reads);
+  }
 }
 
 function operatedHere(value: Json | undefined, operation: Operation): Json | undefined {

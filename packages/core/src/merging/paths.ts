@@ -9,10 +9,10 @@ export type Step = string | { readonly by?: string; readonly id: Json };
 
 /** Such as `/lines/sku=pen/qty`. The whole value is "". */
 export function pointerOf(steps: readonly Step[]): string {
-  return steps.map((step) => `/${nameOf(step).replaceAll("~", "~0").replaceAll("/", "~1")}`).join("");
+  return steps.map((step) => `/${nameOfStep(step).replaceAll("~", "~0").replaceAll("/", "~1")}`).join("");
 }
 
-function nameOf(step: Step): string {
+export function nameOfStep(step: Step): string {
   if (typeof step === "string") return step;
   // A text that could be mistaken for another value keeps its quotes, so that no two elements have one name.
   const isPlain = typeof step.id === "string" && !/^(?:["[{]|(?:-?\d[\d.e+-]*|true|false|null)$)/.test(step.id);

@@ -49,3 +49,8 @@ export function mayBeShortened(clock: VersionVector): boolean {
 export function linesOf(text: string): string[] {
   return text.match(/[^\n]*\n|[^\n]+/g) ?? [];
 }
+
+export function bytesOfText(source: string, text: TextCodec): Uint8Array {
+  const room = new Uint8Array(source.length * 3);
+  return room.slice(0, text.encodeInto(source, room, 0));
+}

@@ -3,7 +3,7 @@
  * as by a person.
  */
 import { createHash, randomUUID } from "node:crypto";
-import { compareAge, formatDot, live, versionsOf, type ConflictViews, type Sibling } from "@kvorum/core";
+import { compareAge, formatDot, limits, live, versionsOf, type ConflictViews, type Sibling } from "@kvorum/core";
 import type { WriteBack } from "@kvorum/core/checks";
 import { z } from "zod";
 import { eachOf } from "./at-once.js";
@@ -13,7 +13,7 @@ import { nameIn, type Name, type NodeKeys } from "./node-keys.js";
 import { NodeFailure } from "../node-failure.js";
 import { readNotes } from "./notes.js";
 import { decideByRule, resolve } from "./resolve.js";
-import { asItemWrite } from "./table-items.js";
+import { ITEM_WRITE } from "./computations.js";
 import { ChangedSince, undo, UNFINISHED, UnknownResolution } from "./undo.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
 import { postponedKeys } from "./inbox.js";
@@ -43,6 +43,8 @@ export interface BulkResult extends Name {
   /** Set if the key was skipped or failed. */
   readonly why?: string;
   readonly decided?: WriteBack;
+  /** In the place of `decided`, when the page has too many bytes of values. */
+  readonly omitted?: true;
   /** In a dry run: stands for the versions and for `decided`. */
   readonly seen?: string;
 }
@@ -68,9 +70,14 @@ export async function applyRule(keys: NodeKeys, order: BulkOrder): Promise<BulkP
   const page = previewed === undefined ? await pageOf(keys, order) : { conflicts: previewed, cursor: null };
   const batch = { id: order.batch ?? randomUUID(), rule };
   const done: Done[] = [];
-  const results = await eachOf<Wanted, BulkResult>(page.conflicts, (conflict) =>
-    one(keys.renewed(), conflict, { ...order, batch, done }),
-  );
+  let room = limits.batchBytesMax;
+  const results = await eachOf<Wanted, BulkResult>(page.conflicts, async (conflict) => {
+    const result = await one(keys.renewed(), conflict, { ...order, batch, done });
+    const { decided, ...rest } = result;
+    return decided !== undefined && "value" in decided && (room -= decided.value.length) < 0
+      ? { ...rest, omitted: true }
+      : result;
+  });
   if (!dryRun && done.length > 0) {
     const state = `the rule has resolved ${done.length} of these keys, which may have to be undone one by one`;
     await afterChanges(state, recordPage(keys.renewed(), { ...batch, bucket: bucket ?? null, by: by ?? null }, done));
@@ -108,12 +115,17 @@ async function one(
       // A merge may be too large for an item. The preview must fail where the run would.
       const table = keys.tableOf(bucket);
       if (table !== undefined && "value" in decided)
-        asItemWrite(table, name, { value: Buffer.from(decided.value, decided.encoding), context }, versions);
+        await keys.compute(ITEM_WRITE, {
+          table,
+          name,
+          write: { value: Buffer.from(decided.value, decided.encoding), context },
+          versions,
+        });
       return { ...result, outcome: "resolved", decided, seen };
     }
     const id = randomUUID();
     const entry: Done = [bucket, key, id, ...(sort === undefined ? [] : [sort])];
-    await resolve(keys, name, { id, context, result: decided, how: `rule "${rule}"`, by, batch }).catch(
+    await resolve(keys.renewed(), name, { id, context, result: decided, how: `rule "${rule}"`, by, batch }).catch(
       (error: unknown) => {
         // The write may stand, so the rule's undo must look at this key. It leaves the key alone if the write is not there.
         if (error instanceof NodeFailure && error.problem.effect === "unknown") done.push(entry);

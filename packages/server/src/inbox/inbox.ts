@@ -11,12 +11,10 @@ import type {
   KeyId,
   Sibling,
 } from "@kvorum/core";
-import type { MergeView } from "@kvorum/core/checks";
 import { eachOf } from "./at-once.js";
 import { linesOf, type HistoryLine } from "./history.js";
 import { readRecord } from "./key-record.js";
-import { mergeView } from "./merge-view.js";
-import { mergerOf } from "./merging.js";
+import { QUESTIONS, VIEW } from "./computations.js";
 import { nameIn, nameOf, type Name, type NodeKeys } from "./node-keys.js";
 import { NodeFailure } from "../node-failure.js";
 import { namedBy, readNotes, type Note, type Notes } from "./notes.js";
@@ -62,7 +60,10 @@ export async function withQuestions(
   const count = async (name: Name): Promise<number | null> => {
     const { versions } = conflictStory(name.bucket, (await keys.read(name)).state, keys.nowMs());
     if (versions.some(({ value }) => value.length > LISTED_BYTES_MAX)) return null;
-    return mergeView(mergerOf(keys, name.bucket), await asFirstWritten(keys, name, versions))?.questions ?? null;
+    return keys.compute(QUESTIONS, {
+      versions: await asFirstWritten(keys, name, versions),
+      rules: keys.rulesOf(name.bucket),
+    });
   };
   const conflicts = await eachOf(page.conflicts, async (entry) => {
     const { bucket, deleted, kind } = entry;
@@ -91,8 +92,8 @@ export interface ShownConflict {
   readonly story: ConflictStory;
   readonly kind: ContentKind;
   readonly note: Note | undefined;
-  /** Undefined if only whole versions can be chosen. */
-  readonly merge: MergeView | undefined;
+  /** A `MergeView` as JSON. Undefined if only whole versions can be chosen. */
+  readonly merge: Uint8Array | undefined;
   readonly resolutions: readonly HistoryLine[];
 }
 
@@ -112,7 +113,10 @@ export async function showConflict(keys: NodeKeys, name: Name): Promise<ShownCon
     restored: originals !== undefined,
     story: shown,
     kind,
-    merge: kind === "image" ? undefined : mergeView(mergerOf(keys, name.bucket), shown.versions),
+    merge:
+      kind === "image" || shown.versions.length < 2
+        ? undefined
+        : await keys.computeIfPossible(VIEW, { versions: shown.versions, rules: keys.rulesOf(name.bucket) }),
     note: notes[nameOf(name)],
     resolutions: linesOf(record?.resolutions ?? [], keys.nowMs()),
   };

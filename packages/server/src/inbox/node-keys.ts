@@ -7,6 +7,8 @@ import {
   asRestoring,
   decodeState,
   type Clock,
+  type Computation,
+  type MergeRules,
   type KeyId,
   type KeyState,
   type Log,
@@ -16,6 +18,7 @@ import {
 import type { ConflictQuery, ConflictViews, Got, PutDone, Reply } from "@kvorum/core";
 import type { Table } from "../dynamodb/table.js";
 import { asked, NodeFailure } from "../node-failure.js";
+import { computed } from "../pacing.js";
 import type { Catalogue } from "../tables/catalogue.js";
 
 /** `sort` is there exactly in an ordered bucket. */
@@ -94,6 +97,23 @@ export class NodeKeys {
   /** Whether a write replaces all versions of a key in this bucket, also those that its context does not cover. */
   keepsLastWrite(bucket: string): boolean {
     return this.#options.node.bucketConfig(bucket).conflicts === "lww";
+  }
+
+  rulesOf(bucket: string): MergeRules {
+    return this.#options.node.bucketConfig(bucket).merge ?? {};
+  }
+
+  /** @throws NodeFailure */
+  compute<Input, Result>(computation: Computation<Input, Result>, input: Input): Promise<Result> {
+    return computed(this.primitives, computation, input);
+  }
+
+  /** For what a decision can do without: undefined if the values are too large for it. */
+  computeIfPossible<Input, Result>(computation: Computation<Input, Result>, input: Input): Promise<Result | undefined> {
+    return this.compute(computation, input).catch((error: unknown) => {
+      if (error instanceof NodeFailure && error.problem.code === "too-large") return undefined;
+      throw error;
+    });
   }
 
   tableOf(bucket: string): Table | undefined {

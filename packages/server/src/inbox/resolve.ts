@@ -4,17 +4,24 @@
  * shown remain (Dynamo §4.4), unless the bucket keeps only the last write.
  */
 import { randomUUID } from "node:crypto";
-import { isHiddenByDelete, live, type KeyState, type Sibling } from "@kvorum/core";
+import {
+  EMPTY_STATE,
+  isHiddenByDelete,
+  live,
+  peekContext,
+  versionsOf,
+  type KeyState,
+  type Sibling,
+} from "@kvorum/core";
 import { expiresProblem, writeBack, type EncodedValue, type WriteBack } from "@kvorum/core/checks";
 import { decisionWrite, expiring, isWrittenBy, shownIn, shownVersion, unharmed } from "./decision-writes.js";
 import { remember, storedRule, type Resolution, type Rule } from "./history.js";
 import { changeRecord, dropState, storeState, type KeyRecord } from "./key-record.js";
-import { changesOf, mergerOf } from "./merging.js";
+import { DECIDE, ITEM_WRITE, RECORD } from "./computations.js";
 import { type KeyWrite, type Name, type NodeKeys } from "./node-keys.js";
 import { NodeFailure } from "../node-failure.js";
 import { setNote } from "./notes.js";
-import { decide, type Undecided, type Way } from "./rules.js";
-import { asItemWrite } from "./table-items.js";
+import type { Undecided, Way } from "./rules.js";
 import { asFirstWritten } from "./undo.js";
 
 export interface Decision {
@@ -66,8 +73,9 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
     "merge" in result ? await merged(keys, name, result.merge, { ...found.state, siblings: shown }) : result;
   const asked = { ...writeOf(keys, chosen, seen, shown), context: seen };
   const table = keys.tableOf(name.bucket);
-  const write = table === undefined ? asked : asItemWrite(table, name, asked, shown);
-  const changes = changesOf(keys, name.bucket, found.state, write);
+  const write =
+    table === undefined ? asked : await keys.compute(ITEM_WRITE, { table, name, write: asked, versions: shown });
+  const changes = await changesOf(keys, name.bucket, found.state, write);
   const replacedAll = keys.keepsLastWrite(name.bucket);
   const unseen = live(found.state, keys.nowMs()).filter((version) => !shown.includes(version)).length;
   const overwritten = replacedAll ? unseen : 0;
@@ -135,7 +143,11 @@ export async function decideByRule(
   values: readonly Sibling[],
 ): Promise<WriteBack | Undecided> {
   if (isHiddenByDelete(name.bucket, state)) return { why: "its newest version is a delete", open: [] };
-  return decide(mergerOf(keys, name.bucket), way, await asFirstWritten(keys, name, values));
+  return keys.compute(DECIDE, {
+    versions: await asFirstWritten(keys, name, values),
+    rules: keys.rulesOf(name.bucket),
+    way,
+  });
 }
 
 async function merged(keys: NodeKeys, name: Name, way: Way, shown: KeyState): Promise<Chosen> {
@@ -190,4 +202,23 @@ async function record(
     return { ...decided, resolutions: [resolution, ...before] };
   });
   return { resolution, earlier };
+}
+
+/**
+ * The change record of a decision: every answer to a question is a new change (SPEC, I297). Undefined if a version that
+ * the context covers has been replaced since, because a record without its changes would be wrong.
+ */
+async function changesOf(
+  keys: NodeKeys,
+  bucket: string,
+  state: KeyState,
+  { value, contentType = "", context }: KeyWrite,
+): Promise<Uint8Array | undefined> {
+  const { text } = keys.primitives;
+  const seen = context.length === 0 ? undefined : peekContext(text, context)?.vector;
+  if (value === undefined || seen === undefined || keys.keepsLastWrite(bucket)) return undefined;
+  const read = versionsOf(state).filter(({ dot }) => seen.covers(dot));
+  if (!read.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector).dominates(seen)) return undefined;
+  const { merge: rules = {}, changes } = keys.node.bucketConfig(bucket);
+  return keys.computeIfPossible(RECORD, { versions: read, written: { value, contentType }, rules, changes });
 }

@@ -2,7 +2,7 @@
  * Decides a conflict without a person. All rules but `newest` are the three-way merge, and differ in how they answer its
  * questions. A conflict that a rule cannot resolve without losing data remains, and the reason is reported.
  */
-import { compareDecimals, canonicalJson, isJsonList, isJsonNumber, parseJson, sameJson } from "@kvorum/core";
+import { abridged, compareDecimals, canonicalJson, isJsonList, isJsonNumber, parseJson, sameJson } from "@kvorum/core";
 import type { Held, Json, Merge, MergeVersion, OpenPath, Sibling } from "@kvorum/core";
 import { writeBack, type WriteBack } from "@kvorum/core/checks";
 import { valueDocument } from "../value-document.js";
@@ -14,8 +14,8 @@ export type Way = Rule | "prefer-newest";
 
 export interface Undecided {
   readonly why: string;
-  /** Empty if the versions cannot be compared by their parts. */
-  readonly open: readonly OpenPath[];
+  /** The first of them. Empty if the versions cannot be compared by their parts. */
+  readonly open: readonly Pick<OpenPath, "path" | "kind">[];
 }
 
 /** `values`: those that the versions have at an open path, the oldest first. */
@@ -66,18 +66,24 @@ function answer(way: Way, { kind, candidates, order }: OpenPath): Held | undefin
 /** The first list, followed by the elements that only the later ones have. Undefined unless all are lists. */
 export function joinedLists(values: readonly Json[]): Json | undefined {
   if (values.length < 2 || !values.every(isJsonList)) return undefined;
-  return values.reduce((joined, list) => {
-    const known = new Set(joined.map(canonicalJson));
-    return [...joined, ...list.filter((element) => !known.has(canonicalJson(element)))];
+  const known = new Set<string>();
+  return values.flatMap((list) => {
+    const keys = list.map(canonicalJson);
+    const added = list.filter((_, at) => !known.has(keys[at] as string));
+    for (const key of keys) known.add(key);
+    return added;
   });
 }
 
 const NAMED_MAX = 10;
+const LISTED_MAX = 100;
+const PATH_CHARS_MAX = 256;
 
-function undecided({ kind, open }: Merge, unfit: string | undefined): Undecided {
+function undecided({ kind, open: all }: Merge, unfit: string | undefined): Undecided {
   if (kind === "bytes") return { why: `a version ${unfit ?? "is not JSON"}`, open: [] };
+  const open = all.slice(0, LISTED_MAX).map((each) => ({ path: abridged(each.path, PATH_CHARS_MAX), kind: each.kind }));
   const named = open.slice(0, NAMED_MAX).map(({ path }) => path);
-  const more = open.length > NAMED_MAX ? ` and ${open.length - NAMED_MAX} more` : "";
+  const more = all.length > NAMED_MAX ? ` and ${all.length - NAMED_MAX} more` : "";
   if (named[0] !== "") return { why: `the versions differ in ${named.join(", ")}${more}`, open };
   if (kind === "json") return { why: "the values differ", open };
   const isDeep = unfit?.includes("nested") === true;

@@ -5,7 +5,7 @@
  */
 import { NO_CHANGES, clockJson, compareAge, conflictStory, equalBytes, isRestoring, versionsOf } from "@kvorum/core";
 import type { KeyState, Sibling } from "@kvorum/core";
-import { valuesToRestore } from "../dynamodb/items/merging.js";
+import { ITEMS_TO_RESTORE } from "./computations.js";
 import {
   afterChanges,
   decisionWrite,
@@ -43,7 +43,7 @@ export async function undo(keys: NodeKeys, name: Name, id: string, by: string | 
   if (known.resolutions[0]?.id !== id) throw new ChangedSince(RESOLVED_AGAIN);
   const before = await stateBefore(keys, known);
   if (before === undefined) throw new UnknownResolution();
-  const writes = writesThatRestore(id, asRestored(keys, name, replacedVersions(keys, name, known, before)));
+  const writes = writesThatRestore(id, await asRestored(keys, name, replacedVersions(keys, name, known, before)));
   const names = writes.map(({ operation }) => operation);
   const { state, context } = await keys.renewed().read(name);
   refuseChanged(known, before, state, isWrittenBy(keys, name, [decisionWrite(id), ...names]));
@@ -135,9 +135,9 @@ function replacedVersions(keys: NodeKeys, { bucket }: Name, known: KeyRecord, be
   return shownIn(keys, bucket, before, Buffer.from(known.shown, "base64url"));
 }
 
-function asRestored(keys: NodeKeys, { bucket }: Name, versions: readonly Sibling[]): readonly Sibling[] {
+async function asRestored(keys: NodeKeys, { bucket }: Name, versions: readonly Sibling[]): Promise<readonly Sibling[]> {
   if (keys.tableOf(bucket) === undefined) return versions;
-  const values = valuesToRestore(keys.primitives, versions);
+  const values = await keys.compute(ITEMS_TO_RESTORE, { versions });
   return versions.map((version, at) => ({ ...version, value: values[at] as Uint8Array }));
 }
 
@@ -154,7 +154,7 @@ export async function restoredFrom(
   const replaced = before === undefined ? [] : replacedVersions(keys, name, known, before);
   const names = replaced.map((_, at) => undoWrite(last.id, at));
   const placeOf = writeAmong(keys, name, names);
-  const restored = asRestored(keys, name, replaced);
+  const restored = await asRestored(keys, name, replaced);
   const originals = versions.flatMap((version) => {
     const at = placeOf(version) ?? -1;
     const value = restored[at]?.value;

@@ -55,6 +55,8 @@ import { Obstacles } from "../transport/obstacles.js";
 import { secureServer } from "../tls/secure-server.js";
 import { TcpNetwork } from "../transport/tcp-network.js";
 import { version } from "../version.js";
+import { workerProgram } from "../workers/program.js";
+import { createWorkers } from "../workers/worker.js";
 import { endProcessOnBrokenInvariant } from "./broken-invariant.js";
 import { requireTokens } from "./first-tokens.js";
 import { StorageError } from "./storage-error.js";
@@ -105,13 +107,22 @@ interface Opened extends OpenedStorage {
 async function startOn(
   config: RunConfig,
   folder: DataFolder,
-  primitives: Primitives,
+  plainPrimitives: Primitives,
   { storage, stats, snapshots, certificates }: Opened,
   plainLog: Log,
 ): Promise<NodeInProcess> {
   const slowRequests = new SlowRequests(systemClock);
   const log = slowRequests.watching(plainLog);
   const faults = new Faults(log, systemClock, `${config.name}-${randomInt(2 ** 32).toString(36)}`);
+  const onMistake = (op: string, error: unknown): void =>
+    void faults.report("request-failed", "request failed", { op, why: error instanceof Error ? error.stack : error });
+  const workers = createWorkers({
+    program: workerProgram,
+    primitives: { ...plainPrimitives, onMistake },
+    clock: systemClock,
+    log,
+  });
+  const primitives = { ...plainPrimitives, onMistake, offload: workers.offload };
   const fatal = new Signal<Error>();
   const departed = new Signal<"departed">();
   const composed = new Signal<{ readonly node: Node; readonly begin: (whereabouts: AdvertisedAddresses) => void }>();
@@ -213,6 +224,7 @@ async function startOn(
     rest?.close();
     await server.close();
     await called((done) => (node === undefined ? done() : node.stop(done)));
+    workers.close();
     await called((done) => tcp.close(done));
     await called((done) => storage.close(done));
     await folder.release();

@@ -16,7 +16,7 @@ test.each(["plain", "ordered", "ordered-consistent"] as const)("in a bucket that
   const page = valueOf(shelf.page("n1", {}));
   const entries = page.items.map(({ key, sort, got }) => ({ key, sort, ...itemDocument(testPrimitives, got) }));
   expect(entries).toHaveLength(2);
-  expect(JSON.parse(pageJson(testPrimitives, "entries", page))).toEqual(
+  expect(JSON.parse([...pageJson(testPrimitives, "entries", page)].join(""))).toEqual(
     JSON.parse(JSON.stringify({ entries, cursor: null })),
   );
 });

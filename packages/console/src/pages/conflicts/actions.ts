@@ -43,6 +43,7 @@ export interface Ruling extends KeyName {
   readonly why?: string;
   readonly value?: string;
   readonly encoding?: "utf8" | "base64";
+  readonly omitted?: true;
   /** Names the versions and the result that a trial has shown. */
   readonly seen?: string;
 }

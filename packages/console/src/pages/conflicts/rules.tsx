@@ -110,7 +110,8 @@ function Rulings({ title, of }: { readonly title: string; readonly of: readonly 
   );
 }
 
-function Outcome({ why, value, encoding }: Ruling) {
+function Outcome({ why, value, encoding, omitted }: Ruling) {
+  if (omitted) return <small>gets a value that is too large to show here</small>;
   if (why !== undefined || value === undefined) return <small>{why ?? "is deleted"}</small>;
   return encoding === "base64" ? (
     <small>a file</small>

@@ -4,13 +4,14 @@
  */
 import { BusyKeys } from "../../base/busy-keys.js";
 import { CopyPool, equalBytes } from "../../base/bytes.js";
-import { fail } from "../../base/failure.js";
+import { compute, isOffloaded } from "../../base/computation.js";
+import { fail, type Outcome } from "../../base/failure.js";
 import { isConsistentKind, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { isTableBucket } from "../../base/names.js";
 import { compareTerms, type Ballot } from "../../consensus/ballot.js";
-import type { Answer } from "../../consensus/operation.js";
-import { decodeRegister, hasExpired, NO_REGISTER, type Register } from "../../consensus/register.js";
+import type { Answer, Work } from "../../consensus/operation.js";
+import { decodeRegister, hasExpired, NO_REGISTER, type Register, type Value } from "../../consensus/register.js";
 import type { Attempt } from "../../consensus/retries.js";
 import { OUTBOX_FULL, Round } from "../../consensus/round.js";
 import { isRecordId } from "../../consensus/transactions/record-id.js";
@@ -56,6 +57,13 @@ export interface Job extends Attempt, Traceable {
 interface Line {
   readonly key: KeyId;
   waiting: Job[];
+}
+
+/** The work of a line's first job, which was done elsewhere on the value `on`. */
+interface Ahead {
+  readonly job: Job;
+  readonly on: Value | undefined;
+  readonly outcome: Outcome<unknown>;
 }
 
 /** As after a higher term, the errand pauses and then asks the same owner again. */
@@ -150,7 +158,7 @@ export class Proposer {
     });
   }
 
-  #propose(line: Line, tenure: Tenure, found: Register, mayBorrow = true): void {
+  #propose(line: Line, tenure: Tenure, found: Register, mayBorrow = true, ahead?: Ahead): void {
     const { environment, terms, phases, archives, stats } = this.#options;
     const { key } = line;
     if (terms.of(key.partition) !== tenure)
@@ -158,7 +166,20 @@ export class Proposer {
     const round = this.#roundOn(key, tenure, found);
     const isShort = mayBorrow && found.dropped !== undefined && line.waiting.some((job) => round.isUnsettled(job));
     if (isShort && archives.borrow(key, round.base, () => this.#propose(line, tenure, found, false))) return;
-    const { jobs, answers } = applyWaiting(line, round);
+    const first = line.waiting.find(({ isGivenUp }) => !isGivenUp);
+    // While the work was done, its job may have been given up, or the value may have expired or lost its bucket.
+    const on = hasExpired(round.base.content, round.setting.earliestMs) ? undefined : round.base.content.value;
+    const computed = ahead?.job === first && ahead?.on === on ? ahead?.outcome : undefined;
+    const work = computed === undefined ? first && round.workOf(first) : undefined;
+    if (first !== undefined && work !== undefined && isOffloaded(environment.primitives, weightOf(work))) {
+      return void compute(environment.primitives, work.computation, work.input, (outcome) => {
+        // A refusal would leave a receipt, and refuse every retry too.
+        if (!outcome.ok && outcome.failure.code === "overloaded")
+          this.#fail(line, { failure: outcome.failure, isOutranked: true });
+        else this.#propose(line, tenure, found, false, { job: first, on, outcome });
+      });
+    }
+    const { jobs, answers } = applyWaiting(line, round, computed);
     if (jobs.length === 0) return this.#begin(line);
     stats.repeats += round.repeats;
     const answer = (setback?: Setback): void =>
@@ -225,17 +246,32 @@ export class Proposer {
 
 function ignore(): void {}
 
-/** Takes as many jobs from the line as fit into the round. */
+function weightOf(work: Work | undefined): number {
+  return work?.computation.weightOf(work.input) ?? 0;
+}
+
+/** Takes as many jobs from the line as fit into the round. `computed`: the work of the first. */
 function applyWaiting(
   line: Line,
   round: Round,
+  computed: Outcome<unknown> | undefined,
 ): { readonly jobs: readonly Job[]; readonly answers: readonly (Answer | Setback)[] } {
   const jobs = line.waiting.filter(({ isGivenUp }) => !isGivenUp);
   const answers: (Answer | Setback)[] = [];
   let bytes = 0;
+  let weights = 0;
   for (const job of jobs) {
     if (answers.length === limits.roundOperationsMax || bytes > limits.roundBytesMax) break;
-    const answer = round.apply(job);
+    const weight = weightOf(round.workOf(job));
+    const isFirst = answers.length === 0;
+    if (
+      !isFirst &&
+      weight > 0 &&
+      (weights > limits.patchRoundBytesMax || isOffloaded(round.setting.primitives, weight))
+    )
+      break;
+    weights += weight;
+    const answer = round.apply(job, isFirst ? computed : undefined);
     job.isProposed = answer.kind === "done";
     answers.push(answer.kind === "refused" && answer.failure === OUTBOX_FULL ? NO_ROOM : answer);
     if ("seen" in answer) bytes += answer.seen?.content.value?.bytes.length ?? 0;

@@ -58,6 +58,8 @@ const ABSENT: Held = { kind: "absent" };
 export class Replica {
   /** The keys that are being changed, by hash, with the changes that wait for their turn. */
   readonly #busy = new BusyKeys<Turn[]>();
+  /** The lines whose current turn was begun by a call that has not returned. */
+  readonly #isPassing = new Set<Turn[]>();
   readonly #damaged = new DamagedKeys();
   readonly #options: ReplicaOptions;
   readonly #fast: FastMerge;
@@ -150,6 +152,17 @@ export class Replica {
           this.#nextTurn(key.hash);
         }
       });
+    this.#inTurn(key, turn);
+  }
+
+  /** Shows the key's record, and lets its further changes wait until `release` is called. Reads go on. */
+  hold(key: KeyId, work: (held: Held, release: () => void) => void): void {
+    this.#inTurn(key, () =>
+      this.#readStored(key, (held) => work(this.#options.deleted.heldLeft(key, held), () => this.#nextTurn(key.hash))),
+    );
+  }
+
+  #inTurn(key: KeyId, turn: Turn): void {
     const waiting = this.#busy.get(key.hash);
     if (waiting !== undefined) {
       waiting.push(turn);
@@ -287,9 +300,19 @@ export class Replica {
   #nextTurn(hash: bigint): void {
     const waiting = this.#busy.get(hash);
     assert(waiting !== undefined, "changes of one key run one after the other");
-    const next = waiting.shift();
-    if (next === undefined) this.#busy.delete(hash);
-    else next();
+    // A turn that ends at once only says so. As nested calls, thousands that have waited for a held key would overflow the stack.
+    if (this.#isPassing.size > 0 && this.#isPassing.delete(waiting)) return;
+    for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
+      this.#isPassing.add(waiting);
+      try {
+        next();
+      } catch (error) {
+        if (!this.#isPassing.delete(waiting)) this.#nextTurn(hash);
+        throw error;
+      }
+      if (this.#isPassing.delete(waiting)) return;
+    }
+    this.#busy.delete(hash);
   }
 }
 

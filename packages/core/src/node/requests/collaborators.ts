@@ -109,7 +109,7 @@ export interface PatchParts extends Pick<Environment, "settings" | "clock" | "pr
   readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
   readonly placements: Pick<Placements, "fallbacks">;
   readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "nameOf">;
-  readonly replica: Pick<Replica, "operations">;
+  readonly replica: Pick<Replica, "operations" | "hold">;
   readonly replicaService: { handle(request: Settle, answer: (reply: Message) => void): void };
   readonly states: States;
 }

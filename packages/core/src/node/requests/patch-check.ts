@@ -1,33 +1,30 @@
 /** Reads the patch of a command, and refuses one that its bucket could not merge rightly. */
-import { isUtf8 } from "../../base/bytes.js";
+import { compute } from "../../base/computation.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import type { Primitives } from "../../base/primitives.js";
-import { KVORUM_PATCH_TYPE, parsePatch, patchRulesProblem, patchTypes, type Patch } from "../../merging/patch.js";
+import { KVORUM_PATCH_TYPE, patchTypes } from "../../merging/patch.js";
+import { CHECK_PATCH, type SentPatch } from "../../merging/patching.js";
 import type { PutCommand } from "../../wire/messages.js";
-import type { BucketConfig } from "../api/api.js";
+import type { BucketConfig, Reply } from "../api/api.js";
 
-export function parsedPatch({ text }: Primitives, command: PutCommand): Outcome<Patch> {
+export function sentPatch(command: PutCommand): Outcome<SentPatch> {
   const type = patchTypes.find((each) => each === command.contentType);
   if (type === undefined || command.value === undefined || command.touch !== undefined || command.keepsValue === true)
     return fail("bad-parameter", `a patch is ${patchTypes.join(" or ")}`);
-  if (!isUtf8(text, command.value)) return fail("bad-parameter", "the patch is not UTF-8");
-  const parsed = parsePatch(type, text.decode(command.value, 0, command.value.length));
-  return parsed.ok ? ok(parsed.patch) : fail("bad-parameter", parsed.reason);
+  return ok({ type, bytes: command.value });
 }
 
-/** For an available bucket, where concurrent patches must be merged. */
-export function checkedPatch(
+/** For an available bucket, where concurrent patches must be merged. Returns what `compute` does. */
+export function checkPatch(
   primitives: Primitives,
-  command: PutCommand,
+  patch: SentPatch,
   name: string,
   bucket: BucketConfig,
-): Outcome<Patch> {
-  const patch = parsedPatch(primitives, command);
-  if (!patch.ok) return patch;
-  const problem =
-    (patch.value.type === KVORUM_PATCH_TYPE ? bucketProblem(bucket) : undefined) ??
-    patchRulesProblem(patch.value, bucket.merge ?? {}, name);
-  return problem === undefined ? patch : fail("bad-parameter", problem);
+  reply: Reply<undefined>,
+): (() => void) | undefined {
+  const problem = patch.type === KVORUM_PATCH_TYPE ? bucketProblem(bucket) : undefined;
+  if (problem !== undefined) return void reply(fail("bad-parameter", problem));
+  return compute(primitives, CHECK_PATCH, { patch, bucket: { name, rules: bucket.merge ?? {} } }, reply);
 }
 
 function bucketProblem({ conflicts, changes }: BucketConfig): string | undefined {

@@ -2,16 +2,18 @@
  * Applies patches, one after the other, to all that this node knows of a key. It runs while the key's record is locked,
  * so the patches of one node never become siblings of each other. Only the last version is stored and sent.
  */
+import { computedHere, isOffloaded, weightOfVersions } from "../../base/computation.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { printJson, type Json } from "../../merging/json.js";
-import { mergeVersions } from "../../merging/merge.js";
-import { applyPatch, type Patch } from "../../merging/patch.js";
+import {
+  PATCH_VERSIONS,
+  weightOfPatch,
+  type PatchedVersions,
+  type SentPatch,
+  type VersionsPatching,
+} from "../../merging/patching.js";
 import { hasReceipt } from "../../merging/record/codec.js";
-import { recordChanges } from "../../merging/recording.js";
-import type { MergeRules } from "../../merging/rules.js";
-import type { Merge, RecordOptions } from "../../merging/types.js";
 import { compareDots, type Dot } from "../../versions/actor.js";
 import { CURRENT_CONTEXT } from "../../versions/context-token.js";
 import { contextOf, EMPTY_CONTEXT } from "../../versions/context.js";
@@ -32,9 +34,14 @@ import type { WriteOrder, Writes } from "./writes.js";
 
 export type Patched = Pick<PutDone, "context" | "siblings" | "value" | "expiresAtMs">;
 
+/** The work of a round's first patch, which was done elsewhere while the key's record was held. */
+export interface Ahead {
+  readonly input: VersionsPatching;
+  readonly outcome: Outcome<PatchedVersions>;
+}
+
 /** How many earlier operations a round's version names beside its own, for replicas that have restarted or missed a version. */
 const PASSED_ON_MAX = 32;
-const PATHS_NAMED_MAX = 5;
 const NO_CONTEXT = new Uint8Array();
 
 export class PatchRound {
@@ -44,10 +51,8 @@ export class PatchRound {
   /** The dot of the last version that this round has made, and the operations that it must name, the newest first. */
   #last: { readonly dot: Dot; readonly operations: PastOperation[] } | undefined;
   #hasWritten = false;
-  #bytes = 0;
+  #weight = 0;
   readonly #local: Omit<Change, "body">;
-  readonly #rules: MergeRules;
-  readonly #options: RecordOptions;
 
   /** `found`: what a quorum has. */
   constructor(
@@ -58,7 +63,7 @@ export class PatchRound {
     found: Parsed | undefined,
     readonly settled: Settled | undefined,
   ) {
-    const { buckets, primitives, replica, states } = node;
+    const { buckets, replica, states } = node;
     const joined =
       found &&
       (settled?.states ?? []).reduce((all, each) => states.join(key, all, each, buckets.modeOf(key.id)), found);
@@ -68,24 +73,17 @@ export class PatchRound {
     this.#local = { incomplete: held.kind === "unknown" && held.damaged, lifetime: undefined };
     this.#state = this.#change === undefined ? EMPTY_STATE : states.decode(this.#change.body);
     replica.operations.rememberFrom(key.hash, this.#state);
-    const { merge = {}, changes } = buckets.configOf(key.id);
-    this.#rules = merge;
-    this.#options = {
-      text: primitives.text,
-      keyedHash: primitives.keyedHash,
-      mergeText: primitives.mergeText,
-      changes,
-    };
   }
 
-  /** Large values take long, and each is kept for its answer. So further patches must wait for the next round. */
-  get isFull(): boolean {
-    return this.#bytes >= limits.patchRoundBytesMax;
+  /** Long work is done before a round, for its first patch. So further patches must wait for the next round. */
+  hasRoomFor(patch: SentPatch): boolean {
+    const weight = weightOfPatch(patch) + weightOfVersions(this.#state.siblings);
+    return this.#weight < limits.patchRoundBytesMax && !isOffloaded(this.node.primitives, weight);
   }
 
-  /** A patch that is refused changes nothing. */
-  apply(order: WriteOrder, patch: Patch): Outcome<Patched> {
-    const { clock, membership } = this.node;
+  /** What the patch would compute if it were applied next. */
+  inputOf(order: WriteOrder, patch: SentPatch): Outcome<VersionsPatching> {
+    const { buckets, clock, membership, settings } = this.node;
     const unclear = membership.clockDoubt && timedReadRefusal(membership.clockDoubt, this.#state);
     if (unclear !== undefined) return unclear;
     const versions = live(this.#state, clock.wallMs());
@@ -97,10 +95,33 @@ export class PatchRound {
         "idempotency-mismatch",
         "this idempotency key was used for another write; send a new key with a new patch",
       );
-    const merge = versions.length === 0 ? undefined : mergeVersions(versions, this.#rules, this.#options);
-    for (const { value } of versions) this.#bytes += value.length;
+    const { merge = {}, changes } = buckets.configOf(this.key.id);
+    return ok({
+      patch: earlier === "same" ? undefined : patch,
+      versions,
+      rules: merge,
+      changes: order.plan.mode === "lww" ? "off" : changes,
+      valueBytesMax: settings.valueBytesMax,
+      receipt,
+      settled: this.#last === undefined ? this.settled?.writes : undefined,
+    });
+  }
+
+  /** A patch that is refused changes nothing. Undefined if its work was done ahead on versions that are gone by now. */
+  apply(order: WriteOrder, patch: SentPatch, ahead?: Ahead): Outcome<Patched> | undefined {
+    const asked = this.inputOf(order, patch);
+    if (!asked.ok) return asked;
+    const input = asked.value;
+    if (ahead !== undefined && !isSameWork(ahead.input, input)) return undefined;
+    this.#weight += PATCH_VERSIONS.weightOf(input);
+    const made = ahead?.outcome ?? computedHere(this.node.primitives, PATCH_VERSIONS, input);
+    // The first attempt of a retry has taken effect.
+    if (!made.ok)
+      return input.patch === undefined ? { ok: false, failure: { ...made.failure, effect: "unknown" } } : made;
     const result =
-      earlier === "same" ? this.#current(versions, merge) : this.#write(order, patch, versions, merge, receipt);
+      input.patch === undefined
+        ? this.#current(input.versions, made.value)
+        : this.#write(order, input.versions, made.value);
     this.#hasWritten ||= result.ok;
     return result;
   }
@@ -133,34 +154,23 @@ export class PatchRound {
   }
 
   /** The answer to a retry. Of siblings that cannot be merged it shows a draft, with a context that replaces none of them. */
-  #current(versions: readonly Sibling[], merge: Merge | undefined): Outcome<Patched> {
-    const value = merge?.kind === "json" ? merge.bytes : undefined;
-    const seen = value === undefined && merge !== undefined ? EMPTY_CONTEXT : contextOf(this.#state);
+  #current(versions: readonly Sibling[], { bytes, isDraft }: PatchedVersions): Outcome<Patched> {
     return ok({
-      context: this.node.states.sealContext(this.key, seen),
+      context: this.node.states.sealContext(this.key, isDraft === true ? EMPTY_CONTEXT : contextOf(this.#state)),
       siblings: versions.length,
-      value: value ?? this.#bytesOf((merge?.kind === "json" ? merge.draft : undefined) ?? {}),
-      expiresAtMs: merge && expiryOf(versions),
+      value: bytes,
+      expiresAtMs: versions.length === 0 ? undefined : expiryOf(versions),
     });
   }
 
   #write(
     order: WriteOrder,
-    patch: Patch,
     versions: readonly Sibling[],
-    merge: Merge | undefined,
-    receipt: Uint8Array | undefined,
+    { bytes, contentType, changes }: PatchedVersions,
   ): Outcome<Patched> {
-    const value = this.#patched(patch, merge);
-    if (!value.ok) return value;
     const { request, command, plan, copies } = order;
-    const written = { value: value.value, contentType: typeAfter(merge) };
-    const receipts = { receipt, isSettled: this.#last === undefined ? this.settled?.isSettled : undefined };
-    const changes =
-      plan.mode === "lww"
-        ? undefined
-        : recordChanges(versions, written, this.#rules, { ...this.#options, ...receipts });
-    const keepsExpiry = merge !== undefined && command.ttlSeconds === undefined && command.expiresAtMs === undefined;
+    const written = { value: bytes, contentType };
+    const keepsExpiry = versions.length > 0 && command.ttlSeconds === undefined && command.expiresAtMs === undefined;
     const put: WriteOrder = {
       request,
       command: {
@@ -187,26 +197,14 @@ export class PatchRound {
     this.#change = change;
     return ok({ ...told, value: written.value, expiresAtMs });
   }
+}
 
-  #patched(patch: Patch, merge: Merge | undefined): Outcome<Uint8Array> {
-    if (merge !== undefined && merge.open.length > 0) return fail("siblings", openText(merge));
-    if (merge !== undefined && merge.kind !== "json")
-      return fail("unpatchable", `only JSON can be patched, and this value is none; its type is ${merge.contentType}`);
-    const patched = applyPatch(merge?.value, patch);
-    if (!patched.ok) return fail("unpatchable", patched.reason);
-    const bytes = this.#bytesOf(patched.value, merge?.bytes);
-    const { valueBytesMax } = this.node.settings;
-    if (bytes.length <= valueBytesMax) return ok(bytes);
-    return fail("too-large", `the patched value would be ${bytes.length} bytes, and the limit is ${valueBytesMax}`);
-  }
-
-  /** Laid out like the value that it replaces. */
-  #bytesOf(value: Json, like?: Uint8Array): Uint8Array {
-    const { text } = this.node.primitives;
-    const json = printJson(value, like && text.decode(like, 0, like.length));
-    const room = new Uint8Array(json.length * 3);
-    return room.slice(0, text.encodeInto(json, room, 0));
-  }
+function isSameWork(a: VersionsPatching, b: VersionsPatching): boolean {
+  return (
+    a.patch === b.patch &&
+    a.versions.length === b.versions.length &&
+    a.versions.every(({ dot }, at) => compareDots(dot, (b.versions[at] as Sibling).dot) === 0)
+  );
 }
 
 function withReplaced(siblings: readonly Sibling[], dot: Dot, replaced: Uint8Array | undefined): Sibling[] {
@@ -217,19 +215,6 @@ function withReplaced(siblings: readonly Sibling[], dot: Dot, replaced: Uint8Arr
   });
 }
 
-/** JSON that was stored as text or bytes gets the type of JSON: a patch can leave a number, which would not be taken for JSON. */
-function typeAfter(merge: Merge | undefined): string {
-  return merge !== undefined && /json/i.test(merge.contentType) ? merge.contentType : "application/json";
-}
-
 function expiryOf(versions: readonly Sibling[]): number | undefined {
   return lastExpiry(versions.map(({ expiresAtMs }) => ({ expires: expiresAtMs })));
-}
-
-function openText({ open }: Merge): string {
-  const named = open
-    .slice(0, PATHS_NAMED_MAX)
-    .map(({ path, kind }) => `${path === "" ? "the whole value" : JSON.stringify(path.slice(0, 200))} (${kind})`);
-  const more = open.length > named.length ? ` and ${open.length - named.length} more` : "";
-  return `the key has siblings that cannot be merged at ${named.join(", ")}${more}; resolve them first`;
 }

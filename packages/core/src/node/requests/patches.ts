@@ -4,18 +4,20 @@
  */
 import { BusyKeys } from "../../base/busy-keys.js";
 import { equalBytes } from "../../base/bytes.js";
+import { compute, isOffloaded, NOT_COMPUTED } from "../../base/computation.js";
 import { fail, ok, type Effect, type Failure, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
-import type { Patch } from "../../merging/patch.js";
+import { PATCH_VERSIONS, type SentPatch } from "../../merging/patching.js";
 import type { PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
+import type { Held } from "../replica/held.js";
 import type { Parsed } from "../replica/states.js";
 import type { Deadline } from "../rpc/deadlines.js";
 import type { PatchParts } from "./collaborators.js";
 import { recallFromOwners } from "./first-attempt.js";
-import { checkedPatch } from "./patch-check.js";
-import { PatchRound, type Patched } from "./patch-round.js";
+import { checkPatch, sentPatch } from "./patch-check.js";
+import { PatchRound, type Ahead, type Patched } from "./patch-round.js";
 import { PutDriver, type WriteResult } from "./put-driver.js";
 import { operationOfReceipt, receiptOf } from "./receipt-memory.js";
 import { Settling, type Settled } from "./settling.js";
@@ -23,12 +25,14 @@ import type { WriteOrder, Writes } from "./writes.js";
 
 interface Waiting {
   readonly order: WriteOrder;
-  readonly patch: Patch;
+  readonly patch: SentPatch;
   readonly reply: Reply<PutDone>;
   deadline: Deadline | undefined;
   /** Set when a round has applied or refused the patch. */
   result: Outcome<Patched> | undefined;
   isAnswered: boolean;
+  /** Set while its work is done elsewhere. */
+  giveUp: (() => void) | undefined;
 }
 
 export class Patches {
@@ -46,7 +50,7 @@ export class Patches {
   start(order: WriteOrder, reply: Reply<PutDone>): void {
     const { key } = order.request;
     const { primitives, buckets } = this.node;
-    const patch = checkedPatch(primitives, order.command, buckets.nameOf(key.id), buckets.configOf(key.id));
+    const patch = sentPatch(order.command);
     if (!patch.ok) return reply(patch);
     const waiting: Waiting = {
       order,
@@ -55,11 +59,17 @@ export class Patches {
       deadline: undefined,
       result: undefined,
       isAnswered: false,
+      giveUp: undefined,
     };
     this.#watchDeadline(waiting);
-    const line = this.#lines.get(key.hash);
-    if (line !== undefined) return void line.push(waiting);
-    this.#next(key.hash, [waiting]);
+    const giveUp = checkPatch(primitives, patch.value, buckets.nameOf(key.id), buckets.configOf(key.id), (checked) => {
+      waiting.giveUp = undefined;
+      if (!checked.ok) return answer(waiting, refusedWith(waiting, checked.failure));
+      const line = this.#lines.get(key.hash);
+      if (line !== undefined) return void line.push(waiting);
+      this.#next(key.hash, [waiting]);
+    });
+    waiting.giveUp ??= giveUp;
   }
 
   #next(hash: bigint, waiting: readonly Waiting[]): void {
@@ -83,8 +93,8 @@ export class Patches {
     lead.deadline?.cancel();
     const { request, command, plan } = lead.order;
     const r = command.patch?.r ?? this.node.buckets.configOf(request.key.id).r;
+    let hasBegun = false;
     const end = (outcome: Outcome<WriteResult<unknown>>): void => {
-      const hasBegun = round.some(({ result }) => result !== undefined);
       for (const each of round) {
         if (each.result !== undefined || !hasBegun) answer(each, outcomeFor(each, outcome));
       }
@@ -97,14 +107,41 @@ export class Patches {
       const found = merged && this.node.states.parse(merged.body);
       this.#askOwners(request, round, found, (settled) => {
         const order = { request, w: plan.w, sloppy: command.sloppy, notHeld: () => {} };
+        const roundOn = (held: Held): PatchRound =>
+          new PatchRound(this.node, this.writes, request.key, held, found, settled);
+        const first = round.find(({ isAnswered }) => !isAnswered) ?? lead;
+        let ahead: Ahead | undefined;
+        if (this.node.primitives.offload !== undefined) this.#workAhead(first, roundOn, (work) => (ahead = work));
+        // Its turn at the record is the next one.
         new PutDriver(this.node.putting, order, end).start((held) => {
-          const applying = new PatchRound(this.node, this.writes, request.key, held, found, settled);
-          for (const each of round) {
-            if (!each.isAnswered && !applying.isFull) each.result = applying.apply(each.order, each.patch);
+          hasBegun = true;
+          const applying = roundOn(held);
+          for (const each of round.filter(({ isAnswered }) => !isAnswered)) {
+            if (each !== first && !applying.hasRoomFor(each.patch)) break;
+            each.result = applying.apply(each.order, each.patch, each === first ? ahead : undefined);
+            if (each.result === undefined) break;
           }
           return applying.decision();
         });
       });
+    });
+  }
+
+  /** If the patch needs long work, holds the key's record until that is done, or until the patch's time is over. */
+  #workAhead(waiting: Waiting, roundOn: (held: Held) => PatchRound, take: (ahead: Ahead) => void): void {
+    const { primitives, replica } = this.node;
+    replica.hold(waiting.order.request.key, (held, release) => {
+      try {
+        const input = roundOn(held).inputOf(waiting.order, waiting.patch);
+        if (waiting.isAnswered || !input.ok || !isOffloaded(primitives, PATCH_VERSIONS.weightOf(input.value))) return;
+        waiting.giveUp = compute(primitives, PATCH_VERSIONS, input.value, (outcome) => {
+          waiting.giveUp = undefined;
+          take({ input: input.value, outcome });
+          release();
+        });
+      } finally {
+        if (waiting.giveUp === undefined) release();
+      }
     });
   }
 
@@ -149,15 +186,21 @@ function answer(waiting: Waiting, outcome: Outcome<PutDone>): void {
   if (waiting.isAnswered) return;
   waiting.isAnswered = true;
   waiting.deadline?.cancel();
+  waiting.giveUp?.();
   waiting.reply(outcome);
 }
 
 function outcomeFor(waiting: Waiting, written: Outcome<WriteResult<unknown>>): Outcome<PutDone> {
   const { result } = waiting;
-  if (result?.ok === false) return result;
+  if (result?.ok === false) return refusedWith(waiting, result.failure);
   if (!written.ok) return failedWith(waiting, written.failure);
   const { needed, received, fallbacks } = written.value;
   return ok({ kind: "put-done", ...(result as { value: Patched }).value, needed, received, fallbacks });
+}
+
+/** Only a lack of room says nothing about an earlier attempt. */
+function refusedWith(waiting: Waiting, failure: Failure): Outcome<never> {
+  return failure.code === "overloaded" ? failedWith(waiting, failure) : { ok: false, failure };
 }
 
 function tooLate(waiting: Waiting): Outcome<never> {
@@ -169,7 +212,7 @@ function tooLate(waiting: Waiting): Outcome<never> {
 }
 
 /** A retry that was not applied here may have taken effect with its first attempt. */
-function failedWith({ order, result }: Waiting, failure: Failure): Outcome<never> {
+function failedWith({ order, result, giveUp }: Waiting, failure: Failure): Outcome<never> {
   const effect: Effect = result?.ok === true || order.command.operation?.maybeRetry === true ? "unknown" : "none";
-  return { ok: false, failure: { ...failure, effect } };
+  return { ok: false, failure: giveUp === undefined ? { ...failure, effect } : { ...NOT_COMPUTED, effect } };
 }

@@ -1,23 +1,25 @@
 /** Clients' reads and writes in consistent buckets: turns a command into an operation on a register, and its answer into a result. */
 import { joined, low32 } from "../../base/bytes.js";
+import { compute } from "../../base/computation.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { quorumProblem } from "../../base/quorum-arg.js";
 import { compareBallots } from "../../consensus/ballot.js";
 import type { Condition, Versions } from "../../consensus/conditions.js";
-import { PATCH, TOUCH, WRITE } from "../../consensus/functions.js";
+import { PATCH, TOUCH, WRITE, type Patching } from "../../consensus/functions.js";
 import { majorityOf } from "../../consensus/majorities.js";
 import type { Operation, Seen } from "../../consensus/operation.js";
 import type { OperationName } from "../../consensus/receipts.js";
 import { decodeRegister, hasExpired, NO_REGISTER, type Value } from "../../consensus/register.js";
 import { asKeyState } from "../../consensus/shown.js";
+import { CHECK_PATCH } from "../../merging/patching.js";
 import type { GetCommand, Got, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
 import { callsOf, readCommitted, runPastIntents, type Done } from "../consensus/past-intents.js";
 import { agreedExpiry } from "./clock-check.js";
 import type { RegisterParts } from "./collaborators.js";
-import { parsedPatch } from "./patch-check.js";
+import { sentPatch } from "./patch-check.js";
 import { UpdateTurns } from "./update-turns.js";
 import type { RegisterPlan } from "./write-plan.js";
 
@@ -66,7 +68,7 @@ export class RegisterRequests {
     const ageMs = tag?.maybeRetry === true ? Math.min(tag.ageMs ?? Infinity, limits.operationMemoryMs) : undefined;
     const errand = this.node.registers.errand(request.key, operation.value, ageMs, request.deadlineAtMs);
     errand.calls = callsOf(request);
-    runPastIntents(this.node.registers, errand, (outcome) => {
+    const end: Reply<Done> = (outcome) => {
       if (!outcome.ok) reply(outcome);
       else if (command.patch === undefined) reply(ok(this.#done(request, command, expiry.value, outcome.value)));
       else {
@@ -77,7 +79,20 @@ export class RegisterRequests {
         );
       }
       this.#turns.written(request.key.hash, command);
+    };
+    if (command.patch === undefined) return runPastIntents(this.node.registers, errand, end);
+    // A proposer of release 0.2 takes an invalid patch for a damaged message.
+    const { patch } = operation.value.argument as Patching;
+    let cancelTimer: (() => void) | undefined;
+    const giveUp = compute(this.node.primitives, CHECK_PATCH, { patch }, (checked) => {
+      cancelTimer?.();
+      if (checked.ok) runPastIntents(this.node.registers, errand, end);
+      else
+        reply(checked.failure.code === "overloaded" ? { ok: false, failure: errand.failed(checked.failure) } : checked);
     });
+    const { clock } = this.node;
+    if (giveUp !== undefined)
+      cancelTimer = clock.after(Math.max(0, request.deadlineAtMs - clock.monotonicMs()), giveUp);
   }
 
   /** Empty if it is forgotten. The value of a later write would give two callers the same number of a counter. */
@@ -95,7 +110,7 @@ export class RegisterRequests {
   }
 
   #operationOf(command: PutCommand, expiresAtMs: number | undefined): Outcome<Operation> {
-    const { primitives, settings } = this.node;
+    const { settings } = this.node;
     const { value: bytes, contentType, writer } = command;
     const name = this.#nameOf(command);
     const condition = this.#conditionOf(command);
@@ -103,7 +118,7 @@ export class RegisterRequests {
     if (command.patch === undefined) {
       return ok({ function: command.keepsValue === true ? TOUCH : WRITE, argument: { condition, value }, name });
     }
-    const patch = parsedPatch(primitives, command);
+    const patch = sentPatch(command);
     if (!patch.ok) return patch;
     const keepsExpiry = command.ttlSeconds === undefined && command.expiresAtMs === undefined;
     const argument = { condition, value, patch: patch.value, keepsExpiry, valueBytesMax: settings.valueBytesMax };

@@ -1,7 +1,7 @@
 /** Finds out which writes of a key every owner has, so that a patch may drop their receipts (decision 64). */
 import { limits } from "../../base/limits.js";
 import { receiptsIn } from "../../merging/record/codec.js";
-import type { Dot } from "../../versions/actor.js";
+import type { VersionVector } from "../../versions/version-vector.js";
 import type { Message } from "../../wire/messages.js";
 import type { Request } from "../api/request.js";
 import type { Parsed } from "../replica/states.js";
@@ -10,7 +10,7 @@ import type { PatchParts } from "./collaborators.js";
 export interface Settled {
   /** They contain every second attempt of a settled write, so they must be merged before its receipt is dropped. */
   readonly states: readonly Parsed[];
-  readonly isSettled: (dot: Dot) => boolean;
+  readonly writes: VersionVector;
 }
 
 export class Settling {
@@ -44,7 +44,10 @@ export class Settling {
       }
       const hasAll = ofOwners.length === owners.length && [...replies.values()].every(({ kind }) => kind === "fetched");
       if (hasAll)
-        return done({ states: all, isSettled: (dot) => ofOwners.every(({ state }) => state.vector.covers(dot)) });
+        return done({
+          states: all,
+          writes: ofOwners.map(({ state }) => state.vector).reduce((a, b) => a.intersection(b)),
+        });
       this.#asksFromMs = clock.monotonicMs() + limits.receiptsPauseMs;
       done();
     });

@@ -1,9 +1,11 @@
 /** One request of the REST API and its answer. All handlers read the request and send their answer through this class. */
 import type { OutgoingHttpHeaders } from "node:http";
-import { everyone, type AccessControl, type Caller, type TokenAdmin } from "@kvorum/core";
+import { everyone, withoutPause, type AccessControl, type Caller, type TokenAdmin } from "@kvorum/core";
 import type { NodeApi, Primitives, Reply } from "@kvorum/core";
 import type { HttpContext } from "../../http/context.js";
 import { HttpExchange } from "../../http/exchange.js";
+import { joining, jsonPieces, type Pieces } from "../../json-pieces.js";
+import { withPauses } from "../../pacing.js";
 import type { Catalogue } from "../../tables/catalogue.js";
 import type { Snapshots } from "./backups/snapshots.js";
 import { problemAnswer, ProblemError, type Problem } from "./problem.js";
@@ -38,6 +40,10 @@ export interface DoorContext extends HttpContext {
 /** `POST /v1/batch` takes one too, but reports a missed quorum in the result of each operation. */
 const WITH_IDEMPOTENCY_KEY: readonly Exchange["operation"][] = ["put", "patch", "delete", "transaction"];
 
+/** An answer keeps its values on the heap while it pauses, so further large ones are printed at once. */
+const PAUSING_ANSWERS_MAX = 2;
+let pausingAnswers = 0;
+
 export class Exchange extends HttpExchange<DoorContext> {
   /** Who sent the request. Handlers ask it which buckets an answer may show. */
   caller: Caller = everyone;
@@ -57,12 +63,29 @@ export class Exchange extends HttpExchange<DoorContext> {
 
   /** Answers with a JSON document. Caches must not store it, because its content may change at any time. */
   json(status: number, value: unknown): void {
-    this.jsonText(status, JSON.stringify(value));
+    this.sendPieces(status, jsonPieces(value));
   }
 
-  jsonText(status: number, json: string): void {
-    const headers = { "Content-Type": "application/json", "Cache-Control": "no-store" };
-    this.send(status, headers, Buffer.from(json));
+  sendPieces(
+    status: number,
+    pieces: Pieces,
+    headers: OutgoingHttpHeaders = { "Content-Type": "application/json", "Cache-Control": "no-store" },
+  ): void {
+    const { httpBytesMax } = this.door.limits;
+    const end = (body: Uint8Array | undefined): void => {
+      if (body !== undefined) return this.send(status, headers, body);
+      const detail = `the answer is above ${httpBytesMax} bytes as JSON; read a key with siblings=newest, or with the client`;
+      this.fail({ code: "too-large", detail, effect: "unknown" });
+    };
+    const steps = joining(pieces, httpBytesMax);
+    const first = steps.next();
+    if (first.done === true) return end(first.value);
+    if (pausingAnswers === PAUSING_ANSWERS_MAX) return end(withoutPause(steps));
+    pausingAnswers++;
+    withPauses(steps)
+      .finally(() => pausingAnswers--)
+      .then(end)
+      .catch((error: unknown) => this.caught(error));
   }
 
   fail(problem: Problem, headers: OutgoingHttpHeaders = {}): void {

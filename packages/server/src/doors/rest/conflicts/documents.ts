@@ -7,6 +7,7 @@ import type { Name } from "../../../inbox/node-keys.js";
 import type { Note } from "../../../inbox/notes.js";
 import { reasonText } from "../../../inbox/reason-text.js";
 import type { Resolved } from "../../../inbox/resolve.js";
+import { RawJson } from "../../../json-pieces.js";
 import { contextText, siblingDocument } from "../keys/envelope.js";
 
 type Json = Readonly<Record<string, unknown>>;
@@ -45,7 +46,7 @@ export function conflictDocument(primitives: Primitives, name: Name, shown: Show
     kind,
     reason: { code: reason, ...reasonText(story) },
     bases,
-    merge: merge ?? null,
+    merge: merge === undefined ? null : new RawJson(merge),
     restored,
     ...noteDocument(note),
     history: resolutions.map(resolutionDocument),

@@ -231,6 +231,10 @@ export const bulkResult = z.object({
       outcome: z.enum(["resolved", "skipped", "failed"]),
       why: z.string().optional(),
       seen: z.string().optional().meta({ description: "In a dry run: give it back in `keys`" }),
+      omitted: z
+        .literal(true)
+        .optional()
+        .meta({ description: "The value is not shown, because the page has 16 MiB of them" }),
       value: z.string().optional(),
       encoding: z.enum(["utf8", "base64"]).optional(),
       contentType: z.string().optional(),

@@ -54,10 +54,7 @@ export function work<T>(exchange: Exchange, result: Promise<T>, documentOf: (val
 function refuse(exchange: Exchange, error: unknown): void {
   if (error instanceof NodeFailure) return exchange.fail(error.problem);
   if (error instanceof ChangedSince) throw new ProblemError("changed-since", `Can't undo: ${error.message}`);
-  if (error instanceof Unmerged) {
-    const paths = error.undecided.open.map(({ path, kind }) => ({ path, kind }));
-    throw new ProblemError("siblings", error.message, { paths });
-  }
+  if (error instanceof Unmerged) throw new ProblemError("siblings", error.message, { paths: error.undecided.open });
   if (error instanceof UnknownResolution) {
     throw new ProblemError("not-found", "no such decision is known; they are kept for 30 days");
   }

@@ -48,7 +48,7 @@ function entries(exchange: Exchange, bucket: string, query: Query): void {
   const page = { bucket, prefix: prefixOf(door, bucket, query), r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.scan(page, optionsOf(exchange, timeoutMs), reply),
-    (listed) => exchange.jsonText(200, pageJson(door.primitives, "entries", listed, isMerged(door, bucket))),
+    (listed) => exchange.sendPieces(200, pageJson(door.primitives, "entries", listed, isMerged(door, bucket))),
   );
 }
 
@@ -66,7 +66,7 @@ function range(exchange: Exchange, target: Target): void {
   const page = { bucket, key, prefix, start, end, reverse, r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.range(page, optionsOf(exchange, timeoutMs), reply),
-    (listed) => exchange.jsonText(200, pageJson(door.primitives, "items", listed, isMerged(door, bucket))),
+    (listed) => exchange.sendPieces(200, pageJson(door.primitives, "items", listed, isMerged(door, bucket))),
   );
 }
 

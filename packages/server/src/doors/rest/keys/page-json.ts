@@ -10,26 +10,31 @@ import {
   versionsOf,
   type Got,
   type ItemPage,
-  type PageItem,
   type Primitives,
   type Sibling,
 } from "@kvorum/core";
 import { contextText, siblingsOf } from "./envelope.js";
 import { merged, stateIn } from "../../../dynamodb/items/merging.js";
+import type { Pieces } from "../../../json-pieces.js";
 import { valueDocument } from "../../../value-document.js";
 
 /** Only `entries` name their keys. `isMerged`: they are the items of an available table. */
-export function pageJson(
+export function* pageJson(
   primitives: Primitives,
   name: "items" | "entries",
   { items, cursor }: ItemPage,
   isMerged = false,
-): string {
-  const listed = items.map((item) => {
-    const key = name === "entries" ? field("key", item.key) : "";
-    return `{${key}${isMerged ? mergedField(primitives, item.got) : ""}${itemFields(primitives, item)}}`;
-  });
-  return `{"${name}":[${listed.join()}],"cursor":${JSON.stringify(cursor)}}`;
+): Pieces {
+  yield `{"${name}":[`;
+  for (const [at, { key, sort, got }] of items.entries()) {
+    const start = `${at === 0 ? "" : ","}{${name === "entries" ? field("key", key) : ""}${isMerged ? mergedField(primitives, got) : ""}`;
+    const version = field("context", contextText(got.context)) + field("etag", got.version && entityTag(got.version));
+    yield `${start}${field("sort", sort)}${version}"siblings":[`;
+    for (const [place, sibling] of siblingsOf(primitives, got).entries())
+      yield (place === 0 ? "" : ",") + siblingJson(sibling);
+    yield "]}";
+  }
+  yield `],"cursor":${JSON.stringify(cursor)}}`;
 }
 
 /** What SDKs see of several versions. The siblings do not tell: they lack deletes and change records. */
@@ -38,11 +43,6 @@ function mergedField(primitives: Primitives, got: Got): string {
   if (versions.length < 2) return "";
   const { bytes } = merged(primitives, versions);
   return `"merged":${bytes === undefined ? "null" : valueDocument(bytes).value},`;
-}
-
-function itemFields(primitives: Primitives, { sort, got }: PageItem): string {
-  const version = field("context", contextText(got.context)) + field("etag", got.version && entityTag(got.version));
-  return `${field("sort", sort)}${version}"siblings":[${siblingsOf(primitives, got).map(siblingJson).join()}]`;
 }
 
 function siblingJson({ value, contentType, dot, stamp, expiresAtMs, clock, origin }: Sibling): string {

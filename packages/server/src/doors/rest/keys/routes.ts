@@ -1,17 +1,17 @@
 /** One key over HTTP: GET, HEAD, PUT, PATCH and DELETE on `/v1/kv/:bucket/:key` (Dynamo §4.3). */
 import type { OutgoingHttpHeaders } from "node:http";
-import { mergeText } from "@kvorum/client/internal";
-import { entityTag, isRegister, mergeVersions, NO_VERSIONS, patchTypes, shownNames, stampMs } from "@kvorum/core";
-import type { Got, KeyNames, Merge, PutDone, Sibling } from "@kvorum/core";
+import { compute, entityTag, isRegister, NO_VERSIONS, patchTypes, shownNames, stampMs } from "@kvorum/core";
+import type { Got, KeyNames, PutDone, Sibling } from "@kvorum/core";
 import { lastExpiry } from "@kvorum/core/checks";
 import { DEFAULT_CONTENT_TYPE, guessedType } from "../../../content-type.js";
 import { readBody } from "../../../http/body.js";
+import { jsonPieces } from "../../../json-pieces.js";
 import { conditionsOf, statusOfRead, type Conditions } from "./conditions.js";
 import { ENVELOPE_TYPE, contextText, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
 import { asBuffer } from "../../../value-document.js";
 import type { Exchange } from "../exchange.js";
 import { reading, writing, type Write, type Written } from "./key-calls.js";
-import { mergedEnvelope } from "./merge-document.js";
+import { MERGE_READ, mergedEnvelope, type MergedRead } from "./merge-document.js";
 import { keyNamesOf, quorumParametersOf } from "../parameters.js";
 import type { SiblingsAnswer } from "../parameters.js";
 import { PROBLEM_TYPE, ProblemError, problemDocument, Denial } from "../problem.js";
@@ -129,15 +129,36 @@ interface Wishes {
   readonly conditions: Conditions;
 }
 
-function answerRead(exchange: Exchange, names: KeyNames, got: Got, { form, asEnvelope, conditions }: Wishes): void {
-  const siblings = siblingsOf(exchange.door.primitives, got);
+function answerRead(exchange: Exchange, names: KeyNames, got: Got, wishes: Wishes): void {
+  const { node, primitives } = exchange.door;
+  const { form, asEnvelope } = wishes;
+  const siblings = siblingsOf(primitives, got);
+  if (form !== "merge" || siblings.length < (asEnvelope ? 1 : 2))
+    return answerFound(exchange, names, { got, siblings }, wishes);
+  const input = { versions: siblings, rules: node.bucketConfig(names.bucket).merge ?? {}, asEnvelope };
+  exchange.ask<MergedRead>(
+    (reply) => void compute(primitives, MERGE_READ, input, reply),
+    (merge) => answerFound(exchange, names, { got, siblings, merge }, wishes),
+  );
+}
+
+interface Found {
+  readonly got: Got;
+  readonly siblings: readonly Sibling[];
+  readonly merge?: MergedRead;
+}
+
+function answerFound(
+  exchange: Exchange,
+  names: KeyNames,
+  { got, siblings, merge }: Found,
+  { form, asEnvelope, conditions }: Wishes,
+): void {
   const headers = causalHeaders(got);
   if (siblings.length === 0) return answerNothing(exchange, names, got, { headers, asEnvelope });
 
   exchange.door.metrics.observeSiblings(siblings.length);
   headers["Kvorum-Siblings"] = String(siblings.length);
-  const merge =
-    form === "merge" && (asEnvelope || siblings.length > 1) ? mergeOf(exchange, names, siblings) : undefined;
   if (siblings.length === 1 || merge?.bytes !== undefined) {
     const expires = lastExpiry(siblings.map(({ expiresAtMs }) => ({ expires: expiresAtMs })));
     if (expires !== undefined) headers["Kvorum-Expires"] = String(expires);
@@ -158,12 +179,11 @@ function answerRead(exchange: Exchange, names: KeyNames, got: Got, { form, asEnv
     return answerValue(exchange, { value: merge.bytes, contentType: merge.contentType }, headers);
   headers["Content-Type"] = ENVELOPE_TYPE;
   const envelope = envelopeOf(names, got, siblings);
-  const body = merge === undefined ? JSON.stringify(envelope) : mergedEnvelope(envelope, merge);
-  exchange.send(asEnvelope ? 200 : 300, headers, Buffer.from(body));
-}
-
-function mergeOf({ door }: Exchange, { bucket }: KeyNames, siblings: readonly Sibling[]): Merge {
-  return mergeVersions(siblings, door.node.bucketConfig(bucket).merge ?? {}, { ...door.primitives, mergeText });
+  exchange.sendPieces(
+    asEnvelope ? 200 : 300,
+    jsonPieces(merge === undefined ? envelope : mergedEnvelope(envelope, merge)),
+    headers,
+  );
 }
 
 function newestOf(siblings: readonly Sibling[]): Sibling {

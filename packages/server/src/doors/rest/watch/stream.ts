@@ -4,6 +4,7 @@
  */
 import { Readable } from "node:stream";
 import type { ClientWatched, Failure, KeyChange, Outcome, Primitives, WatchScope } from "@kvorum/core";
+import { jsonBytes } from "../../../json-pieces.js";
 import type { Exchange } from "../exchange.js";
 import { itemDocument } from "../keys/envelope.js";
 
@@ -124,8 +125,11 @@ function documentOf(primitives: Primitives, change: KeyChange): string | Buffer 
   const known = documents.get(change);
   if (known !== undefined) return known;
   const item = itemDocument(primitives, change.got);
-  const text = JSON.stringify({ key: change.key, sort: change.sort, deleted: item.siblings.length === 0, ...item });
-  const document = text.length > JOINED_BYTES_MAX ? Buffer.from(text) : text;
+  const json = jsonBytes(
+    { key: change.key, sort: change.sort, deleted: item.siblings.length === 0, ...item },
+    Infinity,
+  ) as Buffer;
+  const document = json.length > JOINED_BYTES_MAX ? json : json.toString();
   documents.set(change, document);
   return document;
 }

@@ -1,0 +1,56 @@
+/** Finds the elements of a list by names such as `sku=pen`, while a patch changes them. It reads each identity once. */
+import { isJsonObject, memberOf, type Json, type JsonObject } from "./json.js";
+import { nameOfStep } from "./paths.js";
+
+/** One member of the elements. */
+interface Column {
+  /** The places at which it was not read since its last change. */
+  readonly unread: Set<number>;
+  readonly names: Map<number, string>;
+  /** Where each name has stood, the first place last. */
+  readonly places: Map<string, number[]>;
+}
+
+export class ListIndex {
+  readonly #columns = new Map<string, Column>();
+
+  constructor(
+    private readonly list: readonly Json[],
+    private readonly onRead: (id: Json) => void,
+  ) {
+    for (let at = list.length - 1; at >= 0; at--) {
+      const element = list[at];
+      if (isJsonObject(element)) for (const by of Object.keys(element)) this.changed(at, by);
+    }
+  }
+
+  /** The element at this place is an object, and its member `by` may have another value. */
+  changed(at: number, by: string): void {
+    const column = this.#columns.get(by) ?? { unread: new Set(), names: new Map(), places: new Map() };
+    this.#columns.set(by, column);
+    column.unread.add(at);
+  }
+
+  /** The first place, or -1. */
+  find(name: string): number {
+    const by = name.slice(0, name.indexOf("="));
+    const column = this.#columns.get(by);
+    if (column === undefined) return -1;
+    for (const at of column.unread) this.#read(column, at, by);
+    column.unread.clear();
+    const places = column.places.get(name) ?? [];
+    while (places.length > 0 && column.names.get(places.at(-1) as number) !== name) places.pop();
+    return places.at(-1) ?? -1;
+  }
+
+  #read({ names, places }: Column, at: number, by: string): void {
+    const id = memberOf(this.list[at] as JsonObject, by);
+    if (id === undefined) return;
+    this.onRead(id);
+    const name = nameOfStep({ by, id });
+    const same = places.get(name) ?? [];
+    same.splice(same.findLastIndex((other) => other > at) + 1, 0, at);
+    places.set(name, same);
+    names.set(at, name);
+  }
+}

@@ -1,0 +1,84 @@
+/** The work of the inbox whose time grows with the values. Results are bytes or short, so that the node need not take them apart. */
+import { mergeText } from "@kvorum/client/internal";
+import { limits, ok, recordChanges, weightOfVersions } from "@kvorum/core";
+import type { ChangesSetting, Computation, MergeRules, Sibling } from "@kvorum/core";
+import type { WriteBack } from "@kvorum/core/checks";
+import { valuesToRestore } from "../dynamodb/items/merging.js";
+import type { Table } from "../dynamodb/table.js";
+import { jsonBytes } from "../json-pieces.js";
+import { NodeFailure } from "../node-failure.js";
+import { mergeView } from "./merge-view.js";
+import { mergerWith } from "./merging.js";
+import type { KeyWrite, Name } from "./node-keys.js";
+import { decide, type Undecided, type Way } from "./rules.js";
+import { asItemWrite } from "./table-items.js";
+
+interface Versions {
+  /** The oldest first. */
+  readonly versions: readonly Sibling[];
+}
+
+interface Conflict extends Versions {
+  readonly rules: MergeRules;
+}
+
+const weightOf = ({ versions }: Versions): number => weightOfVersions(versions);
+
+/** A view names each part by its whole path, so it can be far larger than the versions. */
+export const weightOfView = (conflict: Versions): number => 8 * weightOf(conflict);
+
+/** A `MergeView` as JSON; undefined if there is none, or if it is too large. */
+export const VIEW: Computation<Conflict, Uint8Array | undefined> = {
+  name: "view",
+  weightOf: weightOfView,
+  run({ versions, rules }, primitives) {
+    const view = mergeView(mergerWith(rules, primitives), versions);
+    return ok(view && jsonBytes(view, limits.mergeViewBytesMax));
+  },
+};
+
+export const QUESTIONS: Computation<Conflict, number | null> = {
+  name: "count of questions",
+  weightOf: weightOfView,
+  run: ({ versions, rules }, primitives) => ok(mergeView(mergerWith(rules, primitives), versions)?.questions ?? null),
+};
+
+export const DECIDE: Computation<Conflict & { readonly way: Way }, WriteBack | Undecided> = {
+  name: "decision",
+  weightOf: weightOfView,
+  run: ({ versions, rules, way }, primitives) => ok(decide(mergerWith(rules, primitives), way, versions)),
+};
+
+export const RECORD: Computation<
+  Conflict & { readonly written: Pick<Sibling, "value" | "contentType">; readonly changes: ChangesSetting | undefined },
+  Uint8Array | undefined
+> = {
+  name: "change record",
+  weightOf: (input) => weightOf(input) + input.written.value.length,
+  run: ({ versions, written, rules, changes }, { text, keyedHash }) =>
+    ok(recordChanges(versions, written, rules, { text, keyedHash, mergeText, changes })),
+};
+
+export const ITEM_WRITE: Computation<
+  Versions & { readonly table: Table; readonly name: Name; readonly write: KeyWrite },
+  KeyWrite
+> = {
+  name: "check of the item",
+  weightOf: (input) => weightOf(input) + (input.write.value?.length ?? 0),
+  run({ table, name, write, versions }) {
+    try {
+      return ok(asItemWrite(table, name, write, versions));
+    } catch (error) {
+      if (error instanceof NodeFailure) return { ok: false, failure: error.problem };
+      throw error;
+    }
+  },
+};
+
+export const ITEMS_TO_RESTORE: Computation<Versions, readonly Uint8Array[]> = {
+  name: "restoring of the item",
+  weightOf: (input) => input.versions.length * weightOf(input),
+  run: ({ versions }, primitives) => ok(valuesToRestore(primitives, versions)),
+};
+
+export const inboxComputations = [VIEW, QUESTIONS, DECIDE, RECORD, ITEM_WRITE, ITEMS_TO_RESTORE];

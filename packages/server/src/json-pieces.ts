@@ -1,0 +1,61 @@
+/** Prints a document in pieces. As one string, a large answer would take long, and up to twelve times its values' size of the heap. */
+import { withoutPause, type Steps } from "@kvorum/core";
+
+/** A part of a document that is JSON already. */
+export class RawJson {
+  constructor(readonly bytes: Uint8Array) {}
+}
+
+export type Pieces = Iterable<string | Uint8Array>;
+
+const PIECE_CHARS = 256 * 1024;
+const PART_CHARS = 16;
+
+/** The text of `JSON.stringify`, for plain data. */
+export function* jsonPieces(value: unknown): Pieces {
+  if (value instanceof RawJson) return yield value.bytes;
+  if (typeof value !== "object" || value === null || roomAfter(value, PIECE_CHARS) > 0)
+    return yield JSON.stringify(value ?? null);
+  const isList = Array.isArray(value);
+  let comma = "";
+  yield isList ? "[" : "{";
+  for (const [name, part] of Object.entries(value)) {
+    if (part === undefined && !isList) continue;
+    yield isList ? comma : `${comma}${JSON.stringify(name)}:`;
+    yield* jsonPieces(part);
+    comma = ",";
+  }
+  yield isList ? "]" : "}";
+}
+
+/** An estimate, which stops when no room is left. */
+function roomAfter(value: unknown, room: number): number {
+  if (value instanceof RawJson) return 0;
+  let left = room - PART_CHARS;
+  if (typeof value === "string") return left - value.length;
+  if (typeof value !== "object" || value === null) return left;
+  for (const part of Array.isArray(value) ? value : Object.values(value))
+    if ((left = roomAfter(part, left)) <= 0) break;
+  return left;
+}
+
+/** Undefined if they are more than `bytesMax`. A short text takes one step. */
+export function* joining(pieces: Pieces, bytesMax: number): Steps<Buffer | undefined> {
+  const chunks: Uint8Array[] = [];
+  let [text, length] = ["", 0];
+  for (const piece of pieces) {
+    if (typeof piece === "string" && (text += piece).length < PIECE_CHARS) continue;
+    for (const chunk of typeof piece === "string" ? [Buffer.from(text)] : [Buffer.from(text), piece]) {
+      chunks.push(chunk);
+      length += chunk.length;
+    }
+    text = "";
+    if (length > bytesMax) return undefined;
+    yield;
+  }
+  return chunks.length === 0 ? Buffer.from(text) : Buffer.concat([...chunks, Buffer.from(text)]);
+}
+
+export function jsonBytes(value: unknown, bytesMax: number): Buffer | undefined {
+  return withoutPause(joining(jsonPieces(value), bytesMax));
+}
