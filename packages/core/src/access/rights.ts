@@ -1,5 +1,5 @@
 /** Who may do what: rights, the callers that have them, and the question that every door asks (decision 50). */
-import { quote } from "../base/names.js";
+import { isTableBucket, quote } from "../base/names.js";
 import { isWrite, type Operation } from "../base/transaction.js";
 
 /** All rights. Stored tokens encode a right by its position here, so new ones must be added at the end. */
@@ -12,6 +12,16 @@ export const bucketRights: readonly Right[] = ["read", "list", "write", "configu
 
 /** In place of a bucket's name: all of them, those that do not exist yet included. */
 export const ALL_BUCKETS = "*";
+
+/** Whether an entry of a token's buckets stands for all names that begin with it, as `staging-*` does. */
+export function isBucketPrefix(entry: string): boolean {
+  return entry.endsWith("*");
+}
+
+/** Whether a token's entry gives rights on a bucket or table. A prefix reaches a table only by its name, not by its bucket's. */
+export function entryCovers(entry: string, name: string): boolean {
+  return isBucketPrefix(entry) ? name.startsWith(entry.slice(0, -1)) && !isTableBucket(name) : entry === name;
+}
 
 /**
  * What a request needs. `nothing`: anybody may send it. `credential`: any valid credential. A right on buckets is
@@ -26,7 +36,7 @@ export interface Caller {
   readonly name: string;
   /** False once the credential was revoked or has expired, also on connections that are open. */
   readonly isValid: boolean;
-  /** The only buckets that it has rights on; undefined for all. */
+  /** The only buckets that it has rights on, by name or prefix; undefined for all. */
   readonly buckets: readonly string[] | undefined;
   /** Whether it has a right. `bucket`: a name, or {@link ALL_BUCKETS}; undefined: at least one bucket. */
   may(right: Right, bucket?: string): boolean;
@@ -91,11 +101,18 @@ export interface Scope {
  * has rights on. Returns undefined if the caller may not do this.
  */
 export function scopeOf(caller: Caller, needs: readonly Right[], named: string | undefined): Scope | undefined {
-  const bucket = named ?? (caller.buckets?.length === 1 ? caller.buckets[0] : undefined);
+  const bucket =
+    named ?? (caller.buckets?.length === 1 ? caller.buckets.find((only) => !isBucketPrefix(only)) : undefined);
   if (refusalOf(caller, needs, bucket ?? ALL_BUCKETS) !== undefined) return undefined;
   return named === undefined && bucket !== undefined
     ? { bucket, tableBucket: caller.bucketOfTable?.(bucket) }
     : { bucket };
+}
+
+/** Why {@link scopeOf} has found none. */
+export function noScopeText(caller: Caller, needs: readonly Right[], named: string | undefined): string {
+  const lacksName = named === undefined && refusalOf(caller, needs) === undefined;
+  return `${refusalTexts.forbidden}${lacksName ? " in all buckets: name one of its own" : ""}`;
 }
 
 /** For people. The texts are the same whether or not the bucket, the key or the path exists. */

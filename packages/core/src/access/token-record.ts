@@ -3,9 +3,9 @@
  * Merging is commutative, associative and idempotent, and a revocation wins.
  */
 import { MalformedError, Writer, type Reader } from "../base/bytes.js";
-import { bucketProblem, memberProblem } from "../base/names.js";
+import { bucketProblem, memberProblem, quote } from "../base/names.js";
 import type { Primitives } from "../base/primitives.js";
-import { rights, type Right } from "./rights.js";
+import { ALL_BUCKETS, isBucketPrefix, rights, type Right } from "./rights.js";
 import { TOKEN_HASH_BYTES } from "./token.js";
 
 export interface TokenRecord {
@@ -17,7 +17,7 @@ export interface TokenRecord {
   readonly name: string;
   readonly hash: Uint8Array;
   readonly rights: readonly Right[];
-  /** The buckets on which it has its rights; empty for all. */
+  /** The buckets on which it has its rights, by name or prefix; empty for all. */
   readonly buckets: readonly string[];
   /** Times are milliseconds since the epoch, or 0 for never. */
   readonly createdAtMs: number;
@@ -30,12 +30,14 @@ export interface TokenRecord {
 export const ANY_MEMBER = "*";
 export const TOKEN_BUCKETS_MAX = 32;
 const VERSION = 1;
+/** Releases up to 0.2 would drop a prefix as an invalid name. A later version they pass on, and give its token no rights (I540). */
+const VERSION_WITH_PREFIXES = 2;
 const ID = /^[0-9a-f]{12}$/;
 
 /** Layout: version u8, kind u8, name, hash, rights as bits u16, buckets, then the three times, and usedBy u48. */
 export function encodeToken(primitives: Primitives, record: TokenRecord): Uint8Array {
   const writer = new Writer(primitives.text);
-  writer.u8(VERSION);
+  writer.u8(record.buckets.some(isBucketPrefix) ? VERSION_WITH_PREFIXES : VERSION);
   writer.u8(record.kind === "join" ? 1 : 0);
   writer.string(record.name);
   writer.raw(record.hash);
@@ -47,6 +49,10 @@ export function encodeToken(primitives: Primitives, record: TokenRecord): Uint8A
   writer.uvarint(record.revokedAtMs);
   writer.u48(record.usedBy);
   return writer.take();
+}
+
+export function isTokenVersion(version: number | undefined): boolean {
+  return version === VERSION || version === VERSION_WITH_PREFIXES;
 }
 
 /** Reads what follows the version. Throws {@link MalformedError}. */
@@ -73,7 +79,15 @@ export function tokenProblem({ id, kind, name, buckets }: TokenRecord): string |
   if (buckets.length > TOKEN_BUCKETS_MAX) return `a token is for at most ${TOKEN_BUCKETS_MAX} buckets, or for all`;
   const isNamed = kind === "join" && name === ANY_MEMBER;
   if (!isNamed && memberProblem(name) !== undefined) return "a token's name is 1-64 of A-Z a-z 0-9 . _ -";
-  return buckets.map(bucketProblem).find((problem) => problem !== undefined);
+  return buckets.map(entryProblem).find((problem) => problem !== undefined);
+}
+
+function entryProblem(entry: string): string | undefined {
+  if (entry === ALL_BUCKETS) return "* stands for all buckets: give it alone, or leave it out";
+  const name = isBucketPrefix(entry) ? entry.slice(0, -1) : entry;
+  return name.includes("*")
+    ? `only the end of a name may be *, as in staging-*, not ${quote(entry)}`
+    : bucketProblem(name);
 }
 
 export function mergeTokens(a: TokenRecord, b: TokenRecord): TokenRecord {

@@ -15,7 +15,7 @@ const record: fc.Arbitrary<TokenRecord> = fc.record({
   name: fc.constantFrom("a", "b"),
   hash: fc.uint8Array({ minLength: 16, maxLength: 16 }),
   rights: fc.subarray([...rights]),
-  buckets: fc.subarray(["x", "y"]),
+  buckets: fc.subarray(["x", "y", "z*"]),
   createdAtMs: time,
   expiresAtMs: time,
   revokedAtMs: time,
@@ -51,6 +51,14 @@ it("a record with invalid names is refused", () => {
   expect(tokenProblem({ ...valid, kind: "join", name: "*" })).toBeUndefined();
   for (const wrong of [{ id: "x" }, { name: "*" }, { name: "a/b" }, { buckets: ["a/b"] }, { buckets: ["\u0000"] }])
     expect(tokenProblem({ ...valid, ...wrong })).toBeDefined();
+});
+
+it("I540: only a record with a prefix has a version that earlier releases pass on unread", () => {
+  fc.assert(
+    fc.property(record, (token) => {
+      expect(encodeToken(testPrimitives, token)[0]).toBe(token.buckets.includes("z*") ? 2 : 1);
+    }),
+  );
 });
 
 it("a token has an id and a secret of 160 bits, and only its whole text has its hash", () => {

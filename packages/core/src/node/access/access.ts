@@ -3,7 +3,8 @@
  * them by itself, also while it reaches no other one.
  */
 import type { AccessControl, Joiner, TokenAdmin } from "../../access/access-control.js";
-import { ALL_BUCKETS, bucketRights, everyone, type Caller, type Credential, type Right } from "../../access/rights.js";
+import { ALL_BUCKETS, bucketRights, entryCovers, everyone } from "../../access/rights.js";
+import type { Caller, Credential, Right } from "../../access/rights.js";
 import { ANY_MEMBER, encodeToken, mergeTokens, readToken, tokenProblem } from "../../access/token-record.js";
 import type { TokenRecord } from "../../access/token-record.js";
 import { hashOfToken, isSameSecret, TOKEN_HASH_BYTES, tokenIdOf } from "../../access/token.js";
@@ -18,7 +19,7 @@ import { UNAUTHORIZED, type Certified } from "../../wire/handshake.js";
 import type { Hello } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { FactStore } from "../membership/fact-store.js";
-import { accessPrefix, FACT_VERSION, requiredKey, tokenPrefix, YES } from "../membership/facts.js";
+import { accessPrefix, isKnownVersion, requiredKey, tokenPrefix, YES } from "../membership/facts.js";
 import { MemberProofs } from "./member-proofs.js";
 
 export interface AccessOptions {
@@ -186,7 +187,8 @@ export class Access implements AccessControl, TokenAdmin {
 
   /** Answers when the token is on this member's disk: for the tokens that it creates at its start, when it may be alone. */
   addOwnToken(token: NewToken, reply: Reply<TokenRecord>): void {
-    const record = { ...token, createdAtMs: this.nowMs(), revokedAtMs: 0, usedBy: 0 };
+    const buckets = token.buckets.every((entry) => entry === ALL_BUCKETS) ? [] : token.buckets;
+    const record = { ...token, buckets, createdAtMs: this.nowMs(), revokedAtMs: 0, usedBy: 0 };
     const usable = this.tokens();
     const isTaken = usable.some(({ name, kind }) => kind === "access" && token.kind === kind && name === token.name);
     if (isTaken) return reply(fail("bad-parameter", `there is a token named ${token.name}; revoke it first`));
@@ -246,7 +248,7 @@ export class Access implements AccessControl, TokenAdmin {
   }
 
   #learn(key: string, value: Uint8Array): void {
-    if (value[0] !== FACT_VERSION) return;
+    if (!isKnownVersion(key, value)) return;
     if (key === requiredKey) this.#isRequired = true;
     if (!key.startsWith(tokenPrefix)) return;
     const id = key.slice(tokenPrefix.length);
@@ -310,9 +312,9 @@ class TokenHolder implements Caller {
     // It contains values of all other buckets.
     if (bucket === SYSTEM_BUCKET) return rights.includes("administer") && buckets.length === 0;
     if (buckets.length === 0) return true;
-    return (
-      bucket !== ALL_BUCKETS && (buckets.includes(bucket) || buckets.includes(this.#tables?.tableOf(bucket) ?? bucket))
-    );
+    if (bucket === ALL_BUCKETS) return false;
+    const name = this.#tables?.tableOf(bucket) ?? bucket;
+    return buckets.some((entry) => entry === bucket || entryCovers(entry, name));
   }
 
   bucketOfTable(name: string): string | undefined {

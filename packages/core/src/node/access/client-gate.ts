@@ -2,6 +2,7 @@
 import type { AccessControl } from "../../access/access-control.js";
 import {
   everyone,
+  noScopeText,
   refusalOf,
   refusalOfTransaction,
   refusalText,
@@ -52,7 +53,7 @@ export class ClientGate {
     if (isOverAll && caller?.isValid === true) {
       const scope = scopeOf(caller, ["list"], undefined);
       return scope === undefined
-        ? this.#refuse("forbidden", message, from)
+        ? this.#refuse("forbidden", message, from, noScopeText(caller, ["list"], undefined))
         : { ...message, bucket: scope.bucket ?? "", tableBucket: scope.tableBucket };
     }
     const bucket = this.#bucketOf(message);

@@ -4,7 +4,7 @@
  */
 import { MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { factStampMax, readStamp, type Stamp } from "../../base/hlc.js";
-import { readToken, tokenProblem } from "../../access/token-record.js";
+import { isTokenVersion, readToken, tokenProblem } from "../../access/token-record.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem, memberProblem } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -126,7 +126,7 @@ export function factProblem(
   if (value.length > limits.gossipValueBytesMax) return `a value of ${value.length} bytes`;
   if (key.startsWith(factPrefix) || key.startsWith(statePrefix)) {
     if (value.length === 0) return "an empty value";
-    if (value[0] !== FACT_VERSION) return undefined;
+    if (!isKnownVersion(key, value)) return undefined;
   }
   try {
     return problemIn(primitives, key, value, factStampMax(wallMs));
@@ -134,6 +134,10 @@ export function factProblem(
     if (error instanceof MalformedError) return error.message;
     throw error;
   }
+}
+
+export function isKnownVersion(key: string, value: Uint8Array): boolean {
+  return key.startsWith(tokenPrefix) ? isTokenVersion(value[0]) : value[0] === FACT_VERSION;
 }
 
 function problemIn(primitives: Primitives, key: string, value: Uint8Array, stampMax: number): string | undefined {

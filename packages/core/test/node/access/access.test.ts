@@ -28,6 +28,19 @@ describe("a token", () => {
     expect(mayRead(cluster, "n3", token)).toBe(false);
   });
 
+  it("I540: with a prefix has the buckets that begin with it, also after a restart, until it is revoked", () => {
+    const cluster = guarded(3);
+    const token = create(cluster, "n1", "shop", { buckets: ["staging-*", "_*", "b"] });
+    cluster.stop("n3");
+    cluster.restart("n3");
+    cluster.settle();
+    const own = ["staging-", "staging-carts", "b"];
+    const others = ["staging", "my-staging-carts", "bb", "*", "_kvorum", "_table.orders.0123456789ab"];
+    expect([...own, ...others].filter((bucket) => mayRead(cluster, "n3", token, bucket))).toEqual(own);
+    cluster.wait<Outcome<number>>((reply) => cluster.member("n2").access?.revokeTokens("shop", reply));
+    expect(mayRead(cluster, "n3", token, "staging-carts")).toBe(false);
+  });
+
   it("is revoked also on a member whose disk is full", () => {
     const cluster = guarded(3);
     const token = create(cluster, "n1", "shop");

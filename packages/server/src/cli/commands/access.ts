@@ -47,7 +47,11 @@ export function addAccessCommands(program: Command, cli: Cli): void {
     .addArgument(new Argument("<action>").choices(["create", "list", "revoke"]))
     .argument("[name]", "of the token; revoke also takes its id")
     .option("--right <right,…>", "read, list, write, configure; observe, operate, administer, backup", gathered)
-    .option("--bucket <bucket,…>", "the buckets or tables on which it has its rights (default: all)", gathered)
+    .option(
+      "--bucket <bucket,…>",
+      "the buckets or tables on which it has its rights, or prefixes such as 'staging-*' (default: all)",
+      gathered,
+    )
     .option("--expires <duration>", "such as 12h or 30d (default: never)", duration)
     .option("--dynamodb", `create an access key for DynamoDB's API (default rights: ${TABLE_RIGHTS})`)
     .action((action: string, name: string | undefined, options: TokenOptions) => token(cli, action, name, options));

@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { certifiedBy } from "@kvorum/client/internal";
-import { ALL_BUCKETS, refusalTexts, scopeOf, type Credential, type Right, type Scope } from "@kvorum/core";
+import { ALL_BUCKETS, noScopeText, refusalTexts, scopeOf, type Credential, type Right, type Scope } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 
@@ -35,7 +35,7 @@ function certificateOf(socket: Socket): string | undefined {
  */
 export function scoped(exchange: Exchange, needs: readonly Right[], named: string | undefined): Scope {
   const scope = scopeOf(exchange.caller, needs, named);
-  if (scope === undefined) throw new ProblemError("forbidden", refusalTexts.forbidden);
+  if (scope === undefined) throw new ProblemError("forbidden", noScopeText(exchange.caller, needs, named));
   return scope;
 }
 

@@ -17,7 +17,7 @@ export const tokenOrder = z.strictObject({
     .min(1)
     .max(TOKEN_BUCKETS_MAX)
     .optional()
-    .meta({ description: "The buckets on which it has its rights; left out: all" }),
+    .meta({ description: "The buckets on which it has its rights; a name that ends in * is a prefix; left out: all" }),
   ttl: ttl.optional().meta({ description: "Seconds until it expires; left out: never" }),
   dynamodb: z
     .boolean()
