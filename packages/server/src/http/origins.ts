@@ -9,8 +9,8 @@ import type { IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http";
 
 export interface OriginOptions {
   /**
-   * Host names by which clients may address this node, without ports. IP addresses and names without a dot are always
-   * allowed.
+   * Host names by which clients may address this node, without ports. IP addresses, names without a dot and those of
+   * containers are always allowed.
    */
   readonly hosts: readonly string[];
   /** Whether the node's certificate lists this name, which makes it one of `hosts`. */
@@ -26,6 +26,13 @@ export interface CorsRules {
   readonly answerHeaders: string;
 }
 
+/** The domains under which containers find their machine and each other. None of them can be registered. */
+const LOCAL_DOMAINS = [
+  ...["docker", "testcontainers", "containers", "rancher-desktop", "lima", "orb", "minikube", "k3d"].map(
+    (tool) => `.${tool}.internal`,
+  ),
+  ...[".localhost", ".cluster.local", ".clusterset.local", ".svc", ".orb.local", ".dns.podman"],
+];
 const PREFLIGHT_SECONDS = "600";
 /** How many allowed values of `Host` are remembered, so that they need not be parsed for every request. */
 const JUDGED_MAX = 64;
@@ -108,11 +115,11 @@ export class Origins {
    * browser treats the node as a part of that site. But the browser still sends the site's name as `Host`.
    *
    * Three kinds of names are safe. IP addresses are not looked up. Names without a dot, such as those of containers,
-   * are only defined in the local network. `localhost` is always the user's own machine.
+   * are only defined in the local network. So are those in {@link LOCAL_DOMAINS}.
    */
   #isKnown(host: string): boolean {
     const name = comparable(host);
-    const isSafe = isIP(name) !== 0 || !name.includes(".") || name.endsWith(".localhost");
+    const isSafe = isIP(name) !== 0 || !name.includes(".") || LOCAL_DOMAINS.some((domain) => name.endsWith(domain));
     return isSafe || this.#hosts.has(name) || this.#isCertified?.(name) === true;
   }
 

@@ -38,6 +38,12 @@ describe("a request of another site's web page is refused on every route", () =>
       origin: "http://node1",
       "sec-fetch-site": "same-site",
     },
+    "a name that begins like a container's": { host: "host.docker.internal.evil.example" },
+    "a foreign origin, under a container's name": {
+      host: "host.docker.internal",
+      origin: "https://evil.example",
+      "sec-fetch-site": "cross-site",
+    },
     "a name that ends like a known one": { host: "evil-node1.example" },
   };
   test.each(Object.entries(foreign))("if it is %s", async (_what, headers) => {
@@ -65,6 +71,12 @@ test.each([
   ["node1.example:7400"],
   ["NODE1.EXAMPLE."],
   ["kvorum-1:7400"],
+  ["host.docker.internal:8000"],
+  ["host.testcontainers.internal"],
+  ["host.containers.internal"],
+  ["host.minikube.internal"],
+  ["db.shop.svc"],
+  ["db.shop.svc.cluster.local.:8000"],
 ])("a client may call the node %s", async (host) => {
   expect((await door.ask("GET", "/v1/cluster", { headers: { host } })).status).toBe(200);
   const own = { host, origin: `https://${host}`, "sec-fetch-site": "same-origin" };
