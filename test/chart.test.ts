@@ -74,8 +74,16 @@ it("settings replace those of the chart, add to its host names, and keep their d
 it("opens DynamoDB's door only if it is asked to, and the service leads there", async (context) => {
   const closed = render(context, SECURED);
   expect(JSON.stringify(closed.all)).not.toMatch(/dynamodb/i);
-  const { member, one } = render(context, { ...SECURED, dynamodb: true });
-  expect(await settingsOf(member)).toMatchObject({ dynamodb: "0.0.0.0:7402" });
+  const { member, one } = render(context, {
+    ...SECURED,
+    dynamodb: true,
+    settings: { "dynamodb-provided": ["encryption", "recovery"], "dynamodb-account": 123456789012 },
+  });
+  expect(await settingsOf(member)).toMatchObject({
+    dynamodb: "0.0.0.0:7402",
+    "dynamodb-provided": "encryption,recovery",
+    "dynamodb-account": "123456789012",
+  });
   expect(member.containers[0].ports).toContainEqual({ name: "dynamodb", containerPort: 7402 });
   expect(one("Service").spec.ports).toContainEqual({ name: "dynamodb", port: 7402, targetPort: "dynamodb" });
 });

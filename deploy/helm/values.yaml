@@ -16,6 +16,8 @@ settings: {}
 #  slow-request: 200ms
 #  value-bytes-max: 4MiB
 #  http-hosts: [kvorum.example.com]
+#  dynamodb-provided: [encryption, recovery]
+#  dynamodb-account: "123456789012"
 
 zones:
   # Replicas are spread over the zones of the machines (label topology.kubernetes.io/zone). Needs Kubernetes 1.35; on older ones all members

@@ -16,6 +16,10 @@ export interface NodeConfig {
   readonly listen: Address;
   /** Where DynamoDB's API is served, if it is. */
   readonly dynamodb?: Address;
+  /** The settings of tables for which the operator vouches. */
+  readonly dynamodbProvided?: readonly ("encryption" | "recovery")[];
+  /** The account in ARNs, if it is not made from the cluster's id. */
+  readonly dynamodbAccount?: string;
   /** The address that this node tells others; undefined for the one it listens on. */
   readonly advertise: Address | undefined;
   readonly httpAdvertise: Address | undefined;

@@ -29,6 +29,10 @@ export interface NodeOptions {
   readonly http?: string | undefined;
   /** The address for DynamoDB's API. Without it the node does not serve that. */
   readonly dynamodb?: string | undefined;
+  /** States that the disks are encrypted, or that backups are taken. Tables then take and show these settings. */
+  readonly dynamodbProvided?: readonly ("encryption" | "recovery")[] | undefined;
+  /** The twelve digits of the account in ARNs (default: made from the cluster's id). */
+  readonly dynamodbAccount?: string | undefined;
   /**
    * Addresses of members through which a new node joins their cluster. Without seeds, a node with a new folder founds a
    * cluster.

@@ -128,6 +128,14 @@ export const schema = z.strictObject({
   http: address(0),
   listen: address(0),
   dynamodb: address(0).optional(),
+  "dynamodb-provided": list(
+    "encryption and recovery",
+    word(["encryption", "recovery"], "encryption or recovery"),
+  ).optional(),
+  "dynamodb-account": text(
+    "twelve digits, which a file has in quotes",
+    (digits) => /^\d{12}$/.exec(digits)?.[0],
+  ).optional(),
   seeds: seeds.optional(),
   "http-hosts": list("names", hostName).optional(),
   "cors-origin": list("origins", origin).optional(),
@@ -183,6 +191,8 @@ export function toNodeConfig(from: Settings): NodeConfig {
     http: from.http,
     listen: from.listen,
     ...(from.dynamodb && { dynamodb: from.dynamodb }),
+    ...(from["dynamodb-provided"] && { dynamodbProvided: from["dynamodb-provided"] }),
+    ...(from["dynamodb-account"] && { dynamodbAccount: from["dynamodb-account"] }),
     advertise: from.advertise,
     httpAdvertise: from["http-advertise"],
     seeds: from.seeds ?? [],

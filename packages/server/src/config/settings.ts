@@ -35,6 +35,14 @@ export const settings = {
     help: "where DynamoDB's API is served, such as 127.0.0.1:7402; without it, it is not",
     own: true,
   },
+  "dynamodb-provided": {
+    argument: "<what,…>",
+    help: "states that the disks are encrypted (encryption) or that backups are taken (recovery), so that tables take and show these settings",
+  },
+  "dynamodb-account": {
+    argument: "<digits>",
+    help: "the account in ARNs, the same on all members (default: made from the cluster's id)",
+  },
   seeds: {
     argument: "<host:port,…>",
     help: "peer addresses to join through; without any a new folder founds a cluster, and new nodes that all have the same list found one together",

@@ -1,6 +1,6 @@
 /** Amazon's resource names of tables, and of their indexes and streams. */
 
-/** A cluster serves every region that a client names. Its account is made from its id. */
+/** A cluster serves every region that a client names. Its account is made from its id, unless the operator sets one. */
 export interface Home {
   readonly region: string;
   /** Twelve digits. */

@@ -21,6 +21,10 @@ export interface Table {
   /** The oldest first. Only the last one can be enabled. */
   readonly streams: readonly Stream[];
   readonly isProtected: boolean;
+  /** Set if encryption was asked for: the KMS key as it was named. It encrypts nothing (tables/provisions.ts). */
+  readonly encryptionKey?: string | undefined;
+  /** Set if point-in-time recovery is switched on. */
+  readonly recoveryDays?: number | undefined;
   /** The rest is only repeated to clients: nothing is throttled or billed. */
   readonly capacity: Capacity;
   /** When it last began to be paid per request. */

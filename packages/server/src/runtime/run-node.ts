@@ -48,6 +48,7 @@ import { indexDefinitionsOf } from "../dynamodb/items/index-keys.js";
 import { Catalogue } from "../tables/catalogue.js";
 import { activateIndexes } from "../tables/index-activation.js";
 import { Registry } from "../tables/registry.js";
+import { logUnprovided } from "../tables/unprovided.js";
 import { reinstateCommand } from "../tools/reinstate-folder.js";
 import { FolderSnapshots } from "../tools/snapshots.js";
 import { Certificates } from "../tls/certificates.js";
@@ -160,6 +161,8 @@ async function startOn(
   const usage = watchUsage(folder.path, stats && (() => stats().diskBytes));
   const watches = [folderWatch.end, watchDescriptors(faults), usage.end];
   const catalogue = new Catalogue();
+  const { dynamodbProvided: provided = [] } = config;
+  logUnprovided(catalogue, provided, log);
   let hasDeparted = false;
   const dismissClients = (done: () => void): (() => void) => {
     log("info", "leaving as soon as clients have gone to other nodes", {});
@@ -258,8 +261,9 @@ async function startOn(
     const doors = { node, primitives, access };
     const ofTables = { node, primitives, catalogue, log, clock: systemClock, timeoutMs: config.requestTimeoutMs };
     const registry = new Registry(ofTables);
-    const served = servedOf({ ...doors, catalogue, registry }, systemClock);
-    const tables: Tables = { catalogue, open: (...asked) => new BulkItems(served, ...asked) };
+    const served = servedOf({ ...doors, catalogue, registry, provided }, systemClock, config.dynamodbAccount);
+    const stated = { provided, account: config.dynamodb && served.account };
+    const tables: Tables = { catalogue, stated, open: (...asked) => new BulkItems(served, ...asked) };
     rest = createRestDoor(server.context, {
       ...{ ...doors, tables, snapshots, slowRequests, usage: usage.now },
       certificate: certificates && (() => certificates.report),

@@ -329,7 +329,19 @@ describe("kvorum dev", () => {
     await process.done;
   });
 
+  test("moves DynamoDB's API to --dynamodb, and says that tables take encryption and recovery", async () => {
+    const process = dev(["--nodes", "2", "--dynamodb", "127.0.0.1:8000", "--insecure"]);
+    await vi.waitFor(() => expect(process.out).toMatch(/:8000 pid .*\n.*:8010 pid .*\nready\n$/), 60_000);
+    expect(argsOf("n2").args.join(" ")).toContain("--insecure --dynamodb-provided encryption,recovery");
+    expect(process.err).toContain("nothing is encrypted or backed up");
+    process.signals.send();
+    await process.done;
+  });
+
   test.each([
+    [["--dynamodb", "8000"], "It is HOST:PORT"],
+    [["--dynamodb", "127.0.0.1:7411"], "meets the nodes' other ports"],
+    [["--dynamodb", "127.0.0.1:65530"], "need ports up to 65550"],
     [["--processes", "many"], "It is auto, or a whole number from 1 to 99"],
     [["--processes", "auto", "--nodes", "4"], "cannot be used with"],
   ])("refuses %j", async (args, why) => {

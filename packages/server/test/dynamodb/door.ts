@@ -52,7 +52,7 @@ export class Doors {
   }
 
   /** Starts a new member, or one that was stopped. That has new ports then. */
-  async start(at: number): Promise<void> {
+  async start(at: number, own: Omit<NodeOptions, "data"> = {}): Promise<void> {
     const { count: _count, log, ...options } = this.options;
     const name = `n${at + 1}`;
     const config = openConfigOf({
@@ -60,6 +60,7 @@ export class Doors {
       ...{ partitions: 64, gossipInterval: "100ms", seeds: this.#others().map(({ peerAddress }) => peerAddress) },
       ...(options.auth && { joinToken: JOIN_TOKEN }),
       ...options,
+      ...own,
     });
     this.nodes[at] = await runNode(config, (level, event, about) => {
       if (level === "error") this.errors.push(`${name}: ${event} ${JSON.stringify(about)}`);

@@ -65,7 +65,7 @@ function contextOf(door: Door, operation: string, body: Uint8Array, { id, attemp
     ...{ ...door, primitives, caller: everyone, operation, body },
     ...{ accessKeyId: "key", invocationId: id, attempt, deadlineAtMs: clock.monotonicMs() + HELD_MS },
     options: () => ({ door: "dynamodb", timeoutMs: limits.requestTimeoutMs }),
-    ...{ region: "local", account: "0".repeat(12), allowed: nameIn },
+    ...{ region: "local", account: "0".repeat(12), accounts: ["0".repeat(12)], provided: [], allowed: nameIn },
     table(name) {
       const table = catalogue.find(nameIn(name));
       if (table === undefined)

@@ -20,7 +20,7 @@ describe("without tokens", () => {
   };
 
   test("I452: an operation that is not served says so", async () => {
-    for (const operation of ["CreateBackup", "UpdateContinuousBackups", "GetRecords", "constructor", ""])
+    for (const operation of ["CreateBackup", "RestoreTableToPointInTime", "GetRecords", "constructor", ""])
       expect(await typeOf(operation, {})).toBe("400 UnknownOperationException");
   });
 

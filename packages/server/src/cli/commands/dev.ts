@@ -5,6 +5,7 @@ import { availableParallelism, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { InvalidArgumentError, Option, type Command } from "commander";
+import { formatAddress, parseAddress, type Address } from "../../config/address.js";
 import { environmentName, settingNames, settingOf } from "../../config/settings.js";
 import { refuseWindows } from "../../data-folder/refuse-windows.js";
 import { quoted } from "@kvorum/core/checks";
@@ -27,6 +28,9 @@ interface DevOptions {
   readonly nodes: number;
   readonly data?: string;
   readonly portBase: number;
+  /** Of the first node. */
+  readonly dynamodb?: Address;
+  readonly insecure?: boolean;
   readonly partitions?: string;
   readonly replicas?: string;
 }
@@ -55,6 +59,8 @@ const FOUNDED = "dev.json";
 /** Where the first node has written its administrator's token, if the cluster asks for tokens. */
 const ADMIN_TOKEN = join("n1", "admin-token");
 const TOKEN_BYTES = 26;
+/** So that definitions of tables which were written for production apply unchanged. */
+const ALL_PROVIDED = ["--dynamodb-provided", "encryption,recovery"];
 
 /** Settings that `dev` passes on to every node. It chooses the others itself, such as names and ports. */
 const handedOn = settingNames.filter((name) => settingOf(name).own !== true);
@@ -79,16 +85,43 @@ export function addDevCommand(program: Command, cli: Cli): void {
       wholeNumber(1, PORT_MAX),
       7400,
     )
+    .option(
+      "--dynamodb <host:port>",
+      "DynamoDB's API of the first node, such as 127.0.0.1:8000; the others follow by tens",
+      addressWithPort,
+    )
+    .option("--insecure", "let other machines and containers use a --dynamodb that is not on loopback")
     .option("--partitions <count>", "at founding only: partitions of the ring")
     .option("--replicas <count>", "at founding only: replicas of each key");
   addSettings(dev, handedOn).action(async (given: DevFlags) => {
     refuseWindows();
     const options = { ...given, nodes: nodesOf(given, availableParallelism()) };
-    const last = options.portBase + PORTS_PER_NODE * (options.nodes - 1) + 2;
-    if (last > PORT_MAX)
-      throw usageError(`${options.nodes} nodes from port ${options.portBase} need ports up to ${last}`);
-    cli.exit = await runDev(cli, options, handedOnArgs(dev));
+    checkPorts(options);
+    const args = handedOnArgs(dev);
+    if (options.insecure === true) args.push("--insecure");
+    if (!args.includes("--dynamodb-provided") && !cli.io.env[environmentName("dynamodb-provided")]) {
+      args.push(...ALL_PROVIDED);
+      cli.say(`tables take encryption and recovery (${ALL_PROVIDED.join(" ")}), but nothing is encrypted or backed up`);
+    }
+    cli.exit = await runDev(cli, options, args);
   });
+}
+
+function addressWithPort(text: string): Address {
+  const address = parseAddress(text.trim());
+  if (address !== undefined && address.port > 0) return address;
+  throw new InvalidArgumentError(`It is HOST:PORT such as 127.0.0.1:8000, with a port from 1 to ${PORT_MAX}.`);
+}
+
+function checkPorts({ nodes, portBase, dynamodb }: DevOptions): void {
+  const span = PORTS_PER_NODE * (nodes - 1);
+  const last = Math.max(portBase + 2, dynamodb?.port ?? 0) + span;
+  if (last > PORT_MAX)
+    throw usageError(`${nodes} nodes from port ${Math.max(portBase, dynamodb?.port ?? 0)} need ports up to ${last}`);
+  if (dynamodb === undefined) return;
+  const distances = [portBase, portBase + 1].map((port) => Math.abs(dynamodb.port - port));
+  if (distances.some((distance) => distance <= span && distance % PORTS_PER_NODE === 0))
+    throw usageError(`--dynamodb ${formatAddress(dynamodb)} meets the nodes' other ports: change it, or --port-base`);
 }
 
 function countOrAuto(text: string): number | "auto" {
@@ -162,7 +195,9 @@ export function plansOf(
   const at = Array.from({ length: options.nodes }, (_, index) => {
     const port = options.portBase + PORTS_PER_NODE * index;
     const on = (offset: number): string => `127.0.0.1:${port + offset}`;
-    return { name: `n${index + 1}`, http: on(0), peer: on(1), dynamodb: on(2) };
+    const { dynamodb: first } = options;
+    const dynamodb = first ? formatAddress({ host: first.host, port: first.port + PORTS_PER_NODE * index }) : on(2);
+    return { name: `n${index + 1}`, http: on(0), peer: on(1), dynamodb };
   });
   const founding = [
     ...(options.partitions === undefined ? [] : ["--partitions", options.partitions]),

@@ -19,7 +19,7 @@ export function contextOf(
   { caller, accessKeyId, region }: Sender,
   { operation, body }: Pick<Context, "operation" | "body">,
 ): Context {
-  const { node, primitives, catalogue, registry, sizes, access, account } = served;
+  const { node, primitives, catalogue, registry, sizes, access, account, accounts, provided } = served;
   const { clock, log, limits, metrics } = exchange.door;
   const { headers, socket } = exchange.request;
   const attempt = ATTEMPT.exec(String(headers["amz-sdk-request"]))?.[1];
@@ -46,15 +46,17 @@ export function contextOf(
     const about = (): Record<string, unknown> => {
       return { door: "dynamodb", by: caller.name, from: socket.remoteAddress, operation, table: arn.table };
     };
-    if (arn.account === account && refusalOf(caller, needs, arn.table) === undefined) {
+    const isOurs = accounts.includes(arn.account);
+    if (isOurs && refusalOf(caller, needs, arn.table) === undefined) {
       if (needs.includes("configure")) log("info", "audit", about());
       return arn.table;
     }
     access.denied({ ...about(), why: "forbidden" });
-    const resource = arn.account === account ? tableArn({ region, account }, arn.table) : echo(nameOrArn);
+    const resource = isOurs ? tableArn({ region, account }, arn.table) : echo(nameOrArn);
     const action = `dynamodb:${operation} on resource: ${resource}`;
     const user = `arn:aws:iam::${account}:user/${caller.name || "anonymous"}`;
-    throw new DynamoError("AccessDeniedException", `User: ${user} is not authorized to perform: ${action}`);
+    const why = isOurs ? "" : ` because the account here is ${account}; --dynamodb-account sets another`;
+    throw new DynamoError("AccessDeniedException", `User: ${user} is not authorized to perform: ${action}${why}`);
   };
 
   const table = (nameOrArn: string, needs: Right | readonly Right[]): Table => {
@@ -67,7 +69,7 @@ export function contextOf(
   // prettier-ignore
   const context: Context = {
     node, primitives, clock, log, catalogue, registry, sizes, account, region, caller, accessKeyId, operation, body,
-    deadlineAtMs, obstacle, options, allowed, table,
+    accounts, provided, deadlineAtMs, obstacle, options, allowed, table,
     reading: (plan) => exchange.reading(plan),
     hotKeys: metrics.hotKeys,
     host: headers.host ?? "",

@@ -46,9 +46,16 @@ const targets = new Map<unknown, Target>(
   ),
 );
 
-export function servedOf(options: Omit<Served, "account" | "sizes">, clock: Clock): Served {
+/** `chosen`: the account that the operator has set, if any. */
+export function servedOf(
+  options: Omit<Served, "account" | "accounts" | "sizes">,
+  clock: Clock,
+  chosen?: string,
+): Served {
   const { node, primitives } = options;
-  return { ...options, account: accountOf(node.cluster().cluster), sizes: new TableSizes(node, clock, primitives) };
+  const own = accountOf(node.cluster().cluster);
+  const account = chosen ?? own;
+  return { ...options, account, accounts: [account, own], sizes: new TableSizes(node, clock, primitives) };
 }
 
 export function createDynamoDoor(http: HttpContext, served: Served): HttpDoor {
@@ -61,7 +68,9 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
   const isProbe = method === "GET" || method === "HEAD";
   const operation = isProbe ? undefined : (target?.name ?? "other");
   begin(Exchange, http, { request, response, operation, isGrouped: target?.isGrouped === true }, (exchange) => {
-    if (!exchange.admitsPage("", CORS)) return;
+    // The signature of an operation covers `Host` and is checked below, so a program may use any name of this node.
+    const isChecked = target !== undefined && served.access.isRequired && isSignedByProgram(request);
+    if (!isChecked && !exchange.admitsPage("", CORS)) return;
     exchange.refuseIfStopping();
     if (headers["x-amz-target"] === undefined && request.url?.startsWith("/v1/") === true)
       return refuseWrongPort(exchange, "this is DynamoDB's API; Kvorum's HTTP API is on the port of --http (7400)");
@@ -71,6 +80,11 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
     if (served.node.isCaughtUp()) take(served, exchange, target);
     else served.node.whenCaughtUp(() => exchange.run(() => take(served, exchange, target)));
   });
+}
+
+/** Browsers send `Origin` with every POST. */
+function isSignedByProgram({ headers }: IncomingMessage): boolean {
+  return headers.authorization !== undefined && (headers.origin ?? headers["sec-fetch-site"]) === undefined;
 }
 
 function take(served: Served, exchange: Exchange, target: Target, isConfirmed = false): void {

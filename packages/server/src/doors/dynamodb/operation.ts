@@ -3,6 +3,7 @@ import type { AccessControl, Caller, Clock, Failure, Log, Node, Primitives, Requ
 import type { Home } from "../../dynamodb/arn.js";
 import { Denial } from "../../dynamodb/errors.js";
 import type { Table } from "../../dynamodb/table.js";
+import type { Provision } from "../../dynamodb/tables/provisions.js";
 import type { Reading, ReadPlan } from "../../http/reading.js";
 import { asked } from "../../node-failure.js";
 import type { HotKeys } from "../../observability/traffic/hot-keys.js";
@@ -45,6 +46,9 @@ export function confirmed(operation: Operation): Operation {
 
 /** What all requests share. */
 export interface Served extends Pick<Home, "account"> {
+  /** Those that an ARN may name. The cluster's own stays valid beside a chosen one, because readers of streams have stored it. */
+  readonly accounts: readonly string[];
+  readonly provided: readonly Provision[];
   readonly node: Node;
   readonly primitives: Primitives;
   readonly catalogue: Catalogue;

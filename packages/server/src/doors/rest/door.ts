@@ -7,6 +7,7 @@ import type { HttpDoor } from "../../http/server.js";
 import { refuseWrongPort } from "../../http/wrong-port.js";
 import { forgetBucket } from "../../inbox/deleted-bucket.js";
 import { NodeKeys } from "../../inbox/node-keys.js";
+import { STATED_TOPIC } from "../../tables/unprovided.js";
 import { backupRoutes } from "./backups/routes.js";
 import { batchRoutes } from "./batches/routes.js";
 import { bucketRoutes } from "./buckets/routes.js";
@@ -85,7 +86,8 @@ export function createRestDoor(http: HttpContext, options: RestDoorOptions): Res
   const events = new Events(liveDocuments({ node, primitives, clock, log }), clock, limits.httpEventStreamsMax);
   const traffic = new Traffic(metrics, options.slowRequests, clock, isServerProblem);
   node.doorReports.source = (topic) => {
-    const { certificate, usage } = options;
+    const { certificate, usage, tables } = options;
+    if (topic === STATED_TOPIC) return tables && JSON.stringify(tables.stated);
     if (topic === CERTIFICATE_TOPIC) return certificate && JSON.stringify(certificate());
     if (topic === USAGE_TOPIC) return usage && JSON.stringify({ ...usage(), keys: node.stats().liveKeys });
     return traffic.report(topic);

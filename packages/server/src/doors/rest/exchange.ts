@@ -7,12 +7,14 @@ import { HttpExchange } from "../../http/exchange.js";
 import { joining, jsonPieces, type Pieces } from "../../json-pieces.js";
 import { withPauses } from "../../pacing.js";
 import type { Catalogue } from "../../tables/catalogue.js";
+import type { Stated } from "../../tables/unprovided.js";
 import type { Snapshots } from "./backups/snapshots.js";
 import { problemAnswer, ProblemError, type Problem } from "./problem.js";
 
 /** The tables of DynamoDB's API. All calls throw its errors. */
 export interface Tables {
-  readonly catalogue: Pick<Catalogue, "ofBucket" | "find">;
+  readonly catalogue: Pick<Catalogue, "ofBucket" | "find" | "all">;
+  readonly stated: Stated;
   /** Checks that the table exists, and that the request's caller has the operation's rights on it. */
   open(exchange: Exchange, name: string, operation: "Scan" | "PutItem"): TableItems;
 }

@@ -4,6 +4,7 @@ import { echo, invalid, invalidParameter } from "../errors.js";
 import type { GlobalIndex, Table } from "../table.js";
 import { tableCapacityOf } from "./capacity.js";
 import { checkEncryption, type CreateTable, type Occasion } from "./members.js";
+import { encryptionKeyAfter } from "./provisions.js";
 import { checkDefinitions, checkIndexes, GLOBAL_INDEXES_MAX, globalIndexOf } from "./schema.js";
 import { keyAttributesOf, keySchemaOf, localIndexesOf } from "./schema.js";
 import { checkStreamMembers, streamsAfter } from "./stream-settings.js";
@@ -25,6 +26,7 @@ export function newTable(request: CreateTable, { nowMs, unique }: Occasion): { t
     localIndexes: local === undefined ? [] : localIndexesOf(local, definitions, key),
     globalIndexes: globalIndexesOf(request, isProvisioned),
     isProtected: request.DeletionProtectionEnabled === true,
+    encryptionKey: encryptionKeyAfter(undefined, request),
     onDemandAtMs: isProvisioned ? undefined : nowMs,
     tableClass: request.TableClass,
   };

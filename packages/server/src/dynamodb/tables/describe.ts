@@ -1,8 +1,9 @@
 /** A table as Amazon's `TableDescription`. Members that are undefined are left out of the JSON. */
-import { tableArn, type Home } from "../arn.js";
+import { tableArn } from "../arn.js";
 import { enabledStream, type Capacity, type GlobalIndex, type Index, type Table } from "../table.js";
 import type { KeySchema } from "../values/keys.js";
 import { warmOf } from "./capacity.js";
+import { describeEncryption, type Providing } from "./provisions.js";
 import { keyAttributesOf } from "./schema.js";
 
 export interface Size {
@@ -23,7 +24,7 @@ export interface Moment {
   readonly deleted?: readonly GlobalIndex[];
 }
 
-export function describeTable(table: Table, home: Home, { status, size, deleted = [] }: Moment): object {
+export function describeTable(table: Table, home: Providing, { status, size, deleted = [] }: Moment): object {
   const arn = tableArn(home, table.name);
   const ofIndex = (index: Index): object => describeIndex(index, arn, size?.indexes.get(index.name));
   const ofGlobal = (index: GlobalIndex, shown: Moment["status"]): object => ({
@@ -57,6 +58,7 @@ export function describeTable(table: Table, home: Home, { status, size, deleted 
     StreamSpecification: enabled && { StreamEnabled: true, StreamViewType: enabled.viewType },
     LatestStreamLabel: latest?.label,
     LatestStreamArn: latest && `${arn}/stream/${latest.label}`,
+    SSEDescription: describeEncryption(table, home),
     TableClassSummary: table.tableClass && {
       TableClass: table.tableClass,
       LastUpdateDateTime: table.classAtMs && table.classAtMs / 1000,

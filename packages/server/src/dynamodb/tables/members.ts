@@ -51,13 +51,19 @@ const StreamSpecification = structure({ StreamEnabled: required(boolean), Stream
 /** Amazon has its own words for their lengths. */
 export const tagList = list(structure({ Key: required(text()), Value: required(text()) }));
 
+/** For each refusal of a call that Terraform makes as a part of creating a table. */
+export const TAINT_WARNING =
+  "If Terraform or OpenTofu has just created this table, it is now tainted, and the next apply deletes it with its items: run untaint first";
+
 /** A member that asks for something that Kvorum lacks. To ignore it would be to pretend. An empty list asks for nothing. */
 const unserved = (feature: string, advice: string): Shape<undefined> => ({
   read(json) {
     if (!Array.isArray(json) || json.length > 0) throw invalid(`${feature} are not supported: ${advice}`);
   },
 });
-const ofGlobalTables = unserved("Global tables", "the members of one cluster can be in several zones");
+const USE_ZONES = "the members of one cluster can be in several zones";
+const ofGlobalTables = unserved("Global tables", USE_ZONES);
+const ofReplicas = unserved("Global tables", `${USE_ZONES}. ${TAINT_WARNING}`);
 const ofVectorIndexes = unserved("Vector indexes", "Kvorum has local and global ones");
 
 const TABLE_CLASSES = ["STANDARD", "STANDARD_INFREQUENT_ACCESS"];
@@ -106,9 +112,9 @@ export const UPDATE_TABLE = structure({
   GlobalSecondaryIndexUpdates: list(
     structure({ Update: structure({ IndexName, ...CAPACITY }), Create: globalIndex, Delete: structure({ IndexName }) }),
   ),
-  ReplicaUpdates: ofGlobalTables,
-  MultiRegionConsistency: ofGlobalTables,
-  GlobalTableWitnessUpdates: ofGlobalTables,
+  ReplicaUpdates: ofReplicas,
+  MultiRegionConsistency: ofReplicas,
+  GlobalTableWitnessUpdates: ofReplicas,
   DisassociationProtectionEnabled: ofGlobalTables,
   VectorIndexUpdates: ofVectorIndexes,
 });
@@ -123,7 +129,7 @@ export type CapacityMembers = Read<typeof capacity>;
 export type StreamMembers = Read<typeof StreamSpecification>;
 export type TagMembers = Read<typeof tagList>;
 
-/** Nothing is encrypted here, but a definition that works here must also work at Amazon. */
+/** A definition that works here must also work at Amazon. */
 export function checkEncryption({ SSESpecification }: CreateTable | UpdateTable): void {
   const { Enabled, SSEType: type, KMSMasterKeyId: key } = SSESpecification ?? {};
   if (Enabled === false && (type ?? key) !== undefined)

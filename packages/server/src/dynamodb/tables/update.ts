@@ -4,6 +4,7 @@ import { indexNamed, type GlobalIndex, type Table } from "../table.js";
 import type { KeySchema } from "../values/keys.js";
 import { indexCapacityOf, refuseSameThroughput, tableCapacityOf } from "./capacity.js";
 import { checkEncryption, type GlobalIndexMembers, type Occasion, type UpdateTable } from "./members.js";
+import { encryptionKeyAfter } from "./provisions.js";
 import { checkDefinitions, checkIndexes, GLOBAL_INDEXES_MAX, globalIndexOf } from "./schema.js";
 import { keyAttributesOf, repeated } from "./schema.js";
 import { checkStreamMembers, streamsAfter } from "./stream-settings.js";
@@ -84,6 +85,7 @@ export function updatedTable(table: Table, request: UpdateTable, occasion: Occas
     globalIndexes: indexesAfter(table, request, isProvisioned, occasion),
     streams: stream === undefined ? table.streams : streamsAfter(table, stream, occasion.nowMs),
     isProtected: request.DeletionProtectionEnabled ?? table.isProtected,
+    encryptionKey: encryptionKeyAfter(table.encryptionKey, request),
     onDemandAtMs: isProvisioned || table.capacity.provisioned === undefined ? table.onDemandAtMs : occasion.nowMs,
     tableClass: request.TableClass ?? table.tableClass,
     classAtMs: request.TableClass === undefined ? table.classAtMs : occasion.nowMs,

@@ -19,6 +19,7 @@ export const operations: Readonly<Record<string, Operation>> = {
   UpdateTimeToLive: tables.updateTimeToLive,
   DescribeTimeToLive: confirmed(tables.describeTimeToLive),
   DescribeContinuousBackups: confirmed(tables.describeContinuousBackups),
+  UpdateContinuousBackups: tables.updateContinuousBackups,
   DescribeLimits: tables.describeLimits,
   DescribeEndpoints: tables.describeEndpoints,
   TagResource: tags.tagResource,

@@ -238,7 +238,7 @@ function streamArnIn(text: string): Arn {
 
 function find(context: Context, arn: string): Found {
   const { table: name, part, account } = streamArnIn(arn);
-  const table = account === context.account ? context.catalogue.find(context.allowed(name, RIGHTS)) : undefined;
+  const table = context.accounts.includes(account) ? context.catalogue.find(context.allowed(name, RIGHTS)) : undefined;
   const stream = table && streamsOf(context, table).find(({ label }) => part === `stream/${label}`);
   if (stream === undefined) throw new Denial(notFound(`Stream: ${arn} not found`));
   return stream;

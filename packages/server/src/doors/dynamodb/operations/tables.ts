@@ -8,6 +8,7 @@ import type { Table } from "../../../dynamodb/table.js";
 import { named, newTable } from "../../../dynamodb/tables/create.js";
 import { describeTable as description } from "../../../dynamodb/tables/describe.js";
 import { CREATE_TABLE, keyAttributeName, UPDATE_TABLE, type Occasion } from "../../../dynamodb/tables/members.js";
+import { describeRecovery, RECOVERY_DAYS_MAX, requireRecovery } from "../../../dynamodb/tables/provisions.js";
 import { checkUpdate, isUpdating, updatedTable, withTtl } from "../../../dynamodb/tables/update.js";
 import type { Named } from "../../../tables/registry.js";
 import { earlierAttemptsMs } from "../items/invocations.js";
@@ -19,6 +20,15 @@ const UPDATE_TTL = structure({
   TableName: tableCalled,
   TimeToLiveSpecification: required(
     structure({ Enabled: required(boolean), AttributeName: required(keyAttributeName) }),
+  ),
+});
+const UPDATE_RECOVERY = structure({
+  TableName: tableCalled,
+  PointInTimeRecoverySpecification: required(
+    structure({
+      PointInTimeRecoveryEnabled: required(boolean),
+      RecoveryPeriodInDays: integer({ min: 1, max: RECOVERY_DAYS_MAX }),
+    }),
   ),
 });
 
@@ -99,13 +109,22 @@ export const describeTimeToLive: Operation = async (json, context) => {
   };
 };
 
-/** Terraform asks for it. Amazon's first status is `ENABLED` for every table, and only the second one means something. */
+export const updateContinuousBackups: Operation = async (json, context) => {
+  const { TableName, PointInTimeRecoverySpecification: asked } = readRequest(UPDATE_RECOVERY, json);
+  const name = context.allowed(TableName, "configure");
+  const changed = await change(context, name, ({ table: before, tags }) => {
+    const table = foundForRecovery(before, name);
+    if (asked.PointInTimeRecoveryEnabled) requireRecovery(context);
+    const days = asked.RecoveryPeriodInDays ?? table.recoveryDays ?? RECOVERY_DAYS_MAX;
+    return { table: { ...table, recoveryDays: asked.PointInTimeRecoveryEnabled ? days : undefined }, tags };
+  });
+  return { ContinuousBackupsDescription: describeRecovery(changed, context) };
+};
+
 export const describeContinuousBackups: Operation = async (json, context) => {
   const name = visible(context, readRequest(OF_TABLE, json).TableName);
-  if (context.catalogue.find(name) === undefined)
-    throw new DynamoError("TableNotFoundException", `Table not found: ${name}`);
-  const PointInTimeRecoveryDescription = { PointInTimeRecoveryStatus: "DISABLED" };
-  return { ContinuousBackupsDescription: { ContinuousBackupsStatus: "ENABLED", PointInTimeRecoveryDescription } };
+  const table = foundForRecovery(context.catalogue.find(name), name);
+  return { ContinuousBackupsDescription: describeRecovery(table, context) };
 };
 
 /** Amazon's first quotas. Nothing is throttled here. */
@@ -148,6 +167,11 @@ function described(json: unknown, context: Context): Table {
 export function found(table: Table | undefined, name: string): Table {
   if (table !== undefined) return table;
   throw new DynamoError("ResourceNotFoundException", `Requested resource not found: Table: ${name} not found`);
+}
+
+function foundForRecovery(table: Table | undefined, name: string): Table {
+  if (table !== undefined) return table;
+  throw new DynamoError("TableNotFoundException", `Table not found: ${name}`);
 }
 
 function occasionOf({ clock }: Context): Occasion {

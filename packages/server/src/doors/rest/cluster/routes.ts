@@ -3,7 +3,10 @@
  * Changes of the membership are in member-changes.ts.
  */
 import type { Explanation, RepairView, RiskView } from "@kvorum/core";
+import { asked } from "../../../node-failure.js";
+import { STATED_TOPIC, statedLines } from "../../../tables/unprovided.js";
 import type { Exchange } from "../exchange.js";
+import { work } from "../keys/key-work.js";
 import { checkedNames, keyNamesOf, onlyTimeoutOf, timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
@@ -65,12 +68,19 @@ function digests(exchange: Exchange, { query }: Target): void {
 }
 
 function risk(exchange: Exchange, { query }: Target): void {
-  const { door } = exchange;
+  const { node, tables } = exchange.door;
   const timeoutMs = timeoutOf(exchange, parseQuery(query, ["timeout"]));
-  exchange.ask<RiskView>(
-    (reply) => door.node.risk(timeoutMs, reply),
-    (view) => exchange.json(200, view),
-  );
+  const answers = Promise.all([
+    asked<RiskView>((reply) => node.risk(timeoutMs, reply)),
+    tables && asked<ReadonlyMap<string, string>>((reply) => node.doorReports.ask(STATED_TOPIC, timeoutMs, reply)),
+  ]);
+  work(exchange, answers, ([view, reports]) => {
+    if (tables === undefined || reports === undefined) return view;
+    const up = node.cluster().members.flatMap(({ name }) => (view.membersDown.includes(name) ? [] : name));
+    // These lines leave `ok` alone, for which rolling restarts wait. The line about conflicts stays the last.
+    const at = view.lines.length - (view.conflicts ? 1 : 0);
+    return { ...view, lines: view.lines.toSpliced(at, 0, ...statedLines(tables.catalogue, up, reports)) };
+  });
 }
 
 function repairStatus(exchange: Exchange, { query }: Target): void {

@@ -1,0 +1,64 @@
+/**
+ * Encryption and point-in-time recovery. Tables ask for them, and only the operator can provide them, with encrypted disks
+ * and backups. A table keeps what it has asked for, and shows it only where the operator has stated that (I541).
+ */
+import type { Home } from "../arn.js";
+import { invalid } from "../errors.js";
+import type { Table } from "../table.js";
+import { TAINT_WARNING, type CreateTable, type UpdateTable } from "./members.js";
+
+export const provisions = ["encryption", "recovery"] as const;
+export type Provision = (typeof provisions)[number];
+
+export interface Providing extends Home {
+  readonly provided: readonly Provision[];
+}
+
+export const RECOVERY_DAYS_MAX = 35;
+const AMAZONS_KEY = "alias/aws/dynamodb";
+
+export function asksFor(table: Table | undefined, provision: Provision): boolean {
+  return (provision === "encryption" ? table?.encryptionKey : table?.recoveryDays) !== undefined;
+}
+
+export function encryptionKeyAfter(
+  before: string | undefined,
+  { SSESpecification: asked }: CreateTable | UpdateTable,
+): string | undefined {
+  if (asked === undefined) return before;
+  return (asked.Enabled ?? asked.SSEType !== undefined) ? asked.KMSMasterKeyId || AMAZONS_KEY : undefined;
+}
+
+/** Amazon's `SSEDescription`. */
+export function describeEncryption(
+  { encryptionKey: key }: Table,
+  { region, account, provided }: Providing,
+): object | undefined {
+  if (key === undefined || !provided.includes("encryption")) return undefined;
+  const resource = key.startsWith("alias/") ? key : `key/${key}`;
+  const KMSMasterKeyArn = key.startsWith("arn:") ? key : `arn:aws:kms:${region}:${account}:${resource}`;
+  return { Status: "ENABLED", SSEType: "KMS", KMSMasterKeyArn };
+}
+
+/** Not `ContinuousBackupsUnavailableException`, which Terraform retries for minutes. @throws DynamoError */
+export function requireRecovery({ provided }: Providing): void {
+  if (provided.includes("recovery")) return;
+  throw invalid(
+    `Point-in-time recovery is not provided here: schedule kvorum backup, and start all members with --dynamodb-provided recovery. ${TAINT_WARNING}`,
+  );
+}
+
+/**
+ * Amazon's `ContinuousBackupsDescription`, whose first status is `ENABLED` for every table. It has no restorable times:
+ * the node does not know when backups were taken.
+ */
+export function describeRecovery(table: Table, { provided }: Providing): object {
+  const days = provided.includes("recovery") ? table.recoveryDays : undefined;
+  return {
+    ContinuousBackupsStatus: "ENABLED",
+    PointInTimeRecoveryDescription: {
+      PointInTimeRecoveryStatus: days === undefined ? "DISABLED" : "ENABLED",
+      RecoveryPeriodInDays: days,
+    },
+  };
+}
