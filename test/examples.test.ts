@@ -97,6 +97,7 @@ it.each([
   "observability.md",
   "adapters.md",
   "watch.md",
+  "dynamodb-local.md",
   ...migrations,
 ])("docs/guide/%s", async (name) => {
   const { program, printed } = programOf(await readFile(join(root, "docs/guide", name), "utf8"));

@@ -107,4 +107,14 @@ if (process.argv.includes("--one-file")) {
     external,
     plugins: [nodeAsOneFunction()],
   });
+  // CommonJS, with its few small packages inside: the thread then needs neither the loader of ES modules nor a search.
+  await build({
+    ...common,
+    entryPoints: [pathOf("dist/testing/dynamodb-thread.js")],
+    outfile: pathOf("dist/bundle/dynamodb-thread.cjs"),
+    format: "cjs",
+    // Parsing is the largest part of the start.
+    minifyWhitespace: true,
+    lineLimit: 200,
+  });
 }

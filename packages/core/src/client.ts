@@ -14,6 +14,7 @@ export * from "./base/names.js";
 export * from "./base/pending-requests.js";
 export type * from "./base/primitives.js";
 export * from "./base/quorum-arg.js";
+export * from "./base/rng.js";
 export * from "./base/trace.js";
 export * from "./base/transaction.js";
 export * from "./base/ttl.js";

@@ -6,7 +6,6 @@ export * from "./base/assert.js";
 export * from "./base/computation.js";
 export * from "./base/json-guard.js";
 export * from "./base/memory-budget.js";
-export * from "./base/rng.js";
 export * from "./consensus/ballot.js";
 export { UNMARK, WRITE_MARKED } from "./consensus/marks.js";
 export type {

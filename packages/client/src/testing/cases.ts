@@ -2,7 +2,7 @@
  * Groups of three values on which the laws of a resolver are tried: all combinations of a few samples, a random choice of many, or
  * values of a fast-check arbitrary, which can shrink a failing case.
  */
-import { Rng } from "@kvorum/core";
+import { Rng } from "@kvorum/core/client";
 
 export interface CheckOptions {
   /** Number of cases to try (default 200). */

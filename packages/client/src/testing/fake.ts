@@ -11,7 +11,6 @@ import { Kvorum, stackOver } from "../kvorum.js";
 import type { AnyResolver } from "../resolvers/resolver.js";
 import { keptAlive } from "../waits/keep-alive.js";
 import { FaultyTransport, type Fault } from "./faults.js";
-import { startMemoryNode } from "./memory-node.js";
 
 /** Pass it to your program instead of the result of `connect`. */
 export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolving> {
@@ -59,5 +58,7 @@ export function openFake(defaults: ClientDefaults & { readonly resolve: AnyResol
 export function openFake(defaults?: ClientDefaults): Promise<FakeKvorum>;
 export async function openFake(defaults: ClientDefaults = {}): Promise<FakeKvorum<boolean>> {
   checkOptions(taken("openFake", defaults));
+  // The node is hundreds of modules, which tests that open no fake need not load.
+  const { startMemoryNode } = await import("./memory-node.js");
   return new FakeKvorum(new FaultyTransport(await keptAlive(startMemoryNode())), defaults);
 }

@@ -7,7 +7,7 @@ import {
   type Operation,
   type Transacted,
   type WatchQuery,
-} from "@kvorum/core";
+} from "@kvorum/core/client";
 import { errorOf, TimeoutError, UnreachableError, type KvorumError, type KvorumErrorCode } from "../errors.js";
 import { itemKeyOf, type Key } from "../key.js";
 import type {

@@ -12,7 +12,7 @@ export type HttpLimits = { readonly [Name in keyof typeof limits]: number };
 
 export interface HttpContext {
   readonly clock: Clock;
-  readonly metrics: NodeMetrics;
+  readonly metrics: Pick<NodeMetrics, "observe"> & Partial<Pick<NodeMetrics, "hotKeys">>;
   readonly limits: HttpLimits;
   readonly connections: Connections;
   readonly reads: ReadRoom;

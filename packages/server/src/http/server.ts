@@ -6,8 +6,6 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { Faults, limits as defaultLimits, type Clock, type Log } from "@kvorum/core";
-import { addDoorMetrics } from "../observability/metrics/door-metrics.js";
-import type { NodeMetrics } from "../observability/metrics/node-metrics.js";
 import { answerBrokenRequest } from "./broken-request.js";
 import { Connections } from "./connections.js";
 import type { HttpContext, HttpLimits } from "./context.js";
@@ -19,7 +17,7 @@ import { Room } from "./room.js";
 
 export interface HttpServerOptions {
   readonly clock: Clock;
-  readonly metrics: NodeMetrics;
+  readonly metrics: HttpContext["metrics"];
   /** Limits that differ from those of the core. */
   readonly limits?: Partial<HttpLimits>;
   readonly log?: Log;
@@ -61,7 +59,6 @@ export class HttpServer {
     const bodies = new Room(limits.httpBodiesBytesMax, clock);
     this.context = { clock, metrics, limits, connections, reads, bodies, groups, origins, log, faults, logsRequests };
     this.#secure = options.secure;
-    addDoorMetrics(metrics.registry, "http", connections, limits.httpBytesMax);
   }
 
   /** With port 0, the system chooses a free one. @throws the system's error if the address is not available */

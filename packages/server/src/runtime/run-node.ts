@@ -40,12 +40,10 @@ import { RequestMeter } from "../observability/metrics/request-meter.js";
 import { spanObserver } from "../observability/metrics/spans.js";
 import { watchUsage } from "../observability/metrics/usage.js";
 import { SlowRequests } from "../observability/traffic/slow-requests.js";
-import { recorderOf } from "../dynamodb/streams/records.js";
-import { tableFunctions } from "../dynamodb/items/write-function.js";
 import { openMigrated } from "../migration/migrate-folder.js";
 import { loadEngine, type OpenedStorage } from "../storage/open-storage.js";
-import { indexDefinitionsOf } from "../dynamodb/items/index-keys.js";
 import { Catalogue } from "../tables/catalogue.js";
+import { tableHooks } from "../tables/hooks.js";
 import { activateIndexes } from "../tables/index-activation.js";
 import { Registry } from "../tables/registry.js";
 import { logUnprovided } from "../tables/unprovided.js";
@@ -172,13 +170,7 @@ async function startOn(
   };
   const starter = new Starter({
     ...{ primitives, storage, network, log, faults, clock: systemClock, name: config.name },
-    functions: tableFunctions,
-    indexesOf: (bucket) => indexDefinitionsOf(catalogue.ofBucket(bucket)),
-    recorderOf: (bucket) => recorderOf(catalogue.ofBucket(bucket)),
-    tables: {
-      tableOf: (bucket) => catalogue.ofBucket(bucket)?.name,
-      bucketOf: (table) => catalogue.find(table)?.bucket,
-    },
+    ...tableHooks(catalogue),
     rng: new Rng(randomInt(2 ** 32)),
     entropy: (count) => getRandomValues(new Uint8Array(count)),
     partitions: config.partitions,
@@ -265,7 +257,7 @@ async function startOn(
     const stated = { provided, account: config.dynamodb && served.account };
     const tables: Tables = { catalogue, stated, open: (...asked) => new BulkItems(served, ...asked) };
     rest = createRestDoor(server.context, {
-      ...{ ...doors, tables, snapshots, slowRequests, usage: usage.now },
+      ...{ ...doors, metrics, tables, snapshots, slowRequests, usage: usage.now },
       certificate: certificates && (() => certificates.report),
     });
     const open = (door: HttpDoor, setting: "http" | "dynamodb"): Promise<Address> | undefined =>

@@ -4,8 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { createServer, type AddressInfo, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect, type ConnectOptions, type Kvorum } from "@kvorum/client";
-import { untilServing } from "../cli/dev-serving.js";
+import type { ConnectOptions, Kvorum } from "@kvorum/client";
 import { ClusterNode } from "./cluster-node.js";
 
 export interface StartClusterOptions {
@@ -80,13 +79,15 @@ export class LocalCluster implements AsyncDisposable {
     });
   }
 
-  connect(options: ConnectOptions = {}): Promise<Kvorum> {
+  async connect(options: ConnectOptions = {}): Promise<Kvorum> {
+    const { connect } = await import("@kvorum/client");
     return connect(this.seeds, options);
   }
 
   /** Resolves when every running node considers all nodes up, has finished moving data, and can read with a quorum. */
   async settled(): Promise<void> {
     const urls = this.nodes.filter(({ running }) => running).map(({ http }) => `http://${http}`);
+    const { untilServing } = await import("../cli/dev-serving.js");
     if (await untilServing(urls, this.#timeoutMs)) return;
     throw new Error(`the nodes at ${urls.join(", ")} did not settle as one cluster within ${this.#timeoutMs} ms`);
   }

@@ -52,7 +52,7 @@ export async function openDoor(
   const node = new FakeNode();
   const metrics = new NodeMetrics(() => node.stats(), false);
   const server = new HttpServer({ clock: systemClock, metrics, limits, ...more });
-  const rest = createRestDoor(server.context, { node, primitives: testPrimitives, ...more });
+  const rest = createRestDoor(server.context, { node, metrics, primitives: testPrimitives, ...more });
   const { port } = await server.listen(rest, "127.0.0.1", at);
   const door: Harness["door"] = {
     leave: (quietMs, takenBack) => server.leave(quietMs, takenBack),

@@ -61,7 +61,7 @@ export interface Context extends Home, Omit<Served, "access"> {
   readonly clock: Clock;
   readonly log: Log;
   /** Is told of each item that a client reads or writes alone. */
-  readonly hotKeys?: Pick<HotKeys, "saw">;
+  readonly hotKeys?: Pick<HotKeys, "saw"> | undefined;
   readonly caller: Caller;
   /** The name and port by which the client has addressed this node. */
   readonly host: string;

@@ -7,6 +7,7 @@ import type { HttpDoor } from "../../http/server.js";
 import { refuseWrongPort } from "../../http/wrong-port.js";
 import { forgetBucket } from "../../inbox/deleted-bucket.js";
 import { NodeKeys } from "../../inbox/node-keys.js";
+import { addDoorMetrics } from "../../observability/metrics/door-metrics.js";
 import { STATED_TOPIC } from "../../tables/unprovided.js";
 import { backupRoutes } from "./backups/routes.js";
 import { batchRoutes } from "./batches/routes.js";
@@ -40,6 +41,7 @@ import { watchRoutes } from "./watch/routes.js";
 export interface RestDoorOptions {
   readonly node: NodeApi;
   readonly primitives: Primitives;
+  readonly metrics: DoorContext["metrics"];
   readonly snapshots?: Snapshots | undefined;
   readonly tables?: DoorContext["tables"];
   readonly slowRequests?: SlowRequests;
@@ -81,8 +83,9 @@ const router = new Router(routes);
 const FORGET_MS = 1_000;
 
 export function createRestDoor(http: HttpContext, options: RestDoorOptions): RestDoor {
-  const { clock, metrics, limits, log } = http;
-  const { node, primitives, snapshots, access = openAccess } = options;
+  const { clock, limits, log } = http;
+  const { node, primitives, metrics, snapshots, access = openAccess } = options;
+  addDoorMetrics(metrics.registry, "http", http.connections, limits.httpBytesMax);
   const events = new Events(liveDocuments({ node, primitives, clock, log }), clock, limits.httpEventStreamsMax);
   const traffic = new Traffic(metrics, options.slowRequests, clock, isServerProblem);
   node.doorReports.source = (topic) => {
@@ -102,6 +105,7 @@ export function createRestDoor(http: HttpContext, options: RestDoorOptions): Res
   };
   const door: DoorContext = {
     ...http,
+    metrics,
     node,
     primitives,
     access,

@@ -6,6 +6,7 @@ import type { HttpContext } from "../../http/context.js";
 import { HttpExchange } from "../../http/exchange.js";
 import { joining, jsonPieces, type Pieces } from "../../json-pieces.js";
 import { withPauses } from "../../pacing.js";
+import type { NodeMetrics } from "../../observability/metrics/node-metrics.js";
 import type { Catalogue } from "../../tables/catalogue.js";
 import type { Stated } from "../../tables/unprovided.js";
 import type { Snapshots } from "./backups/snapshots.js";
@@ -29,6 +30,7 @@ export interface TableItems {
 /** What all handlers use. */
 export interface DoorContext extends HttpContext {
   readonly node: NodeApi;
+  readonly metrics: NodeMetrics;
   readonly primitives: Primitives;
   readonly access: AccessControl & TokenAdmin;
   /** The open requests of watchers. */

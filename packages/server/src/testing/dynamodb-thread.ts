@@ -1,0 +1,64 @@
+/**
+ * The thread of `startDynamoDB`: a real node on a store in memory, with DynamoDB's door alone. It leaves out the REST API,
+ * settings and metrics, whose libraries take longer to load than this takes to start. bundle.js makes one file of it.
+ */
+import { getRandomValues, randomInt } from "node:crypto";
+import { parentPort, workerData } from "node:worker_threads";
+import { createPrimitives, mergeText, systemClock as clock } from "@kvorum/client/internal";
+import { defaultSettings, limits, MemoryStorage, noNetwork, openAccess, Rng, Starter, type Node } from "@kvorum/core";
+import { createDynamoDoor, servedOf } from "../doors/dynamodb/door.js";
+import { Expirer } from "../doors/dynamodb/items/expirer.js";
+import { provisions } from "../dynamodb/tables/provisions.js";
+import { HttpServer } from "../http/server.js";
+import { createLog } from "../runtime/log.js";
+import { Catalogue } from "../tables/catalogue.js";
+import { tableHooks } from "../tables/hooks.js";
+import { activateIndexes } from "../tables/index-activation.js";
+import { Registry } from "../tables/registry.js";
+
+const HOST = "127.0.0.1";
+const PARTITIONS = 64;
+
+async function serve({ port, account }: { readonly port: number; readonly account: string }): Promise<void> {
+  const name = "local";
+  const log = createLog({
+    format: "text",
+    level: "error",
+    node: name,
+    write: (line) => process.stderr.write(`kvorum: ${line}\n`),
+  });
+  const primitives = { ...(await createPrimitives()), mergeText };
+  const catalogue = new Catalogue();
+  const node = await new Promise<Node>((resolve) => {
+    new Starter({
+      ...{ name, primitives, clock, log, network: noNetwork, settings: defaultSettings },
+      ...{ partitions: PARTITIONS, replicas: 1, ...tableHooks(catalogue) },
+      storage: new MemoryStorage((run) => void setImmediate(run)),
+      rng: new Rng(randomInt(2 ** 32)),
+      entropy: (count) => getRandomValues(new Uint8Array(count)),
+      onNode: (composed, begin) => {
+        catalogue.follow(composed.tableBuckets, log);
+        begin({ address: "", http: "" });
+        resolve(composed);
+      },
+      onFatal: (_kind, reason) => {
+        throw new Error(reason);
+      },
+    }).start();
+  });
+  const ofTables = { node, primitives, catalogue, log, clock, timeoutMs: limits.requestTimeoutMs };
+  const registry = new Registry(ofTables);
+  new Expirer(ofTables).start();
+  activateIndexes({ ...ofTables, registry });
+  const served = servedOf(
+    { node, primitives, catalogue, registry, access: openAccess, provided: provisions },
+    clock,
+    account,
+  );
+  const server = new HttpServer({ clock, log, metrics: { observe: () => {} } });
+  const bound = await server.listen(createDynamoDoor(server.context, served), HOST, port);
+  parentPort?.postMessage(`http://${HOST}:${bound.port}`);
+}
+
+// A rejection ends the thread, and reaches `startDynamoDB` as its error.
+void serve(workerData as Parameters<typeof serve>[0]);
