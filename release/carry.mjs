@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
@@ -57,6 +57,7 @@ async function writeSharedEntries(workspace, to) {
     `const key = Symbol.for("${manifest.name} ${digestOf(workspace)}");`,
     `export const entries = (globalThis[key] ??= [${entries.map((_, at) => `entry${at}`).join(", ")}]);`,
   ]);
+  await bundleInPlace(join(to, "shared/first-copy.js"));
   const exports = { ...manifest.exports };
   for (const [at, [path, { types, default: own }]] of entries.entries()) {
     const names = Object.keys(await import(pathToFileURL(join(folder, own)).href));
@@ -68,6 +69,17 @@ async function writeSharedEntries(workspace, to) {
     exports[path] = { types, module: own, default: `./shared/${basename(own)}` };
   }
   return exports;
+}
+
+/** Puts the package's modules into the file that imports them all: Node.js takes longer to find hundreds of modules than to run them. */
+async function bundleInPlace(file) {
+  // In a fresh clone, prepare.mjs installs esbuild after it has loaded this module.
+  const { build } = await import("esbuild");
+  await build({
+    ...{ entryPoints: [file], outdir: dirname(file), absWorkingDir: dirname(file), allowOverwrite: true },
+    ...{ bundle: true, splitting: true, packages: "external", format: "esm", platform: "node", target: "node20" },
+    ...{ sourcemap: true, sourcesContent: false, logLevel: "warning" },
+  });
 }
 
 /** Tells builds apart, which the version does not: all commits between two releases have the same. */
