@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { bytes, ConflictError, connect, json, msgpack, resolvers, text, union, ValidationError } from "@kvorum/client";
 import { checkResolver, openFake } from "@kvorum/client/testing";
 import { connect as same, open } from "kvorum";
-import { startCluster } from "kvorum/testing";
+import { startCluster, startDynamoDB } from "kvorum/testing";
 
 assert.equal(connect, same, "kvorum gives the client that is installed, not another");
 await checkResolver(resolvers.union(), [["a"], ["b"], []]);
@@ -36,6 +36,10 @@ assert.match(
   "an engine that is not installed is named, with the command that installs it",
 );
 assert.equal(existsSync(data), false, "and no data folder is created");
+
+const local = await startDynamoDB();
+assert.equal((await fetch(local.endpoint)).status, 200);
+await local.close();
 
 const cluster = await startCluster(Number(process.argv[2] ?? 3));
 const kv = await cluster.connect();

@@ -47,8 +47,8 @@ test("DynamoDB's API", async () => {
 test("HTTP and the command line", async () => {
   const { buckets } = JSON.parse((await kvorum(token, "buckets --json")).out) as { buckets: object[] };
   expect(buckets).toMatchObject([{ table: LONG }, { name: "staging-carts" }]);
-  for (const args of ["get staging-carts k", `export ${LONG}`, "conflicts --bucket staging-carts"])
-    expect(await kvorum(token, args), args).toMatchObject({ exit: 0 });
+  for (const args of ["get staging-carts k", `export ${LONG}`, "conflicts staging-carts"])
+    expect((await kvorum(token, args)).exit, args).toBe(0);
   for (const args of ["get carts k", "export production"])
     expect((await kvorum(token, args)).err).toContain("no right");
   // The prefix is no bucket, whose list would be empty.
