@@ -42,6 +42,7 @@ export interface Asked<T> {
   readonly question: Question<T>;
   readonly timeoutMs: number;
   readonly isImpatient?: boolean | undefined;
+  readonly isUrgent?: boolean | undefined;
   readonly trace: Pick<RequestTrace, "target" | "retries" | "hedged"> | undefined;
 }
 
@@ -145,11 +146,11 @@ export class Call<T> implements Waiter {
   /** Sends the request to the next member that accepts it. */
   #dispatch(leftMs: number): void {
     let full = false;
-    const { trace } = this.asked;
+    const { trace, isUrgent } = this.asked;
     for (;;) {
       const member = (this.#member = this.dispatcher.next(this.asked.question, this.#tried));
       if (member === undefined) return this.fail(full ? this.#overloaded() : this.#unreachable());
-      const result = this.#isTooEarly(member) ? "skipped" : member.request(this.#message, leftMs, this);
+      const result = this.#isTooEarly(member) ? "skipped" : member.request(this.#message, leftMs, this, isUrgent);
       if (result === "taken") {
         if (trace !== undefined) trace.target = member.address;
         return;

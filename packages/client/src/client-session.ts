@@ -133,11 +133,11 @@ export class ClientSession implements Dispatcher {
   /** Rejects if the call fails. @throws ValidationError for an invalid timeout. */
   ask<T>(question: Question<T>, options: HedgeOptions): Promise<T> {
     const timeoutMs = options.timeoutMs === undefined ? this.#timeoutMs : checkTimeout(options.timeoutMs);
-    const { signal, hedgeMs, trace, isImpatient } = options;
+    const { signal, hedgeMs, trace, isImpatient, isUrgent } = options;
     return new Promise((resolve, reject) => {
       if (this.closed) return reject(new ClosedError());
       if (signal?.aborted === true) return reject(signal.reason);
-      const asked = { question, timeoutMs, isImpatient, trace };
+      const asked = { question, timeoutMs, isImpatient, isUrgent, trace };
       const nowMs = this.nowMs();
       if (signal === undefined && hedgeMs === undefined) this.start(asked, { resolve, reject }, NOBODY, nowMs);
       else this.#startWith(signal, hedgeMs, asked, { resolve, reject });

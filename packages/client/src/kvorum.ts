@@ -148,7 +148,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
         "a lock takes a name and options such as { ttl: 30 }, and runs no function: do the work, then call its release()",
       );
     const { bucket = LOCKS_BUCKET } = options;
-    return lockKeysIn(this.consistentBucket(bucket, { codec: bytes() }));
+    const { timeout, hedge } = this.#defaults;
+    const registers = new Registers(bucket, this.#transport, { codec: bytes(), timeout, hedge, isUrgent: true }, this.#kinds);
+    return lockKeysIn(new ConsistentBucket(registers, this.#lines));
   }
 
   /**

@@ -14,9 +14,13 @@ const BACKOFF_MAX_MS = 1_000;
  */
 const REFUSED_LOAD = 1_000;
 const REFUSED_MS = 100;
+/** With so many pending requests, a slow link may need seconds for their values. Urgent requests then take a second connection. */
+const BUSY_PENDING = 8;
 
 export class Member {
   #connection: MemberConnection | undefined;
+  /** Holds the second connection. */
+  #bypass: Member | undefined;
   #closed = (): void => {};
   #failures = 0;
   #avoidUntilMs = 0;
@@ -29,10 +33,11 @@ export class Member {
   constructor(
     readonly address: Address,
     readonly peer: ClientPeer,
+    readonly backoffFirstMs = BACKOFF_FIRST_MS,
   ) {}
 
   get pending(): number {
-    return this.#connection?.pending ?? 0;
+    return (this.#connection?.pending ?? 0) + (this.#bypass?.pending ?? 0);
   }
 
   /** Number of pending requests; increased for a while after the member refused one. */
@@ -84,21 +89,28 @@ export class Member {
   }
 
   /** Like {@link MemberConnection.request}; connects first if necessary. */
-  request(message: Message, deadlineMs: number, waiter: Waiter): SendResult {
+  request(message: Message, deadlineMs: number, waiter: Waiter, isUrgent?: boolean): SendResult {
+    if (isUrgent && (this.#connection?.pending ?? 0) >= BUSY_PENDING) {
+      // The long pause after a failure sends the retry over the first connection, by which the router judges the member.
+      this.#bypass ??= new Member(this.address, this.peer, BACKOFF_MAX_MS);
+      if (this.#bypass.healthy) return this.#bypass.request(message, deadlineMs, waiter);
+    }
     if (this.#connection === undefined || !this.#connection.open) this.#connection = this.#dial();
     return this.#connection.request(message, deadlineMs, waiter);
   }
 
   check(nowMs: number): void {
     this.#connection?.check(nowMs);
+    this.#bypass?.check(nowMs);
   }
 
-  /** Closes the connection, if any, and resolves when it has ended. Waiting requests fail with `reason`. */
+  /** Closes the connections, if any, and resolves when they have ended. Waiting requests fail with `reason`. */
   close(reason: string): Promise<void> {
     const connection = this.#connection;
-    if (connection === undefined) return Promise.resolve();
+    const bypassClosed = this.#bypass?.close(reason);
+    if (connection === undefined) return Promise.resolve(bypassClosed);
     return new Promise((resolve) => {
-      this.#closed = resolve;
+      this.#closed = () => resolve(bypassClosed);
       connection.destroy(reason);
     });
   }
@@ -116,7 +128,7 @@ export class Member {
       // An idle connection that ends says nothing about the member's health.
       if (greeted && !waiting) return;
       this.#failures = greeted ? 1 : this.#failures + 1;
-      const backoffMs = Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** (this.#failures - 1));
+      const backoffMs = Math.min(BACKOFF_MAX_MS, this.backoffFirstMs * 2 ** (this.#failures - 1));
       this.#avoidUntilMs = this.peer.clock.monotonicMs() + backoffMs;
     });
     return connection;

@@ -15,6 +15,12 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   readonly explain?: boolean | undefined;
   /** Whether the call times out early if its member falls silent. For a caller that then repeats it. */
   readonly isImpatient?: boolean | undefined;
+  /** Whether an earlier request of the same call was answered. It then passes the calls that wait in the client. */
+  readonly isNextStep?: boolean | undefined;
+  /** For locks: the request waits behind no other kind, neither in the client nor on a busy connection. */
+  readonly isUrgent?: boolean | undefined;
+  /** How long the request may wait in the client, if its call has more time than `timeoutMs`. That then counts from the end of the wait. */
+  readonly queueMs?: number | undefined;
 }
 
 /** Options of reads. */

@@ -7,8 +7,11 @@ import type { BucketDefaults, PutOptions, ReadOptions } from "./options.js";
 /** Shared by all calls without options, which are nearly all. `checkOptions` recognises this object and skips its checks. */
 export const NO_OPTIONS = {} as const;
 
+/** Set for the bucket of locks. */
+export type Urgency = Pick<RawGetOptions, "isUrgent">;
+
 /** @throws ValidationError for an invalid option. */
-export function readingOf(each: ReadOptions, bucket: BucketDefaults, consistent = false): RawGetOptions {
+export function readingOf(each: ReadOptions, bucket: BucketDefaults & Urgency, consistent = false): RawGetOptions {
   if (each !== NO_OPTIONS) checkOptions(each);
   const { signal, timeout, r, sloppy, hedge, explain = false } = each;
   return {
@@ -19,6 +22,7 @@ export function readingOf(each: ReadOptions, bucket: BucketDefaults, consistent 
     hedgeMs: hedge ?? bucket.hedge,
     explain: explain !== false,
     consistent,
+    isUrgent: bucket.isUrgent,
     isImpatient: undefined,
   };
 }
@@ -28,9 +32,9 @@ const NO_CONTEXT = new Uint8Array(0);
 /** `register`: given for a key of a consistent bucket. @throws ValidationError for an invalid option. */
 export function writingOf(
   each: PutOptions,
-  bucket: BucketDefaults,
+  bucket: BucketDefaults & Urgency,
   contentType: string,
-  register?: Pick<RawPutOptions, "ifVersion" | "patch" | "keepsValue">,
+  register?: Pick<RawPutOptions, "ifVersion" | "patch" | "keepsValue" | "isNextStep">,
 ): RawPutOptions {
   if (each !== NO_OPTIONS) checkOptions(each);
   const { signal, timeout, w, sloppy, context, idempotencyKey, ifAbsent, ttl, expires, explain = false } = each;
@@ -50,6 +54,9 @@ export function writingOf(
     ifVersion: register?.ifVersion,
     patch: register?.patch,
     keepsValue: register?.keepsValue,
+    // The writes of a lock follow a read, and must pass the reads of its waiters.
+    isNextStep: register?.isNextStep ?? bucket.isUrgent,
+    isUrgent: bucket.isUrgent,
     // These fields are set later, on a copy. They are listed here because adding new fields to a spread copy is slow in V8: it was half of
     // a put's cost.
     operationId: undefined,

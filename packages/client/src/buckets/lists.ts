@@ -33,7 +33,10 @@ export async function* pagesOf<T>(
   let cursor: string | undefined;
   while (left > 0) {
     signal?.throwIfAborted();
-    const asking = ask({ limit: Math.min(left, pageSize), cursor }, { timeoutMs: timeout, signal });
+    const asking = ask(
+      { limit: Math.min(left, pageSize), cursor },
+      { timeoutMs: timeout, signal, isNextStep: cursor !== undefined },
+    );
     const [items, next] = await at(place, asking);
     yield items.slice(0, left);
     if (next === null) return;

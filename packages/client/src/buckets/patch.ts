@@ -9,7 +9,7 @@ import { KvorumError, ValidationError } from "../errors.js";
 import type { Key } from "../key.js";
 import { threeWayResolver } from "../resolvers/three-way.js";
 import type { Deadline } from "../waits/deadline.js";
-import { writingOf } from "./asked.js";
+import { readingOf, writingOf } from "./asked.js";
 import { foundValue, tell, type Resolved } from "./found.js";
 import { ownTypeOf } from "./kept.js";
 import type { PatchOptions } from "./options.js";
@@ -48,7 +48,8 @@ export async function patched<T>(
   const written = await transport.put(name, key, bytes, writing).catch(async (error: unknown) => {
     // The node only names the open paths. A read finds the same ones, and throws a ConflictError with all that a program needs to decide.
     if (error instanceof KvorumError && error.code === "siblings" && error.effect === "none") {
-      const read = await versions.read(key, { r, sloppy, signal, timeout: deadline.left("write") });
+      const reading = readingOf({ r, sloppy, signal, timeout: deadline.left("write") }, versions.options);
+      const read = await transport.get(name, key, { ...reading, isNextStep: true });
       versions.remember(versions.basisOf(read));
       await versions.resolvedOf(key, read, threeWayResolver({}));
     }

@@ -86,7 +86,7 @@ export class Updates<T> {
         ttl: draft.expiry.ttl,
         expires: draft.expiry.expires,
       };
-      const writing = writingOf(each, this.#versions.options, draft.contentType);
+      const writing = { ...writingOf(each, this.#versions.options, draft.contentType), isNextStep: true };
       // A change record tells what differs from a read, so it does not fit the context of an earlier update's write.
       return this.#versions.send(key, draft.bytes, writing, typeof replaced === "string" ? draft.basis : undefined);
     };

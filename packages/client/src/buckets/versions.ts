@@ -130,7 +130,7 @@ export class Versions<T> {
       : await deadline.within("codec", Promise.resolve(encoded(this.codec, found.value, context)));
     const contentType = isKept ? stored.contentType : contentTypeOf(this.codec, sources);
     const writing = writingOf({ ...options, context, timeout: deadline.left("codec") }, this.options, contentType);
-    return this.send(key, bytes, { ...writing, touch: touchOf(basis.read.versions) }, basis);
+    return this.send(key, bytes, { ...writing, isNextStep: true, touch: touchOf(basis.read.versions) }, basis);
   }
 
   /** `basis`: the read whose context `writing` has. Without one, the coordinator makes the change record if it can. */

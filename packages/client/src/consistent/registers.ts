@@ -1,6 +1,6 @@
 /** The steps of which a consistent bucket's calls consist: requests for its registers, and values through its codec. */
 import { sharedLimits, type Operation, type OperationResult, type Trace } from "@kvorum/core/client";
-import { readingOf, writingOf } from "../buckets/asked.js";
+import { readingOf, writingOf, type Urgency } from "../buckets/asked.js";
 import { at } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
 import { copyOfOptions, taken } from "../buckets/known-options.js";
@@ -42,7 +42,7 @@ export class Registers<T> {
   constructor(
     readonly name: string,
     readonly transport: Transport,
-    readonly options: ConsistentBucketOptions<T>,
+    readonly options: ConsistentBucketOptions<T> & Urgency,
     readonly kinds: ConsistentKinds,
   ) {
     this.codec = options.codec;
@@ -101,7 +101,7 @@ export class Registers<T> {
       return this.transport.get(
         this.name,
         key,
-        lostForMs === undefined ? reading : { ...reading, hedgeMs: undefined, lostForMs },
+        lostForMs === undefined ? reading : { ...reading, hedgeMs: undefined, lostForMs, isNextStep: lostForMs > 0 },
       );
     });
   }
@@ -111,15 +111,16 @@ export class Registers<T> {
     key: Key,
     bytes: Uint8Array | undefined,
     contentType: string,
-    options: ConsistentPutOptions & Pick<RawPutOptions, "patch" | "keepsValue">,
+    options: ConsistentPutOptions & Pick<RawPutOptions, "patch" | "keepsValue" | "isNextStep">,
     deadline: Deadline,
   ): Promise<WriteResult> {
-    const { signal, explain, idempotencyKey, ifVersion, ifAbsent, ttl, expires, patch, keepsValue } = options;
+    const { signal, explain, idempotencyKey, ifVersion, ifAbsent, ttl, expires, patch, keepsValue, isNextStep } =
+      options;
     if (ifVersion !== undefined && ifAbsent === true)
       throw new ValidationError("bad-parameter", "ifVersion and ifAbsent cannot both hold: pass one");
     return this.kinds.using(this.name, this.wantsOrder(key), deadline, () => {
       const each = { signal, explain, idempotencyKey, ifAbsent, ttl, expires, timeout: deadline.left("write") };
-      const writing = writingOf(each, this.options, contentType, { ifVersion, patch, keepsValue });
+      const writing = writingOf(each, this.options, contentType, { ifVersion, patch, keepsValue, isNextStep });
       const { name, transport } = this;
       const sent =
         bytes === undefined ? transport.delete(name, key, writing) : transport.put(name, key, bytes, writing);

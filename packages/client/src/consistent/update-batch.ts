@@ -55,7 +55,12 @@ export class UpdateBatch {
     const [first] = updates;
     if (first === undefined || held === undefined) return this;
     const condition = base === undefined ? { ifAbsent: true } : { ifVersion: base.version };
-    const writing = { ...held.expiry, ...condition, explain: updates.some(({ options }) => options.explain) };
+    const writing = {
+      ...held.expiry,
+      ...condition,
+      isNextStep: true,
+      explain: updates.some(({ options }) => options.explain),
+    };
     const writer = this.reservation ?? first.registers;
     const done = await writer.write(key, held.bytes, held.contentType, writing, sharedBy(updates));
     const written = { ...held, version: done.version ?? "", expires: done.expires };

@@ -4,7 +4,7 @@ import { isWrite, type Operation } from "@kvorum/core/client";
 import type { TransactOptions } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
 
-export type Naming = Pick<TransactOptions, "idempotencyKey" | "reservation" | "affinity">;
+export type Naming = Pick<TransactOptions, "idempotencyKey" | "reservation" | "affinity" | "isNextStep">;
 
 /** By then the reservation has lapsed. */
 const RELEASE_TIMEOUT_MS = 1_000;
@@ -38,6 +38,7 @@ export class Reservation {
       idempotencyKey: this.#idempotencyKey,
       reservation: writes ? "use" : this.#making,
       affinity: this.affinity,
+      isNextStep: true,
     };
   }
 
@@ -51,6 +52,7 @@ export class Reservation {
       idempotencyKey: this.#idempotencyKey,
       reservation: "use",
       affinity: this.affinity,
+      isNextStep: true,
       timeoutMs: RELEASE_TIMEOUT_MS,
     } as const;
     this.transport.transact([{ ...this.#unused, op: "check", ifAbsent: true }], options).catch(() => {});

@@ -40,10 +40,16 @@ export class Transactions {
     const ordered = new Set<string>();
     // Each member has to find out for itself that a proposer has died. With one coordinator, a transaction waits for that only once.
     const affinity = Math.random();
+    let requests = 0;
     const sender =
       (naming: Naming, reserved?: Reservation): Send =>
       (operations) =>
-        this.#send(operations, deadline, reserved?.naming(operations) ?? { ...naming, affinity }, ordered);
+        this.#send(
+          operations,
+          deadline,
+          reserved?.naming(operations) ?? { ...naming, affinity, isNextStep: requests++ > 0 },
+          ordered,
+        );
     // Commits that meet at a key keep the members busy with waits and aborts. So those of one client go one after the other.
     const mayCommit = async (run: Run): Promise<boolean> => {
       if (turn !== undefined) return true;
@@ -124,8 +130,11 @@ export class Transactions {
   ): Promise<Transacted> {
     const wait = operations.some(isWrite) ? "write" : "read";
     let send = (): Promise<Transacted> => {
-      const timeoutMs = Math.min(deadline.left(wait), this.requestTimeoutMs);
-      return this.transport.transact(operations, { timeoutMs, signal: deadline.ends.signal, ...options });
+      const queueMs = deadline.left(wait);
+      const timeoutMs = Math.min(queueMs, this.requestTimeoutMs);
+      const each = { timeoutMs, queueMs, signal: deadline.ends.signal, ...options };
+      options = { ...options, isNextStep: true };
+      return this.transport.transact(operations, each);
     };
     for (const name of new Set(operations.map(({ bucket }) => bucket))) {
       const inner = send;

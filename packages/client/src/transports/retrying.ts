@@ -50,14 +50,14 @@ interface CallTime {
   readonly wait: Wait;
   readonly timeoutMs: number;
   readonly endMs: number;
+  readonly window: CallWindow;
 }
 
 export class RetryingTransport extends TransportAround {
   readonly #nextId = operationIds();
-  readonly #window = new CallWindow({
-    callsMax: sharedLimits.clientCallsInFlightMax,
-    patienceMs: sharedLimits.clientCallsWaitMs,
-  });
+  readonly #window = new CallWindow(sharedLimits.clientCallsInFlightMax);
+  /** Apart, so that other calls cannot delay a lock, nor a crowd of its waiters the other calls. */
+  readonly #urgentWindow = new CallWindow(sharedLimits.clientCallsInFlightMax);
 
   constructor(
     inner: Transport,
@@ -102,12 +102,15 @@ export class RetryingTransport extends TransportAround {
     return this.#run("read", options, (each) => this.inner.listConflicts(query, each));
   }
 
+  /** Settings pass the queue. Calls, locks and watches ask for them before their first request, and would wait twice. */
   override bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig> {
-    return this.#run("read", options, (each) => this.inner.bucketConfig(bucket, each));
+    return this.#run("read", { ...options, isNextStep: true }, (each) => this.inner.bucketConfig(bucket, each));
   }
 
   override setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig> {
-    return this.#run("write", options, (each) => this.inner.setBucketConfig(bucket, change, each));
+    return this.#run("write", { ...options, isNextStep: true }, (each) =>
+      this.inner.setBucketConfig(bucket, change, each),
+    );
   }
 
   override deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig> {
@@ -135,10 +138,15 @@ export class RetryingTransport extends TransportAround {
   /** `options` is a copy, which gets the time of the first attempt. V8 is slow to copy objects of many shapes at one place. */
   #runWith<T, O extends Asked>(wait: Wait, options: O, run: Attempt<T, O>): Promise<T> {
     const timeoutMs = options.timeoutMs === undefined ? this.timeoutMs : checkTimeout(options.timeoutMs);
-    const call = { wait, timeoutMs, endMs: performance.now() + timeoutMs };
-    if (this.#window.tryEnter()) return this.#runNow(options, call, run, timeoutMs);
-    const entered = this.#window.enter(timeoutMs, { signal: options.signal, closed: this.closed });
-    return entered.then(() => this.#runNow(options, call, run, call.endMs - performance.now()));
+    const { isNextStep, queueMs = timeoutMs } = options;
+    const window = options.isUrgent ? this.#urgentWindow : this.#window;
+    const begunMs = performance.now();
+    const call = { wait, timeoutMs, endMs: begunMs + timeoutMs, window };
+    if (window.tryEnter(isNextStep)) return this.#runNow(options, call, run, timeoutMs);
+    return window.enter(queueMs, { signal: options.signal, closed: this.closed }, isNextStep).then(() => {
+      call.endMs = Math.min(begunMs + queueMs, performance.now() + timeoutMs);
+      return this.#runNow(options, call, run, call.endMs - performance.now());
+    });
   }
 
   #runNow<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, leftMs: number): Promise<T> {
@@ -147,10 +155,10 @@ export class RetryingTransport extends TransportAround {
     if (options.consistent === true) first.isImpatient = true;
     return run(options).then(
       (value) => {
-        this.#window.leave();
+        call.window.leave();
         return value;
       },
-      (error: unknown) => this.#runAgain(options, call, run, error).finally(() => this.#window.leave()),
+      (error: unknown) => this.#runAgain(options, call, run, error).finally(() => call.window.leave()),
     );
   }
 

@@ -70,6 +70,7 @@ export class SessionTransport extends TransportAround {
         ...options,
         r: "all",
         sloppy: false,
+        isNextStep: true,
         timeoutMs: leftMs - pauseMs,
       });
       const verdict = this.#memory.judge(known, knowledgeOf(read), true);

@@ -1,72 +1,84 @@
 /**
- * Limits how many calls a client has in flight. Further calls wait in the client, in their order: the cluster would not
- * answer them sooner, and would waste its time on calls whose caller has given up meanwhile.
+ * Limits how many requests a client has in flight (decision 38). Further ones wait in the client, in their order: the cluster would not
+ * answer them sooner. The next step of a call that has begun passes them, so a call waits once, and what it has read stays fresh.
  */
 import { OverloadedError } from "../errors.js";
 import { onEnd, type CallEnds } from "./aborts.js";
 
-export interface CallWindowOptions {
-  readonly callsMax: number;
-  /**
-   * Once calls have been waiting without a break for longer than this, each new one waits no longer than this. So a
-   * program may start many calls at once. But if it always has more than the cluster answers, none waits for long.
-   */
-  readonly patienceMs: number;
+/** Next steps have this share of further places, because all others may be held by requests for owners that are down. */
+const RESERVE = 1 / 8;
+/** A request is late in this last share of its time, but no sooner than so many milliseconds before its end. */
+const LATE_SHARE = 1 / 5;
+const LATE_MAX_MS = 1_000;
+
+/** A linked list: taking the first of a long array or set takes time that grows with its length. */
+interface Waiting {
+  /** Undefined once the request has stopped waiting. */
+  admit?: (() => void) | undefined;
+  next?: Waiting;
 }
 
-interface Waiting {
-  readonly enter: () => void;
+class Queue {
+  /** The entry before the first that waits. */
+  head: Waiting = {};
+  tail = this.head;
+  /** When the time of the newest request ends. */
+  endMs = 0;
+
+  constructor(readonly runningMax: number) {}
 }
 
 export class CallWindow {
   #running = 0;
-  /** In the order of their arrival. A set, because calls also leave it when their time is over. */
-  readonly #waiting = new Set<Waiting>();
-  /** Since when there has always been a call that waits. */
-  #waitedSinceMs = 0;
+  /** Of next steps, and of new calls. */
+  readonly #queues: readonly [Queue, Queue];
 
-  constructor(readonly options: CallWindowOptions) {}
+  constructor(readonly callsMax: number) {
+    this.#queues = [new Queue(callsMax * (1 + RESERVE)), new Queue(callsMax)];
+  }
 
-  /** Returns whether the call may run now. If so, call {@link leave} at its end. */
-  tryEnter(): boolean {
-    if (this.#running >= this.options.callsMax) return false;
+  /** Returns whether the request may run now. If so, call {@link leave} at its end. */
+  tryEnter(isNextStep?: boolean): boolean {
+    if (this.#running >= this.#queues[isNextStep ? 0 : 1].runningMax) return false;
     this.#running++;
     return true;
   }
 
-  /**
-   * Waits until the call may run. Call {@link leave} at its end. @throws OverloadedError if that takes longer than
-   * `timeoutMs`, or than the client's patience if calls have been waiting for so long. That is never at once: a program that repeats
-   * refused calls in a loop would have no time for answers.
-   */
-  enter(timeoutMs: number, ends: CallEnds): Promise<void> {
-    const nowMs = performance.now();
-    const { callsMax, patienceMs } = this.options;
-    if (this.#waiting.size === 0) this.#waitedSinceMs = nowMs;
-    const isLong = nowMs - this.#waitedSinceMs > patienceMs;
-    const refusal = (): OverloadedError =>
-      new OverloadedError(`${callsMax} calls of this client wait for answers`, patienceMs);
+  /** After {@link tryEnter} has failed: waits until the request may run. @throws OverloadedError if `timeoutMs` is too short for that. */
+  enter(timeoutMs: number, ends: CallEnds, isNextStep?: boolean): Promise<void> {
+    const queue = this.#queues[isNextStep ? 0 : 1];
+    const endMs = (queue.endMs = performance.now() + timeoutMs);
+    const lateMs = Math.min(LATE_MAX_MS, timeoutMs * LATE_SHARE);
     return new Promise((resolve, reject) => {
       const end = (settle: () => void): void => {
-        this.#waiting.delete(waiting);
+        waiting.admit = undefined;
         clearTimeout(timer);
         forget();
         settle();
       };
+      const refuse = (): void =>
+        end(() => reject(new OverloadedError(`${this.callsMax} calls of this client wait for answers`, lateMs)));
+      const waiting: Waiting = {
+        admit: () => {
+          // If calls keep coming faster than answers, each would be sent just before its end, and none would succeed.
+          if (!isNextStep && performance.now() > endMs - lateMs && queue.endMs > endMs + lateMs) return refuse();
+          this.#running++;
+          end(resolve);
+        },
+      };
       let forget = (): void => {};
-      const waiting: Waiting = { enter: () => end(resolve) };
-      const timer = setTimeout(
-        () => end(() => reject(refusal())),
-        isLong ? Math.min(patienceMs, timeoutMs) : timeoutMs,
-      );
-      this.#waiting.add(waiting);
+      const timer = setTimeout(refuse, timeoutMs);
+      queue.tail = queue.tail.next = waiting;
       forget = onEnd(ends, (reason) => end(() => reject(reason)));
     });
   }
 
   leave(): void {
-    const [next] = this.#waiting;
-    if (next === undefined) this.#running--;
-    else next.enter();
+    this.#running--;
+    for (const queue of this.#queues)
+      while (queue.head.next !== undefined && this.#running < queue.runningMax) {
+        queue.head = queue.head.next;
+        queue.head.admit?.();
+      }
   }
 }

@@ -83,10 +83,8 @@ export const sharedLimits = {
   /** A request that takes longer is logged. */
   slowRequestMs: 500,
 
-  /** How many calls a client has in flight at once. Further ones wait in the client. */
+  /** How many calls a client has in flight at once. Further ones wait in the client, as long as their timeout allows. */
   clientCallsInFlightMax: 512,
-  /** Once calls have been waiting in the client for longer than this, it refuses each new one that waits for so long. */
-  clientCallsWaitMs: 300,
   /** How many requests of one batch (`getMany`, `putMany`) a client has in flight at once. */
   clientBatchInFlightMax: 256,
   /** How many bytes of values these requests may have in flight. Writes begin with a quarter, and send less while their answers are delayed. */
