@@ -46,7 +46,7 @@ export async function copyPackage(workspace, to, changes = {}) {
  */
 async function writeSharedEntries(workspace, to) {
   const { folder, manifest } = workspace;
-  // An adapter is named after its library, which may not be installed. It makes no errors, so it needs no sharing.
+  // An adapter is named after its library, which may not be installed. It reaches the shared copy through `/internal`.
   const isAdapter = (path) => basename(path) in (manifest.peerDependencies ?? {});
   const entries = Object.entries(manifest.exports).filter(([path, entry]) => entry.default && !isAdapter(path));
   const write = (name, lines) => writeFileSync(join(to, "shared", name), `${lines.join("\n")}\n`);

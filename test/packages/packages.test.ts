@@ -1,7 +1,7 @@
 // tier: more
 /**
  * Kvorum as a user gets it: installed from a git URL and from the tarballs into empty projects. It needs the npm registry, or what `npm ci` has left in npm's
- * cache. The long form (`npm run packages`) adds `-g`, `npx`, other versions of npm, Node.js and TypeScript, publint and attw.
+ * cache. The short form installs the tarballs. The long form (`npm run packages`) adds git, `-g`, `npx`, other versions of npm, Node.js and TypeScript, publint and attw.
  */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
@@ -32,6 +32,8 @@ const isLong = count(0, 1) === 1;
 /** An installation from git fetches the tools and builds everything. */
 const timeout = 30 * 60_000;
 
+const LIBRARIES = ["keyv@6", "keyv5@npm:keyv@5", "unstorage@1", "express-session@1"];
+
 const work = mkdtempSync(join(tmpdir(), "kvorum-packages-"));
 /** The registry for the names `@kvorum/*`, which no installation may ask for. */
 const asked: string[] = [];
@@ -56,6 +58,8 @@ async function run(cwd: string, command: string, ...args: string[]): Promise<str
     npm_config_prefer_offline: "true",
     npm_config_audit: "false",
     npm_config_allow_git: "all",
+    // Amazon's client for backups is thousands of files.
+    ...(!isLong && { npm_config_omit: "optional" }),
   };
   const ended = await promisify(execFile)(command, args, { cwd, env }).catch((error: Error & { stdout: string }) => {
     throw new Error(`${error.message}\n${error.stdout}`);
@@ -94,6 +98,12 @@ async function expectWorking(project: string, client: string, nodes: number): Pr
   expect(await run(project, process.execPath, smoke, String(nodes))).toContain("works on Node");
 }
 
+async function expectAdapters(project: string, client: string): Promise<void> {
+  expect(await run(project, process.execPath, copyProgram(project, "adapters.mjs", client))).toBe(
+    "the adapters work\n",
+  );
+}
+
 // Each of these installs and builds the whole checkout again, which takes minutes.
 describe.runIf(isLong)("from a git URL", { timeout }, () => {
   const repository = join(work, "kvorum.git");
@@ -107,7 +117,8 @@ describe.runIf(isLong)("from a git URL", { timeout }, () => {
   });
 
   it("a project gets the command, the console and the library", async () => {
-    const project = await projectWith(url);
+    const project = await projectWith(url, ...LIBRARIES);
+    await expectAdapters(project, "kvorum");
     await expectWorking(project, "kvorum", 3);
     expect(existsSync(join(project, "node_modules/kvorum/packages/node_modules/@aws-sdk/client-s3"))).toBe(true);
   });
@@ -130,12 +141,16 @@ describe("from a tarball", { timeout }, () => {
   beforeAll(() => run(root, "npm", "run", "pack", "--", work));
 
   it("kvorum works alone, and shares its classes and types with a client beside it", async () => {
-    const project = await projectWith(kvorum);
-    await expectWorking(project, "kvorum", 2);
+    const project = await projectWith(kvorum, ...LIBRARIES);
+    await expectWorking(project, "kvorum", count(1, 2));
+    await expectAdapters(project, "kvorum");
+    await compile(project, copyProgram(project, "with-keyv.ts", "kvorum"), "node");
     await run(project, "npm", "install", client);
-    await expectWorking(project, "@kvorum/client", 1);
+    await expectAdapters(project, "@kvorum/client");
+    if (isLong) await expectWorking(project, "@kvorum/client", 1);
+    else await compile(project, copyProgram(project, "program.ts", "@kvorum/client"), "node");
     if (isLong) await compile(project, "program.ts", "node", "tsc6");
-    // The program above loads the client first.
+    // smoke.mjs loads the client first.
     const otherOrder =
       'if (require("kvorum").KvorumError === require("@kvorum/client").KvorumError) console.log("same")';
     expect(await run(project, process.execPath, "--eval", otherOrder)).toBe("same\n");
@@ -183,6 +198,11 @@ describe("from a tarball", { timeout }, () => {
     await run(root, "env", `PATH=${path}`, "npm", "run", "pack", "--", tools);
     expect(statSync(join(tools, `kvorum-${version}.tgz`)).size / statSync(kvorum).size).toBeCloseTo(1, 1);
   });
+});
+
+it("the root package, which a git URL installs, has the entry points of kvorum", () => {
+  const server = read(root, "packages/server/package.json").replaceAll('"./dist/', '"./packages/server/dist/');
+  expect(JSON.parse(read(root, "package.json")).exports).toEqual(JSON.parse(server).exports);
 });
 
 it("npx kvorum in the checkout builds nothing", async () => {

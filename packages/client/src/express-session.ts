@@ -1,6 +1,8 @@
 /** `@kvorum/client/express-session`: a store for express-session (docs/guide/adapters.md). */
+import { PlainStore, warn } from "@kvorum/client/internal";
 import session, { type SessionData } from "express-session";
-import { PlainStore, type AdapterOptions } from "./adapters/plain-store.js";
+import { lasting, until, type Draft, type Expiry, type Stored } from "./adapters/changes.js";
+import type { AdapterOptions } from "./adapters/client-source.js";
 import { strictText, utf8 } from "./codecs/utf8.js";
 
 export interface KvorumStoreOptions extends AdapterOptions {
@@ -18,15 +20,15 @@ const DAY_SECONDS = 86_400;
 export class KvorumStore extends session.Store {
   readonly #store: PlainStore;
   readonly #prefix: string;
-  readonly #ttl: number;
+  readonly #ttl: Expiry;
   /** The sessions that requests have loaded from the store, each with the expiry that its cookie had then. */
   readonly #loaded = new WeakMap<SessionData, number | undefined>();
 
   constructor(options: KvorumStoreOptions) {
     super();
-    this.#store = new PlainStore(options, { bucket: "express-session", contentType: "application/json" });
+    this.#store = new PlainStore(options, "express-session");
     this.#prefix = options.prefix ?? "sess:";
-    this.#ttl = options.ttl ?? DAY_SECONDS;
+    this.#ttl = lasting(options.ttl ?? DAY_SECONDS);
   }
 
   override createSession(...given: Parameters<session.Store["createSession"]>): session.Session & SessionData {
@@ -36,42 +38,49 @@ export class KvorumStore extends session.Store {
   }
 
   get(id: string, callback: Callback<SessionData | null>): void {
-    answer(callback, async () => {
-      const found = await this.#store.get(this.#prefix + id);
-      return found === undefined ? null : sessionIn(found.value);
-    });
+    answer(callback, async () => sessionIn(await this.#store.get(this.#prefix + id)) ?? null);
   }
 
   /** A request that began before a logout does not bring the session back by saving it. */
   set(id: string, data: SessionData, callback?: Callback): void {
     answer(callback, () => {
-      const [key, value, ttl] = [this.#prefix + id, utf8(JSON.stringify(data)), this.#ttlOf(data)];
+      const key = this.#prefix + id;
       const isLoaded = this.#loaded.has(data) && (data as Partial<session.Session>).id === id;
       const expires = expiryOf(data);
-      // Touches extend the key, but not the cookie in its value. Until the request ends, its session has that outdated expiry.
-      if (isLoaded && expires !== undefined && expires === this.#loaded.get(data))
-        return this.#store.replace(key, value, undefined);
-      if (hasExpired(data, ttl)) return this.#store.delete(key);
-      return isLoaded ? this.#store.replace(key, value, ttl) : this.#store.set(key, value, ttl);
+      // Other requests may have extended the session since this one has loaded it.
+      if (isLoaded && expires !== undefined && expires === this.#loaded.get(data)) {
+        const stored = storedOf(data);
+        return this.#store.write(key, (old) => old && { ...stored, ttl: old.ttl, expires: old.expires });
+      }
+      const draft = this.#draftOf(data);
+      return this.#store.write(key, isLoaded ? (old) => old && draft : draft);
     });
   }
 
+  /** Stores the cookie, and leaves the rest. A request that changes only `cookie.maxAge` ends with a touch. */
   override touch(id: string, data: SessionData, callback?: Callback): void {
     answer(callback, () => {
-      const [key, ttl] = [this.#prefix + id, this.#ttlOf(data)];
-      return hasExpired(data, ttl) ? this.#store.delete(key) : this.#store.touch(key, ttl);
+      const cookie = JSON.parse(JSON.stringify(data.cookie ?? {})) as session.Cookie;
+      const hasMaxAge = "originalMaxAge" in (data.cookie ?? {});
+      return this.#store.write(this.#prefix + id, (old) => {
+        const found = sessionIn(old);
+        if (found === undefined) return old;
+        // A program may pass a cookie with only an expiry. Later requests still renew the session by its max age.
+        if (!hasMaxAge) cookie.originalMaxAge = found.cookie?.originalMaxAge;
+        const draft = this.#draftOf({ ...found, cookie });
+        return draft && { ...draft, isTouch: true };
+      });
     });
   }
 
   destroy(id: string, callback?: Callback): void {
-    answer(callback, () => this.#store.delete(this.#prefix + id));
+    answer(callback, () => this.#store.write(this.#prefix + id, undefined));
   }
 
   override all(callback: Callback<Record<string, SessionData>>): void {
     answer(callback, async () => {
       const sessions: [string, SessionData][] = [];
-      for await (const [key, value] of this.#store.entries(this.#prefix))
-        sessions.push([key.slice(this.#prefix.length), sessionIn(value)]);
+      for await (const entry of this.#sessions()) sessions.push(entry);
       return Object.fromEntries(sessions);
     });
   }
@@ -79,38 +88,62 @@ export class KvorumStore extends session.Store {
   override length(callback: Callback<number>): void {
     answer(callback, async () => {
       let count = 0;
-      for await (const _ of this.#store.keys(this.#prefix)) count++;
+      for await (const _ of this.#sessions()) count++;
       return count;
     });
   }
 
   override clear(callback?: Callback): void {
-    answer(callback, () => this.#store.clear(this.#prefix));
+    answer(callback, () => this.#store.deleteAll(this.#store.keys(this.#prefix)));
   }
 
-  #ttlOf(data: SessionData): number {
+  async *#sessions(): AsyncGenerator<[string, SessionData]> {
+    for await (const [key, stored] of this.#store.entries(this.#prefix)) {
+      const data = sessionIn(stored);
+      if (data !== undefined) yield [key.slice(this.#prefix.length), data];
+    }
+  }
+
+  /** Undefined if the cookie has expired. */
+  #draftOf(data: SessionData): Draft | undefined {
+    if (hasExpired(data)) return undefined;
     const expires = expiryOf(data);
-    return expires === undefined ? this.#ttl : (expires - Date.now()) / 1000;
+    return { ...storedOf(data), ...(expires === undefined ? this.#ttl : until(expires)) };
   }
 }
 
-/** The store's own `ttl` of 0 means that the session never expires. */
-function hasExpired(data: SessionData, ttl: number): boolean {
-  return ttl <= 0 && expiryOf(data) !== undefined;
+function hasExpired(data: SessionData): boolean {
+  return (expiryOf(data) ?? Infinity) <= Date.now();
 }
 
+/** A `maxAge` of Infinity makes an invalid date, which counts as none. */
 function expiryOf({ cookie }: SessionData): number | undefined {
-  return cookie?.expires ? new Date(cookie.expires).getTime() : undefined;
+  const ms = cookie?.expires ? new Date(cookie.expires).getTime() : NaN;
+  return Number.isNaN(ms) ? undefined : ms;
 }
 
-function sessionIn(value: Uint8Array): SessionData {
-  return JSON.parse(strictText.decode(value)) as SessionData;
+function storedOf(data: SessionData): Stored {
+  return { value: utf8(JSON.stringify(data)), contentType: "application/json" };
+}
+
+/** Undefined if there is none, or it has expired. */
+function sessionIn(stored: Stored | undefined): SessionData | undefined {
+  if (stored === undefined) return undefined;
+  const data = JSON.parse(strictText.decode(stored.value)) as SessionData;
+  // The key's expiry counts. The cookie is behind it after the save of a slow request, or a touch by release 0.2.
+  if (stored.expires !== undefined && stored.expires > (expiryOf(data) ?? Infinity))
+    Object.assign(data.cookie, { expires: new Date(stored.expires).toISOString() });
+  return hasExpired(data) ? undefined : data;
 }
 
 /** The callback runs outside the promise, so that an exception in it is not taken for one of the store. */
-function answer<T>(callback: Callback<T> = () => {}, work: () => Promise<T>): void {
+function answer<T>(callback: Callback<T> | undefined, work: () => Promise<T>): void {
   new Promise<T>((resolve) => resolve(work())).then(
-    (result) => process.nextTick(callback, null, result),
-    (error: unknown) => process.nextTick(callback, error),
+    (result) => callback && process.nextTick(callback, null, result),
+    (error: NodeJS.ErrnoException | undefined) => {
+      if (!callback) return warn("KVORUM_UNHEARD_ERROR", `a call of the session store has failed: ${String(error)}`);
+      // express-session takes this code for "no such session". Here it is a file that is missing, such as a certificate.
+      process.nextTick(callback, error?.code === "ENOENT" ? new Error(error.message, { cause: error }) : error);
+    },
   );
 }

@@ -10,18 +10,17 @@ import { copyOfChange, SETTINGS } from "./buckets/bucket-change.js";
 import { conflictsOf, type Conflict } from "./buckets/lists.js";
 import { checkOptions } from "./buckets/option-check.js";
 import type { BucketOptions, CallOptions, ClientDefaults, ListOptions } from "./buckets/options.js";
-import type { Codec } from "./codecs/codec.js";
 import { bytes } from "./codecs/codecs.js";
 import { ConsistentBucket } from "./consistent/consistent-bucket.js";
 import { ConsistentKinds } from "./consistent/kinds.js";
 import type { ConsistentBucketOptions } from "./consistent/options.js";
 import { Registers } from "./consistent/registers.js";
 import { UpdateLines } from "./consistent/update-line.js";
-import { ValidationError } from "./errors.js";
+import { KvorumError, ValidationError } from "./errors.js";
 import { lockKeysIn, LOCKS_BUCKET, type LockKeys } from "./locks/lock-keys.js";
 import type { Lock } from "./locks/lock.js";
 import { tryLock, waitForLock, type LockOptions, type LockWaitOptions } from "./locks/take-lock.js";
-import { lastWriteWins, LwwAdvice } from "./resolvers/lww.js";
+import { LwwAdvice } from "./resolvers/lww.js";
 import type { AnyResolver, Resolver } from "./resolvers/resolver.js";
 import { RawClient } from "./raw-client.js";
 import type { TlsOptions } from "./tls/tls-options.js";
@@ -95,12 +94,6 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     return new Bucket<T, never>(name, this.#transport, complete, this.#lwwAdvice);
   }
 
-  /** @internal For adapters. Each of their writes replaces all siblings, so none accumulate, and no warning says so. */
-  lastWriteBucket<T>(name: string, codec: Codec<T>): Bucket<T> {
-    this.#lwwAdvice.waive(name);
-    return this.bucket(name, { codec, resolve: lastWriteWins });
-  }
-
   /**
    * Returns a typed bucket in which only one of several writers can win (docs/guide/consistency.md). Its first call makes the bucket consistent, if
    * it is empty and the token may configure it. The calls reject with `kind-fixed` if the bucket is available and has keys.
@@ -149,7 +142,12 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
       );
     const { bucket = LOCKS_BUCKET } = options;
     const { timeout, hedge } = this.#defaults;
-    const registers = new Registers(bucket, this.#transport, { codec: bytes(), timeout, hedge, isUrgent: true }, this.#kinds);
+    const registers = new Registers(
+      bucket,
+      this.#transport,
+      { codec: bytes(), timeout, hedge, isUrgent: true },
+      this.#kinds,
+    );
     return lockKeysIn(new ConsistentBucket(registers, this.#lines));
   }
 
@@ -216,6 +214,9 @@ export function stackOver(transport: Transport, timeoutMs?: number): Transport {
   return new TracedTransport(new OwnWritesTransport(new RetryingTransport(transport, timeoutMs)));
 }
 
+/** @internal For each error of `connect`, how to try again. An adapter may have nothing but the rejected promise. */
+export const reconnects = new WeakMap<object, () => Promise<Kvorum>>();
+
 /**
  * Connects to a cluster. `seeds` are peer addresses (`host:port`) of some members; the more, the better. Resolves when one has answered,
  * and retries those that cannot be reached until `timeout` (default 5,000 ms) passes. A waiting call keeps the process alive, an idle
@@ -242,5 +243,10 @@ export async function connect(
     ...(timeout !== undefined && { timeoutMs: timeout }),
     ...(signal !== undefined && { signal }),
   });
-  return Kvorum.over(await at("connect", keptAlive(raw)), options);
+  try {
+    return Kvorum.over(await at("connect", keptAlive(raw)), options);
+  } catch (error) {
+    if (error instanceof KvorumError) reconnects.set(error, () => connect(seeds, { ...options, signal: undefined }));
+    throw error;
+  }
 }

@@ -1,6 +1,8 @@
 /** `@kvorum/client/unstorage`: a driver for unstorage (docs/guide/adapters.md). */
+import { PlainStore, type Access } from "@kvorum/client/internal";
 import type { Driver } from "unstorage";
-import { PlainStore, type AdapterOptions } from "./adapters/plain-store.js";
+import { lasting } from "./adapters/changes.js";
+import type { AdapterOptions } from "./adapters/client-source.js";
 import { utf8 } from "./codecs/utf8.js";
 
 export interface KvorumDriverOptions extends AdapterOptions {
@@ -10,49 +12,65 @@ export interface KvorumDriverOptions extends AdapterOptions {
   readonly ttl?: number | undefined;
 }
 
+interface Item {
+  readonly key: string;
+  readonly value?: unknown;
+  readonly options?: { readonly ttl?: number } | undefined;
+}
+
+const contentType = "application/octet-stream";
+
 /** `createStorage({ driver: kvorumDriver({ client }) })`. */
 export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverOptions> {
-  const store = new PlainStore(options, { bucket: "unstorage", contentType: "application/octet-stream" });
+  const store = new PlainStore(options, "unstorage");
   const prefix = options.base ? `${options.base.replace(/:$/, "")}:` : "";
   // Against its types, unstorage passes no base for a whole mount.
   const under = (base: string | undefined): string => prefix + (base ?? "");
-  const get = async (key: string): Promise<Buffer | null> => {
-    const found = await store.get(prefix + key);
+  const get = async (key: string, access: Access = store): Promise<Buffer | null> => {
+    const found = await access.get(prefix + key);
     return found === undefined ? null : Buffer.from(found.value);
   };
-  const set = (key: string, value: unknown, each?: { readonly ttl?: number }): Promise<void> =>
-    store.set(prefix + key, bytesOf(value), each?.ttl ?? options.ttl);
+  const getText = async (key: string, access?: Access): Promise<string | null> =>
+    (await get(key, access))?.toString() ?? null;
+  const set = async ({ key, value, options: own }: Item, access: Access = store): Promise<void> =>
+    access.write(prefix + key, { value: bytesOf(value), contentType, ...lasting(own?.ttl ?? options.ttl) });
   return {
     name: "kvorum",
     flags: { ttl: true },
     options,
     hasItem: async (key) => (await store.get(prefix + key)) !== undefined,
-    getItem: async (key) => (await get(key))?.toString() ?? null,
-    getItemRaw: get,
-    setItem: set,
-    setItemRaw: set,
-    removeItem: (key) => store.delete(prefix + key),
+    getItem: (key) => getText(key),
+    getItems: (items) => store.each(items, async ({ key }, access) => ({ key, value: await getText(key, access) })),
+    getItemRaw: (key) => get(key),
+    setItem: (key, value, own) => set({ key, value, options: own }),
+    setItems: async (items) => void (await store.each(items, set)),
+    setItemRaw: (key, value: unknown, own) => set({ key, value, options: own }),
+    removeItem: (key) => store.write(prefix + key, undefined),
     async getMeta(key) {
       const found = await store.get(prefix + key);
       if (found === undefined) return null;
       const { value, expires } = found;
-      return { size: value.length, ...(expires !== undefined && { ttl: Math.ceil((expires - Date.now()) / 1000) }) };
+      return {
+        size: value.length,
+        ...(expires !== undefined && { ttl: Math.max(1, Math.ceil((expires - Date.now()) / 1000)) }),
+      };
     },
     async getKeys(base) {
       const keys: string[] = [];
       for await (const key of store.keys(under(base))) keys.push(key.slice(prefix.length));
       return keys;
     },
-    clear: (base) => store.clear(under(base)),
-    dispose: () => store.endWatches(),
+    clear: (base) => store.deleteAll(store.keys(under(base))),
+    dispose: () => store.finish(),
     watch: (callback) =>
       store.watch(prefix, (key, isDeleted) => callback(isDeleted ? "remove" : "update", key.slice(prefix.length))),
   };
 }
 
+/** A copy, because the program may use its memory again while the write waits. */
 function bytesOf(value: unknown): Uint8Array {
   if (typeof value === "string") return utf8(value);
-  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
-  if (value instanceof ArrayBuffer) return new Uint8Array(value);
+  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice();
+  if (value instanceof ArrayBuffer) return new Uint8Array(value).slice();
   throw new TypeError("a raw item is a string or bytes; use setItem for other values");
 }

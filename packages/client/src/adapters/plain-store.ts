@@ -1,104 +1,102 @@
-/** A bucket of either kind as other libraries expect a store: a key has one value, and the last write wins. */
-import type { Bucket } from "../buckets/bucket.js";
-import { bytes } from "../codecs/codecs.js";
-import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
-import { ValidationError } from "../errors.js";
-import type { Kvorum } from "../kvorum.js";
+/**
+ * A bucket of either kind as other libraries expect a store: a key has one value, and its calls take effect in their order.
+ * The adapters import it by the package's name. A project may hold two copies of the client, and only so do they get the one whose errors they meet.
+ */
+import { sharedLimits } from "@kvorum/core/client";
+import { at, errorAt } from "../buckets/error-at.js";
+import { inLanes } from "../buckets/lanes.js";
+import { KvorumError, ValidationError } from "../errors.js";
+import { shownKey } from "../key.js";
 import { untilAnswered } from "../passing.js";
 import { warn } from "../warnings.js";
+import type { Change, Stored } from "./changes.js";
+import { clientFrom, type AdapterOptions } from "./client-source.js";
+import { PlainBucket, storedOf } from "./plain-bucket.js";
 
-export interface AdapterOptions {
-  /** Connected, embedded or fake. It stays open until your program closes it. */
-  readonly client: Kvorum<boolean> | Promise<Kvorum<boolean>>;
-  /** Default: the name of the library. */
-  readonly bucket?: string | undefined;
-  /** `true` makes the bucket consistent if it is empty, as `kv.consistentBucket` does. Default: the bucket is used as it is. */
-  readonly consistent?: boolean | undefined;
+/** The calls for one key. */
+export type Access = Pick<PlainStore, "get" | "write">;
+type Via = (opened: PlainBucket) => PlainBucket;
+
+/** The writes of a key that share their requests. One round runs, and at most one waits for it. */
+interface Round {
+  readonly changes: Change[];
+  hasBegun: boolean;
+  readonly written: ReturnType<PlainBucket["write"]>;
+  /** Never rejects. */
+  readonly ended: Promise<unknown>;
 }
 
-export interface Stored {
-  readonly value: Uint8Array;
-  /** Milliseconds since the epoch. */
-  readonly expires?: number;
-}
-
-interface Opened {
-  readonly bucket: Bucket<Uint8Array> | ConsistentBucket<Uint8Array>;
-  readonly isConsistent: boolean;
-  /** The bucket's own time to live in seconds; 0 for none. */
-  readonly ttl: number;
-}
-
-/** How many keys of a list are deleted at once. */
-const PAGE_KEYS = 64;
-/** Ends an update without a write. */
-const IS_GONE = new Error("the key has no value");
+/** How many keys of a list are deleted together. */
+const PAGE_KEYS = 1_000;
 
 export class PlainStore {
-  #opening: Promise<Opened> | undefined;
+  readonly #name: string;
+  #opening: Promise<PlainBucket> | undefined;
+  /** The last round of each key that is being written. */
+  readonly #rounds = new Map<string, Round>();
   readonly #watches = new Set<AbortController>();
 
   constructor(
     readonly options: AdapterOptions,
-    readonly defaults: { readonly bucket: string; readonly contentType: string },
+    library: string,
   ) {
-    if (typeof options?.client !== "object")
-      throw new TypeError("the adapter needs a client, such as { client: await connect(seeds) }");
+    if (!options?.client || !["object", "function"].includes(typeof options.client))
+      throw new TypeError("the adapter needs a client, such as { client: connect(seeds) }");
+    this.#name = options.bucket ?? library;
     // The calls report a failed connection. Until the first one, it must not end the process as an unhandled rejection.
     Promise.resolve(options.client).catch(() => {});
   }
 
-  get(key: string): Promise<Stored | undefined> {
-    return this.#use<Stored | undefined>(({ bucket }) => bucket.get(key));
+  async get(key: string, via?: Via): Promise<Stored | undefined> {
+    await this.#rounds.get(key)?.ended;
+    return this.#use((opened) => opened.get(key), via);
   }
 
-  /** `ttl` in seconds, rounded up. Without one, the bucket's applies. */
-  async set(key: string, value: Uint8Array, ttl: number | undefined): Promise<void> {
-    await this.#use<unknown>((opened) => {
-      const options = { ttl: Math.ceil(ttl ?? opened.ttl) };
-      // A put would leave a sibling beside each value that another process has written.
-      return opened.isConsistent
-        ? opened.bucket.put(key, value, options)
-        : opened.bucket.update(key, () => value, options);
+  async write(key: string, change: Change, via?: Via): Promise<void> {
+    const last = this.#rounds.get(key);
+    const round = last?.hasBegun === false ? last : this.#roundAfter(last, key, via);
+    const place = round.changes.push(change) - 1;
+    const { errors } = await at(shownKey(this.#name, key), round.written);
+    if (errors.has(place)) throw errorAt(shownKey(this.#name, key), errors.get(place));
+  }
+
+  /**
+   * Runs `work` for each item, so many at a time that none times out while it waits. Rejects with the first error, when no request runs any more.
+   * An invalid item stops no other. A failure of the cluster does, or each few hundred items would use up a timeout.
+   */
+  async each<T, R>(items: readonly T[], work: (item: T, access: Access) => Promise<R>): Promise<R[]> {
+    const paced = new Map<PlainBucket, PlainBucket>();
+    const via: Via = (opened) => paced.get(opened) ?? (paced.set(opened, opened.paced()).get(opened) as PlainBucket);
+    const access: Access = { get: (key) => this.get(key, via), write: (key, change) => this.write(key, change, via) };
+    const errors: unknown[] = [];
+    let hasStopped = false;
+    const results = await inLanes([...items], sharedLimits.clientBatchInFlightMax, async (item) => {
+      try {
+        if (!hasStopped) return await work(item, access);
+      } catch (error) {
+        errors.push(error);
+        hasStopped ||= error instanceof KvorumError && !(error instanceof ValidationError);
+      }
+      return undefined;
     });
-  }
-
-  /** Like {@link set}, but only if the key has a value. Without `ttl`, the key keeps its expiry. */
-  async replace(key: string, value: Uint8Array, ttl: number | undefined): Promise<void> {
-    const change = (old: Uint8Array | undefined): Uint8Array => {
-      if (old === undefined) throw IS_GONE;
-      return value;
-    };
-    const options = { ttl: ttl && Math.ceil(ttl) };
-    await this.#use<unknown>(({ bucket }) => bucket.update(key, change, options)).catch((error: unknown) => {
-      if (error !== IS_GONE) throw error;
-    });
-  }
-
-  /** Changes only the expiry. A delete at the same time wins. */
-  async touch(key: string, ttl: number): Promise<void> {
-    await this.#use<unknown>(({ bucket }) => bucket.touch(key, Math.ceil(ttl)));
-  }
-
-  async delete(key: string): Promise<void> {
-    await this.#use<unknown>(({ bucket }) => bucket.delete(key));
+    if (errors.length > 0) throw errors[0];
+    return results as R[];
   }
 
   async *keys(prefix: string): AsyncGenerator<string> {
-    yield* (await this.#open()).bucket.keys({ prefix });
+    yield* (await this.#forList()).bucket.keys({ prefix });
   }
 
-  async *entries(prefix: string): AsyncGenerator<readonly [string, Uint8Array]> {
-    // A list cannot be repeated once it has begun, so it asks for the bucket's kind first.
-    const { bucket } = await this.#reopen();
+  async *entries(prefix: string): AsyncGenerator<readonly [string, Stored]> {
     // The adapters write no sort keys.
-    for await (const { key, sort, value } of bucket.entries({ prefix })) if (!sort) yield [key, value];
+    for await (const entry of (await this.#forList()).bucket.entries({ prefix }))
+      if (!entry.sort) yield [entry.key, storedOf(entry)];
   }
 
-  async clear(prefix: string): Promise<void> {
+  async deleteAll(keys: AsyncIterable<string>): Promise<void> {
     const page: string[] = [];
-    const deletePage = (): Promise<unknown> => Promise.all(page.splice(0).map((key) => this.delete(key)));
-    for await (const key of this.keys(prefix)) if (page.push(key) === PAGE_KEYS) await deletePage();
+    const deletePage = (): Promise<unknown> => this.each(page.splice(0), (key) => this.write(key, undefined));
+    for await (const key of keys) if (page.push(key) === PAGE_KEYS) await deletePage();
     await deletePage();
   }
 
@@ -107,14 +105,21 @@ export class PlainStore {
     const ending = new AbortController();
     const { signal } = ending;
     const end = (): void => ending.abort();
+    const report = (key: string, isDeleted: boolean): void => {
+      try {
+        if (!signal.aborted) onChange(key, isDeleted);
+      } catch (error) {
+        warn("KVORUM_UNHEARD_ERROR", `a listener of a storage's watch has failed: ${String(error)}`);
+      }
+    };
     const reportAll = async (): Promise<void> => {
-      for await (const key of this.keys(prefix)) if (!signal.aborted) onChange(key, false);
+      for await (const key of this.keys(prefix)) report(key, false);
     };
     return new Promise((resolve, reject) => {
       let hasBegun = false;
-      const follow = async ({ bucket }: Opened): Promise<void> => {
+      const follow = async ({ bucket }: PlainBucket): Promise<void> => {
         for await (const event of bucket.watch({ prefix, signal })) {
-          if (event.type === "change") onChange(event.key, event.deleted);
+          if (event.type === "change") report(event.key, event.deleted);
           // A reset often follows an outage, which the list may still meet. A second `ready` follows a change of the bucket's kind.
           else if (hasBegun) await untilAnswered(reportAll, { closed: signal });
           hasBegun = true;
@@ -122,10 +127,12 @@ export class PlainStore {
         }
       };
       this.#watches.add(ending);
-      void this.#use(follow)
+      // unstorage never asks a second time for a watch that has failed to begin.
+      void untilAnswered(() => this.#use(follow), { closed: signal })
         .catch((error: unknown) => {
-          if (!hasBegun) reject(error);
-          else if (!signal.aborted) warn("KVORUM_WATCH_ENDED", `a storage's watch has ended: ${String(error)}`);
+          if (signal.aborted) return;
+          if (hasBegun) warn("KVORUM_WATCH_ENDED", `a storage's watch has ended: ${String(error)}`);
+          else reject(error);
         })
         .finally(() => {
           this.#watches.delete(ending);
@@ -134,43 +141,57 @@ export class PlainStore {
     });
   }
 
-  endWatches(): void {
+  /** Ends the watches, and waits for the writes that have begun. The program may close the client then. */
+  async finish(): Promise<void> {
     for (const ending of this.#watches) ending.abort();
+    await this.#writesEnded();
   }
 
-  /** An empty bucket can be made consistent after this store has opened it. It then refuses `work`, which is repeated for the new kind. */
-  async #use<T>(work: (opened: Opened) => Promise<T>): Promise<T> {
-    const opened = await this.#open();
+  #writesEnded(): Promise<unknown> {
+    return Promise.all([...this.#rounds.values()].map(({ ended }) => ended));
+  }
+
+  #roundAfter(last: Round | undefined, key: string, via: Via | undefined): Round {
+    const written = Promise.resolve(last?.ended).then(() => {
+      round.hasBegun = true;
+      return this.#use((opened) => opened.write(key, round.changes), via);
+    });
+    const forget = (): unknown => this.#rounds.get(key) === round && this.#rounds.delete(key);
+    const round: Round = { changes: [], hasBegun: false, written, ended: written.then(forget, forget) };
+    this.#rounds.set(key, round);
+    return round;
+  }
+
+  /** A bucket that is empty, or was deleted, can change its kind. It then refuses `work`, which is repeated for the new kind. */
+  async #use<T>(work: (opened: PlainBucket) => Promise<T>, via?: Via): Promise<T> {
+    const opening = this.#open();
+    const opened = await opening;
     try {
-      return await work(opened);
+      return await work(via?.(opened) ?? opened);
     } catch (error) {
-      if (opened.isConsistent || !(error instanceof ValidationError) || error.effect !== "none") throw error;
-      const now = await this.#reopen();
-      if (!now.isConsistent) throw error;
-      return work(now);
+      const isRefused = error instanceof KvorumError && error.effect === "none";
+      if (!isRefused || (error.code !== "kind-fixed" && !(error instanceof ValidationError))) throw error;
+      if (this.#opening === opening) this.#opening = undefined;
+      if ((await this.#open()).isConsistent === opened.isConsistent) throw error;
+      return this.#use(work, via);
     }
   }
 
-  #reopen(): Promise<Opened> {
-    this.#opening = undefined;
-    return this.#open();
+  /** A list cannot be repeated once it has begun, so it asks for the bucket's kind first. */
+  async #forList(): Promise<PlainBucket> {
+    await this.#writesEnded();
+    return this.#ask();
   }
 
   /** Asks for the bucket's kind once, and again after a failure. */
-  #open(): Promise<Opened> {
+  #open(): Promise<PlainBucket> {
     return (this.#opening ??= this.#ask().catch((error: unknown) => {
       this.#opening = undefined;
       throw error;
     }));
   }
 
-  async #ask(): Promise<Opened> {
-    const { bucket: name = this.defaults.bucket, consistent } = this.options;
-    const client = await this.options.client;
-    const { consistency, ttl = 0 } = await client.configuration(name);
-    const isConsistent = consistent === true || consistency === "consistent";
-    const codec = bytes(this.defaults.contentType);
-    const bucket = isConsistent ? client.consistentBucket(name, { codec }) : client.lastWriteBucket(name, codec);
-    return { bucket, isConsistent, ttl };
+  async #ask(): Promise<PlainBucket> {
+    return PlainBucket.open(await clientFrom(this.options.client), this.#name, this.options.consistent);
   }
 }

@@ -1,0 +1,146 @@
+/** The requests of adapters for a bucket whose kind is known. In both kinds a key shows one value, and a write replaces it. */
+import { touchOf } from "@kvorum/core/client";
+import { NO_OPTIONS, writingOf } from "../buckets/asked.js";
+import { Bucket } from "../buckets/bucket.js";
+import { keeping } from "../buckets/kept.js";
+import { Versions } from "../buckets/versions.js";
+import type { Codec } from "../codecs/codec.js";
+import { DEFAULT_CONTENT_TYPE } from "../commands.js";
+import { ConsistentBucket } from "../consistent/consistent-bucket.js";
+import { Registers } from "../consistent/registers.js";
+import { UpdateLines } from "../consistent/update-line.js";
+import { ConditionFailedError } from "../errors.js";
+import type { Kvorum } from "../kvorum.js";
+import { lastWriteWins, LwwAdvice } from "../resolvers/lww.js";
+import { PacedTransport } from "../transports/paced.js";
+import type { Change, Draft, Stored } from "./changes.js";
+
+const codec: Codec<Stored> = {
+  contentType: DEFAULT_CONTENT_TYPE,
+  encode: ({ value }) => value,
+  decode: (value, { contentType }) => ({ value, contentType }),
+};
+
+/** What a read or a list gives. */
+interface Found {
+  readonly value: Stored;
+  readonly expires?: number | undefined;
+}
+
+/** What several changes of a key come to. */
+interface Applied {
+  readonly draft: Draft | undefined;
+  readonly isChanged: boolean;
+  /** The errors of the changes that were left out, by their place. */
+  readonly errors: ReadonlyMap<number, unknown>;
+}
+
+export class PlainBucket {
+  /** For reads, lists and watches. */
+  readonly bucket: Bucket<Stored> | ConsistentBucket<Stored>;
+  readonly #registers: Registers<Stored>;
+  readonly #versions: Versions<Stored>;
+
+  static async open(client: Kvorum<boolean>, name: string, consistent: boolean | undefined): Promise<PlainBucket> {
+    const isConsistent = consistent === true || (await client.configuration(name)).consistency === "consistent";
+    return new PlainBucket(client.consistentBucket(name, { codec }).registers, isConsistent);
+  }
+
+  /** `registers` also gives an available bucket the client's transport and defaults. */
+  private constructor(
+    registers: Registers<Stored>,
+    readonly isConsistent: boolean,
+  ) {
+    const { name, transport } = registers;
+    const options = { ...registers.options, resolve: lastWriteWins };
+    // Each write replaces all siblings, so none accumulate.
+    const advice = new LwwAdvice(transport);
+    advice.waive(name);
+    this.#registers = registers;
+    this.#versions = new Versions(name, transport, options, advice);
+    this.bucket = isConsistent
+      ? new ConsistentBucket(registers, new UpdateLines())
+      : new Bucket(name, transport, options, advice);
+  }
+
+  /** The same bucket for one call with many keys, which limits the bytes in flight. */
+  paced(): PlainBucket {
+    const { name, transport, options, kinds } = this.#registers;
+    return new PlainBucket(new Registers(name, new PacedTransport(transport), options, kinds), this.isConsistent);
+  }
+
+  async get(key: string): Promise<Stored | undefined> {
+    const found = await this.bucket.get(key);
+    return found && storedOf(found);
+  }
+
+  /** Applies the changes in their order, and writes the result. */
+  write(key: string, changes: readonly Change[]): Promise<Applied> {
+    return this.isConsistent ? this.#writeRegister(key, changes) : this.#writeVersion(key, changes);
+  }
+
+  async #writeRegister(key: string, changes: readonly Change[]): Promise<Applied> {
+    const registers = this.#registers;
+    const reads = changes.some((change) => typeof change === "function");
+    const begunMs = performance.now();
+    for (let lostForMs: number | undefined; ;) {
+      const deadline = registers.deadline(NO_OPTIONS);
+      const read = reads ? await registers.read(key, NO_OPTIONS, deadline, lostForMs) : undefined;
+      const found = read && (await registers.foundOf(read, deadline));
+      const applied = this.#apply(changes, found);
+      if (!applied.isChanged) return applied;
+      const { value, contentType = "", ttl, expires } = applied.draft ?? {};
+      const options = { ttl, expires, ifVersion: found?.version, isNextStep: reads };
+      try {
+        await registers.write(key, value, contentType, options, registers.deadline(NO_OPTIONS));
+        return applied;
+      } catch (error) {
+        if (!(error instanceof ConditionFailedError)) throw error;
+        lostForMs = Math.ceil(performance.now() - begunMs);
+        if (lostForMs > deadline.timeoutMs) throw deadline.over("turn");
+      }
+    }
+  }
+
+  async #writeVersion(key: string, changes: readonly Change[]): Promise<Applied> {
+    const versions = this.#versions;
+    // Without the context of a read, a put would leave a sibling beside each value that another process has written.
+    const read = changes.some(Boolean) ? await versions.read(key, NO_OPTIONS) : undefined;
+    const applied = this.#apply(changes, read && (await versions.resolvedOf(key, read, lastWriteWins))?.found);
+    const { draft, isChanged } = applied;
+    if (read !== undefined && draft !== undefined && isChanged) {
+      const { value, contentType, ttl, expires, isTouch } = draft;
+      const writing = writingOf({ context: read.contextText || null, ttl, expires }, versions.options, contentType);
+      const touch = isTouch ? touchOf(read.versions) : undefined;
+      await versions.send(key, value, { ...writing, isNextStep: true, touch }, versions.basisOf(read));
+    } else if (isChanged) {
+      const writing = { ...versions.writing(NO_OPTIONS), isNextStep: read !== undefined };
+      await versions.transport.delete(versions.name, key, writing);
+    }
+    return applied;
+  }
+
+  #apply(changes: readonly Change[], found: Found | undefined): Applied {
+    let draft: Draft | undefined = found && { ...found.value, ...keeping(found.expires) };
+    let isChanged = false;
+    let isTouch = true;
+    const errors = new Map<number, unknown>();
+    for (const [at, change] of changes.entries()) {
+      try {
+        const next = typeof change === "function" ? change(draft) : change;
+        if (next === draft && typeof change === "function") continue;
+        if (next !== undefined) this.#registers.transport.checkSize(next.value);
+        isTouch &&= next?.isTouch === true;
+        isChanged = true;
+        draft = next;
+      } catch (error) {
+        errors.set(at, error);
+      }
+    }
+    return { draft: draft && { ...draft, isTouch }, isChanged, errors };
+  }
+}
+
+export function storedOf({ value: { value, contentType }, expires }: Found): Stored {
+  return { value, contentType, expires };
+}

@@ -1,0 +1,2 @@
+/** `kvorum/express-session`: the client's adapter, for projects that install only this package. */
+export * from "@kvorum/client/express-session";

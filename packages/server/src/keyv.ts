@@ -1,0 +1,2 @@
+/** `kvorum/keyv`: the client's adapter, for projects that install only this package. */
+export * from "@kvorum/client/keyv";

@@ -1,0 +1,2 @@
+/** `kvorum/unstorage`: the client's adapter, for projects that install only this package. */
+export * from "@kvorum/client/unstorage";
