@@ -29,6 +29,7 @@ export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
 export type { Access } from "./node/access/access.js";
 export { findBucketMeant, listConflictsIn } from "./node/access/bucket-meant.js";
 export { WRONG_TREE } from "./node/anti-entropy/tree-keeper.js";
+export type * from "./node/api/cuts.js";
 export type * from "./node/api/functions.js";
 export { injectedBugs, type InjectedBug } from "./node/api/injected-bugs.js";
 export { Request, type Door, type RequestObserver, type RequestOptions } from "./node/api/request.js";

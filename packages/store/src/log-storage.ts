@@ -18,7 +18,7 @@ import {
 } from "@kvorum/core";
 import { high32, joined, low32 } from "./format/hash.js";
 import type { Unlock } from "./disk.js";
-import { SEGMENT_HEADER_BYTES } from "./format/segment-header.js";
+import { indexFile, SEGMENT_HEADER_BYTES, segmentFile } from "./format/segment-header.js";
 import type { Settle } from "./group.js";
 import type { Compactor } from "./compactor.js";
 import { nameAt, type KeyIndex, type Name } from "./index/key-index.js";
@@ -42,6 +42,15 @@ export interface LogStats {
   readonly mergedBytes: number;
   readonly damagedRecords: number;
   readonly fileReads: number;
+}
+
+/** The files of a log as a power cut at one moment could have left them. */
+export interface LogSnapshot {
+  readonly manifest: Uint8Array;
+  /** For each file, how many of its bytes belong to the snapshot at most. Infinite for a file that no longer changes. */
+  readonly files: ReadonlyMap<string, number>;
+  /** Call this once the files are linked or copied. Until then, none is deleted, and the log does not close. */
+  release(): void;
 }
 
 export interface LogParts {
@@ -227,6 +236,20 @@ export class LogStorage implements Storage {
         );
       }),
     );
+  }
+
+  /** Exactly the batches that are durable now (I502). Files are only appended to, so this needs no I/O. */
+  snapshot(): LogSnapshot {
+    const { index, writer } = this.#parts;
+    const files = new Map<string, number>();
+    for (const segment of index.segments.all) {
+      // The manifest names a lost segment too, so that the copy knows of the loss.
+      if (segment.file !== undefined)
+        files.set(segmentFile(segment.id), segment.isClosed ? Infinity : writer.flushedEnd(segment));
+      if (segment.isClosed) files.set(indexFile(segment.id), Infinity);
+    }
+    const holds = index.segments.all.map((segment) => segment.hold());
+    return { manifest: this.#parts.files.manifest(), files, release: () => holds.forEach((end) => end()) };
   }
 
   stats(): LogStats {

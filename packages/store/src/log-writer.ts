@@ -86,6 +86,11 @@ export class LogWriter {
     return this.#flushing?.bytesAt(segment, offset, length) ?? this.#pending?.bytesAt(segment, offset, length);
   }
 
+  /** The segment's length without the groups that are not on disk yet. */
+  flushedEnd(segment: Segment): number {
+    return [this.#flushing, this.#pending].find((group) => group?.segment === segment)?.base ?? segment.end;
+  }
+
   apply(batch: Batch, done: Settle): void {
     if (this.#doubtful !== undefined) return done("failed");
     const group = this.#groupFor();

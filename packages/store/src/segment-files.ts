@@ -75,13 +75,12 @@ export class SegmentFiles {
 
   /** From now on, the store consists of the current segments. */
   *writeManifest(): Task<DiskError | undefined> {
+    return yield* this.replace(MANIFEST_TEMPORARY, MANIFEST, this.manifest());
+  }
+
+  manifest(): Uint8Array {
     const { salt, nextSegment } = this;
-    const segments = this.segments.all.map(({ id }) => id);
-    return yield* this.replace(
-      MANIFEST_TEMPORARY,
-      MANIFEST,
-      encodeManifest(this.primitives, { salt, nextSegment, segments }),
-    );
+    return encodeManifest(this.primitives, { salt, nextSegment, segments: this.segments.all.map(({ id }) => id) });
   }
 
   /** Writes the index file of a segment that is complete and flushed. */

@@ -77,6 +77,14 @@ export class Segment {
     this.file.read(at, length, take, room);
   }
 
+  /** Keeps its files from being deleted, as a read does, until the result is called. */
+  hold(): () => void {
+    this.#readers++;
+    return () => {
+      if (--this.#readers === 0) this.#onIdle?.();
+    };
+  }
+
   /** Closes the file when the last read has ended. */
   release(done: () => void): void {
     const close = (): void => {

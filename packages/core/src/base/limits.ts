@@ -78,8 +78,14 @@ export const sharedLimits = {
   /** How long a request may take unless it names a timeout, and the longest timeout that it may name. */
   requestTimeoutMs: 5_000,
   requestTimeoutMaxMs: 120_000,
-  /** For how long a backup can hold back commits, streams and changes of tables. Less than a request's time, so that held transactions still commit. */
+  /** For how long a backup with members of 0.2.0 can hold back commits, streams and changes of tables. Less than a request's time, so that held transactions still commit. */
   backupPauseMs: 3_000,
+  /** How long a member may take for each of the three rounds with which a backup begins. A slower one is left out of that attempt. */
+  backupCutRoundMs: 8_000,
+  /** For so many backups at once a member keeps a snapshot that is not fetched yet. */
+  backupCutsMax: 8,
+  /** For how long it keeps one. Meanwhile merging frees no space. */
+  backupCutKeptMs: 120_000,
   /** A request that takes longer is logged. */
   slowRequestMs: 500,
 

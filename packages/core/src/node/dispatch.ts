@@ -23,6 +23,7 @@ import type { RiskReport } from "./admin/risk-report.js";
 import { ringTable } from "./admin/views.js";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.js";
 import type { NodeApi } from "./api/api.js";
+import type { Cuts } from "./backups/cuts.js";
 import { serveClient, serveItems } from "./client-service.js";
 import type { Outbidding } from "./consensus/outbidding.js";
 import type { Registers } from "./consensus/registers.js";
@@ -68,6 +69,7 @@ export interface DispatcherOptions {
   readonly rangeService: RangeService;
   readonly ownIndexes: OwnIndexes;
   readonly outbidding: Outbidding;
+  readonly cuts: Cuts;
   readonly notes: Notes;
   readonly registers: Registers;
   readonly changes: OwnChanges;
@@ -112,7 +114,10 @@ export class Dispatcher {
       if ("ok" in passed) return answer(messageOf(passed));
       message = passed;
     }
-    if (link.hello.role === "member") this.#check(message);
+    if (link.hello.role === "member") {
+      this.#check(message);
+      if (message.kind !== "cut") this.#options.cuts.hear(link.hello.instance);
+    }
     const isMember = link.hello.role === "member" && !this.#isRemoved(link.hello, message);
     const { taker, needs, carries } = descriptors[message.kind];
     // Only members are asked, so only they may reply: a client must not be able to report a write as durable.
@@ -176,6 +181,8 @@ export class Dispatcher {
         return this.#options.registers.handle(message, link.hello.name, deadlineMs, answer);
       case "append":
         return this.#options.streams.handle(message, answer);
+      case "cut":
+        return answer(this.#options.cuts.handle(message));
       case "outbid":
         return this.#options.outbidding.handle(message, link.hello.instance, answer);
       case "start":
@@ -227,13 +234,14 @@ export class Dispatcher {
 
   /**
    * Whether the sender was removed from the cluster. Its connection may be older than its removal. Its gossip is still
-   * accepted, so that it learns of the removal.
+   * accepted, so that it learns of the removal, and so are the markers ahead of that gossip.
    */
   #isRemoved({ name, instance }: Hello, message: Message): boolean {
     const { environment, membership } = this.#options;
     if (
       message.kind === "gossip" ||
       message.kind === "facts-kept" ||
+      (message.kind === "cut" && message.step === "take") ||
       environment.injectedBugs.has("stale-ring-accepted") ||
       membership.memberTable.nameOf(instance) !== undefined
     )

@@ -60,6 +60,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly tableBuckets: TableAdmin;
   readonly functions: Functions;
   readonly streams: StreamAccess;
+  readonly cuts: NodeParts["cuts"];
   readonly backupPauses: api.NodeApi["backupPauses"];
   afterDeletion = (_bucket: string, done: () => void): void => done();
   readonly #parts: NodeParts;
@@ -80,6 +81,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const requests = composeRequests(parts, () => this.#refusal());
     this.self = parts.environment.self;
     this.streams = parts.streams;
+    this.cuts = parts.cuts;
     this.backupPauses = parts.backupPauses;
     this.#parts = parts;
     this.#intake = requests.intake;

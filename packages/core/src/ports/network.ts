@@ -18,7 +18,7 @@ export type SendResult = "taken" | "full" | "too-large" | "closed";
 /** The connection that a message arrived on, and the way to reply. */
 export interface Link {
   readonly hello: Hello;
-  /** The version of the protocol that both sides speak. */
+  /** A version of the protocol that both sides speak: 1 or 2. Greetings do not tell a later one. */
   readonly protocol: number;
   /** Undefined without TLS, or without a certificate. */
   readonly certified?: Certified | undefined;
@@ -36,6 +36,11 @@ export interface NetworkHandler {
   challenge?(hello: Hello): Hello | undefined;
   /** See `Host.prove`. */
   prove?(own: Hello, answer: Hello): Proof | undefined;
+  /**
+   * Messages that must precede all further frames to members, once on each connection (I501). The list is a new object
+   * whenever it changes.
+   */
+  markers?(): readonly Message[] | undefined;
   receive(envelope: Envelope, link: Link): void;
   /** The other side accepted an outbound connection and then refused the greeting. */
   refused(address: Address, reason: string): void;

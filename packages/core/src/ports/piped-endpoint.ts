@@ -3,7 +3,7 @@
  * a reply returns on the connection of its request.
  */
 import type { Certified } from "../wire/handshake.js";
-import type { Envelope, Hello, Proof } from "../wire/messages.js";
+import type { Envelope, Hello, Message, Proof } from "../wire/messages.js";
 import type { Address, Network, NetworkHandler, SendResult } from "./network.js";
 import type { Pipe, Session, SessionOwner } from "./session.js";
 
@@ -72,6 +72,10 @@ export abstract class PipedEndpoint<P extends Pipe> implements Network, SessionO
 
   prove(own: Hello, answer: Hello): Proof | undefined {
     return this.#identity.handler.prove?.(own, answer);
+  }
+
+  markers(): readonly Message[] | undefined {
+    return this.#identity.handler.markers?.();
   }
 
   clusterId(): bigint {

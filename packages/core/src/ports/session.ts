@@ -4,7 +4,8 @@
  */
 import { assert } from "../base/assert.js";
 import { fail } from "../base/failure.js";
-import { PROTOCOL_VERSION, type Frame } from "../wire/frame.js";
+import { BASE_PROTOCOL } from "../wire/descriptor.js";
+import type { Frame } from "../wire/frame.js";
 import type { AllowedFrames } from "../wire/message-set.js";
 import { Handshake, type Certified, type Host } from "../wire/handshake.js";
 import { allMessages, type Envelope, type Hello, type Message } from "../wire/messages.js";
@@ -45,6 +46,8 @@ export interface PipeHandler {
 export interface SessionOwner<P extends Pipe> extends Host {
   /** The other side's greeting was accepted. */
   greeted(session: Session<P>): void;
+  /** See `NetworkHandler.markers`. */
+  markers?(): readonly Message[] | undefined;
   receive(envelope: Envelope, session: Session<P>): void;
   /** One side refused the other's greeting; `byUs` says which. */
   refused(session: Session<P>, reason: string, byUs: boolean): void;
@@ -62,12 +65,13 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   readonly hangup = new Hangup();
   /** The id of the cluster in this side's greeting. */
   readonly greetedAs: bigint;
-  protocol = PROTOCOL_VERSION;
+  protocol = BASE_PROTOCOL;
   #refused = false;
   /** What waits for the other side's proof. */
   #held: HeldFrames | undefined;
   /** The other side answers this side's proof only by what it sends then. */
   #isProofOpen = false;
+  #sentMarkers: readonly Message[] | undefined;
 
   constructor(
     readonly side: "opener" | "acceptor",
@@ -113,6 +117,18 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
 
   /** Sends a frame as soon as the other side has proven who it is, if it must. */
   send(clusterId: bigint, envelope: Envelope): SendResult {
+    const markers = this.owner.markers?.();
+    if (markers !== this.#sentMarkers && (this.side === "opener" || this.hello.role === "member")) {
+      for (const message of markers ?? []) {
+        const result = this.#pass(clusterId, { requestId: 0, deadlineMs: 0, message });
+        if (result !== "taken") return result;
+      }
+      this.#sentMarkers = markers;
+    }
+    return this.#pass(clusterId, envelope);
+  }
+
+  #pass(clusterId: bigint, envelope: Envelope): SendResult {
     return this.#held === undefined || !this.pipe.open
       ? this.pipe.send(clusterId, envelope)
       : this.#held.send(clusterId, envelope);
@@ -136,7 +152,7 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   }
 
   frame(frame: Frame): void {
-    this.protocol = frame.earlierProtocol ?? PROTOCOL_VERSION;
+    this.protocol = frame.earlierProtocol ?? BASE_PROTOCOL;
     switch (this.handshake.judge(frame)) {
       case "deliver":
         this.#isProofOpen = false;
@@ -177,10 +193,10 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   }
 
   #say(message: Message): void {
-    this.#send(0, message);
+    this.pipe.send(this.owner.clusterId(), { requestId: 0, deadlineMs: 0, message });
   }
 
   #send(requestId: number, message: Message): SendResult {
-    return this.pipe.send(this.owner.clusterId(), { requestId, deadlineMs: 0, message });
+    return this.send(this.owner.clusterId(), { requestId, deadlineMs: 0, message });
   }
 }

@@ -23,6 +23,9 @@ export type Taker = "handler" | "caller" | "connection";
 /** Those rights of access/rights.ts that a message can need. */
 type Right = "read" | "write" | "list" | "configure";
 
+/** The protocol of the greeting, and of every message that has not changed since release 0.2.0. */
+export const BASE_PROTOCOL = 2;
+
 type Problem = string | undefined;
 
 /** The checks of values, which need what only a node knows (node/rpc/message-check.ts). Each returns what is wrong. */
@@ -49,6 +52,8 @@ export interface ValueChecks {
 export interface Descriptor<M, T extends Taker = Taker> {
   /** Fixed by the wire protocol: never changed, and never used again. */
   readonly number: number;
+  /** The protocol in which this kind last changed. Its frames carry that number, so earlier releases go on reading them. */
+  readonly protocol: number;
   readonly size: Size;
   readonly senders: readonly Sender[];
   readonly taker: T;
@@ -75,7 +80,7 @@ export type Described<Table, T extends Taker = Taker> = {
 }[keyof Table];
 
 type Given<M> = Pick<Descriptor<M>, "number" | "size" | "write" | "read"> &
-  Partial<Pick<Descriptor<M>, "senders" | "carries" | "check">>;
+  Partial<Pick<Descriptor<M>, "protocol" | "senders" | "carries" | "check">>;
 
 /** What a member, or a node that joins, sends to a member of its own accord. */
 export function request<M>(given: Given<M> & Pick<Descriptor<M>, "carries">): Descriptor<M, "handler"> {
@@ -107,6 +112,15 @@ function described<M, T extends Taker>(
   sender: Sender,
   needs?: Descriptor<M>["needs"],
 ): Descriptor<M, T> {
-  const { number, size, senders = [sender], carries = "states", check = noProblem, write, read } = given;
-  return { number, size, senders, taker, carries, needs, check, write, read };
+  const {
+    number,
+    protocol = BASE_PROTOCOL,
+    size,
+    senders = [sender],
+    carries = "states",
+    check = noProblem,
+    write,
+    read,
+  } = given;
+  return { number, protocol, size, senders, taker, carries, needs, check, write, read };
 }

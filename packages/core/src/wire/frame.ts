@@ -5,6 +5,7 @@
  * request; and the time left for the request, so that no node works on requests that have expired.
  */
 import { MalformedError, Reader, type TextCodec, type Writer } from "../base/bytes.js";
+import { BASE_PROTOCOL } from "./descriptor.js";
 import type { AllowedFrames, MessageSet } from "./message-set.js";
 import type { Envelope, Message } from "./messages.js";
 
@@ -14,7 +15,7 @@ const HTTP_MAGIC = 0x4854; // "HT"
 /** The version of the packages, for messages about other releases. `npm run release` sets it. */
 export const RELEASE = "0.3.0";
 /** Becomes one higher with the first change of any message after a release (decision 47). */
-export const PROTOCOL_VERSION = 2;
+export const PROTOCOL_VERSION = 3;
 /** The kind of `refused`. It is the same in all versions, so that any release can tell any other why they cannot work together. */
 const REFUSED = 2;
 export const FRAME_HEADER_BYTES = 24;
@@ -34,25 +35,25 @@ export function encodeFrame(
 ): void {
   const start = writer.length;
   writer.u16(FRAME_MAGIC);
-  writer.u8(PROTOCOL_VERSION);
-  writer.u8(0);
+  writer.u16(0);
   writer.u32(0);
   writer.u32(envelope.requestId);
   // Round up: 0 would mean that no reply is expected.
   writer.u32(Math.min(Math.ceil(envelope.deadlineMs), U32_MAX));
   writer.u64(clusterId);
   const kind = messages.encode(writer, envelope.message);
+  writer.patchU8(start + 2, messages.protocolOf(kind));
   writer.patchU8(start + 3, kind);
   writer.patchU32(start + 4, writer.length - start - FRAME_HEADER_BYTES);
 }
 
-/** Whether frames of this version of the protocol are accepted: those of this release, of the one before and of the next. */
+/** Whether frames of this version of the protocol are accepted: those of this release, of earlier ones and of the next. */
 export function isSpoken(protocol: number): boolean {
-  return protocol > 0 && Math.abs(protocol - PROTOCOL_VERSION) <= 1;
+  return protocol > 0 && protocol <= PROTOCOL_VERSION + 1;
 }
 
 export interface Frame {
-  /** The sender's version of the protocol, if that is below this release's. */
+  /** The sender's version of the protocol, if that is below {@link BASE_PROTOCOL}. */
   readonly earlierProtocol?: number | undefined;
   readonly clusterId: bigint;
   readonly envelope: Envelope;
@@ -181,7 +182,7 @@ export class FrameParser {
     const message = this.messages.decode(reader.bytes[at + 3] as number, reader, protocol);
     // A newer release may have added fields at the end of a message (decision 47).
     if (protocol <= PROTOCOL_VERSION) reader.finish();
-    const earlierProtocol = protocol < PROTOCOL_VERSION ? protocol : undefined;
+    const earlierProtocol = protocol < BASE_PROTOCOL ? protocol : undefined;
     return { earlierProtocol, clusterId, envelope: { requestId, deadlineMs, message } };
   }
 }

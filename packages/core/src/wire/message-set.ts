@@ -28,6 +28,10 @@ export class MessageSet<Message extends { readonly kind: string }> {
     return (this.#byKind[kind] as Descriptor<Message>).number;
   }
 
+  protocolOf(number: number): number {
+    return (this.#byNumber[number] as Descriptor<Message>).protocol;
+  }
+
   /** Appends the message's bytes and returns the number of its kind. */
   encode(writer: Writer, message: Message): number {
     const descriptor = this.#byKind[message.kind] as Descriptor<Message>;

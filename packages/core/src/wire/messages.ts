@@ -2,6 +2,7 @@
 import type { Described, Descriptor, Taker } from "./descriptor.js";
 import { adminMessages } from "./admin-messages.js";
 import { clientMessages } from "./client-messages.js";
+import { cutMessages } from "./cut-messages.js";
 import { exchangeMessages } from "./exchange-messages.js";
 import { failureMessages } from "./failure-messages.js";
 import { getMessages } from "./get-messages.js";
@@ -42,6 +43,7 @@ export type { Pull, Pulled } from "./transfer-messages.js";
 const topics = {
   ...adminMessages,
   ...clientMessages,
+  ...cutMessages,
   ...exchangeMessages,
   ...failureMessages,
   ...getMessages,

@@ -215,6 +215,7 @@ export class TestCluster {
         doubt: (hello, own) => starter.doubt(hello, own),
         challenge: (hello) => starter.challenge(hello),
         prove: (own, answer) => starter.prove(own, answer),
+        markers: () => starter.markers(),
         receive: guarded((envelope, link) => starter.receive(envelope, link)),
         refused: guarded((address, reason) => starter.refused(address, reason)),
         lost: guarded((address, sent) => starter.lost(address, sent)),

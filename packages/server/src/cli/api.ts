@@ -8,6 +8,7 @@ import type {
   BucketChange,
   BucketConfig,
   ClusterView,
+  CutView,
   ConflictPage,
   Explanation,
   KeyPage,
@@ -248,8 +249,8 @@ export class KvorumApi {
    * A snapshot of the node's data folder, as a stream. The contents of the files whose ids are in `have` are left out;
    * without `have`, the stream has version 1.
    */
-  async backup(have?: readonly string[]): Promise<Readable> {
-    const body = have && Buffer.from(JSON.stringify({ have }));
+  async backup(have?: readonly string[], cut?: number): Promise<Readable> {
+    const body = have && Buffer.from(JSON.stringify({ have, cut }));
     return await downloadSnapshot(async (headers) => {
       const order =
         body && ({ method: "POST", body, headers: { ...headers, "content-type": "application/json" } } as const);
@@ -257,6 +258,10 @@ export class KvorumApi {
       if (reply.status !== 200) expect({ ...reply, body: await readAll(reply.body) }, 200);
       return reply;
     });
+  }
+
+  async backupCut(): Promise<CutView> {
+    return await this.submit("POST", "/v1/backup/cuts", {});
   }
 
   /** Begins or ends the named pause for a backup. False if it has ended by itself. */

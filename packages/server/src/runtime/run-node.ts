@@ -85,9 +85,9 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
   if (folder.warning !== undefined) log("warn", folder.warning);
   try {
     const primitives = { ...(await createPrimitives()), mergeText };
-    const { storage, stats } = await openMigrated(folder, openStorage, primitives, log).catch(asStorageError);
+    const { storage, stats, snapshot } = await openMigrated(folder, openStorage, primitives, log).catch(asStorageError);
     const snapshots = config.engine === "log" ? await FolderSnapshots.open(folder.path) : undefined;
-    return await startOn(config, folder, primitives, { storage, stats, snapshots, certificates }, log);
+    return await startOn(config, folder, primitives, { storage, stats, snapshot, snapshots, certificates }, log);
   } catch (error) {
     await folder.release();
     throw error;
@@ -107,7 +107,7 @@ async function startOn(
   config: RunConfig,
   folder: DataFolder,
   plainPrimitives: Primitives,
-  { storage, stats, snapshots, certificates }: Opened,
+  { storage, stats, snapshot, snapshots, certificates }: Opened,
   plainLog: Log,
 ): Promise<NodeInProcess> {
   const slowRequests = new SlowRequests(systemClock);
@@ -138,6 +138,7 @@ async function startOn(
       doubt: (hello, own) => starter.doubt(hello, own),
       challenge: (hello) => starter.challenge(hello),
       prove: (own, answer) => starter.prove(own, answer),
+      markers: () => starter.markers(),
       receive: (envelope, link) => starter.receive(envelope, meter.link(envelope, link)),
       refused: (address, reason) => starter.refused(address, reason),
       lost: (address, sent) => starter.lost(address, sent),
@@ -187,6 +188,8 @@ async function startOn(
     },
     onNode: (node, begin) => {
       catalogue.follow(node.tableBuckets, log);
+      // Without HTTP, no backup could fetch the snapshot.
+      if (snapshot && snapshots && config.http) node.cuts.onSnapshot = (id) => snapshots.cuts.keep(id, snapshot());
       composed.send({ node, begin });
     },
     onFatal: (kind, reason) => {

@@ -1,6 +1,6 @@
 /** Opens the storage engine of a data folder: the log or LMDB. */
 import type { Primitives, Storage } from "@kvorum/core";
-import type { LogStats } from "@kvorum/store";
+import type { LogSnapshot, LogStats } from "@kvorum/store";
 import { ConfigError } from "../config/config-error.js";
 import type { Engine } from "../config/engine.js";
 import { loadLmdb, openLmdb } from "./lmdb-storage.js";
@@ -10,6 +10,7 @@ export interface OpenedStorage {
   readonly storage: Storage;
   /** Statistics of the log. LMDB has none. */
   readonly stats?: (() => LogStats) | undefined;
+  readonly snapshot?: (() => LogSnapshot) | undefined;
 }
 
 export type OpenStorage = (path: string, primitives: Primitives) => Promise<OpenedStorage>;
@@ -23,7 +24,7 @@ export async function loadEngine(engine: Engine): Promise<OpenStorage> {
     case "log":
       return async (path, primitives) => {
         const storage = await openLogStorage({ path, primitives });
-        return { storage, stats: () => storage.stats() };
+        return { storage, stats: () => storage.stats(), snapshot: () => storage.snapshot() };
       };
     case "lmdb":
       await loadLmdb().catch(notInstalled);

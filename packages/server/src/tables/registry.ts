@@ -227,9 +227,11 @@ export class Registry {
     const version = value && content.version;
     const entry = { ...NO_ENTRY, ...(value && (JSON.parse(Buffer.from(value.bytes).toString()) as Entry)) };
     const isLost = known !== undefined && known.revision > revisionOf(entry);
-    // Members are backed up at different moments, so a restored register may be behind the facts or ahead of them.
+    // Members may be backed up at different moments, so a restored register may be behind the facts or ahead of them.
     const isRestoredApart = entry.cluster !== this.#cluster && known?.revision !== entry.table?.revision;
-    if (!isLost && !isRestoredApart) return { entry, version };
+    // A deletion that still has its mark is finished, as after a power cut. Otherwise the table would return without its tags.
+    const isDeleting = entry.table === undefined && content.intent !== undefined;
+    if (!isLost && (!isRestoredApart || isDeleting)) return { entry, version };
     // Then the facts count, because clients have been using the table that these define (I408).
     await asked((reply) => node.tableBuckets.learn(reply));
     const table = catalogue.find(name);

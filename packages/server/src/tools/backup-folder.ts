@@ -21,7 +21,7 @@ export interface BackupReport {
 }
 
 const ATTEMPTS_MAX = 20;
-const MANIFEST = "MANIFEST";
+export const MANIFEST = "MANIFEST";
 const SEGMENT = /^([0-9]{8,10})\.log$/;
 
 /**
@@ -77,7 +77,7 @@ async function snapshot(from: string, to: string): Promise<boolean> {
   return manifest.equals(await readFile(join(to, MANIFEST)));
 }
 
-async function linked(from: string, to: string, name: string): Promise<void> {
+export async function linked(from: string, to: string, name: string): Promise<void> {
   try {
     await link(join(from, name), join(to, name));
   } catch (error) {

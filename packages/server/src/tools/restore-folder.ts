@@ -96,7 +96,7 @@ async function told(
   newCluster: string | undefined,
 ): Promise<CopyOf> {
   const result = await new Promise<CopyOf | StorageError | "unreadable">((done) => {
-    if (newCluster !== undefined) return beginNewCluster(primitives, storage, newCluster, done);
+    if (newCluster !== undefined) return beginNewCluster(primitives, storage, newCluster, Date.now(), done);
     beginJoining(primitives, storage, drawInstance(), (error) => done(error ?? owner));
   });
   if (typeof result === "object") return result;

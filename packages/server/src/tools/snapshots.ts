@@ -1,6 +1,6 @@
 /**
  * Backups of a running node over HTTP. Each is a snapshot in a folder of its own inside the data folder, which is
- * deleted when it has been sent, or at the next start if the process ended before that. There is only one at a time.
+ * deleted when it has been sent, or at the next start if the process ended before that. Only one is sent at a time.
  * A snapshot that its reader has named outlives its connection for a while, so that the reader can ask for the rest.
  */
 import { createHash } from "node:crypto";
@@ -19,6 +19,7 @@ import {
   type Checkpoint,
   type HeldIds,
 } from "./backup-stream.js";
+import { CutSnapshots } from "./cut-snapshots.js";
 import { LOG_FOLDER } from "./log-folder.js";
 
 /** While this folder exists, its hard links keep old segments on the disk, so merging frees no space. */
@@ -40,30 +41,35 @@ interface Taken {
 }
 
 export class FolderSnapshots implements Snapshots {
+  readonly cuts: CutSnapshots;
   #taken: Taken | undefined;
   #isTaking = false;
   #cleared: Promise<void> = Promise.resolve();
 
-  private constructor(readonly data: string) {}
+  private constructor(readonly data: string) {
+    this.cuts = new CutSnapshots(data);
+  }
 
-  /** Deletes a snapshot that an earlier process has left. The caller must have locked the data folder. */
+  /** Deletes the snapshots that an earlier process has left. The caller must have locked the data folder. */
   static async open(data: string): Promise<FolderSnapshots> {
-    await rm(join(data, SNAPSHOT_FOLDER), { recursive: true, force: true });
+    for (const name of await readdir(data))
+      if (/^backup(-\d+)?\.tmp$/.test(name)) await rm(join(data, name), { recursive: true, force: true });
     return new FolderSnapshots(data);
   }
 
-  async take(heldIds?: readonly string[], resuming?: Resuming): ReturnType<Snapshots["take"]> {
+  async take(heldIds?: readonly string[], resuming?: Resuming, cut?: number): ReturnType<Snapshots["take"]> {
     const { name, offset = 0 } = resuming ?? {};
     if (name !== undefined && this.#taken?.name === name) return this.#send(this.#taken, offset);
-    if (offset > 0) return { kind: "gone" };
+    if (offset > 0 || (cut !== undefined && !this.cuts.has(cut))) return { kind: "gone" };
     // A snapshot that is only kept gives way, so that a killed reader delays no other.
     if (this.#isTaking || this.#taken?.stream !== undefined) return { kind: "busy" };
     this.#isTaking = true;
     try {
       await this.#clear();
       const folder = join(this.data, SNAPSHOT_FOLDER);
-      await backupFolder(this.data, folder);
-      this.#taken = { name, files: await filesOf(folder), held: heldIds && new Set(heldIds), checkpoints: [] };
+      if (cut === undefined) await backupFolder(this.data, folder);
+      const files = await filesOf(folder, cut === undefined ? undefined : await this.cuts.move(cut, folder));
+      this.#taken = { name, files, held: heldIds && new Set(heldIds), checkpoints: [] };
       return this.#send(this.#taken, 0);
     } catch (error) {
       await this.#clear();
@@ -112,12 +118,12 @@ export class FolderSnapshots implements Snapshots {
 }
 
 /** FORMAT comes last: without it, the received folder does not count as a backup. */
-async function filesOf(folder: string): Promise<readonly BackupFile[]> {
+async function filesOf(folder: string, lengths?: ReadonlyMap<string, number>): Promise<readonly BackupFile[]> {
   const names = (await readdir(join(folder, LOG_FOLDER))).toSorted();
   const files: BackupFile[] = [];
   for (const name of [...names.map((each) => `${LOG_FOLDER}/${each}`), FORMAT_FILE]) {
     const path = join(folder, name);
-    const { size: bytes } = await stat(path);
+    const bytes = Math.min((await stat(path)).size, lengths?.get(basename(name)) ?? Infinity);
     const index = name.replace(/\.log$/, ".idx");
     const isClosed = index.endsWith(".idx") && names.includes(basename(index));
     files.push({ name, path, bytes, id: isClosed ? await idOf(name, bytes, join(folder, index)) : undefined });

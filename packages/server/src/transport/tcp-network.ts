@@ -33,6 +33,7 @@ import {
   type Clock,
   type Envelope,
   type Hello,
+  type Message,
   type Network,
   type Proof,
   type SendResult,
@@ -195,6 +196,10 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
 
   prove(own: Hello, answer: Hello): Proof | undefined {
     return this.#options.handler.prove?.(own, answer);
+  }
+
+  markers(): readonly Message[] | undefined {
+    return this.#options.handler.markers?.();
   }
 
   clusterId(): bigint {

@@ -52,15 +52,15 @@ test("without --wait it prints that the repair has begun, and which members were
   expect(out).toMatch(/^begun on 2 members; not reached: n3/);
 });
 
-test("with --wait it ends when no member is running a repair, and prints what this run has done", async () => {
+test("with --wait it ends when no member is running a repair, prints what this run has done, and exits with 6 for a member that was not reached", async () => {
   const { exit: code, out } = await kvorum("--wait");
-  expect([code, asked]).toEqual([0, ["POST", "GET", "GET"]]);
+  expect([code, asked]).toEqual([6, ["POST", "GET", "GET"]]);
   expect(out).toMatch(/n1 +done +0 +2\.0 KiB\nn2 +done +4 +1000 B\nn3 +not reached/);
   expect(out).toMatch(/4 keys repaired, 3\.0 KiB sent; not reached: n3\n$/);
 });
 
 test("with --json it prints only the last document of the server", async () => {
   const { exit: code, out } = await kvorum("--wait", "--json");
-  expect(code).toBe(0);
+  expect(code).toBe(6);
   expect(JSON.parse(out)).toEqual(views[2]);
 });

@@ -50,12 +50,29 @@ test.each([
   await world.wait(created);
 
   for (const [name] of copies) cluster.kill(name);
-  for (const [, storage] of copies) cluster.wait((done) => beginNewCluster(primitives, storage, "new", done));
+  for (const [, storage] of copies) cluster.wait((done) => beginNewCluster(primitives, storage, "new", 0, done));
   for (const [name, storage] of copies) cluster.start(name, storage);
   cluster.settle();
   const deadlineAtMs = world.clock.monotonicMs() + 20_000;
   const { table, tags } = await world.wait(registryOf(world).read("orders", { deadlineAtMs }));
   expect([table?.name, tags]).toEqual(isBefore ? ["orders", TAGS] : [undefined, []]);
+});
+
+test("a deletion that was decided, but not yet published at the moment of a cut, is finished after the restore", async () => {
+  const world = new VirtualTables();
+  const { cluster } = world;
+  await world.wait(create(world));
+  const errand = { deadlineAtMs: Infinity };
+  const decided = new Promise<void>((resolve) => (cluster.node("n1").tableBuckets.drop = () => resolve()));
+  void registryOf(world).change("orders", errand, () => ({ table: undefined, tags: [] }));
+  await world.wait(decided);
+  const members = [...cluster.members.values()];
+  for (const { name } of members) cluster.kill(name);
+  for (const { storage } of members) cluster.wait((done) => beginNewCluster(primitives, storage, "new", 0, done));
+  for (const { name } of members) cluster.restart(name);
+  cluster.settle();
+  const { table } = await world.wait(registryOf(world).change("orders", errand, (before) => before));
+  expect([table, world.catalogueAt("n1").all()]).toEqual([undefined, []]);
 });
 
 test("a change whose time ends in the pause is told why, and has no effect", async () => {

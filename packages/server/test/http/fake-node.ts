@@ -92,6 +92,9 @@ export class FakeNode implements NodeApi {
   readonly operations: { readonly idempotencyKey: string; readonly attempt: number | undefined }[] = [];
   readonly lists: (List | ConflictList)[] = [];
   readonly explained: string[] = [];
+  readonly cuts: NodeApi["cuts"] = {
+    take: (reply) => reply(ok({ id: 1, members: ["n1", "n2"], missing: [], consistent: true })),
+  };
   readonly backupPauses: NodeApi["backupPauses"] = {
     begin: (_name, done) => done(),
     end: () => true,

@@ -11,6 +11,7 @@ import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { BackupPauseApi } from "./backup-pause.js";
+import type { CutApi } from "./cuts.js";
 import type { IndexReads, RangeReads } from "./ranges.js";
 import type { Request, RequestOptions } from "./request.js";
 import type { WatchApi } from "./watch.js";
@@ -91,6 +92,7 @@ export interface NodeApi {
   afterDeletion?: (bucket: string, done: () => void) => void;
   readonly valueHistory: ValueHistory;
   readonly watches: WatchApi;
+  readonly cuts: CutApi;
   readonly backupPauses: BackupPauseApi;
   readonly ranges: RangeReads;
   readonly indexes: IndexReads;

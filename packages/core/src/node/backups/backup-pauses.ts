@@ -1,4 +1,5 @@
 /**
+ * For commands and members of 0.2.0, which know no cuts (cuts.ts).
  * Members take their snapshots at slightly different moments. Meanwhile each holds back the steps that tie several registers
  * together, so that the snapshots fit: commits, the finishing of records, new pages of streams, and changes of tables (I487, decision 14).
  */

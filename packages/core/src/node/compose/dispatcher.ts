@@ -19,6 +19,7 @@ export function composeDispatcher(
     ...served,
     ...{ environment, storage, calls, membership, placements, assignments, fence, buckets, states },
     ...{ outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, api },
+    cuts: parts.cuts,
     refusal: () => served.intake.refusal(),
     admission: new Admission({ environment, stateFormat, buckets, membership, peers, table: assignments, boot }),
   });

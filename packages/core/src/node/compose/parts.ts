@@ -13,6 +13,7 @@ import { Scrub } from "../anti-entropy/scrub.js";
 import { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import type { IndexesOf } from "../api/ranges.js";
 import { BackupPauses } from "../backups/backup-pauses.js";
+import { Cuts } from "../backups/cuts.js";
 import { Boot, startsToReport } from "../boot/boot.js";
 import { Outbidding } from "../consensus/outbidding.js";
 import type { Promises } from "../consensus/promises.js";
@@ -113,6 +114,7 @@ export class NodeParts {
   readonly registers: Registers;
   readonly upkeep: Upkeep;
   readonly streams: Streams;
+  readonly cuts: Cuts;
   readonly backupPauses: BackupPauses;
   readonly buckets: Buckets;
   readonly catchUp: CatchUp;
@@ -292,6 +294,7 @@ export class NodeParts {
     this.reapService = reaping.service;
     this.reaper = reaping.reaper;
     this.registers = composeRegisters(this, reaping.time);
+    this.cuts = new Cuts({ environment, peers, membership, facts: options.facts });
     this.backupPauses = new BackupPauses(clock);
     this.streams = this.registers.outboxes = new Streams({
       environment,
@@ -399,6 +402,7 @@ export class NodeParts {
   /** Ends all background work. */
   quiet(): void {
     this.boot.stop();
+    this.cuts.stop();
     this.handoff.stop();
     this.registers.stop();
     this.upkeep.stop();

@@ -40,7 +40,7 @@ const ANSWER_TIMEOUT_MS = 2_000;
 const YEAR_2020_MS = 1_577_836_800_000;
 
 /** Terms begin much less often than once a second, so this is above all rounds so far. A wrong clock leaves room for more. */
-function roundAt(wallMs: number): number {
+export function roundAt(wallMs: number): number {
   return Math.min(2 ** 31, Math.max(0, Math.floor((wallMs - YEAR_2020_MS) / 1000)));
 }
 

@@ -11,7 +11,7 @@ export const syncedMetaName = "whole";
 
 export class SyncedPartitions {
   readonly #synced: Set<number>;
-  /** They were synced when the backup was made from which this cluster is restored, and are being merged again. */
+  /** Only in a folder that 0.2.0 has restored: they were synced in the backup, and are being merged again. */
   readonly #restored: Set<number>;
 
   constructor(synced: Iterable<number> = [], restored: Iterable<number> = []) {
@@ -56,11 +56,6 @@ export class SyncedPartitions {
   /** Returns whether the record has changed. */
   delete(partition: number): boolean {
     return this.#synced.delete(partition) || this.#restored.delete(partition);
-  }
-
-  /** What holds for a backup in a new cluster: it has its votes, and proves no key absent. */
-  afterRestore(): SyncedPartitions {
-    return new SyncedPartitions([], [...this.#synced, ...this.#restored]);
   }
 }
 

@@ -4,14 +4,19 @@
  * joins as a new instance and receives its data from the others.
  */
 import type { Primitives } from "../../base/primitives.js";
+import { termAfter } from "../../consensus/ballot.js";
 import type { MetaWrite, Storage, StorageError } from "../../ports/storage.js";
 import { clusterIdText, decodeIdentity, encodeIdentity, encodeJoining, type Identity } from "../api/identity.js";
+import { roundAt } from "../consensus/outbidding.js";
+import { Promises } from "../consensus/promises.js";
+import { AssignmentTable } from "../membership/assignment-table.js";
 import { Checkpoints } from "../rebalancing/checkpoints.js";
-import { syncedMetaName, SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { bootMetaName, decodeBoot, encodeBoot } from "../replica/actors.js";
 
 /** A restore adds this many starts: more than a member can have between its own backup and the last backup of the others. */
 const BOOTS_BETWEEN = 1_000_000;
+/** The same for the terms of a partition. */
+const TERMS_BETWEEN = 1_000;
 
 /** The member from which a copy was made. */
 export interface CopyOf {
@@ -28,13 +33,14 @@ export function copyOf(primitives: Primitives, identity: Uint8Array | undefined)
 /**
  * Makes the copy in `storage` a member of a new cluster. The new cluster's id and secret are computed from the old ones
  * and `label`. So the copies of all members form one cluster if they get the same label, and it does not accept frames
- * and contexts of the old one. The copies were made at different times, so none of them proves a key absent before it
- * has merged the others.
+ * and contexts of the old one. Each copy has all that its member had acknowledged, so quorums answer as after a power
+ * cut (I503). `wallMs`: the time of the restore.
  */
 export function beginNewCluster(
   primitives: Primitives,
   storage: Storage,
   label: string,
+  wallMs: number,
   done: (result: CopyOf | StorageError | "unreadable") => void,
 ): void {
   storage.getMeta("identity", (outcome) => {
@@ -45,7 +51,7 @@ export function beginNewCluster(
         return done("unreadable");
       }
       const renamed = renamedIdentity(primitives, identity, label);
-      doubtsAbout(primitives, storage, identity, (doubts) => {
+      doubtsAbout(primitives, storage, identity, wallMs, (doubts) => {
         // After the copy was made, the member may have created further dots, which copies of other members contain. The
         // new dots differ from those because the boot number is much higher. It also exceeds the numbers that the other
         // copies know.
@@ -59,17 +65,29 @@ export function beginNewCluster(
   });
 }
 
-/** What makes the copy merge all its partitions again, from their beginning. */
+/**
+ * Copies that were made one by one may hold votes of terms that this copy has not seen. It promises a higher term, so that
+ * no such vote outranks a write of the new cluster when its member is started late. Unfinished transfers begin again.
+ */
 function doubtsAbout(
   primitives: Primitives,
   storage: Storage,
   { partitions }: Identity,
+  wallMs: number,
   done: (meta: readonly MetaWrite[]) => void,
 ): void {
-  storage.getMeta(syncedMetaName, (outcome) => {
-    const restored = SyncedPartitions.decode(primitives, outcome).afterRestore();
-    Checkpoints.removals(storage, (removals) => done([restored.encode(primitives, partitions), ...removals]));
-  });
+  AssignmentTable.load({ primitives, storage, partitions }, (table) =>
+    Promises.load(primitives, storage, (promises) => {
+      // A damaged promise stays so: it makes the member merge the partition again.
+      const intact = table.all().filter(({ partition }) => !promises.unreadable.includes(partition));
+      const raised = intact.flatMap(({ partition, assignment }) => {
+        const promise = promises.of(partition);
+        const { epoch, round } = termAfter(promise, Math.max(promise.epoch, assignment.epoch));
+        return promises.raiseWith(partition, { epoch, round: Math.max(round, roundAt(wallMs)) + TERMS_BETWEEN });
+      });
+      Checkpoints.removals(storage, (removals) => done([...raised, ...removals]));
+    }),
+  );
 }
 
 /**

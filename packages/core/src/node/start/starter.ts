@@ -13,7 +13,7 @@ import { membershipEventId, type MembershipEvent } from "../../ring/membership-l
 import { isRingConfig, PARTITIONS_DEFAULT, REPLICAS_DEFAULT } from "../../ring/ring.js";
 import { NO_CLUSTER } from "../../wire/frame.js";
 import type { Certified } from "../../wire/handshake.js";
-import type { Envelope, Hello, Proof, Welcome } from "../../wire/messages.js";
+import type { Envelope, Hello, Proof, Welcome, Message } from "../../wire/messages.js";
 import { Access } from "../access/access.js";
 import {
   decodeDisowned,
@@ -144,6 +144,10 @@ export class Starter implements NetworkHandler {
 
   doubt(hello: Hello, own?: Hello): string | undefined {
     return this.#identity === undefined ? undefined : this.#access?.doubt(hello, own);
+  }
+
+  markers(): readonly Message[] | undefined {
+    return this.#node?.cuts.markers;
   }
 
   receive(envelope: Envelope, link: Link): void {

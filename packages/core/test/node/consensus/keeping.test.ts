@@ -22,7 +22,7 @@ function clusterOf(count: number, settings: Partial<NodeSettings> = {}) {
 function restore(cluster: TestCluster, started: readonly string[]): void {
   for (const name of cluster.members.keys()) cluster.kill(name);
   for (const { storage } of cluster.members.values())
-    cluster.wait((done) => beginNewCluster(testPrimitives, storage, "restored", done));
+    cluster.wait((done) => beginNewCluster(testPrimitives, storage, "restored", 0, done));
   for (const name of started) cluster.restart(name);
 }
 

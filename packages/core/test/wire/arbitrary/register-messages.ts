@@ -46,6 +46,8 @@ export const registerMessages = {
   "result-said": fc.record({ kind: kind("result-said"), result: bytes() }),
   append: fc.record({ kind: kind("append"), shard: text, floor: natural, entries: bytes() }),
   appended: fc.record({ kind: kind("appended"), isDone: fc.boolean(), length: natural }),
+  cut: fc.record({ kind: kind("cut"), cutId: u16, step: fc.constantFrom("prepare", "take", "end") }),
+  "cut-reply": fc.record({ kind: kind("cut-reply"), heard: list(u16), members: list(text) }),
   outbid: fc.record({ kind: kind("outbid"), partition: u16, epoch: u16, round: u16 }),
   "outbid-said": fc.record({ kind: kind("outbid-said"), epoch: u16, round: u16, isEmptied: fc.boolean() }),
 } satisfies Partial<ByKind>;

@@ -84,7 +84,7 @@ export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promis
   if (member === undefined) {
     for (const each of missing) {
       cli.say(
-        `${printable(each.name)} is not in this backup: start it with an empty folder and --seeds, and the others fill it. Until then reads may fail`,
+        `${printable(each.name)} is not in this backup: start it with an empty folder and --seeds, and the others fill it`,
       );
     }
     // The caller may have seen this backup when it was better.

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ClusterView, MemberView } from "@kvorum/core";
+import type { ClusterView, CutView, MemberView } from "@kvorum/core";
 import { partitionGroups } from "../../tools/backups/coverage.js";
 import type { Resume } from "../../tools/backups/pause.js";
 import type { BackupOptions, BackupSource } from "../../tools/backups/take-backup.js";
@@ -17,7 +17,7 @@ const BUSY_PAUSE_MS = 200;
 
 export async function sourcesOf(
   api: KvorumApi,
-): Promise<Pick<BackupOptions, "cluster" | "via" | "members" | "partitions">> {
+): Promise<Pick<BackupOptions, "cluster" | "via" | "members" | "partitions" | "cut">> {
   const first = await api.cluster();
   const ring = await api.ring();
   const { cluster, node: via } = first;
@@ -40,7 +40,7 @@ export async function sourcesOf(
         name,
         away,
         pause: async () => (hasPauses(views.get(name)) ? await pause(connect(member), views) : async () => true),
-        snapshot: (have) => snapshotOf(connect(member), have),
+        snapshot: (have, cut) => snapshotOf(connect(member), have, cut),
       });
     }
     const unknown = [...views.values()].flatMap(({ members }) => members).filter(({ name }) => !sources.has(name));
@@ -49,7 +49,15 @@ export async function sourcesOf(
   const transfers = [...views.values()].flatMap((view) => view.transfers);
   const filling = new Set(transfers.map(({ to, partition }) => `${partition} ${to}`));
   const partitions = partitionGroups(ring.partitions, (name, partition) => !filling.has(`${partition} ${name}`));
-  return { cluster, via, members: [...sources.values()], partitions };
+  const cut = (): Promise<CutView | undefined> => cutAt(new KvorumApi(api.http.toMember(via, api.http.url)));
+  return { cluster, via, members: [...sources.values()], partitions, cut };
+}
+
+/** Undefined if a member's release knows no cuts. After any other failure, too, a pause may still give a good backup. */
+async function cutAt(api: KvorumApi): Promise<CutView | undefined> {
+  const cut = await api.backupCut().catch(() => undefined);
+  api.http.close();
+  return cut;
 }
 
 /** The member's own view of the cluster, or why it can't be backed up. */
@@ -100,10 +108,10 @@ async function pause(api: KvorumApi, asked: ReadonlyMap<string, unknown>): Promi
 }
 
 /** The connection is closed when the stream ends. */
-async function snapshotOf(api: KvorumApi, have: readonly string[]): Promise<AsyncIterable<Uint8Array>> {
+async function snapshotOf(api: KvorumApi, have: readonly string[], cut?: number): Promise<AsyncIterable<Uint8Array>> {
   for (const endMs = performance.now() + BUSY_MS_MAX; ; await sleep(BUSY_PAUSE_MS)) {
     try {
-      return await api.backup(have);
+      return await api.backup(have, cut);
     } catch (error) {
       // The oldest release has only GET, and always sends all files.
       if (error instanceof CliError && error.problem.status === 405) return await api.backup();

@@ -8,6 +8,7 @@ import type { Command } from "commander";
 import type { KvorumApi } from "../api.js";
 import { progressBar } from "../bulk/progress.js";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
+import { exitCodes } from "../exit.js";
 import { formatBytes, plural, printable } from "../output.js";
 import { columns } from "../table.js";
 
@@ -19,13 +20,16 @@ const LOOK_MS = 200;
 
 export function addRepairCommand(program: Command, cli: Cli): void {
   addClientCommand(program, "repair", "let all members compare their replicas now, and mend what differs")
-    .option("--wait", "until they are done, with a progress bar")
+    .option("--wait", "until they are done, with a progress bar; the exit code is 6 if a member was not reached")
     .action((options: RepairOptions) =>
       cli.client(options, async (api) => {
         const begun = await api.repair();
         const view = options.wait === true ? await watch(cli, api, begun, options.json !== true) : begun;
         if (options.json === true) await cli.printJson(view);
         else await cli.print(options.wait === true ? outcome(cli, begun, view) : beginning(view));
+        // A member that has missed the beginning has compared nothing, even if it answers at the end.
+        const isWhole = [...begun.members, ...view.members].every(({ reached }) => reached);
+        return isWhole || options.wait !== true ? exitCodes.done : exitCodes.partial;
       }),
     );
 }

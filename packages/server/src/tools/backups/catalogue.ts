@@ -51,7 +51,7 @@ const backup = z.strictObject({
   missing: z.array(z.strictObject({ name: z.string(), why: z.string() })),
   /** From format 2 on. */
   partitions: z.array(partitionGroup).optional(),
-  /** Whether all running members were paused during all snapshots (I487). From format 2 on. */
+  /** Whether the snapshots fit together, by a cut (I501) or a pause (I487). From format 2 on. */
   paused: z.boolean().optional(),
 });
 

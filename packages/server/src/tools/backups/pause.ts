@@ -1,4 +1,4 @@
-/** Pauses the commits and streams of all members while they take their snapshots, so that no transaction is cut in two (I487). */
+/** Where a member knows no cuts, pauses the commits and streams of all while they take their snapshots, so that no transaction is cut in two (I487). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { limits } from "@kvorum/core";
 

@@ -4,7 +4,7 @@
  */
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { limits } from "@kvorum/core";
+import { limits, type CutView } from "@kvorum/core";
 import { version } from "../../version.js";
 import { BrokenBackupError, readBackup } from "../read-backup.js";
 import { encrypted } from "./age/age-file.js";
@@ -20,7 +20,7 @@ import {
   type StoredFile,
 } from "./catalogue.js";
 import { Meter } from "./meter.js";
-import { pauseAll, type Pausable } from "./pause.js";
+import { pauseAll, type Pausable, type Resume } from "./pause.js";
 import { orderOf, Place, type Judged, type Trouble } from "./place.js";
 import { listNotes, removeNote, writeNote, type Note } from "./running.js";
 import type { BackupStore } from "./store.js";
@@ -30,8 +30,8 @@ export interface BackupSource extends Pausable {
   readonly name: string;
   /** Why it can't be asked; undefined if it can. */
   readonly away: string | undefined;
-  /** Takes a snapshot, and sends it without the files whose ids are in `have`. */
-  snapshot(have: readonly string[]): Promise<AsyncIterable<Uint8Array>>;
+  /** Sends the snapshot of `cut`, or a new one, without the files whose ids are in `have`. */
+  snapshot(have: readonly string[], cut?: number): Promise<AsyncIterable<Uint8Array>>;
 }
 
 export interface BackupOptions {
@@ -40,6 +40,8 @@ export interface BackupOptions {
   /** The member that answered at `--url`. */
   readonly via?: string;
   readonly members: readonly BackupSource[];
+  /** Lets the members take snapshots of one moment. Without a cut, they are paused while they take them. */
+  readonly cut?: () => Promise<CutView | undefined>;
   /** The public keys for which files are encrypted; none to store them as they are. */
   readonly recipients: readonly string[];
   readonly partitions: readonly PartitionGroup[];
@@ -165,25 +167,42 @@ async function begin(
   }
 }
 
+/** The members that the cut has left out, beside those that were known to be away. */
+function leftOutOf(cut: CutView, members: readonly BackupSource[]): Trouble[] {
+  const late = members.filter(({ name, away }) => away === undefined && !cut.members.includes(name));
+  const added = [...cut.members, ...cut.missing].filter((name) => !members.some((each) => each.name === name));
+  return [
+    ...late.map(({ name }) => ({ name, why: "it took no snapshot with the others" })),
+    ...added.map((name) => ({ name, why: "it has just joined" })),
+  ];
+}
+
 async function receiveAll(
-  { store, members, recipients, canRepeat = false }: BackupOptions,
+  { store, members, recipients, cut: takeCut, canRepeat = false }: BackupOptions,
   backup: string,
   usable: readonly Held[],
 ): Promise<Pick<Backup, "members" | "missing" | "paused">> {
-  const resume = await pauseAll(members.filter(({ away }) => away === undefined));
+  const cut = await takeCut?.();
+  const missing = cut === undefined ? [] : leftOutOf(cut, members);
+  if (canRepeat && missing[0] !== undefined) throw new MissedMomentError(`${missing[0].name}: ${missing[0].why}`);
+  if (canRepeat && cut?.consistent === false)
+    throw new MissedMomentError("a running member took no part in the snapshots");
+  const resume: Resume = cut
+    ? async () => cut.consistent
+    : await pauseAll(members.filter(({ away }) => away === undefined));
   const snapshots: Promise<unknown>[] = [];
   const startedMs = performance.now();
-  const missing: Trouble[] = [];
   const missed = new AbortController();
   const receiving = Promise.all(
     members.map(async (member, place) => {
       const { name, away } = member;
       if (away !== undefined) return void missing.push({ name, why: away });
+      if (cut?.members.includes(name) === false) return undefined;
       const own = usable.filter((each) => each.member === name);
       const held = new Map(own.map(({ file }) => [file.id as string, file]));
       const folder = `${FILES_FOLDER}${backup}/${place + 1}-${name.replaceAll(/[^A-Za-z0-9._-]/g, "_")}/`;
       try {
-        const snapshot = member.snapshot([...held.keys()].slice(-HAVE_MAX));
+        const snapshot = member.snapshot([...held.keys()].slice(-HAVE_MAX), cut?.id);
         snapshots.push(snapshot);
         const stream = await snapshot;
         if (performance.now() - startedMs > SPREAD_MS_MAX) throw new Error("its snapshot came too late");

@@ -291,6 +291,18 @@ describe("the pause (I487)", () => {
   });
 });
 
+it.each([
+  ["has left out a member", { members: NAMES.slice(1), missing: ["n1"] }, "partial"],
+  ["has a member that has just joined", { members: [...NAMES, "n5"] }, "partial"],
+  ["knows of a member that is joining", { missing: ["n5"] }, "partial"],
+  ["is not consistent", { consistent: false }, "torn"],
+])("a cut that %s is repeated, and is never whole (I501)", async (_, view, state) => {
+  const cut = async () => ({ id: 1, members: NAMES, missing: [], consistent: true, ...view });
+  await expect(take({ cut, canRepeat: true })).rejects.toMatchObject({ name: "MissedMomentError" });
+  await take({ cut });
+  expect(await states()).toEqual([state]);
+});
+
 describe("a torn backup (I500)", () => {
   const members = NAMES.map((name) => ({ ...memberOf(name, LOG), pause: () => Promise.reject(new Error("no")) }));
 

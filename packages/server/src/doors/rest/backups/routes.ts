@@ -1,8 +1,9 @@
 /**
  * `GET /v1/backup`: a snapshot of this node's data folder as a stream. `POST` names the files that the client has from an
- * earlier backup, which are left out. Neither changes anything. `/v1/backup/pauses` makes the snapshots of all members fit together.
+ * earlier backup, which are left out. Neither changes anything. `/v1/backup/cuts` makes the snapshots of all members fit
+ * together, and `/v1/backup/pauses` does so for commands and members of 0.2.0.
  */
-import { limits, ok } from "@kvorum/core";
+import { limits, ok, type CutView } from "@kvorum/core";
 import { readBody } from "../../../http/body.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument, USUAL_EXTENT } from "../json-body.js";
@@ -17,12 +18,24 @@ export const BACKUP_TYPE = "application/vnd.kvorum.backup";
 export const backupRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/backup", needs: "backup", operation: undefined, handle: whole },
   { method: "POST", path: "/v1/backup", needs: "backup", operation: undefined, handle: changed },
+  { method: "POST", path: "/v1/backup/cuts", needs: "backup", operation: undefined, handle: takeCut },
   { method: "PUT", path: "/v1/backup/pauses/:name", needs: "backup", operation: undefined, handle: pause },
   { method: "DELETE", path: "/v1/backup/pauses/:name", needs: "backup", operation: undefined, handle: resume },
 ];
 
 const NAME = /^[\w-]{16,64}$/;
 const NAME_RULE = "16-64 of A-Z a-z 0-9 _ -";
+
+function takeCut(exchange: Exchange, target: Target): void {
+  parseQuery(target.query, []);
+  exchange.ask<CutView | "earlier-release">(
+    (reply) => exchange.door.node.cuts.take(reply),
+    (cut) => {
+      if (cut !== "earlier-release") return exchange.json(200, cut);
+      throw new ProblemError("not-supported", "a member runs a release before 0.3.0: pause the members instead");
+    },
+  );
+}
 
 function pause(exchange: Exchange, target: Target): void {
   const name = pauseNameOf(target);
@@ -56,8 +69,8 @@ function changed(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   const snapshots = snapshotsOf(exchange);
   readBody(exchange, exchange.door.limits.valueBytesMax, (body) => {
-    const { have } = readDocument(backupOrder, body, '{"have":[]}', { ...USUAL_EXTENT, parts: 60_000 });
-    take(exchange, snapshots, have);
+    const { have, cut } = readDocument(backupOrder, body, '{"have":[]}', { ...USUAL_EXTENT, parts: 60_000 });
+    take(exchange, snapshots, have, cut);
   });
 }
 
@@ -79,9 +92,9 @@ function resumingOf({ request: { headers } }: Exchange): Resuming | undefined {
   throw new ProblemError("bad-parameter", `${SNAPSHOT_HEADER} is ${NAME_RULE}, and ${OFFSET_HEADER} a number of bytes`);
 }
 
-function take(exchange: Exchange, snapshots: Snapshots, have?: readonly string[]): void {
+function take(exchange: Exchange, snapshots: Snapshots, have?: readonly string[], cut?: number): void {
   const resuming = resumingOf(exchange);
-  snapshots.take(have, resuming).then(
+  snapshots.take(have, resuming, cut).then(
     (taken) => exchange.run(() => send(exchange, taken, resuming)),
     (error: unknown) =>
       exchange.run(() => {
@@ -91,11 +104,7 @@ function take(exchange: Exchange, snapshots: Snapshots, have?: readonly string[]
 }
 
 function send(exchange: Exchange, taken: Awaited<ReturnType<Snapshots["take"]>>, resuming: Resuming | undefined): void {
-  if (taken.kind === "gone")
-    throw new ProblemError(
-      "not-found",
-      "the download was cut, and this node no longer has its snapshot; back up again",
-    );
+  if (taken.kind === "gone") throw new ProblemError("not-found", "this node no longer has its snapshot; back up again");
   if (taken.kind === "busy")
     throw new ProblemError("overloaded", "another backup of this node is being sent; try again");
   if (taken.kind === "failed") throw new ProblemError("storage-failed", `no snapshot could be taken: ${taken.reason}`);

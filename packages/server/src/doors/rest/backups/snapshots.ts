@@ -26,10 +26,12 @@ export interface Snapshots {
   /**
    * Takes a snapshot. There is only one at a time: `busy` means that another one is still being sent. Files whose ids are
    * in `held` are named without their contents. `gone`: the snapshot of which the reader has a part was deleted.
+   * With `cut`, it is the snapshot that this node took for that cut, or `gone`.
    */
   take(
     held?: readonly string[],
     resuming?: Resuming,
+    cut?: number,
   ): Promise<
     | Snapshot
     | { readonly kind: "busy" }

@@ -62,6 +62,16 @@ export const nodeOperations: readonly OperationDescription[] = [
     requestBody: { required: true, content: jsonContent("BackupOrder") },
   },
   {
+    ...nodeOperation(
+      "/v1/backup/cuts",
+      "cutForBackup",
+      "Lets all running members take snapshots of one moment, and keep them for two minutes",
+      { description: "The cut", content: jsonContent("BackupCut") },
+      ...(["bad-parameter", "not-supported", "overloaded", "stopping"] as const),
+    ),
+    method: "post",
+  },
+  {
     method: "put",
     path: "/v1/backup/pauses/{name}",
     operationId: "pauseForBackup",

@@ -12,6 +12,14 @@ export const backupOrder = z.strictObject({
   have: z
     .array(z.string().regex(/^[0-9a-f]{16}$/))
     .meta({ description: "The ids of the files that the client has from an earlier backup of this member" }),
+  cut: z.int().nonnegative().optional().meta({ description: "Send the snapshot of the cut with this id, once" }),
+});
+
+const backupCut = z.object({
+  id: z.int(),
+  members: z.array(z.string()).meta({ description: "The members that have taken their snapshots" }),
+  missing: z.array(z.string()).meta({ description: "All other members" }),
+  consistent: z.boolean().meta({ description: "False if the snapshots may hold half a transaction: take another cut" }),
 });
 
 export const health = z.object({ status: z.enum(["live", "ready"]) });
@@ -44,6 +52,7 @@ export const problem = z.object({
 
 /** The schemas by name. Generated clients use these names for their types. */
 export const documents = {
+  BackupCut: backupCut,
   BackupOrder: backupOrder,
   BucketChange: bucketChange,
   BucketConfig: bucketConfig,

@@ -1,0 +1,126 @@
+/**
+ * A consistent cut (Chandy and Lamport, 1985): snapshots of all members that one power cut could have left (I501, decision 14).
+ * Any member leads three rounds:
+ *
+ * 1. `prepare`: each member begins to note from whom it hears.
+ * 2. `take`: each takes its snapshot, unless a marker has made it do so. From then on it sends a marker ahead on every
+ *    connection, so nothing from after its snapshot gets into another. Messages on their way count as lost.
+ * 3. `end`: each tells from whom it has heard. Only a process that answers all three rounds is sure to have sent markers.
+ */
+import { fail, ok } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
+import type { Cut, CutReply } from "../../wire/cut-messages.js";
+import type { Message } from "../../wire/messages.js";
+import type { CutApi } from "../api/cuts.js";
+import type { Environment } from "../environment.js";
+import type { FactStore } from "../membership/fact-store.js";
+import type { Membership } from "../membership/membership.js";
+import type { Peers } from "../rpc/peers.js";
+
+export interface CutsOptions {
+  readonly environment: Environment;
+  readonly peers: Peers;
+  readonly membership: Membership;
+  readonly facts: Pick<FactStore, "isEarlier">;
+}
+
+interface OpenCut {
+  readonly heard: Set<number>;
+  /** The members that this node knew at its snapshot; undefined before it. */
+  members: readonly string[] | undefined;
+  readonly cancelExpiry: () => void;
+}
+
+const DONE: CutReply = { kind: "cut-reply", heard: [], members: [] };
+const REFUSED: Message = { kind: "failed", failure: fail("overloaded", "this member is not in that cut").failure };
+
+export class Cuts implements CutApi {
+  /** Must fix the contents of the snapshot before it returns: at least what is durable, and nothing that is written later. */
+  onSnapshot = (_id: number): void => {};
+  /** See `NetworkHandler.markers`. */
+  markers: readonly Cut[] | undefined;
+  readonly #options: CutsOptions;
+  readonly #open = new Map<number, OpenCut>();
+
+  constructor(options: CutsOptions) {
+    this.#options = options;
+  }
+
+  take(reply: Parameters<CutApi["take"]>[0]): void {
+    const { environment, membership, facts } = this.#options;
+    const running = membership.memberTable.members().filter(({ name }) => membership.seemsOf(name) !== "down");
+    if (
+      running.some(({ name, instance }) => facts.isEarlier(instance) || membership.versionOf(name)?.startsWith("0.2."))
+    )
+      return reply(ok("earlier-release"));
+    const id = environment.rng.below(2 ** 24) * 2 ** 24 + environment.rng.below(2 ** 24);
+    const instances = new Map(running.map(({ name, instance }) => [name, instance]));
+    this.#round(id, "prepare", instances.keys(), (prepared) =>
+      this.#round(id, "take", prepared.keys(), (taken) =>
+        this.#round(id, "end", taken.keys(), (ended) => {
+          if (ended.size === 0) return reply(fail("overloaded", "too many backups are beginning; try again"));
+          const [members, replies] = [[...ended.keys()], [...ended.values()]];
+          const marking = new Set(members.map((name) => instances.get(name)));
+          const consistent = replies.every(({ heard }) => heard.every((instance) => marking.has(instance)));
+          const missing = [...new Set(replies.flatMap((each) => each.members))].filter((name) => !ended.has(name));
+          reply(ok({ id, members, missing, consistent }));
+        }),
+      ),
+    );
+  }
+
+  /** Called before any other message of a member is handled. */
+  hear(instance: number): void {
+    if (this.#open.size === 0) return;
+    for (const { heard, members } of this.#open.values()) if (members === undefined) heard.add(instance);
+  }
+
+  handle({ cutId: id, step }: Cut): Message {
+    const { environment, membership } = this.#options;
+    const cut = this.#open.get(id);
+    if (step === "prepare") {
+      if (cut !== undefined || this.#open.size >= limits.backupCutsMax) return REFUSED;
+      const cancelExpiry = environment.clock.after(3 * limits.backupCutRoundMs, () => this.#close(id));
+      this.#open.set(id, { heard: new Set(), members: undefined, cancelExpiry });
+      return DONE;
+    }
+    if (cut === undefined) return REFUSED;
+    if (step === "end") {
+      this.#close(id);
+      return cut.members === undefined ? REFUSED : { kind: "cut-reply", heard: [...cut.heard], members: cut.members };
+    }
+    if (cut.members === undefined) {
+      cut.members = membership.memberTable.members().map(({ name }) => name);
+      this.markers = [...(this.markers ?? []), { kind: "cut", cutId: id, step }];
+      this.onSnapshot(id);
+    }
+    return DONE;
+  }
+
+  stop(): void {
+    for (const id of this.#open.keys()) this.#close(id);
+  }
+
+  #close(id: number): void {
+    this.#open.get(id)?.cancelExpiry();
+    this.#open.delete(id);
+    const markers = this.markers?.filter((marker) => marker.cutId !== id);
+    this.markers = markers?.length === 0 ? undefined : markers;
+  }
+
+  /** `done` gets the replies of the members that have done the step in time. */
+  #round(
+    id: number,
+    step: Cut["step"],
+    names: Iterable<string>,
+    done: (replies: ReadonlyMap<string, CutReply>) => void,
+  ): void {
+    const { environment, peers } = this.#options;
+    const message: Cut = { kind: "cut", cutId: id, step };
+    const deadlineAtMs = environment.clock.monotonicMs() + limits.backupCutRoundMs;
+    const answerSelf = (answer: (reply: Message) => void): void => answer(this.handle(message));
+    peers.gather([...names], message, deadlineAtMs, answerSelf, (replies) =>
+      done(new Map([...replies].flatMap(([name, said]) => (said.kind === "cut-reply" ? [[name, said]] : [])))),
+    );
+  }
+}
