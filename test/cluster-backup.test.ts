@@ -6,15 +6,17 @@
 import { once } from "node:events";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { PutObjectLockConfigurationCommand } from "@aws-sdk/client-s3";
 import { afterAll, beforeEach, expect, it } from "vitest";
+import { count } from "../packages/core/test/counts.js";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import { kvorum, spawnKvorum } from "./support/program.js";
 import { startS3, type S3Server } from "./support/s3-server.js";
 import { until } from "./support/until.js";
 
-const cluster = useCluster();
+const cluster = useCluster({ flags: ["--partitions", String(count(16, 256))] });
 const BUCKET = "my.backups";
 const PLACE = `s3://${BUCKET}/./kvorum`;
 const KEYS = Array.from({ length: 60 }, (_, i) => `k${i}`);
@@ -64,6 +66,8 @@ class Traffic {
   async #run(client: number): Promise<void> {
     const { http } = cluster().node(client);
     for (let i = 0; !this.#isStopped; i++) {
+      // Writers that never rest would take the processor from the backup.
+      await sleep(count(30, 0));
       const key = `${this.name}${client}-${i}`;
       if ((await http.put(kv("traffic", key), key)).status !== 204) continue;
       if (i % 3 > 0) this.kept.push(key);
@@ -83,7 +87,7 @@ async function backUp(
   ...flags: readonly string[]
 ): Promise<{ report: Report; kept: string[]; deleted: string[] }> {
   const traffic = new Traffic(name);
-  await until("clients have written and deleted", () => traffic.deleted.length > 20);
+  await until("clients have written and deleted", () => traffic.deleted.length > count(5, 20));
   const before = { kept: [...traffic.kept], deleted: [...traffic.deleted] };
   const url = `http://127.0.0.1:${cluster().node(0).options.httpPort}`;
   let report: Report;
@@ -168,7 +172,7 @@ it("a rehearsal says what a backup contains, and refuses another key", async () 
     ...["restore", "--rehearse", "--from", PLACE, "--key", keyFile],
   );
   expect(rehearsal.members).toHaveLength(3);
-  expect(rehearsal).toHaveProperty("paused", expect.any(Boolean));
+  expect(rehearsal).toHaveProperty("paused", true);
   expect(rehearsal.buckets).toContainEqual({ name: "b", keys: third(0).length + third(1).length });
   const other = join(cluster().folder, "other.key");
   await kvorum(["backup-key", other]);
