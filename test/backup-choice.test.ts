@@ -7,14 +7,11 @@ import { once } from "node:events";
 import { chmod, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
-import { count } from "../packages/core/test/counts.js";
 import { Cluster, useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import { kvorum, spawnKvorum } from "./support/program.js";
 
-const PARTITIONS = count(16, 64);
-const RING = ["--partitions", String(PARTITIONS)];
-const cluster = useCluster({ count: 4, flags: RING });
+const cluster = useCluster({ count: 4, flags: ["--partitions", "64"] });
 const KEYS = 60;
 const path = (...names: readonly string[]): string => join(cluster().folder, ...names);
 
@@ -112,7 +109,7 @@ it("a fragment is restored only by its name", async () => {
   expect(chosen.stderr).toContain(`passing over ${fragment.name}`);
   const asked = await restore("--rehearse", "--at", fragment.name);
   expect(asked).toMatchObject({ code: 1, state: "fragment", buckets: [{ name: "b" }] });
-  expect(asked.stderr).toContain(`${PARTITIONS} of ${PARTITIONS} partitions, and has nothing of ${PARTITIONS / 4}`);
+  expect(asked.stderr).toContain("64 of 64 partitions, and has nothing of 16");
 });
 
 it("an empty cluster displaces no backup of the lost one, and restore names both", async () => {
@@ -128,7 +125,7 @@ it("an empty cluster displaces no backup of the lost one, and restore names both
 });
 
 it("a node of another cluster at a member's address is not backed up in its place", async () => {
-  const two = await Cluster.start({ count: 2, flags: RING });
+  const two = await Cluster.start({ count: 2, flags: ["--partitions", "64"] });
   onTestFinished(() => two.destroy());
   await two.node(1).kill();
   await two.node(1).start({ data: join(two.folder, "other"), seeds: [] });

@@ -12,7 +12,7 @@ import { useCluster } from "./support/cluster.js";
 import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
 
-const cluster = useCluster({ count: 4, flags: ["--partitions", String(count(16, 256))] });
+const cluster = useCluster({ count: 4, flags: ["--partitions", "64"] });
 const ACCOUNTS = Array.from({ length: 40 }, (_, at) => `account-${at}`);
 
 async function openBank() {

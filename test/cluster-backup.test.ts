@@ -16,7 +16,7 @@ import { kvorum, spawnKvorum } from "./support/program.js";
 import { startS3, type S3Server } from "./support/s3-server.js";
 import { until } from "./support/until.js";
 
-const cluster = useCluster({ flags: ["--partitions", String(count(16, 256))] });
+const cluster = useCluster();
 const BUCKET = "my.backups";
 const PLACE = `s3://${BUCKET}/./kvorum`;
 const KEYS = Array.from({ length: 60 }, (_, i) => `k${i}`);
