@@ -101,7 +101,7 @@ export class Origins {
     if (this.answerHeadersFor(headers.origin, cors) === undefined) return undefined;
     return {
       "Access-Control-Allow-Methods": cors.methods,
-      "Access-Control-Allow-Headers": cors.requestHeaders,
+      "Access-Control-Allow-Headers": [cors.requestHeaders, ...furtherHeaders(headers)].join(", "),
       "Access-Control-Max-Age": PREFLIGHT_SECONDS,
       // Browsers require this header when a page from the internet sends a request to a private address.
       ...(headers["access-control-request-private-network"] === "true" && {
@@ -133,6 +133,15 @@ export class Origins {
     if (!isForeign) return undefined;
     return "a web page of another site sent this request; to open this page yourself, type its address into the browser";
   }
+}
+
+/**
+ * Tracing, caches and frameworks add headers of their own, so an allowed page may send all that it asks for. The
+ * exception is `Kvorum-Path`, which marks the node's own pages.
+ */
+function furtherHeaders({ "access-control-request-headers": asked = "" }: IncomingHttpHeaders): string[] {
+  const names = asked.split(",").map((name) => name.trim().toLowerCase());
+  return names.filter((name) => /^[\w.-]+$/.test(name) && name !== "kvorum-path");
 }
 
 /**

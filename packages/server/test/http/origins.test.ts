@@ -123,3 +123,18 @@ test("a page that the operator has allowed may send all requests, and read answe
     expect(answer.headers["access-control-allow-credentials"]).toBeUndefined();
   }
 });
+
+test("an allowed page may send any header but the one that marks the node's own pages", async () => {
+  const names = ["traceparent", "tracestate", "baggage", "cache-control", "pragma", "x-requested-with"];
+  const asked = {
+    "access-control-request-method": "GET",
+    "access-control-request-headers": `${names.join()}, Kvorum-Path`,
+  };
+  const allowedFor = async (origin: string) =>
+    (await door.ask("OPTIONS", "/v1/kv/b/k", { headers: { ...asked, origin } })).headers[
+      "access-control-allow-headers"
+    ];
+  expect((await allowedFor(PAGE))?.split(", ")).toEqual(expect.arrayContaining(names));
+  expect(await allowedFor(PAGE)).not.toMatch(/kvorum-path/i);
+  expect(await allowedFor("https://other.example")).toBeUndefined();
+});
