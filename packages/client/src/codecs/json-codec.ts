@@ -1,9 +1,9 @@
 /** Values as JSON, in which no number changes on its way through a program. */
 import { randomUUID } from "node:crypto";
-import { isExact, mayRound, numbersOf, STRING_OR_NUMBER } from "@kvorum/core/checks";
+import { isExact, isInteger, mayRound, numbersOf, STRING_OR_NUMBER } from "@kvorum/core/checks";
 import type { Codec } from "./codec.js";
 import { withAids } from "./merge-aids.js";
-import { digitsFor, isInteger, remember, type ReadNumbers } from "./rounded.js";
+import { digitsFor, remember, type ReadNumbers } from "./rounded.js";
 import { strictText, utf8 } from "./utf8.js";
 import { jsonFormat, refuseChange } from "./value-check.js";
 

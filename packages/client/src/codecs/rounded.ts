@@ -2,7 +2,7 @@
  * Remembers the numbers that reads have rounded, so that no write stores the rounded form. A read must not fail for them: many programs never look at
  * the id of 19 digits beside the field that they want. A JavaScript number cannot carry a mark, so it is recognised by its value.
  */
-import { isExact, significantDigits } from "@kvorum/core/checks";
+import { isExact, isInteger, isLong, isLost } from "@kvorum/core/checks";
 import { Recent } from "../transports/recent.js";
 import type { Codec } from "./codec.js";
 
@@ -69,24 +69,6 @@ export function roundedBy(number: number, read: ReadNumbers | undefined): string
   return byValue.get(String(number)) ?? (mayBeForgotten ? `of about ${number}` : undefined);
 }
 
-/** Other languages write doubles with 17 digits or more, such as 0.10000000000000001. The shorter form of such a number loses nothing. */
-function isLost(token: string): boolean {
-  if (isExact(token)) return false;
-  const number = Number(token);
-  if (isInteger(token) || number === 0 || !Number.isFinite(number)) return true;
-  const digits = significantDigits(token);
-  if (digits.length <= 17 && isLong(number)) return false;
-  return significantDigits(number.toPrecision(Math.min(digits.length, 100))) !== digits;
-}
-
-export function isInteger(token: string): boolean {
-  return !/[.eE]/.test(token);
-}
-
 function isUnsafe(number: number): boolean {
   return Math.abs(number) > Number.MAX_SAFE_INTEGER;
-}
-
-function isLong(number: number): boolean {
-  return significantDigits(String(number)).length >= 14;
 }

@@ -26,6 +26,24 @@ export function isExact(token: string): boolean {
   return Number.isFinite(number) && significantDigits(String(number)) === significantDigits(token);
 }
 
+/** Whether JavaScript rounds this number. Other languages write doubles with 17 digits or more, such as 0.10000000000000001. The shorter form of such a number loses nothing. */
+export function isLost(token: string): boolean {
+  if (isExact(token)) return false;
+  const number = Number(token);
+  if (isInteger(token) || number === 0 || !Number.isFinite(number)) return true;
+  const digits = significantDigits(token);
+  if (digits.length <= 17 && isLong(number)) return false;
+  return significantDigits(number.toPrecision(Math.min(digits.length, 100))) !== digits;
+}
+
+export function isInteger(token: string): boolean {
+  return !/[.eE]/.test(token);
+}
+
+export function isLong(number: number): boolean {
+  return significantDigits(String(number)).length >= 14;
+}
+
 export function significantDigits(number: string): string {
   return /[1-9](?:\d*[1-9])?/.exec(number.replace(/[eE].*|\./g, ""))?.[0] ?? "";
 }

@@ -15,7 +15,7 @@ import type { SourceItem } from "../../src/cli/bulk/entry.js";
 import { HttpStore } from "../../src/cli/bulk/http-store.js";
 import { importAll, type ImportOptions } from "../../src/cli/bulk/importer.js";
 import { readInput } from "../../src/cli/bulk/input/read-input.js";
-import { jsonEntry } from "../../src/cli/bulk/json-lines.js";
+import { jsonLine } from "../../src/cli/bulk/json-lines.js";
 import { KeyFilter } from "../../src/cli/bulk/key-filter.js";
 import { walk } from "../../src/cli/bulk/walk.js";
 import { HttpClient } from "../../src/cli/http/http-client.js";
@@ -112,7 +112,7 @@ describe("reading JSON lines", () => {
     );
     await fc.assert(
       fc.asyncProperty(entries, fc.integer({ min: 3, max: 50 }), async (wanted, chunk) => {
-        const text = wanted.map(({ key, ...entry }) => JSON.stringify(jsonEntry({ key }, [stored(entry)]))).join("\n");
+        const text = wanted.map(({ key, ...entry }) => jsonLine({ key }, [stored(entry)])).join("\n");
         const found = (await collect(lines(text, chunk))).flat();
         const back = found.map(({ entry }) => ({
           key: entry?.key,
@@ -132,13 +132,13 @@ describe("reading JSON lines", () => {
     expect(values.map(String)).toEqual([`{"x":[1]}`, `{"x":1}`, "null"]);
     const json = "application/json";
     expect(entries.map((entry) => entry?.contentType)).toEqual([json, "application/octet-stream", json]);
-    expect(jsonEntry({ key: "a" }, [stored({ value: `{"x":[1]}`, contentType: json })])).toEqual({
+    expect(JSON.parse(jsonLine({ key: "a" }, [stored({ value: `{"x":[1]}`, contentType: json })]))).toEqual({
       key: "a",
       value: { x: [1] },
     });
     // Parsing this one would change it.
     const spaced = { value: `{"x": 1}`, contentType: json };
-    expect(jsonEntry({ key: "a" }, [stored(spaced)])).toEqual({ key: "a", ...spaced });
+    expect(JSON.parse(jsonLine({ key: "a" }, [stored(spaced)]))).toEqual({ key: "a", ...spaced });
   });
 
   test("reports invalid lines with their number and reads the others; empty lines and CRLF are allowed", async () => {

@@ -4,7 +4,7 @@
  */
 import type { ItemKey } from "@kvorum/client";
 import type { BucketChange, BucketConfig } from "@kvorum/core";
-import { expiresProblem, keyNamesProblem, nestingProblem } from "@kvorum/core/checks";
+import { expiresProblem, isLost, keyNamesProblem, mayRound, nestingProblem, numbersOf } from "@kvorum/core/checks";
 import { DEFAULT_CONTENT_TYPE, JSON_TYPE } from "./content-types.js";
 import type { ImportEntry } from "./entry.js";
 import { compact, fieldText, isObject, partsOf } from "./input/json-parts.js";
@@ -67,7 +67,7 @@ function versionOf({ key, sort }: ItemKey, fields: Fields, json: string): Import
 }
 
 /**
- * Compact JSON, if that differs from the line in layout alone: an export then gives it as an object again. A value that JavaScript would write in
+ * Compact JSON, if that differs from the line in layout alone. A value that JavaScript would write in
  * another way, such as one with 10.0 or a long number, is stored as it stands in its line.
  */
 function storedJson(written: string, value: unknown): string {
@@ -118,31 +118,31 @@ export interface LineStyle {
 }
 
 /** The line from which `import` reads the same key, bytes, content types and expiries. Fields with default values are left out. */
-export function jsonEntry({ key, sort }: ItemKey, versions: readonly StoredValue[], style: LineStyle = {}): Fields {
-  if (versions.length === 1) return { key, sort, ...versionFields(versions[0] as StoredValue, style) };
-  return { key, sort, siblings: versions.map((version) => versionFields(version, style)) };
+export function jsonLine({ key, sort }: ItemKey, versions: readonly StoredValue[], style: LineStyle = {}): string {
+  const names = JSON.stringify({ key, sort }).slice(1, -1);
+  const each = versions.map((version) => versionFields(version, style));
+  return each.length === 1 ? `{${names},${each[0]}}` : `{${names},"siblings":[{${each.join("},{")}}]}`;
 }
 
-function versionFields(version: StoredValue, { bucketHasTtl = false, asText = false }: LineStyle): Fields {
-  const { expires = bucketHasTtl ? null : undefined } = version;
-  const json = asText ? undefined : jsonOf(version);
-  const usualType = json === undefined ? DEFAULT_CONTENT_TYPE : JSON_TYPE;
-  return {
-    value: json ?? version.value,
-    ...(version.encoding === "utf8" ? {} : { encoding: version.encoding }),
-    ...(version.contentType === usualType ? {} : { contentType: version.contentType }),
-    ...(expires !== undefined && { expires }),
-  };
+/** Without braces. JSON is copied as text, so that its numbers keep their spelling. */
+function versionFields(version: StoredValue, { bucketHasTtl = false, asText = false }: LineStyle): string {
+  const { value, encoding, contentType, expires = bucketHasTtl ? null : undefined } = version;
+  const isJson = !asText && fitsInLine(version);
+  const others = JSON.stringify({
+    encoding: encoding === "utf8" ? undefined : encoding,
+    contentType: contentType === (isJson ? JSON_TYPE : DEFAULT_CONTENT_TYPE) ? undefined : contentType,
+    expires,
+  }).slice(1, -1);
+  return `"value":${isJson ? value : JSON.stringify(value)}${others && `,${others}`}`;
 }
 
-/** The object or list that the value is, if it has the same bytes after a script has parsed and printed it. Long numbers, for example, would be rounded. */
-function jsonOf({ value, encoding, contentType }: StoredValue): object | undefined {
-  if (encoding !== "utf8" || contentType !== JSON_TYPE || !/^[{[]/.test(value) || nestingProblem(value) !== undefined)
-    return undefined;
+/** Whether the value is an object or a list that `import` stores with the same bytes, and in which a script that parses it rounds no number. */
+function fitsInLine({ value, encoding, contentType }: StoredValue): boolean {
+  if (encoding !== "utf8" || contentType !== JSON_TYPE || !/^[{[][^\r\n]*[\]}]$/.test(value)) return false;
+  if (nestingProblem(value) !== undefined) return false;
   try {
-    const parsed = JSON.parse(value) as object;
-    return JSON.stringify(parsed) === value ? parsed : undefined;
+    return storedJson(value, JSON.parse(value)) === value && !(mayRound(value) && numbersOf(value).some(isLost));
   } catch {
-    return undefined;
+    return false;
   }
 }

@@ -10,7 +10,7 @@ import { shownItem, type ImportSource, type Rejected, type SourceItem } from "..
 import { ImportedBucket } from "../bulk/imported-bucket.js";
 import type { ImportSummary } from "../bulk/importer.js";
 import { InputError } from "../bulk/input/input-error.js";
-import { jsonEntry, settingsLine } from "../bulk/json-lines.js";
+import { jsonLine, settingsLine } from "../bulk/json-lines.js";
 import { progressBar } from "../bulk/progress.js";
 import type { BulkStore, StoredValue } from "../bulk/store.js";
 import { TableStore } from "../bulk/tables/table-store.js";
@@ -278,14 +278,14 @@ function tellEach(cli: Cli, what: string, rejected: readonly Rejected[]): void {
 async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: ExportCommandOptions): Promise<ExitCode> {
   await refuseTable(api, bucket);
   const { json = false, prefix, concurrency, siblings } = options;
-  const entries: unknown[] = [];
+  const entries: string[] = [];
   // No bar if the exported lines go to a terminal: they would overwrite each other.
   const bar = progressBar(cli.io.stderr, 0, json || cli.io.stdout.isTTY !== true);
   let written = 0;
   const config = await api.bucket(bucket);
   const style = { bucketHasTtl: config.ttl !== undefined, asText: options.text };
   const settings = options.settings === true ? settingsLine(config) : undefined;
-  if (settings !== undefined && json) entries.push(settings);
+  if (settings !== undefined && json) entries.push(JSON.stringify(settings));
   const { withStore } = await import("../bulk/with-store.js");
   // Lines are written together: a write for each would cost more than reading its key.
   let lines = settings === undefined || json ? "" : `${JSON.stringify(settings)}\n`;
@@ -297,9 +297,9 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
   const onEntry = (key: ItemKey, versions: readonly StoredValue[]): Promise<void> | undefined => {
     written++;
     bar.advance(1, () => `${plural(written, "key")} written`);
-    const entry = jsonEntry(key, versions, style);
+    const entry = jsonLine(key, versions, style);
     if (json) entries.push(entry);
-    else lines += `${JSON.stringify(entry)}\n`;
+    else lines += `${entry}\n`;
     return lines.length < CHUNK_BYTES ? undefined : print();
   };
   const exportOptions = { prefix, concurrency, siblings, onEntry };
@@ -314,7 +314,10 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
   const kind = { isConsistent: config.consistency === "consistent", isOrdered: config.ordered === true };
   const summary = await withStore(api, { name: bucket, ...kind }, run);
   const conflicts = summary.conflicts.map(({ key, sort }) => (sort === undefined ? key : { key, sort }));
-  if (json) await cli.printJson({ bucket, entries, conflicts });
+  if (json)
+    await cli.print(
+      `{"bucket":${JSON.stringify(bucket)},"entries":[${entries.join()}],"conflicts":${JSON.stringify(conflicts)}}\n`,
+    );
   return tellExport(cli, summary, siblings);
 }
 
