@@ -131,7 +131,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     key = copyOfKey(key);
     const deadline = this.#deadline(options);
     try {
-      if (options !== NO_OPTIONS) options = taken("put", options);
+      if (options !== NO_OPTIONS) options = taken("put", options, key);
       return writtenOf(options, await this.#versions.write(key, value, options, deadline));
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
@@ -201,7 +201,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   async delete(key: Key, options: WriteOptions | PutOptions = NO_OPTIONS): Promise<Written> {
     key = copyOfKey(key);
     try {
-      if (options !== NO_OPTIONS) options = taken("delete", options);
+      if (options !== NO_OPTIONS) options = taken("delete", options, key);
       return writtenOf(options, await this.#transport.delete(this.name, key, this.#versions.writing(options)));
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error);

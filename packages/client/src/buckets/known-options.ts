@@ -5,6 +5,7 @@
 import { closest } from "@kvorum/core/checks";
 import { quorumProblem, type QuorumArg } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
+import type { Key } from "../key.js";
 import { warn } from "../warnings.js";
 import { NO_OPTIONS } from "./asked.js";
 import { checkLaterOptions } from "./option-check.js";
@@ -87,8 +88,28 @@ function warnOnce(about: string, advice: () => string): void {
   warn("KVORUM_UNKNOWN_OPTION", about + advice());
 }
 
-export function warnOfUnknown(call: string, options: object, list: readonly string[]): void {
+/** What reads, writes, lists, batches and watches give beside a context. */
+const RESULT_FIELDS = "value siblings expires guessed trace key sort ok type deleted cursor".split(" ");
+
+/** Programs pass a result as the options of a write, for its context. */
+function isResult(options: object): boolean {
+  return "context" in options && "siblings" in options;
+}
+
+/** The result of a range has its item's sort key. */
+function isResultOf(key: Key | undefined, options: { readonly sort?: unknown }): boolean {
+  return typeof key === "object" && isResult(options) && key?.sort === options.sort;
+}
+
+/** `harmless`: further names that give no warning. */
+export function warnOfUnknown(
+  call: string,
+  options: object,
+  list: readonly string[],
+  harmless?: readonly string[],
+): void {
   for (const name in options) {
+    if (harmless?.includes(name) === true) continue;
     if (list.includes(name) || (options as Record<string, unknown>)[name] === undefined) continue;
     warnOnce(`${call} ignores ${name}`, () => {
       if (list[0] === "") return "";
@@ -172,11 +193,11 @@ export function copyOfOptions<T extends object>(call: keyof typeof names, option
   return copy;
 }
 
-/** Refuses conditions that the call does not have, warns of other unknown options, and returns the options in our own words. */
-export function taken<T extends object>(call: keyof typeof names, options: T): T {
+/** Refuses conditions that the call does not have, warns of other unknown options, and returns the options in our own words. `key`: that of a write. */
+export function taken<T extends object>(call: keyof typeof names, options: T, key?: Key): T {
   const list = known.get(call) as string[];
   refuseConditions(call, options, list, isConsistent(call) || LATER_CALLS.includes(call));
-  refuseSort(call, options, list);
+  if (!isResultOf(key, options)) refuseSort(call, options, list);
   if (isConsistent(call) || call === "transaction") refuseQuorums(options);
   const { expireIn, ttl, expires: given, explain } = options as Record<string, unknown>;
   // The function is called when the answer has come.
@@ -184,7 +205,7 @@ export function taken<T extends object>(call: keyof typeof names, options: T): T
   const expires = expiresOf(options, ttl);
   if (expires !== given) options = { ...options, expires };
   checkLaterOptions(options, list);
-  warnOfUnknown(`${call}()`, options, list);
+  warnOfUnknown(`${call}()`, options, list, isResult(options) ? RESULT_FIELDS : undefined);
   if (expireIn === undefined || !list.includes("expireIn")) return options;
   // Only Deno KV has this name, for milliseconds. Its look-alikes count seconds, so they are not guessed at, and the warning names the unit.
   const isTaken = typeof expireIn === "number" && expireIn > 0 && expireIn < 1e12 && (ttl ?? expires) === undefined;

@@ -25,6 +25,31 @@ async function lives(options: object) {
   return { bucket, secondsOf };
 }
 
+test("a result serves as the options of a write, for its context", async () => {
+  const kv = await fake();
+  await kv.configure("b", { ordered: true });
+  const bucket = kv.bucket("b", strings);
+  const items = bucket.collection("k");
+  const events = bucket.watch();
+  await events.next();
+  const results = [
+    () => items.put("s", "v").then(async () => (await events.next()).value),
+    () => items.get("s", { explain: true }),
+    () => items.getSiblings("s"),
+    () => items.update("s", () => "u"),
+    () => items.touch("s", 600),
+    async () => (await collect(items.range()))[0],
+    async () => (await collect(bucket.entries()))[0],
+    async () => (await bucket.putMany([{ ...(await items.get("s"))!, key: "k", sort: "s" }]))[0],
+  ];
+  for (const result of results)
+    expect(await items.put("s", "w", (await result()) as object)).toMatchObject({ siblings: 1 });
+  const [item] = await collect(items.range());
+  await expect(bucket.put("k", "w", item)).rejects.toThrow("no option sort");
+  await items.delete("s", { ...item, tll: 1 } as object);
+  expect([await items.get("s"), warnings]).toEqual([undefined, [expect.stringContaining("ignores tll")]]);
+});
+
 test("a bucket's ttl is the default of what it writes", async () => {
   const { bucket, secondsOf } = await lives({ ttl: 600 });
   await bucket.put("put", "v");
