@@ -5,6 +5,7 @@
 import type { GetCommand, Trace, Transact } from "@kvorum/core/client";
 import type * as buckets from "./buckets/options.js";
 import type { QuorumReport } from "./read-result.js";
+import type { DrawnKey } from "./transactions/drawn-key.js";
 
 export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   /** Milliseconds. The deadline is sent with the request, and members stop working on it when it has passed. */
@@ -37,6 +38,8 @@ export interface KindOptions {
 export interface TransactOptions extends CallOptions {
   /** A transaction that writes is only repeated if it has one. */
   readonly idempotencyKey?: string | undefined;
+  /** In the place of `idempotencyKey`: the retry policy asks it for that of each attempt. */
+  readonly drawnKey?: DrawnKey | undefined;
   readonly reservation?: Transact["reservation"];
   /** From 0 to below 1. Requests with the same number go to the same member, while that answers. */
   readonly affinity?: number | undefined;

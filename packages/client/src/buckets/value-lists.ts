@@ -19,8 +19,8 @@ export interface ValueSource<Found extends object> {
   readonly transport: Transport;
   /** The owners of a key depend on its kind. */
   readonly consistent: boolean;
-  /** Sends the request for a page of a range, and creates the bucket again if it was deleted. */
-  using?<T>(send: () => Promise<T>): Promise<T>;
+  /** Sends the request for a page of a range. Gives undefined if the bucket was deleted. */
+  reading?<T>(key: string, send: () => Promise<T>): Promise<T | undefined>;
   /** Applies codec and resolver, as `get` does. */
   foundOf(key: ItemKey, read: ReadResult): Found | undefined | Promise<Found | undefined>;
 }
@@ -59,8 +59,8 @@ export async function* rangeOf<Found extends object>(
   const pages = pagesOf(shownKey(bucket, key), options, async (page, each) => {
     const query = { prefix, start, end, reverse, r, ...page };
     const send = (): Promise<RangePage> => transport.range(bucket, key, query, { ...each, consistent });
-    const { items, cursor } = await (source.using?.(send) ?? send());
-    return [items, cursor];
+    const found = await (source.reading?.(key, send) ?? send());
+    return found === undefined ? [[], null] : [found.items, found.cursor];
   });
   // Each promise costs a tenth of what an item does, so there is only that of the `yield`.
   for await (const page of pages) {

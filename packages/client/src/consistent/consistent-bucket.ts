@@ -57,8 +57,8 @@ export class ConsistentBucket<T> {
   get(key: Key, options: ConsistentReadOptions = NO_OPTIONS): Promise<Versioned<T> | undefined> {
     return this.#call("get", key, options, async (key, each, deadline) => {
       const read = await this.registers.read(key, each, deadline);
-      tell(each, read.trace);
-      return this.registers.foundOf(read, deadline);
+      tell(each, read?.trace);
+      return read && this.registers.foundOf(read, deadline);
     });
   }
 
@@ -200,7 +200,9 @@ export class ConsistentBucket<T> {
     const { registers } = this;
     const { signal, key, prefix } = options;
     const isOrdered = registers.options.ordered === true || Boolean(key && prefix);
-    const create = (): Promise<void> => registers.kinds.confirm(this.name, isOrdered, registers.deadline({ signal }));
+    // Only an ordered bucket lets a watch of sort keys begin.
+    const check = key && prefix && !options.cursor ? "confirm" : "confirmUnlessDeleted";
+    const create = (): Promise<void> => registers.kinds[check](this.name, isOrdered, registers.deadline({ signal }));
     yield* watchOf(registers.sourceFor({ signal }), options, create);
   }
 

@@ -1,9 +1,11 @@
-/** Makes a bucket consistent when a client first uses it as such, and says why if it cannot be. */
+/** Makes a bucket consistent when a client first uses it as such, and says why if it cannot be. After a deletion, only a write does so again (SPEC, I552). */
 import { consistentCommand } from "@kvorum/core/client";
 import { KvorumError, TimeoutError } from "../errors.js";
 import { isPassing } from "../passing.js";
+import type { CallOptions } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
 import type { Deadline } from "../waits/deadline.js";
+import { Deletions } from "./deletions.js";
 
 /** A call asks again after a shared question only if it has this much more time than the call that asked. */
 const MORE_TIME_MS = 100;
@@ -21,9 +23,33 @@ export class ConsistentKinds {
   readonly #known = new Map<string, boolean>();
   /** Calls that begin together share one question. */
   readonly #asking = new Map<string, Asking>();
+  /** The buckets that have ever been among the known ones. */
+  readonly #used = new Set<string>();
+  readonly deletions: Deletions;
 
   constructor(transport: Transport) {
     this.#transport = transport;
+    this.deletions = new Deletions(transport);
+  }
+
+  /** Runs a read of `key` or of its items. Gives undefined if the bucket was deleted since this client's first call. */
+  reading<T>(
+    bucket: string,
+    key: string,
+    isOrdered: boolean,
+    deadline: Deadline,
+    read: () => Promise<T>,
+  ): Promise<T | undefined> {
+    if (!this.#used.has(bucket)) return this.ensure(bucket, isOrdered, deadline).then(read);
+    return read().catch(async (error: unknown) => {
+      if (!isOtherKind(error)) throw error;
+      return (await this.deletions.isDeleted(bucket, [key], deadline)) ? undefined : read();
+    });
+  }
+
+  /** Like {@link ensure}, if this is the client's first call for the bucket. */
+  async ensureOnce(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
+    if (!this.#used.has(bucket)) await this.ensure(bucket, isOrdered, deadline);
   }
 
   /**
@@ -68,13 +94,25 @@ export class ConsistentKinds {
     return this.ensure(bucket, isOrdered, deadline);
   }
 
+  /** Like {@link confirm}, but a bucket that was deleted since the client's first call stays so. */
+  async confirmUnlessDeleted(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
+    if (!this.#used.has(bucket)) return this.ensure(bucket, isOrdered, deadline);
+    const each = (): CallOptions => ({ timeoutMs: deadline.left("read"), signal: deadline.ends.signal });
+    const config = await this.#transport.bucketConfig(bucket, each()).catch(unlessForbidden);
+    if (config === undefined || config.consistency === "consistent") return;
+    const page = await this.#transport
+      .listKeys(bucket, { prefix: "", limit: 1, cursor: undefined }, each())
+      .catch(unlessForbidden);
+    const isEmpty = page === undefined || page.keys.length === 0;
+    if (!isEmpty || !(await this.deletions.isDeleted(bucket, [], deadline)))
+      await this.confirm(bucket, isOrdered, deadline);
+  }
+
   async #create(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     // A token that may only write cannot read settings. It tries to create the bucket, and else leaves the check to the members.
     const config = await this.#transport
       .bucketConfig(bucket, { timeoutMs: deadline.left("read") })
-      .catch((error: unknown) => {
-        if (!isForbidden(error)) throw error;
-      });
+      .catch(unlessForbidden);
     try {
       if (config?.consistency !== "consistent")
         await this.#transport.setBucketConfig(
@@ -86,10 +124,15 @@ export class ConsistentKinds {
       if (!isForbidden(error) || config !== undefined) throw notCreated(bucket, isOrdered, error);
     }
     this.#known.set(bucket, config !== undefined);
+    this.#used.add(bucket);
   }
 }
 
-function isOtherKind(error: unknown): boolean {
+function unlessForbidden(error: unknown): undefined {
+  if (!isForbidden(error)) throw error;
+}
+
+export function isOtherKind(error: unknown): boolean {
   return error instanceof KvorumError && error.effect === "none" && error.code === "kind-fixed";
 }
 

@@ -67,7 +67,7 @@ export class Registers<T> {
     options = copyOfOptions(call, options);
     checkOptions(taken(call, options));
     // The members check the kind of a range themselves.
-    const check = call === "consistent range" ? "ensure" : "confirm";
+    const check = call === "consistent range" ? "ensureOnce" : "confirmUnlessDeleted";
     await at(this.name, this.kinds[check](this.name, isOrdered, this.deadline(options)));
     return { ...options, timeout: options.timeout ?? this.options.timeout };
   }
@@ -78,7 +78,7 @@ export class Registers<T> {
       bucket,
       transport,
       consistent: true,
-      using: (send) => this.kinds.using(bucket, true, this.deadline(options), send),
+      reading: (key, send) => this.kinds.reading(bucket, key, true, this.deadline(options), send),
       foundOf: (_, read) => this.foundOf(read, this.deadline(options)),
     };
   }
@@ -89,21 +89,24 @@ export class Registers<T> {
     return held && after(this.decoded(held, deadline), (value) => versioned(value, held, read.trace));
   }
 
-  /** `lostForMs`: only for the read of an update. That waits for its turn at one member, so it is not hedged. */
+  /** Undefined if the bucket was deleted. `lostForMs`: only for the read of an update. That waits for its turn at one member, so it is not hedged. */
   read(
     key: Key,
     { signal, hedge, explain }: ConsistentReadOptions,
     deadline: Deadline,
     lostForMs?: number,
-  ): Promise<ReadResult> {
-    return this.kinds.using(this.name, this.wantsOrder(key), deadline, () => {
+  ): Promise<ReadResult | undefined> {
+    const send = (): Promise<ReadResult> => {
       const reading = readingOf({ signal, hedge, explain, timeout: deadline.left("read") }, this.options, true);
       return this.transport.get(
         this.name,
         key,
         lostForMs === undefined ? reading : { ...reading, hedgeMs: undefined, lostForMs, isNextStep: lostForMs > 0 },
       );
-    });
+    };
+    return lostForMs === undefined
+      ? this.kinds.reading(this.name, typeof key === "object" ? key?.key : key, this.wantsOrder(key), deadline, send)
+      : this.kinds.using(this.name, this.wantsOrder(key), deadline, send);
   }
 
   /** Deletes the key if `bytes` is undefined. */

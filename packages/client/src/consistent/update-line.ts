@@ -75,7 +75,8 @@ async function round(
   for (const update of updates) update.waitsFor = "read";
   const lostForMs = losses === 0 ? 0 : Math.ceil(performance.now() - begunMs);
   const deadline = sharedBy(updates);
-  const base = await (reservation?.read(key, deadline) ?? registers.read(key, {}, deadline, lostForMs).then(heldIn));
+  const base = await (reservation?.read(key, deadline) ??
+    registers.read(key, {}, deadline, lostForMs).then((read) => read && heldIn(read)));
   let batch = new UpdateBatch(key, base, reservation);
   for (const update of updates) update.waitsFor = "turn";
   for (const update of updates) {

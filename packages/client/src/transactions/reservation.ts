@@ -1,10 +1,11 @@
 /** Keeps other writers from the keys of a read until the write that follows it, for up to a second (decision 70). */
-import { createHash, randomUUID } from "node:crypto";
+import { createHash } from "node:crypto";
 import { isWrite, type Operation } from "@kvorum/core/client";
 import type { TransactOptions } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
+import { DrawnKey } from "./drawn-key.js";
 
-export type Naming = Pick<TransactOptions, "idempotencyKey" | "reservation" | "affinity" | "isNextStep">;
+export type Naming = Pick<TransactOptions, "drawnKey" | "reservation" | "affinity" | "isNextStep">;
 
 /** By then the reservation has lapsed. */
 const RELEASE_TIMEOUT_MS = 1_000;
@@ -12,7 +13,7 @@ const RELEASE_TIMEOUT_MS = 1_000;
 export class Reservation {
   readonly affinity: number;
   readonly #making: "make" | "remake";
-  readonly #idempotencyKey = randomUUID();
+  readonly #drawnKey = new DrawnKey();
   /** One of the reads, until a write takes their keys over. */
   #unused: Operation | undefined;
 
@@ -35,7 +36,7 @@ export class Reservation {
     const writes = operations.some(isWrite);
     this.#unused = writes ? undefined : operations[0];
     return {
-      idempotencyKey: this.#idempotencyKey,
+      drawnKey: this.#drawnKey,
       reservation: writes ? "use" : this.#making,
       affinity: this.affinity,
       isNextStep: true,
@@ -49,7 +50,7 @@ export class Reservation {
   release(): void {
     if (this.#unused === undefined) return;
     const options = {
-      idempotencyKey: this.#idempotencyKey,
+      drawnKey: this.#drawnKey,
       reservation: "use",
       affinity: this.affinity,
       isNextStep: true,

@@ -1,5 +1,4 @@
 /** Runs a transaction's function and commits its writes, again and again until no other client has come between (decision 70). */
-import { randomUUID } from "node:crypto";
 import { isWrite, sharedLimits, shownNames, type Operation, type Transacted } from "@kvorum/core/client";
 import { contentionPauseMs } from "./contention.js";
 import type { ConsistentKinds } from "../consistent/kinds.js";
@@ -7,7 +6,9 @@ import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
 import type { Transport } from "../transports/transport.js";
 import { pause } from "../waits/aborts.js";
 import { Deadline } from "../waits/deadline.js";
+import { DrawnKey } from "./drawn-key.js";
 import { KeyTurns, type KeyTurn } from "./key-turns.js";
+import { sendReads } from "./reading.js";
 import { Reservation, type Naming } from "./reservation.js";
 import { Run, type Send } from "./run.js";
 import { settled } from "./settled.js";
@@ -68,7 +69,7 @@ export class Transactions {
         const run = new Run({ deadline, closed, ordered, send: sender({}) });
         try {
           if (earlier !== undefined) await run.preload(earlier, sender({}, reservation));
-          const commit = sender({ idempotencyKey: randomUUID() }, reservation);
+          const commit = sender({ drawnKey: new DrawnKey() }, reservation);
           const ended = await this.#attempt(run, work, deadline, mayCommit, commit);
           if (ended !== undefined) return ended.result;
         } finally {
@@ -129,16 +130,22 @@ export class Transactions {
     ordered: ReadonlySet<string>,
   ): Promise<Transacted> {
     const wait = operations.some(isWrite) ? "write" : "read";
-    let send = (): Promise<Transacted> => {
+    const transact: Send = (some) => {
       const queueMs = deadline.left(wait);
       const timeoutMs = Math.min(queueMs, this.requestTimeoutMs);
       const each = { timeoutMs, queueMs, signal: deadline.ends.signal, ...options };
       options = { ...options, isNextStep: true };
-      return this.transport.transact(operations, each);
+      return this.transport.transact(some, each);
     };
+    const { kinds } = this;
+    const onlyReads = wait === "read" && options.reservation === undefined;
+    let send = (): Promise<Transacted> =>
+      onlyReads ? sendReads(operations, transact, kinds.deletions, deadline) : transact(operations);
     for (const name of new Set(operations.map(({ bucket }) => bucket))) {
       const inner = send;
-      send = () => this.kinds.using(name, ordered.has(name), deadline, inner);
+      send = onlyReads
+        ? () => kinds.ensureOnce(name, ordered.has(name), deadline).then(inner)
+        : () => kinds.using(name, ordered.has(name), deadline, inner);
     }
     return settled(send, deadline, wait).catch((error: unknown) => {
       throw withKeyNamed(error, operations);

@@ -83,7 +83,13 @@ export class RetryingTransport extends TransportAround {
   /** The caller gives a transaction that writes its idempotency key. */
   override transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
     const wait = operations.some(isWrite) ? "write" : "read";
-    return this.#runWith(wait, { ...options, isImpatient: true }, (each) => this.inner.transact(operations, each));
+    return this.#runWith(
+      wait,
+      { ...options, isImpatient: true },
+      (each) =>
+        each.drawnKey?.use((idempotencyKey) => this.inner.transact(operations, { ...each, idempotencyKey })) ??
+        this.inner.transact(operations, each),
+    );
   }
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {

@@ -1,6 +1,6 @@
 /** A reservation that no write follows is given back (I385). */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { json, Kvorum, ValidationError } from "../../src/index.js";
+import { json, Kvorum, KvorumError, ValidationError } from "../../src/index.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 
 test.each([
@@ -79,4 +79,16 @@ test("an update whose value is too large for a transaction goes on without a res
   });
   expect(value).toBe(105);
   expect(transact.mock.calls.filter(([, { reservation }]) => reservation === "make")).toHaveLength(1);
+});
+
+test("a commit gets another idempotency key after a missed quorum, until an attempt may have taken effect (I553)", async () => {
+  const node = await startMemoryNode();
+  onTestFinished(() => node.close());
+  const kv = Kvorum.over(node, { timeout: 60_000 });
+  const transact = vi.spyOn(node, "transact");
+  for (const effect of ["none", "unknown", "none"] as const)
+    transact.mockRejectedValueOnce(new KvorumError("quorum-not-met", "n5 and n6 are down", { effect }));
+  await kv.transaction((tx) => tx.put(kv.consistentBucket("seats", { codec: json<number>() }), "free", 1));
+  const keys = transact.mock.calls.map(([, { idempotencyKey }]) => idempotencyKey);
+  expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 1, 1, 1]);
 });

@@ -218,7 +218,7 @@ test.each(["available", "consistent"] as const)("%s: a batch has a result for ea
   expect([results[2], results[6]]).toMatchObject([{ ...item, found: { value: 1 } }, { found: undefined }]);
 });
 
-test("a range creates a consistent bucket again that was deleted, as get does", async () => {
+test("a range of a consistent bucket that was deleted is empty", async () => {
   const { kv, consistent } = await both();
   const items = consistent.collection("k");
   await items.put("s", 1);

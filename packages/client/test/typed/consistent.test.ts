@@ -1,6 +1,6 @@
 /** `consistentBucket` on a real node in memory: conditions, the kind of the bucket, and expiry. */
-import { describe, expect, expectTypeOf, test } from "vitest";
-import { ConditionFailedError, json, resolvers, text, TimeoutError, type Versioned } from "@kvorum/client";
+import { describe, expect, expectTypeOf, test, vi } from "vitest";
+import { ConditionFailedError, json, resolvers, text, KvorumError, TimeoutError, type Versioned } from "@kvorum/client";
 import { ConsistentKinds } from "../../src/consistent/kinds.js";
 import type { Transport } from "../../src/transports/transport.js";
 import { Deadline } from "../../src/waits/deadline.js";
@@ -67,6 +67,45 @@ describe("the kind of a bucket (I383)", () => {
     await kv.deleteBucket("names");
     await names.put("ada", "1");
     expect(await kv.configuration("names")).toMatchObject({ consistency: "consistent" });
+  });
+
+  test.each([false, true])("is not set again by any read (I552); ordered: %s", async (ordered) => {
+    const kv = await fake();
+    const [names, other] = [kv.consistentBucket("names", { codec, ordered }), kv.consistentBucket("other", { codec })];
+    await Promise.all([names.put("ada", "1"), other.put("k", "2")]);
+    await kv.deleteBucket("names");
+    expect(await names.get("ada")).toBeUndefined();
+    expect(await names.getMany(["ada"])).toMatchObject([{ ok: true, found: undefined }]);
+    expect(await names.batch([{ op: "get", key: "ada" }])).toMatchObject([{ ok: true, found: undefined }]);
+    expect(await names.collection("ada").get("s")).toBeUndefined();
+    for (const list of [names.keys(), names.entries(), names.collection("ada").range()])
+      expect(await collect<unknown>(list)).toEqual([]);
+    expect(await kv.transaction(async (tx) => [await tx.get(names, "ada"), await tx.get(other, "k")])).toEqual([
+      undefined,
+      "2",
+    ]);
+    const events = names.watch();
+    await events.next();
+    expect(await kv.configuration("names")).toEqual(await kv.configuration("never"));
+
+    await kv.transaction(async (tx) => tx.put(names, "ada", (await tx.get(names, "ada")) ?? "new"));
+    expect(await names.get("ada")).toMatchObject({ value: "new" });
+    expect((await events.next()).value?.type).toMatch(/change|reset/);
+  });
+
+  test("is not taken for deleted on the word of one member, nor if the key has a value of the other kind", async () => {
+    const kv = await fake();
+    const names = kv.consistentBucket("names", { codec });
+    await names.put("ada", "1");
+    const get = vi.spyOn(names.registers.transport, "get");
+    const unknown = () => new KvorumError("kind-fixed", "not consistent, as far as this node knows");
+    get.mockRejectedValueOnce(unknown());
+    expect(await names.get("ada")).toMatchObject({ value: "1" });
+    get.mockRejectedValueOnce(unknown()).mockRejectedValueOnce(new KvorumError("quorum-not-met", "cut off"));
+    expect(await rejection(names.get("ada"))).toMatchObject({ code: "quorum-not-met" });
+    await kv.deleteBucket("names");
+    await kv.bucket("names", { codec }).put("ada", "2");
+    expect(await rejection(names.get("ada"))).toMatchObject({ code: "kind-fixed" });
   });
 
   test("is asked for again by a call that has more time than the one whose question it shared", async () => {

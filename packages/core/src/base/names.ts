@@ -138,3 +138,6 @@ function unicodeLength(text: string): number {
 export function quote(text: string): string {
   return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text);
 }
+
+/** Begins the detail of a quorum that was missed there, and not at one of the transaction's keys. */
+export const AT_RECORD = "at the transaction's record, whose owners follow from its idempotency key";

@@ -17,7 +17,7 @@ export interface Ran {
 
 /** One function at several keys, all or nothing. A step refuses with `condition-failed` or `unpatchable`. */
 export interface FunctionTransaction<Argument> {
-  /** The same for all attempts, at every node. Undefined if there is only this one. */
+  /** The same for all attempts, at every node. Undefined if all attempts pass this very object to one node. */
   readonly token: string | undefined;
   /** A hash of the request. Another one with the same token fails with `idempotency-mismatch`. */
   readonly request: bigint;

@@ -5,18 +5,26 @@ import { Transactions } from "../transactions/transactions.js";
 import type { NodeOptions, NodeParts } from "./parts.js";
 
 export function composeTransactions(parts: NodeParts): Transactions {
-  const { environment, registers, membership, buckets, epochs, backupPauses } = parts;
-  const transactions = new Transactions({ environment, registers, membership, buckets, epochs, backupPauses });
+  const { environment, registers, membership, buckets, placements, epochs, backupPauses } = parts;
+  const transactions = new Transactions({
+    environment,
+    registers,
+    membership,
+    buckets,
+    placements,
+    epochs,
+    backupPauses,
+  });
   registers.intents = transactions.intents;
   parts.upkeep.onIntent = (id, { content }) => transactions.intents.tidy(id, content);
   return transactions;
 }
 
 export function composeFunctions(
-  { registers, epochs }: NodeParts,
+  { registers, placements, epochs }: NodeParts,
   intake: Intake,
   { intents }: Transactions,
   functions: NodeOptions["functions"],
 ): FunctionCalls {
-  return new FunctionCalls({ intake, registers, intents, epochs, functions });
+  return new FunctionCalls({ intake, registers, intents, placements, epochs, functions });
 }

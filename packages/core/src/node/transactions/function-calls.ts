@@ -11,9 +11,10 @@ import type { Functions, FunctionTransaction, Ran } from "../api/functions.js";
 import type { Request, RequestOptions } from "../api/request.js";
 import { callsOf, readCommitted, runPastIntents } from "../consensus/past-intents.js";
 import type { Registers } from "../consensus/registers.js";
+import type { Placements } from "../membership/placements.js";
 import type { Intake } from "../requests/intake.js";
 import type { MetIntents } from "./met-intents.js";
-import { recordNameOf } from "./record-name.js";
+import { recordNameBeside, recordNameOf } from "./record-name.js";
 import { readSnapshot, SNAPSHOTS_MAX, type Findings, type KeyRead } from "./snapshot.js";
 import { TwoPhaseCommit, type Plan } from "./two-phase-commit.js";
 
@@ -21,6 +22,7 @@ export interface FunctionCallsOptions {
   readonly intake: Intake;
   readonly registers: Registers;
   readonly intents: MetIntents;
+  readonly placements: Placements;
   readonly epochs: InFlightEpochs;
   readonly functions: readonly RegisterFunction<unknown>[];
 }
@@ -34,6 +36,8 @@ const FOUND_BYTES = 1024;
 
 export class FunctionCalls implements Functions {
   readonly #options: FunctionCallsOptions;
+  /** Of the transactions without a token. */
+  readonly #names = new WeakMap<object, Uint8Array>();
 
   constructor(options: FunctionCallsOptions) {
     this.#options = options;
@@ -96,7 +100,7 @@ export class FunctionCalls implements Functions {
     const { environment } = intents;
     let found: Findings = [];
     const plan: Plan<KeyOperation> = {
-      name: recordNameOf(environment, undefined, "transaction"),
+      name: recordNameBeside(environment, this.#options.placements, (reads[0] as KeyRead).id),
       request: 0n,
       steps: reads.map(({ id, argument }) => ({ id, function: CLAIM_OPERATION, argument })),
       isReservation: false,
@@ -119,7 +123,8 @@ export class FunctionCalls implements Functions {
     const { intake, intents, registers } = this.#options;
     const claim = claiming(transaction.function);
     const plan: Plan<Argument> = {
-      name: recordNameOf(intents.environment, transaction.token, "functions"),
+      name: this.#nameOf(transaction),
+      isNamed: transaction.token !== undefined,
       request: transaction.request,
       steps: transaction.steps.map(({ id, argument }) => ({ id, function: claim, argument })),
       isReservation: false,
@@ -138,6 +143,18 @@ export class FunctionCalls implements Functions {
         }).begin();
       commit();
     });
+  }
+
+  #nameOf<Argument>(transaction: FunctionTransaction<Argument>): Uint8Array {
+    const { intents, placements } = this.#options;
+    const {
+      token,
+      steps: [first],
+    } = transaction;
+    if (token !== undefined || first === undefined) return recordNameOf(intents.environment, token, "functions");
+    const name = this.#names.get(transaction) ?? recordNameBeside(intents.environment, placements, first.id);
+    this.#names.set(transaction, name);
+    return name;
   }
 
   #deadlineAfter(leftMs: number): number {

@@ -23,11 +23,12 @@ import { BUCKET_DELETED } from "../consensus/setback.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
+import type { Placements } from "../membership/placements.js";
 import { agreedExpiry } from "../requests/clock-check.js";
 import { denial } from "../requests/denials.js";
 import { tableText } from "../requests/kind-check.js";
 import { MetIntents } from "./met-intents.js";
-import { recordNameOf } from "./record-name.js";
+import { recordNameBeside, recordNameOf } from "./record-name.js";
 import { Records } from "./records.js";
 import { readSnapshot, SNAPSHOTS_MAX, type Findings } from "./snapshot.js";
 import { TwoPhaseCommit, type KeyStep, type Plan } from "./two-phase-commit.js";
@@ -37,6 +38,7 @@ export interface TransactionsOptions {
   readonly registers: RegisterAccess & { readonly versions: VersionTexts };
   readonly membership: Pick<Membership, "clockDoubt" | "memberTable">;
   readonly buckets: Pick<Buckets, "config" | "kindOf" | "deletionsHeard" | "isDeletedSince">;
+  readonly placements: Placements;
   readonly epochs: InFlightEpochs;
   readonly backupPauses: BackupPauses;
 }
@@ -170,7 +172,7 @@ export class Transactions {
     deadlineAtMs: number,
     reply: Reply<Transacted>,
   ): void {
-    const { environment, buckets } = this.#options;
+    const { environment, buckets, placements } = this.#options;
     const { primitives } = environment;
     const heard = buckets.deletionsHeard;
     const { idempotencyKey, operations, reservation } = command;
@@ -180,7 +182,10 @@ export class Transactions {
     /** Without an idempotency key no other node asks for the answer, so it is not stored. */
     let own: Outcome<Transacted> = TOO_MUCH_READ;
     const plan: Plan<KeyOperation> = {
-      name: recordNameOf(environment, idempotencyKey, isReservation ? "reservation" : "transaction"),
+      name: isNamed
+        ? recordNameOf(environment, idempotencyKey, isReservation ? "reservation" : "transaction")
+        : recordNameBeside(environment, placements, (steps[0] as KeyStep<KeyOperation>).id),
+      isNamed,
       isReservation,
       isUrgent: reservation === "remake",
       queued: reserved === undefined ? steps.filter(({ argument }) => !isCompareAndSet(argument)) : [],

@@ -4,6 +4,7 @@
  */
 import { compareBytes } from "../../base/bytes.js";
 import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
+import { AT_RECORD } from "../../base/names.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import type { RegisterFunction } from "../../consensus/operation.js";
 import type { Verdict } from "../../consensus/transactions/intent.js";
@@ -27,6 +28,8 @@ export type StepOutcome = Outcome<Uint8Array> | undefined;
 export interface Plan<Argument> {
   /** Of the record. */
   readonly name: Uint8Array;
+  /** Whether the name follows from an idempotency key. */
+  readonly isNamed?: boolean;
   /** A hash of the request. */
   readonly request: bigint;
   readonly steps: readonly KeyStep<Argument>[];
@@ -91,7 +94,7 @@ export class TwoPhaseCommit<Argument> {
 
   #endWithoutTurn(failure: Failure): void {
     this.#hasBegun((begun) => {
-      if (!begun.ok) return this.#fail(begun.failure);
+      if (!begun.ok) return this.#failAtRecord(begun.failure);
       if (begun.value) return this.#attempt();
       this.#mayCommit = false;
       this.#fail(failure);
@@ -109,7 +112,7 @@ export class TwoPhaseCommit<Argument> {
     const { name, request, steps } = this.plan;
     const proposal = { request, keys: steps.map(({ id }) => id) };
     this.intents.records.begin(name, proposal, this.deadlineAtMs, (outcome) => {
-      if (!outcome.ok) return this.#fail(outcome.failure);
+      if (!outcome.ok) return this.#failAtRecord(outcome.failure);
       const record = outcome.value.record as TransactionRecord;
       if (record.request !== request) return this.#end(MISMATCH);
       if (record.state !== "pending") return this.#answer(record);
@@ -268,6 +271,12 @@ export class TwoPhaseCommit<Argument> {
   #giveUp(record: TransactionRecord, failure: Failure): void {
     this.intents.records.finishOwn(this.plan.name, record);
     this.#fail(failure);
+  }
+
+  /** Says that the owners which the failure names are not those of a key. */
+  #failAtRecord(failure: Failure): void {
+    const isElsewhere = this.plan.isNamed === true && failure.code === "quorum-not-met";
+    this.#fail(isElsewhere ? { ...failure, detail: `${AT_RECORD}: ${failure.detail}` } : failure);
   }
 
   #fail(failure: Failure): void {

@@ -359,3 +359,14 @@ test.each([1, 2, 3])("35 transactions over ten keys in opposite orders all commi
   bank.cluster.timeline.until(() => failures.length === 35, 60_000, "all answers");
   expect(failures.filter(Boolean)).toEqual([]);
 });
+
+test("with two of six members down, a transaction without an idempotency key needs only its key's owners (I553)", () => {
+  const bank = new Bank(6);
+  const node = bank.cluster.node("n1");
+  const key = keys(100).find((each) => !node.place(node.keyOf("a", each).id).preferenceList.includes("n5")) as string;
+  for (const name of ["n5", "n6"]) bank.cluster.kill(name);
+  for (let at = 0; at < 40; at++) committed(bank.run(`n${1 + (at % 4)}`, [put(key, at)]));
+  const refusals = keys(40).flatMap((name) => failureOf(bank.run("n1", [put(key, name)], name)) || []);
+  expect(refusals.length).toBeGreaterThan(0);
+  for (const refusal of refusals) expect(refusal).toContain("at the transaction's record");
+});

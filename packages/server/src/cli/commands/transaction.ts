@@ -1,13 +1,15 @@
 /** `transaction`: sends operations on keys of consistent buckets, as `POST /v1/transactions` takes them. */
 import { isUtf8 } from "node:buffer";
-import { jsonProblem, versionOfTag } from "@kvorum/core/checks";
+import { AT_RECORD, jsonProblem, sharedLimits, versionOfTag } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import { savedText, utf16Of } from "../../config/typed-text.js";
 import type { KvorumApi, TransactionResult } from "../api.js";
 import { addClientCommand, addTimeoutOption, type Cli, type ClientOptions } from "../cli.js";
-import { oneLine, usageError } from "../exit.js";
+import { CliError, oneLine, usageError } from "../exit.js";
 import { printable } from "../output.js";
 import { givenOrRead, withOwnKey } from "./data.js";
+
+const DRAWS_MAX = 16;
 
 interface TransactionOptions extends ClientOptions {
   readonly idempotencyKey?: string;
@@ -31,9 +33,22 @@ async function transact(
   options: TransactionOptions,
 ): Promise<void> {
   const body = bodyOf(await givenOrRead(cli, text, "operations"));
-  const answer = await withOwnKey(options, (named) => api.transact(body, { ...named, timeoutMs: options.timeout }));
+  const send = (drawsLeft: number): ReturnType<KvorumApi["transact"]> =>
+    withOwnKey(options, (named) => api.transact(body, { ...named, timeoutMs: options.timeout })).catch(
+      (error: unknown) => {
+        if (drawsLeft > 0 && performance.now() < endMs && isRecordAway(error)) return send(drawsLeft - 1);
+        throw error;
+      },
+    );
+  const endMs = performance.now() + 2 * (options.timeout ?? sharedLimits.requestTimeoutMs);
+  const answer = await send(options.idempotencyKey === undefined ? DRAWS_MAX : 0);
   if (options.json === true) return await cli.printJson(answer);
   await cli.print(answer.results.map(lineOf).join(""));
+}
+
+/** Then another idempotency key is safe, and may select owners that are up (SPEC, I553). */
+function isRecordAway(error: unknown): boolean {
+  return error instanceof CliError && error.problem["effect"] === "none" && error.problem.detail.includes(AT_RECORD);
 }
 
 /** Takes the operations as editors and Windows' shells save them. The node checks what they say. */

@@ -102,7 +102,8 @@ export async function writeTogether(
   if (bytes !== undefined) throw invalid(`${TOO_LARGE} Payload Size: ${bytes}`);
   const invocation = invocationOf(context).toString(16);
   const transaction = {
-    token: token === undefined ? invocation : `${accessKeyId} ${token}`,
+    token:
+      token === undefined ? (context.invocationId === undefined ? undefined : invocation) : `${accessKeyId} ${token}`,
     request: primitives.hash64(Buffer.from(canonicalJson(writes.map(meaningOf) as Json))),
     function: WRITE_ITEM,
     steps: writes.map((argument, at) => ({ id: ids[at] as Uint8Array, argument })),

@@ -1,0 +1,39 @@
+/** Sends the reads of a transaction. In a bucket that was deleted they find nothing, and do not create it again (SPEC, I552). */
+import type { Operation, Transacted } from "@kvorum/core/client";
+import type { Deletions } from "../consistent/deletions.js";
+import { isOtherKind } from "../consistent/kinds.js";
+import type { Deadline } from "../waits/deadline.js";
+import type { Send } from "./run.js";
+
+export async function sendReads(
+  operations: readonly Operation[],
+  send: Send,
+  deletions: Deletions,
+  deadline: Deadline,
+): Promise<Transacted> {
+  try {
+    return await send(operations);
+  } catch (error) {
+    if (!isOtherKind(error)) throw error;
+  }
+  const deletedAmong = async (buckets: Iterable<string>): Promise<string[]> => {
+    const asked = [...buckets].map(async (name) => {
+      const keys = operations.filter(({ bucket }) => bucket === name).map(({ key }) => key);
+      return (await deletions.isDeleted(name, keys, deadline)) ? [name] : [];
+    });
+    return (await Promise.all(asked)).flat();
+  };
+  const deleted = await deletedAmong(new Set(operations.map(({ bucket }) => bucket)));
+  const others = operations.filter(({ bucket }) => !deleted.includes(bucket));
+  const answer = others.length === 0 ? undefined : await send(others);
+  // All reads must show one moment, so the buckets must still be deleted after the other reads.
+  if (answer !== undefined && (await deletedAmong(deleted)).length < deleted.length)
+    return sendReads(operations, send, deletions, deadline);
+  const hasFailed = (each: Operation): boolean =>
+    deleted.includes(each.bucket)
+      ? each.ifVersion !== undefined
+      : answer?.failed.includes(others.indexOf(each)) === true;
+  const failed = operations.flatMap((each, at) => (hasFailed(each) ? [at] : []));
+  const results = failed.length > 0 ? [] : operations.map((each) => answer?.results[others.indexOf(each)] ?? {});
+  return { kind: "transacted", failed, results };
+}
