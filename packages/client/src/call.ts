@@ -15,6 +15,7 @@ import {
 } from "./errors.js";
 import { mayWrite } from "./may-write.js";
 import { isPassing } from "./passing.js";
+import { DISTRUSTED } from "./tls/certified.js";
 import type { Member } from "./member.js";
 import type { Waiter } from "./member-connection.js";
 import type { RequestTrace } from "./transports/trace.js";
@@ -225,8 +226,10 @@ export class Call<T> implements Waiter {
       const message = `the cluster was restored or replaced: connect again, and read again${reasons}`;
       return new KvorumError("cluster-changed", message, { effect: this.#effect() });
     }
-    if (this.#isUnauthorized)
-      return new KvorumError("unauthorized", refusalTexts.unauthorized, { effect: this.#effect() });
+    if (this.#isUnauthorized) {
+      const distrust = this.#reasons.split("; ").find((reason) => reason.includes(DISTRUSTED));
+      return new KvorumError("unauthorized", distrust ?? refusalTexts.unauthorized, { effect: this.#effect() });
+    }
     const effect = this.#effect();
     return new UnreachableError(`no member ${effect === "none" ? "took" : "answered"} the request${reasons}`, {
       effect,

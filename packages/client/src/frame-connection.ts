@@ -25,7 +25,7 @@ export type { SendResult } from "@kvorum/core/client";
 import { ProgressWatch, type ProgressLimits } from "./progress-watch.js";
 import type { SendTurn } from "./send-turn.js";
 import { SLAB_BYTES_FULL, type SlabPool } from "./slab-pool.js";
-import { certifiedBy, readyEvent } from "./tls/certified.js";
+import { certifiedBy, datesAdvice, readyEvent } from "./tls/certified.js";
 
 export interface FrameConnectionOptions extends ProgressLimits {
   readonly messages: MessageSet<Message>;
@@ -108,7 +108,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     this.#parser = new FrameParser(options.messages, options.slabs.text, options.frameBytesMax);
     this.#watch = new ProgressWatch(options);
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
-    socket.on("error", (error) => (this.#reason = error.message));
+    socket.on("error", (error: NodeJS.ErrnoException) => (this.#reason = error.message + datesAdvice(error.code)));
     socket.on("close", () => this.#close(this.#reason));
     if (socket.connecting) socket.once(readyEvent(socket), () => (this.#reached = true));
     else this.#reached = true;

@@ -37,3 +37,23 @@ export function certifiedBy(socket: Socket): Certified | undefined {
   if (!isSecure(socket) || !socket.authorized) return undefined;
   return namedIn(socket.getPeerCertificate().subjectaltname);
 }
+
+/** Begins the reason with which a member refuses a connection because of its certificate. */
+export const DISTRUSTED = "TLS refuses the certificate";
+
+/** Why TLS has refused the certificate that the other side has shown; undefined if that is valid, or if there is none. */
+export function distrustOf(socket: Socket): string | undefined {
+  if (!isSecure(socket) || socket.authorized || socket.getPeerCertificate()?.raw === undefined) return undefined;
+  const code = String(socket.authorizationError);
+  const words = code
+    .replace(/^CERT_/, "certificate ")
+    .replaceAll("_", " ")
+    .toLowerCase();
+  return `${words} (${code})${datesAdvice(code)}`;
+}
+
+/** Continues the text of an error of TLS, if its code is about a certificate's dates. */
+export function datesAdvice(code: string | undefined): string {
+  if (code === "CERT_HAS_EXPIRED") return ": renew it, or check the clocks of both machines";
+  return code === "CERT_NOT_YET_VALID" ? ": check the clocks of both machines, and of the one that issued it" : "";
+}

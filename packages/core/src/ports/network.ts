@@ -63,5 +63,7 @@ export interface Network {
   atTurnsEnd(run: () => void): void;
   /** What has lately kept this node from connecting, such as the resolver or TLS; undefined if the network knows no reason. */
   readonly obstacle?: string | undefined;
+  /** The same for one address. */
+  obstacleAt?(address: Address): string | undefined;
   close(done: () => void): void;
 }

@@ -49,6 +49,8 @@ export interface SessionOwner<P extends Pipe> extends Host {
   /** See `NetworkHandler.markers`. */
   markers?(): readonly Message[] | undefined;
   receive(envelope: Envelope, session: Session<P>): void;
+  /** The reason to send in the place of `refusal`, if the network knows what lies behind it. */
+  causeOf?(session: Session<P>, refusal: string): string;
   /** One side refused the other's greeting; `byUs` says which. */
   refused(session: Session<P>, reason: string, byUs: boolean): void;
   /**
@@ -145,7 +147,8 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   }
 
   /** Sends the reason, then closes the connection. */
-  refuse(reason: string): void {
+  refuse(refusal: string): void {
+    const reason = this.owner.causeOf?.(this, refusal) ?? refusal;
     this.owner.refused(this, reason, true);
     this.#say({ kind: "refused", reason });
     this.pipe.end(reason);

@@ -1,12 +1,12 @@
 /** Tells the operator why connections fail before the greeting, in the words of the resolver or of TLS. */
 import { isIP, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { namedIn } from "@kvorum/client/internal";
+import { datesAdvice, distrustOf, namedIn } from "@kvorum/client/internal";
 import type { Address, Clock, Log } from "@kvorum/core";
 import { Turns } from "./turns.js";
 
 const LINES_MAX = 16;
-const NAMES_MAX = 256;
+const ADDRESSES_MAX = 256;
 /** So long a reason counts as the present one. */
 const FRESH_MS = 30_000;
 /** How connections to a member end that is down or restarts. The failure detector reports that. */
@@ -17,8 +17,8 @@ type SocketError = NodeJS.ErrnoException & { readonly reason?: string };
 
 export class Obstacles {
   readonly #lines: Turns;
-  readonly #distrusted = new Map<string, string>();
-  #last: { readonly text: string; readonly atMs: number } | undefined;
+  /** The newest comes last. */
+  readonly #reasons = new Map<Address, { readonly why: string; readonly atMs: number }>();
 
   constructor(
     readonly log: Log,
@@ -29,19 +29,27 @@ export class Obstacles {
 
   /** What has lately kept this node from connecting to an address. */
   get latest(): string | undefined {
-    const last = this.#last;
-    return last !== undefined && this.clock.monotonicMs() - last.atMs < FRESH_MS ? last.text : undefined;
+    const address = [...this.#reasons.keys()].at(-1) ?? "";
+    const why = this.at(address);
+    return why && `${address}: ${why}`;
   }
 
-  /** Why TLS has refused the last certificate that claimed this member's name. Only for messages: the claim is unproven. */
-  distrustOf(name: string): string | undefined {
-    return this.#distrusted.get(name);
+  /** The same for this address. */
+  at(address: Address): string | undefined {
+    const known = this.#reasons.get(address);
+    return known !== undefined && this.clock.monotonicMs() - known.atMs < FRESH_MS ? known.why : undefined;
+  }
+
+  note(address: Address, why: string): void {
+    this.#reasons.delete(address);
+    if (this.#reasons.size >= ADDRESSES_MAX) this.#reasons.clear();
+    this.#reasons.set(address, { why, atMs: this.clock.monotonicMs() });
   }
 
   /** Watches a connection that this node opens. `mayBePlain`: it is no fault if the other side speaks no TLS. */
   dialled(socket: Socket, address: Address, host: string, mayBePlain: boolean): void {
     const failed = (why: string): void => {
-      this.#last = { text: `${address}: ${why}`, atMs: this.clock.monotonicMs() };
+      this.note(address, why);
       this.#write("cannot connect to a member", { address, why });
     };
     let isResolved = isIP(host) !== 0;
@@ -55,25 +63,17 @@ export class Obstacles {
       const { code = "", syscall, message } = error;
       const isCutHandshake = code === "ECONNRESET" && syscall === undefined;
       if (isCutHandshake && !mayBePlain) failed(`${message}; was it started with --tls?`);
-      else if (!ORDINARY.has(code)) failed(reasonOf(error));
+      else if (!ORDINARY.has(code)) failed(reasonOf(error) + datesAdvice(code));
+      else if (code === "ECONNREFUSED") this.#reasons.delete(address);
     });
   }
 
   /** Call this for each connection that this node accepts, when its handshake is complete. */
   accepted(socket: TLSSocket): void {
-    const certificate = socket.getPeerX509Certificate();
-    if (certificate === undefined) return;
-    const { names = [] } = namedIn(certificate.subjectAltName) ?? {};
-    if (socket.authorized) return names.forEach((name) => this.#distrusted.delete(name));
-    const code = String(socket.authorizationError);
-    const words = code
-      .replace(/^CERT_/, "certificate ")
-      .replaceAll("_", " ")
-      .toLowerCase();
-    const why = `${words} (${code})`;
-    if (this.#distrusted.size >= NAMES_MAX) this.#distrusted.clear();
-    for (const name of names) this.#distrusted.set(name, why);
-    const { validFrom, validTo } = certificate;
+    const why = distrustOf(socket);
+    if (why === undefined) return;
+    const { subjectaltname, valid_from: validFrom, valid_to: validTo } = socket.getPeerCertificate();
+    const { names = [] } = namedIn(subjectaltname) ?? {};
     const about = { from: socket.remoteAddress ?? "", names: names.slice(0, 8).join(), why, validFrom, validTo };
     this.#write("TLS refuses the certificate of a connection", about);
   }

@@ -14,6 +14,8 @@
 import { createServer, type Server, type Socket } from "node:net";
 import {
   dial,
+  DISTRUSTED,
+  distrustOf,
   frameStats,
   isCutOff,
   SendTurn,
@@ -162,6 +164,10 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     return this.#obstacles.latest;
   }
 
+  obstacleAt(address: Address): string | undefined {
+    return this.#obstacles.at(address);
+  }
+
   get stats(): TcpStats {
     const { inbound } = this.#counts;
     const { bytes: heldBytes, cut } = this.#memory;
@@ -228,9 +234,16 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     this.#options.handler.receive(envelope, session);
   }
 
+  /** To the node, a certificate that TLS has refused looks like none. */
+  causeOf(session: TcpSession, refusal: string): string {
+    const why = refusal.startsWith(UNAUTHORIZED) ? distrustOf(session.pipe.socket) : undefined;
+    return why === undefined ? refusal : `${UNAUTHORIZED}${DISTRUSTED} of the connecting side: ${why}`;
+  }
+
   refused(session: TcpSession, reason: string, byUs: boolean): void {
     this.#counts.refused++;
     if (session.side === "acceptor" || this.#whenClosed !== undefined) return;
+    if (reason.includes(DISTRUSTED)) this.#obstacles.note(session.address, reason);
     if (byUs) this.#lose(session);
     else this.#options.handler.refused(session.address, reason);
   }
@@ -270,8 +283,6 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     const { tls } = this.#options;
     if (tls === undefined || role !== "member" || (tls.isOptional && certified === undefined)) return undefined;
     if (certified?.role === "member" && certified.names.includes(name)) return undefined;
-    const why = certified === undefined ? this.#obstacles.distrustOf(name) : undefined;
-    if (why !== undefined) return `${UNAUTHORIZED}TLS refuses the certificate of ${name}: ${why}`;
     return `${UNAUTHORIZED}${name} has no certificate as the member ${name}`;
   }
 

@@ -105,6 +105,26 @@ test("no change is made on the condition of a date (I382)", async () => {
   expect([(await ask("GET", "dated/k")).json(), (await ask("GET", "seats/dated")).status]).toEqual([{ a: 1 }, 404]);
 });
 
+test("a date beside If-Match does not count, nor do the dates and ranges of a read", async () => {
+  const date = "Sat, 29 Oct 1994 19:43:31 GMT";
+  const dates = { "if-unmodified-since": date, "if-modified-since": date, "if-range": date, range: "bytes=0-1" };
+  for (const [at, method] of methods.entries()) {
+    const { etag = "" } = (await ask("PUT", "seats/both")).headers;
+    expect((await ask(method, "seats/both", { ...dates, "if-match": '"other"' })).status).toBe(412);
+    expect((await ask(method, "seats/both", { ...dates, "if-match": etag })).status).toBe(HOLDS[at]);
+  }
+});
+
+test("a weak tag is named as the reason of a refusal", async () => {
+  const ifMatch = `W/${(await ask("PUT", "seats/weak")).headers.etag}`;
+  const body = JSON.stringify({ operations: [{ op: "delete", bucket: "seats", key: "weak", ifMatch }] });
+  const refusal = { status: 412, detail: expect.stringContaining(`${ifMatch} is a weak ETag`) };
+  for (const method of ["GET", "PUT", "PATCH", "DELETE"])
+    expect((await ask(method, "seats/weak", { "if-match": ifMatch })).json()).toMatchObject(refusal);
+  expect((await door.ask("POST", "/v1/transactions", { body })).json()).toMatchObject(refusal);
+  expect((await door.ask("POST", "/v1/batch", { body })).json()).toMatchObject({ results: [refusal] });
+});
+
 test("a transaction tells a value's expiry, and can write it back", async () => {
   const transact = (operation: object): Promise<Answer> => {
     const body = JSON.stringify({ operations: [{ bucket: "seats", key: "held", ...operation }] });
@@ -208,6 +228,26 @@ describe("the command line", () => {
       exit: 1,
       err: expect.stringMatching(/has taken effect.*read the key\n$/),
     });
+  });
+
+  test.each([
+    ['{"price":59.0}', "object"],
+    ['{"price": 59.0, "name": "Zo\\u00eb"}', "object"],
+    ["[1.50,1e3,1E+2,-0,-0.0,1e-07,0.10000000000000001]", "object"],
+    ['{"b":1,"2":1}', "object"],
+    ["[1234567890123456789,1.0]", "string"],
+    ["[1e400]", "string"],
+    ["[1.0,\r2]", "string"],
+    ["[1.0] ", "string"],
+    ['{"a":1.0},"key":{}', "string"],
+  ])("exports %j as %s, from which an import makes the same bytes", async (body, type) => {
+    const bucket = `numbers${++keys}`;
+    await door.ask("PUT", `/v1/kv/${bucket}/k`, { body, headers: { "content-type": "application/json" } });
+    const { out } = await kvorum(`export ${bucket}`);
+    expect((JSON.parse(out) as { value: unknown }).value).toBeTypeOf(type as "object");
+    expect((await kvorum(`export ${bucket} --json`)).out).toContain(out.trim());
+    await kvorum(`import ${bucket}-copy -`, out);
+    expect((await kvorum(`get ${bucket}-copy k`)).out).toBe(body);
   });
 
   test("exports a consistent bucket, which an import creates again", async () => {

@@ -3,6 +3,7 @@
  * without the right that the route needs (I156).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { DISTRUSTED, distrustOf } from "@kvorum/client/internal";
 import { everyone, refusalOf, refusalText } from "@kvorum/core";
 import { begin } from "../../http/exchange.js";
 import type { CorsRules } from "../../http/origins.js";
@@ -26,7 +27,7 @@ const CORS: CorsRules = {
   requestHeaders:
     "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Kvorum-Attempt, Kvorum-Changes, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer, Last-Event-ID",
   answerHeaders:
-    "Accept-Patch, ETag, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Siblings, Retry-After, WWW-Authenticate",
+    "Accept-Patch, ETag, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Siblings, Retry-After, WWW-Authenticate, X-Request-Id",
 };
 
 /** Runs `step` like {@link begin}, if the request is allowed. */
@@ -68,9 +69,10 @@ function check(exchange: Exchange, entry: Entry, isOfKey: boolean, isConfirmed: 
   if (!isOfKey && operation !== "transaction" && operation !== "batch") refuseConditions(request);
 }
 
-/** No route can make a change depend on a date (I382). */
+/** No route can make a change depend on a date (I382). Beside `If-Match` the date does not count (RFC 9110 §13.1.4). */
 function refuseDate({ method, headers }: IncomingMessage): void {
   if (method === "GET" || method === "HEAD" || headers["if-unmodified-since"] === undefined) return;
+  if (headers["if-match"] !== undefined) return;
   const advice =
     "writes are ordered by causality, not by dates: send a Kvorum-Context, or in a consistent bucket If-Match";
   throw new ProblemError("bad-parameter", `the header if-unmodified-since is not taken: ${advice}`);
@@ -98,7 +100,9 @@ function authorize(exchange: Exchange, { needs, path }: Entry, isConfirmed: bool
     // It was written to the log before the majority was asked.
     if (!isConfirmed || caller !== undefined) door.access.denied({ ...about, path, why: code });
     const Refused = door.access.isUnheardOf(credentialOf(request)) ? Denial : ProblemError;
-    throw new Refused(code, refusalText(code, needs));
+    const distrust = code === "unauthorized" ? distrustOf(request.socket) : undefined;
+    const cause = distrust === undefined ? "" : `${DISTRUSTED} of this client: ${distrust}; `;
+    throw new Refused(code, cause + refusalText(code, needs));
   }
   exchange.caller = caller;
   if (isAudited) door.log("info", "audit", { ...about, target: request.url?.slice(0, TARGET_SHOWN) });

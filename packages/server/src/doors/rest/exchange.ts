@@ -11,6 +11,7 @@ import type { Catalogue } from "../../tables/catalogue.js";
 import type { Stated } from "../../tables/unprovided.js";
 import type { Snapshots } from "./backups/snapshots.js";
 import { problemAnswer, ProblemError, type Problem } from "./problem.js";
+import { withWeakTagNamed } from "./keys/conditions.js";
 
 /** The tables of DynamoDB's API. All calls throw its errors. */
 export interface Tables {
@@ -92,7 +93,8 @@ export class Exchange extends HttpExchange<DoorContext> {
       .catch((error: unknown) => this.caught(error));
   }
 
-  fail(problem: Problem, headers: OutgoingHttpHeaders = {}): void {
+  fail(given: Problem, headers: OutgoingHttpHeaders = {}): void {
+    const problem = withWeakTagNamed(given, this.request.headers["if-match"]);
     const { subject } = this;
     const isNamed = subject === undefined || problem.detail.startsWith(subject);
     const named = isNamed ? problem : { ...problem, detail: `${subject}: ${problem.detail}` };

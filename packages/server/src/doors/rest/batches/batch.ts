@@ -5,7 +5,7 @@ import type { z } from "zod";
 import { NO_ROOM_TO_READ, type Reading } from "../../../http/reading.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument } from "../json-body.js";
-import { matchOf } from "../keys/conditions.js";
+import { matchOf, withWeakTagNamed } from "../keys/conditions.js";
 import { contextText, itemDocument } from "../keys/envelope.js";
 import { reading, writing, type Question, type Write, type Written } from "../keys/key-calls.js";
 import { valueIn } from "../keys/operation-body.js";
@@ -138,7 +138,7 @@ export class Batch {
     const what: Written = { value, contentType: contentType ?? "", ttlSeconds, expiresAtMs };
     return async () => {
       const outcome = await this.#ask((quorum) => writing(this.exchange, { id, headers, conditions, quorum }, what));
-      return outcome.ok ? written(outcome.value) : problemDocument(outcome.failure, "POST");
+      return outcome.ok ? written(outcome.value) : problemDocument(withWeakTagNamed(outcome.failure, ifMatch), "POST");
     };
   }
 

@@ -1,7 +1,7 @@
 /** The headers `If-Match` and `If-None-Match` (RFC 9110 §13). */
 import type { IncomingHttpHeaders } from "node:http";
 import type { PutCommand } from "@kvorum/core";
-import { ProblemError } from "../problem.js";
+import { ProblemError, type Problem } from "../problem.js";
 
 export type Conditions = Pick<PutCommand, "ifAbsent" | "ifMatch" | "ifNoneMatch">;
 
@@ -33,6 +33,16 @@ export function statusOfRead(
   const isAmong = (versions: readonly string[]): boolean => version !== undefined && versions.includes(version);
   if (ifMatch !== undefined && ifMatch !== "any" && !isAmong(ifMatch)) return 412;
   return ifAbsent || (ifNoneMatch !== undefined && isAmong(ifNoneMatch)) ? 304 : undefined;
+}
+
+/** Names a weak tag as the reason of a failed condition. `ifMatch`: the header or the field, as it was sent. */
+export function withWeakTagNamed(problem: Problem, ifMatch: string | undefined): Problem {
+  if (problem.code !== "condition-failed" || ifMatch === undefined) return problem;
+  const [, , quoted, bare] = [...ifMatch.matchAll(TAG)].find(([, weak]) => weak !== undefined) ?? [];
+  const tag = (quoted ?? bare)?.slice(0, 100);
+  if (tag === undefined) return problem;
+  const why = `W/"${tag}" is a weak ETag, which matches no version. A proxy that compresses answers makes tags weak: send it without the W/`;
+  return { ...problem, detail: `${problem.detail}; ${why}` };
 }
 
 /** `If-Match` compares strongly, so a weak tag matches nothing there. */

@@ -4,7 +4,7 @@ import type { Operation, OperationResult, Reply, Transacted } from "@kvorum/core
 import type { z } from "zod";
 import { readBody } from "../../../http/body.js";
 import { NO_ROOM_TO_READ, type Turn } from "../../../http/reading.js";
-import { matchOf } from "../keys/conditions.js";
+import { matchOf, withWeakTagNamed } from "../keys/conditions.js";
 import { valueDocument } from "../../../value-document.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument } from "../json-body.js";
@@ -42,7 +42,7 @@ function transact(exchange: Exchange, target: Target): void {
       });
     exchange.ask<Transacted>(
       (reply) => inTurn(exchange, operations, timeoutMs, run, reply),
-      (transacted) => answer(exchange, transacted),
+      (transacted) => answer(exchange, operations, transacted),
     );
   });
 }
@@ -81,7 +81,7 @@ function inTurn(
     .catch((error: unknown) => exchange.caught(error));
 }
 
-function transactionIn(body: Uint8Array, most: number): Operation[] {
+function transactionIn(body: Uint8Array, most: number): SentOperation[] {
   const operations = operationsIn(body);
   if (operations.length > most)
     throw new ProblemError("bad-parameter", `a transaction has 1-${most} operations, not ${operations.length}`);
@@ -95,11 +95,14 @@ function transactionIn(body: Uint8Array, most: number): Operation[] {
   });
 }
 
-function operationOf(document: z.infer<typeof transactionOperation>): Operation {
+/** `ifMatch` is the condition as it was sent, for the text of a refusal. */
+type SentOperation = Operation & { readonly ifMatch: string | undefined };
+
+function operationOf(document: z.infer<typeof transactionOperation>): SentOperation {
   const { op, bucket, key, sort, ifMatch, ifAbsent, ttl: ttlSeconds, expires: expiresAtMs } = document;
   const { value, contentType } = valueIn(document);
   const ifVersion = ifMatch === undefined ? undefined : versionIn(ifMatch);
-  return { op, bucket, key, sort, ifVersion, ifAbsent, value, contentType, ttlSeconds, expiresAtMs };
+  return { op, bucket, key, sort, ifMatch, ifVersion, ifAbsent, value, contentType, ttlSeconds, expiresAtMs };
 }
 
 function versionIn(ifMatch: string): string {
@@ -139,11 +142,12 @@ function refuseKind(
   });
 }
 
-function answer(exchange: Exchange, { failed, results }: Transacted): void {
+function answer(exchange: Exchange, operations: readonly SentOperation[], { failed, results }: Transacted): void {
   if (failed.length === 0) return exchange.json(200, { results: results.map(resultDocument) });
   const which = failed.length === 1 ? "condition of operation" : "conditions of operations";
   const detail = `the ${which} ${failed.join(", ")} failed, so nothing was written`;
-  exchange.fail({ code: "condition-failed", detail, effect: "none", failed });
+  const weak = failed.map((at) => operations[at]?.ifMatch).find((tag) => tag?.includes("W/"));
+  exchange.fail(withWeakTagNamed({ code: "condition-failed", detail, effect: "none", failed }, weak));
 }
 
 function resultDocument({ version, expiresAtMs: expires, value }: OperationResult): object {
