@@ -91,7 +91,8 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "The clock of {{ $labels.instance }} is wrong by {{ $value | humanizeDuration }}"
+          summary: "The clock of {{ $labels.instance }} differs from the cluster's time by {{ $value | humanizeDuration }}"
+          description: "With only two members up, the other clock may be the wrong one. See kvorum risk."
       - alert: KvorumCertificateExpires
         expr: kvorum_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         for: 10m

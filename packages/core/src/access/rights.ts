@@ -89,6 +89,17 @@ export function refusalOfTransaction(
   return undefined;
 }
 
+/** Whether a report's reader has the right `list` on a bucket. */
+export type MayList = (bucket: string) => boolean;
+
+/** Reports on the cluster name single keys. A reader that may not list their bucket gets a placeholder (I550). */
+export function withKeyHidden<T extends { readonly bucket: string; readonly key: string }>(
+  about: T,
+  mayList: MayList,
+): T {
+  return mayList(about.bucket) ? about : { ...about, key: "(hidden)", sort: undefined };
+}
+
 export interface Scope {
   /** Undefined for all buckets. */
   readonly bucket: string | undefined;

@@ -16,3 +16,6 @@ export function durationText(ms: number): string {
 export function clockErrorText(aheadMs: number): string {
   return `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"} the other members'`;
 }
+
+export const TIED_CLOCKS_ADVICE =
+  "too few clocks agree to tell which is wrong, so compare each member's with a time service";

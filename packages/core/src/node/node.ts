@@ -2,6 +2,8 @@
  * A node: takes requests from the doors and messages from the network, and gives each to the part that handles it. Clock, network and disk
  * are ports, so that the same node runs on Node.js and in the simulator (decision 2).
  */
+import type { MayList } from "../access/rights.js";
+import type { Sibling } from "../versions/sibling.js";
 import { fail, ok, type Outcome } from "../base/failure.js";
 import { keyIdOf, type KeyId, type KeyKind } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
@@ -252,6 +254,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#intake.take(request, reply, (answer) => this.#coordinator.get(request, command, answer));
   }
 
+  getExpired(request: Request, reply: api.Reply<readonly Sibling[]>): void {
+    this.#intake.take(request, reply, (answer) => this.#coordinator.getExpired(request, answer));
+  }
+
   put(request: Request, command: PutCommand, reply: api.Reply<PutDone>): void {
     request.operation = writeKindOf(command);
     const bytes = (command.value?.length ?? 0) + (command.changes?.length ?? 0);
@@ -363,9 +369,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return clusterView({ environment, membership, hints, transfers, awaited, tombstones: reaper.view() });
   }
 
-  risk(timeoutMs: number, reply: api.Reply<api.RiskView>): void {
+  risk(timeoutMs: number, reply: api.Reply<api.RiskView>, mayList: MayList = () => true): void {
     const answer = this.#intake.enter(reply);
-    if (answer !== undefined) this.#admin.riskReport.ask(bounded(timeoutMs), answer);
+    if (answer !== undefined) this.#admin.riskReport.ask(bounded(timeoutMs), mayList, answer);
   }
 
   confirm(timeoutMs: number, reply: api.Reply<true>): void {

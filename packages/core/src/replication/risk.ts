@@ -3,7 +3,7 @@
  * view of the cluster (node/admin/risk-report.ts asks the members).
  */
 import { shownNames } from "../base/names.js";
-import { clockErrorText, durationText } from "../base/duration-text.js";
+import { clockErrorText, durationText, TIED_CLOCKS_ADVICE } from "../base/duration-text.js";
 import type { Fault } from "../base/failure.js";
 import { certificateLines, type MemberCertificate } from "./certificate-risk.js";
 import { verdictOf, type Verdict } from "./verdict.js";
@@ -61,7 +61,17 @@ export interface RiskFacts {
   readonly hasFallbacks: boolean;
   /** Whether a bucket or a table is consistent: no member stands in for the owners of its keys. */
   readonly hasConsistent: boolean;
-  readonly members: readonly { readonly name: string; readonly status: string; readonly clockAheadMs: number }[];
+  readonly members: readonly {
+    readonly name: string;
+    readonly status: string;
+    readonly clockAheadMs: number;
+    /** What keeps the reporting member from connecting to it. */
+    readonly obstacle?: string | undefined;
+  }[];
+  /** No majority of the live members' clocks agrees, so none of them is known to be wrong. */
+  readonly areClocksTied?: boolean;
+  /** A key as the report's reader may see it. */
+  readonly shown?: <T extends OldestDead | CollectionSize>(about: T) => T;
   /** By partition, its owners. */
   readonly owners: readonly (readonly string[])[];
   /** By partition, the sets of owners of which a consistent write needs a majority each: two while it moves. They include removed members. */
@@ -121,15 +131,18 @@ export interface RiskView {
 }
 
 export function assessRisk(facts: RiskFacts): RiskView {
-  const { members, said, conflicts } = facts;
+  const { members, said, conflicts, areClocksTied, shown = (about) => about } = facts;
   const membersDown = members.filter(({ name }) => !said.has(name)).map(({ name }) => name);
-  const wrongClocks = members.flatMap(({ name, clockAheadMs: aheadMs }) => (aheadMs === 0 ? [] : [{ name, aheadMs }]));
+  const wrongClocks = members.flatMap(({ name, clockAheadMs: aheadMs }) =>
+    aheadMs === 0 || areClocksTied ? [] : [{ name, aheadMs }],
+  );
   const underReplicated = underReplicatedOf(facts);
   const hints = hintsOf(facts);
   const compared = comparedOf(facts);
-  const tombstones = tombstonesOf(facts);
+  const { count, oldest } = tombstonesOf(facts);
+  const tombstones = { count, oldest: oldest && shown(oldest) };
   const damaged = sum(said.values(), (member) => member.damaged);
-  const collections = largestCollections(facts);
+  const collections = largestCollections(facts).map(shown);
   const membersCatchingUp = [...said.keys()].filter((name) => catchingUpLines(facts, name).length > 0);
   const view = {
     membersDown,
@@ -247,6 +260,9 @@ function linesOf(facts: RiskFacts, found: Findings): string[] {
   const { nowMs, replicas, members } = facts;
   const lines: string[] = [];
   if (membersDown.length > 0) lines.push(`${membersDown.join(", ")} ${membersDown.length === 1 ? "is" : "are"} down`);
+  for (const { name, obstacle } of members)
+    if (obstacle !== undefined && membersDown.includes(name)) lines.push(`connections to ${name} fail: ${obstacle}`);
+  if (facts.areClocksTied === true) lines.push(...tiedClocksLine(facts));
   if (facts.waiting !== undefined) lines.push(facts.waiting.text);
   for (const { name, aheadMs } of found.wrongClocks)
     lines.push(`the clock of ${name} is ${clockErrorText(aheadMs)}; set it right`);
@@ -281,6 +297,18 @@ function linesOf(facts: RiskFacts, found: Findings): string[] {
   for (const fault of found.faults) lines.push(faultText(fault));
   for (const certificate of found.certificates ?? []) lines.push(...certificateLines(certificate, nowMs));
   return lines;
+}
+
+function tiedClocksLine({ members, said }: RiskFacts): string[] {
+  const heard = members.filter(({ name, clockAheadMs }) => said.has(name) || clockAheadMs !== 0);
+  heard.sort((a, b) => a.clockAheadMs - b.clockAheadMs);
+  const [first, last] = [heard[0], heard.at(-1)];
+  if (first === undefined || last === undefined || (first.clockAheadMs === 0 && last.clockAheadMs === 0)) return [];
+  const finding =
+    first === last
+      ? `the clock of ${first.name} differs from the cluster's time by ${durationText(Math.abs(first.clockAheadMs))}`
+      : `the clocks of ${first.name} and ${last.name} differ by ${durationText(last.clockAheadMs - first.clockAheadMs)}`;
+  return [`${finding}; ${TIED_CLOCKS_ADVICE}`];
 }
 
 /** Says for what a member that is up still does not count. */

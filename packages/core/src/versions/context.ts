@@ -3,7 +3,7 @@
  * §4.4, `context`).
  */
 import type { Stamp } from "../base/hlc.js";
-import { NO_STAMP } from "../base/hlc.js";
+import { NO_STAMP, STAMP_MAX } from "../base/hlc.js";
 import { limits } from "../base/limits.js";
 import type { Dot } from "./actor.js";
 import { newestStamp } from "./key-state.js";
@@ -30,13 +30,17 @@ const TOKEN_HEADER_BYTES = 25;
 /** The largest encoded vector whose token still fits into an HTTP header. */
 export const CONTEXT_VECTOR_BYTES_MAX = Math.floor((limits.contextCharsMax * 3) / 4) - TOKEN_HEADER_BYTES;
 
-/** The context of a read that returned this state. */
-export function contextOf(state: KeyState): CausalContext {
+/**
+ * The context of a read that returned this state. The number of `expired` versions that the read has left out raises
+ * the stamp by as many ticks. So equal contexts mean equal versions, which a person may choose by their numbers (I551).
+ */
+export function contextOf(state: KeyState, expired = 0): CausalContext {
   const vector = boundContextVector(
     state.vector,
     state.siblings.map((sibling) => sibling.dot),
   );
-  return { vector, stamp: newestStamp(state) };
+  const stamp = newestStamp(state);
+  return { vector, stamp: stamp === NO_STAMP ? stamp : (Math.min(stamp + expired, STAMP_MAX) as Stamp) };
 }
 
 /** The context for a retry whose first attempt was found: covers that write and what the request's context covered. */

@@ -98,7 +98,7 @@ export interface ShownConflict {
 }
 
 export async function showConflict(keys: NodeKeys, name: Name): Promise<ShownConflict> {
-  const [{ state, context }, record, notes] = await Promise.all([
+  const [{ state, context, hasExpired }, record, notes] = await Promise.all([
     keys.read(name),
     unless(readRecord(keys, name), undefined),
     unless(readNotes(keys), {} as Notes),
@@ -109,7 +109,8 @@ export async function showConflict(keys: NodeKeys, name: Name): Promise<ShownCon
   const shown = originals === undefined ? story : storyOf(name.bucket, originals, keys.nowMs());
   const kind = contentKindOf(live(state, keys.nowMs()), keys.primitives.text);
   return {
-    context,
+    // A value for a key that had expired already is a first value, and no decision for an expired one.
+    context: hasExpired && story.versions.length === 0 ? new Uint8Array() : context,
     restored: originals !== undefined,
     story: shown,
     kind,

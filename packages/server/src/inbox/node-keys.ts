@@ -15,7 +15,7 @@ import {
   type NodeApi,
   type Primitives,
 } from "@kvorum/core";
-import type { ConflictQuery, ConflictViews, Got, PutDone, Reply } from "@kvorum/core";
+import type { ConflictQuery, ConflictViews, Got, PutDone, Reply, Sibling } from "@kvorum/core";
 import type { Table } from "../dynamodb/table.js";
 import { asked, NodeFailure } from "../node-failure.js";
 import { computed } from "../pacing.js";
@@ -39,6 +39,8 @@ export function nameOf({ bucket, key, sort }: Name): string {
 }
 
 export interface ReadKey {
+  /** Whether the key also has expired versions, which `state` lacks and `context` covers. */
+  readonly hasExpired: boolean;
   /** The versions, without expired ones but with deletes. */
   readonly state: KeyState;
   readonly body: Uint8Array;
@@ -143,11 +145,16 @@ export class NodeKeys {
   async read(name: Name): Promise<ReadKey> {
     const { node } = this.#options;
     const { id } = this.keyOf(name);
-    const { body, context } = await this.ask<Got>((reply) => {
+    const { body, context, expiredStamp } = await this.ask<Got>((reply) => {
       const request = node.request(id, { door: "http", timeoutMs: this.leftMs() });
       node.get(request, { kind: "get", id, r: undefined, sloppy: true, local: false, hops: 0 }, reply);
     });
-    return { state: this.stateOf(body), body, context };
+    return { state: this.stateOf(body), body, context, hasExpired: expiredStamp !== undefined };
+  }
+
+  readExpired(name: Name): Promise<readonly Sibling[]> {
+    const request = this.node.request(this.keyOf(name).id, { door: "http", timeoutMs: this.leftMs() });
+    return this.ask((reply) => this.node.getExpired(request, reply));
   }
 
   conflicts(query: ConflictQuery): Promise<ConflictViews> {

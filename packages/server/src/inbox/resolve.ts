@@ -18,7 +18,7 @@ import { decisionWrite, expiring, isWrittenBy, shownIn, shownVersion, unharmed }
 import { remember, storedRule, type Resolution, type Rule } from "./history.js";
 import { changeRecord, dropState, storeState, type KeyRecord } from "./key-record.js";
 import { DECIDE, ITEM_WRITE, RECORD } from "./computations.js";
-import { type KeyWrite, type Name, type NodeKeys } from "./node-keys.js";
+import { type KeyWrite, type Name, type NodeKeys, type ReadKey } from "./node-keys.js";
 import { NodeFailure } from "../node-failure.js";
 import { setNote } from "./notes.js";
 import type { Undecided, Way } from "./rules.js";
@@ -71,7 +71,9 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   const { result } = decision;
   const chosen =
     "merge" in result ? await merged(keys, name, result.merge, { ...found.state, siblings: shown }) : result;
-  const asked = { ...writeOf(keys, chosen, seen, shown), context: seen };
+  const needsExpiry = "value" in chosen && chosen.expires === undefined;
+  const sources = needsExpiry ? await withExpired(keys, name, found, seen, shown) : shown;
+  const asked = { ...writeOf(keys, chosen, seen, sources), context: seen };
   const table = keys.tableOf(name.bucket);
   const write =
     table === undefined ? asked : await keys.compute(ITEM_WRITE, { table, name, write: asked, versions: shown });
@@ -156,6 +158,27 @@ async function merged(keys: NodeKeys, name: Name, way: Way, shown: KeyState): Pr
   const decided = await decideByRule(keys, name, way, shown, values);
   if ("why" in decided) throw new Unmerged(decided);
   return decided;
+}
+
+/**
+ * Adds the versions that the context covers and that have expired, from which a value may have been taken (SPEC, I551).
+ * @throws NodeFailure if they have been removed
+ */
+async function withExpired(
+  keys: NodeKeys,
+  name: Name,
+  { state, hasExpired }: ReadKey,
+  context: Uint8Array,
+  shown: readonly Sibling[],
+): Promise<readonly Sibling[]> {
+  const seen = context.length === 0 ? undefined : peekContext(keys.primitives.text, context)?.vector;
+  if (seen === undefined) return shown;
+  if (shown.length === 0 && !state.vector.dominates(seen))
+    throw refusal(
+      "the versions that were shown have expired or were deleted; nothing was changed, so read the key again",
+    );
+  const expired = hasExpired ? await keys.readExpired(name) : [];
+  return [...expired.filter(({ dot }) => seen.covers(dot)), ...shown];
 }
 
 function refusal(detail: string): NodeFailure {

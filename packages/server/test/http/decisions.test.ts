@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { Clock, Node } from "@kvorum/core";
 import { systemClock } from "../../../client/src/system-clock.js";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
+import { runCli } from "../cli/run-cli.js";
 import { openDoor, type Answer, type Harness } from "./harness.js";
 
 const HOUR_MS = 3_600_000;
@@ -151,6 +152,37 @@ describe("expiry, type and line ends", () => {
     const answer = await post("/v1/conflicts/b/k/resolve", { context, value: "ends", expires });
     expect([answer.status, answer.json()["detail"]]).toEqual([400, expect.stringContaining("expired at")]);
     expect(await values("b/k")).toEqual(["stays"]);
+  });
+
+  test("nor can it if the request leaves the expiry out, or names it by its number (I551)", async () => {
+    await put("b/k", "ends", { ttl: 60 });
+    for (const value of ["second", "third"]) await put("b/k", value);
+    const { context } = await show("b/k");
+    aheadMs = HOUR_MS;
+    const answer = await post("/v1/conflicts/b/k/resolve", { context, value: "ends" });
+    expect([answer.status, answer.json()["detail"]]).toEqual([400, expect.stringContaining("expired at")]);
+    const resolve = (shown: string | null, choice: string) =>
+      runCli(["resolve", "b", "k", `--context=${shown}`, choice, "--url", `http://127.0.0.1:${door.port}`]);
+    for (const choice of ["--value=ends", "--pick=1", "--pick=2"])
+      expect((await resolve(context, choice)).err).toContain("expired");
+    expect(await values("b/k")).toEqual(["second", "third"]);
+    await resolve((await show("b/k")).context, "--pick=1");
+    expect(await values("b/k")).toEqual(["second"]);
+  });
+
+  test("a new value needs a shown version that has not expired, or a new look at the key (I551)", async () => {
+    for (const key of ["b/all", "b/all", "b/one"]) await put(key, "ends", { ttl: 60 });
+    await put("b/one", "stays");
+    const [all, one] = [await show("b/all"), await show("b/one")];
+    aheadMs = HOUR_MS;
+    await decide("b/one", { context: one.context, value: "new" });
+    const late = () => post("/v1/conflicts/b/all/resolve", { context: all.context, value: "new" });
+    expect((await late()).status).toBe(400);
+    forget("b/all");
+    expect((await late()).status).toBe(400);
+    vi.restoreAllMocks();
+    const undo = await decide("b/all", { value: "first" });
+    expect([await values("b/all"), (await undo()).status, await values("b/all")]).toEqual([["first"], 200, []]);
   });
 
   test("a first value gets the TTL of its bucket, undo deletes it, and a delete needs a context", async () => {

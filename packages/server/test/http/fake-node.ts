@@ -177,6 +177,8 @@ export class FakeNode implements NodeApi {
     return new Request(key, placement, door, 0, timeoutMs, Infinity, explain, () => {});
   }
 
+  getExpired: NodeApi["getExpired"] = (_request, reply) => reply(ok([]));
+
   get(request: Request, command: GetCommand, reply: Reply<Got>): void {
     this.gets.push({ command, timeoutMs: request.deadlineAtMs });
     this.#answer(reply, () => this.got);

@@ -2,6 +2,7 @@
  * Asks all members what could be lost right now, and combines their answers (`GET /v1/risk`, I56). The rules are in
  * replication/risk.ts.
  */
+import { withKeyHidden, type MayList } from "../../access/rights.js";
 import { ok } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { majority } from "../../quorum/needed.js";
@@ -86,7 +87,7 @@ export class RiskReport {
     };
   }
 
-  ask(timeoutMs: number, reply: Reply<RiskView>): void {
+  ask(timeoutMs: number, mayList: MayList, reply: Reply<RiskView>): void {
     const { environment, peers, membership, doorReports, countConflicts } = this.#options;
     const { self, clock } = environment;
     const names = membership.memberTable.members().map(({ name }) => name);
@@ -97,7 +98,8 @@ export class RiskReport {
     let certificates: readonly MemberCertificate[] | undefined;
     let gathered: { readonly replies: Gathered; readonly conflicts: number | undefined } | undefined;
     const finish = (): void => {
-      if (certificates && gathered) reply(ok(this.#assess(gathered.replies, gathered.conflicts, certificates)));
+      if (certificates && gathered)
+        reply(ok(this.#assess(gathered.replies, gathered.conflicts, certificates, mayList)));
     };
     doorReports.ask(CERTIFICATE_TOPIC, timeoutMs, (reports) => {
       certificates = reports.ok ? certificatesOf(reports.value) : [];
@@ -112,7 +114,12 @@ export class RiskReport {
     });
   }
 
-  #assess(replies: Gathered, conflicts: number | undefined, certificates: readonly MemberCertificate[]): RiskView {
+  #assess(
+    replies: Gathered,
+    conflicts: number | undefined,
+    certificates: readonly MemberCertificate[],
+    mayList: MayList,
+  ): RiskView {
     const { environment, membership, placements, rebalancing, buckets } = this.#options;
     const { identity, settings, clock } = environment;
     const said = new Map<string, MemberRisk>();
@@ -130,10 +137,13 @@ export class RiskReport {
         name,
         status: membership.status(name),
         clockAheadMs: membership.clockAheadMs(name),
+        obstacle: membership.obstacleTo(name),
       })),
       owners: placed.map(({ reads }) => reads),
       voters: placed.map(({ named }) => named.writes),
       said,
+      shown: (about) => withKeyHidden(about, mayList),
+      areClocksTied: membership.areClocksTied,
       waiting: text === undefined ? undefined : { names: awaited.map(({ name }) => name), text },
       conflicts,
       certificates,

@@ -1,4 +1,5 @@
 /** What the doors (HTTP, the peer protocol, embedding) can ask of a node. Answers come by callback, at most once each. */
+import type { MayList } from "../../access/rights.js";
 import type { Outcome } from "../../base/failure.js";
 import type { KeyId, KeyKind } from "../../base/key-id.js";
 import type { ChangesSetting, MergeRules } from "../../merging/rules.js";
@@ -114,6 +115,8 @@ export interface NodeApi {
    * never thrown.
    */
   get(request: Request, command: GetCommand, reply: Reply<Got>): void;
+  /** The expired versions that the owners of a key in an available bucket still hold. No client may be shown them. */
+  getExpired(request: Request, reply: Reply<readonly Sibling[]>): void;
   /** Writes or deletes a key. */
   put(request: Request, command: PutCommand, reply: Reply<PutDone>): void;
 
@@ -159,8 +162,8 @@ export interface NodeApi {
   repair(reply: Reply<RepairView>): void;
   repairStatus(reply: Reply<RepairView>): void;
   cluster(): ClusterView;
-  /** What could be lost right now in the whole cluster. */
-  risk(timeoutMs: number, reply: Reply<RiskView>): void;
+  /** What could be lost right now in the whole cluster. It names keys only of the buckets that `mayList` allows. */
+  risk(timeoutMs: number, reply: Reply<RiskView>, mayList?: MayList): void;
   /** What a change of the membership would move. Changes nothing. */
   planChange(change: MemberChange, reply: Reply<ChangeView>): void;
   /** Asks a member to leave. It gives its data to the others first. */

@@ -16,6 +16,8 @@ interface Outage {
   readonly startedAtMs: number;
   /** What the log entries contain. */
   status: "suspect" | "down";
+  /** Whether the last entry says why connections fail. */
+  isExplained: boolean;
   /** When the member answered again; undefined before. */
   backAtMs: number | undefined;
   /** The number of this node's hints that the member, or another owner, has confirmed since the outage began. */
@@ -81,19 +83,21 @@ export class OutageLog {
     const { environment, membership } = this.#options;
     const known = this.#outages.get(name);
     const isKnown = known !== undefined && known.backAtMs === undefined;
-    if (isKnown && known.status === status) return;
+    // The cause may show only later, such as when the member comes back with a certificate that TLS refuses.
+    const isExplained = membership.obstacleTo(name) !== undefined;
+    if (isKnown && known.status === status && (known.isExplained || !isExplained)) return;
     const { heardMsAgo, why } = membership.health(name);
     const nowMs = environment.clock.monotonicMs();
     // Right after this node's own start, no member has been heard yet.
     const isEarly = nowMs - this.#beganAtMs < ROUNDS_TO_BE_HEARD * environment.settings.gossipIntervalMs;
     if (heardMsAgo === null && isEarly) return;
     const startedAtMs = nowMs - (heardMsAgo ?? nowMs - this.#beganAtMs);
-    if (isKnown) known.status = status;
+    if (isKnown) Object.assign(known, { status, isExplained });
     else {
       // The member may become silent again before it has everything that it missed. That counts as the same outage.
       const { handedOver = 0, handedOverBytes = 0 } = known ?? {};
       const before = { handedOver, handedOverBytes, elsewhere: 0 };
-      this.#outages.set(name, { startedAtMs, status, backAtMs: undefined, ...before });
+      this.#outages.set(name, { startedAtMs, status, isExplained, backAtMs: undefined, ...before });
     }
     environment.log("warn", `member ${status}`, { member: name, silentMs: heardMsAgo, why });
   }

@@ -63,6 +63,8 @@ export class ClusterClock implements Clock {
   #waiting: (() => void)[] | undefined = [];
   /** Whether this node has adopted the time of a member that was already running. */
   wasTold = false;
+  /** Whether no majority of the live members' clocks agrees. A clock that differs from the cluster's time may then be the right one. */
+  isTied = false;
 
   constructor(
     readonly machine: Clock,
@@ -229,6 +231,7 @@ export class ClusterClock implements Clock {
     // The other members are down or cut off. This machine's clock alone proves nothing.
     const isCutOff = members === 1 && this.#members > 1;
     const agreedMs = isCutOff ? undefined : agreedOffset(readings, members, limits.clocksApartMs);
+    this.isTied = agreedMs === undefined;
     const tieMs = !isCutOff && readings.length === members ? middleOffset(readings) : undefined;
     const provenMs = this.#isProven ? undefined : agreedOffset(readings, this.#members, limits.clocksApartMs);
     const offsetMs = this.#isProven

@@ -168,7 +168,19 @@ export class Membership {
 
   /** The reasons for the member's status, for people. */
   health(name: string): MemberHealth {
-    return this.#liveness.health(this.memberTable.member(name));
+    const health = this.#liveness.health(this.memberTable.member(name));
+    const obstacle = this.seemsOf(name) === "up" ? undefined : this.obstacleTo(name);
+    return obstacle === undefined ? health : { ...health, why: `${health.why}; connections to it fail: ${obstacle}` };
+  }
+
+  /** What has lately kept this node from connecting to the member, such as a certificate that TLS refuses. */
+  obstacleTo(name: string): string | undefined {
+    const address = this.memberTable.addressOfInstance(this.memberTable.instanceOf(name) ?? 0)?.address;
+    return address === undefined ? undefined : this.#options.calls.network.obstacleAt?.(address);
+  }
+
+  get areClocksTied(): boolean {
+    return this.#options.clock.isTied;
   }
 
   /** A new stamp that exceeds `floor` and all earlier stamps. */

@@ -198,12 +198,21 @@ export class States {
   /**
    * The part of a state that a reader is shown at `nowMs`, by its bucket's mode. The same body when that is all of it.
    */
-  shown(body: Uint8Array, mode: ConflictMode, nowMs: number): Parsed & { readonly expiredStamp: Stamp | undefined } {
+  shown(
+    body: Uint8Array,
+    mode: ConflictMode,
+    nowMs: number,
+  ): Parsed & { readonly expiredStamp: Stamp | undefined; readonly expired: number } {
     const state = this.decode(body);
     const normal = normalize(state, mode);
     const shown = withoutExpired(normal, nowMs);
     const expiredStamp = newestExpired(normal, nowMs);
-    return { body: shown === state && !isRegisterBody(body) ? body : this.encode(shown), state: shown, expiredStamp };
+    return {
+      body: shown === state && !isRegisterBody(body) ? body : this.encode(shown),
+      state: shown,
+      expiredStamp,
+      expired: normal.siblings.length - shown.siblings.length,
+    };
   }
 
   /** The state without change records and the marks of touches. */
@@ -217,8 +226,8 @@ export class States {
   }
 
   /** The context of a read that saw this state, as its client carries it. */
-  sealContextOf(key: KeyId, state: KeyState): Uint8Array {
-    return this.sealContext(key, contextOf(state));
+  sealContextOf(key: KeyId, state: KeyState, expired = 0): Uint8Array {
+    return this.sealContext(key, contextOf(state, expired));
   }
 
   sealContext(key: KeyId, context: CausalContext): Uint8Array {

@@ -18,6 +18,7 @@ import { denial } from "./denials.js";
 import { Forwarding } from "./forwarding.js";
 import { FastReads } from "../fast-path/fast-reads.js";
 import { readKey, repairOwners, type ReadDone, type ReadOrder } from "./get-driver.js";
+import { isExpired, type Sibling } from "../../versions/sibling.js";
 import { timedReadRefusal } from "./clock-check.js";
 import { kindRefusal, tableRefusal } from "./kind-check.js";
 import { readQuorum, writeQuorum } from "./quorum-plan.js";
@@ -152,6 +153,17 @@ export class Coordinator {
     });
   }
 
+  /** See `NodeApi.getExpired`. */
+  getExpired(request: Request, done: Reply<readonly Sibling[]>): void {
+    const { states, clock, buckets } = this.node;
+    this.#read({ request, r: buckets.configOf(request.key.id).r, sloppy: true }, (outcome) => {
+      if (!outcome.ok) return done(outcome);
+      const { merged } = outcome.value;
+      const siblings = merged === undefined ? [] : states.decode(Uint8Array.from(merged.body)).siblings;
+      done(ok(siblings.filter((sibling) => isExpired(sibling, clock.wallMs()))));
+    });
+  }
+
   /** Reads the state of a key with siblings from its owners, also if this node is no owner. */
   readState(order: ReadOrder, done: ReadDone): void {
     this.#read(order, done);
@@ -210,7 +222,7 @@ export class Coordinator {
     // Values that have expired by this node's clock are removed here, because the client's clock may be wrong.
     const nowMs = showsExpired ? 0 : clock.wallMs();
     const shown = states.shown(body, this.node.buckets.modeOf(key.id), nowMs);
-    const context = states.sealContextOf(key, shown.state);
+    const context = states.sealContextOf(key, shown.state, shown.expired);
     const expiredStamp = this.node.injectedBugs.has("expired-winner-forgotten") ? undefined : shown.expiredStamp;
     return { kind: "got", body: shown.body, context, needed, received, fallbacks, merging, expiredStamp };
   }

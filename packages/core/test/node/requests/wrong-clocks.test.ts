@@ -1,6 +1,7 @@
 /** The wall clock of one member is wrong by hours. It must still treat expired values like the other members. */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
+import type { RiskView } from "../../../src/replication/risk.js";
 import { valued } from "../../../src/versions/key-state.js";
 import { TestCluster } from "../cluster.js";
 
@@ -133,3 +134,25 @@ it("a clock that jumps while its member runs neither brings back expired values 
     expect(cluster.values("n2", "long")).toEqual(["v"]);
   }
 });
+
+it.each([2 * HOUR, -2 * HOUR, -20 * SECOND])(
+  "of two clocks that differ by %d ms, neither is called wrong (I554)",
+  (skewMs) => {
+    const cluster = TestCluster.of(3);
+    for (const name of NAMES) cluster.kill(name);
+    cluster.member("n2").skewMs = skewMs;
+    const riskAt = (name: string): RiskView => asked(cluster, (done) => cluster.node(name).risk(2_000, done));
+    for (const name of ["n1", "n2"]) cluster.restart(name);
+    cluster.timeline.run(30 * SECOND);
+    for (const { lines, wrongClocks } of [riskAt("n1"), riskAt("n2")]) {
+      expect(lines.filter((line) => line.includes("clock"))).toEqual([
+        expect.stringMatching(/^the clocks of n[12] and n[12] differ/),
+      ]);
+      expect(wrongClocks).toEqual([]);
+    }
+    expect(cluster.log.join()).not.toContain("set it right");
+    cluster.restart("n3");
+    cluster.timeline.run(30 * SECOND);
+    expect(riskAt("n1").wrongClocks).toMatchObject([{ name: "n2" }]);
+  },
+);

@@ -124,9 +124,10 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
       cli.say("nothing was changed: the key's one value has raced a delete, so choose with --pick 1 or --pick delete");
     return exitCodes.done;
   }
+  const isLate = context !== envelope.context;
   const stored = await (choice === "merge"
     ? inbox.merge(name, shown, context, prefer)
-    : inbox.decide(name, { shown, context, choice, contentType, how: howOf(shown, options) }));
+    : inbox.decide(name, { shown, context, choice, contentType, how: howOf(shown, options), isLate }));
   if ("why" in stored) throw mergeRefused(name, stored);
   if (pick === "delete") await told(cli, options, "resolved: deleted", stored, 0);
   else await told(cli, options, `resolved: ${shown.length} became one`, stored);
@@ -180,7 +181,7 @@ async function shownOf(cli: Cli, envelope: Envelope, options: ResolveOptions): P
   throw new CliError(exitCodes.failed, {
     type: "urn:kvorum:replaced-since",
     title: "The versions were replaced",
-    detail: `versions that came with this context were replaced since, and nothing was changed: look again with ${keyCommand(cli, "get", envelope, [], options)}`,
+    detail: `versions that came with this context were replaced since or have expired, and nothing was changed: look again with ${keyCommand(cli, "get", envelope, [], options)}`,
   });
 }
 

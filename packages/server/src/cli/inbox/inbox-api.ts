@@ -51,6 +51,8 @@ export interface ConflictList {
 }
 
 export interface Decision {
+  /** The key has changed since `context` was read, so `shown` may lack versions that the person saw. */
+  readonly isLate?: boolean;
   /** The versions among which the person chose, and the context that covers them. */
   readonly shown: readonly ShownVersion[];
   readonly context: string;
@@ -92,11 +94,13 @@ export class InboxApi {
     return this.api.json(pathOf(name));
   }
 
-  async decide(name: Name, { shown, context, choice, contentType, how }: Decision): Promise<Decided> {
+  async decide(name: Name, { shown, context, choice, contentType, how, isLate }: Decision): Promise<Decided> {
     const result = writeBack(shown, choice);
     // Release 0.1 refuses an empty type.
     const typed = "delete" in result ? {} : { contentType: contentType ?? (result.contentType || undefined) };
-    return await this.#resolve(name, { context, ...result, ...typed, how });
+    // Only the node knows the versions that have expired since.
+    const expiry = choice.kind === "value" && isLate === true && { expires: undefined };
+    return await this.#resolve(name, { context, ...result, ...typed, ...expiry, how });
   }
 
   /** Merges the versions that were shown. Returns why, if that leaves questions. */

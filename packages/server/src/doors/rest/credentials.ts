@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { certifiedBy } from "@kvorum/client/internal";
-import { ALL_BUCKETS, noScopeText, refusalTexts, scopeOf, type Credential, type Right, type Scope } from "@kvorum/core";
+import { ALL_BUCKETS, noScopeText, refusalText, scopeOf, type Credential, type Right, type Scope } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 
@@ -41,7 +41,8 @@ export function scoped(exchange: Exchange, needs: readonly Right[], named: strin
 
 /** For requests that show or change keys of any bucket. @throws ProblemError if the client has rights on some buckets only */
 export function requireAll(exchange: Exchange, right: Right): void {
-  if (!hasAll(exchange, right)) throw new ProblemError("forbidden", refusalTexts.forbidden);
+  if (!hasAll(exchange, right))
+    throw new ProblemError("forbidden", `${refusalText("forbidden", right)} on all buckets`);
 }
 
 /** Whether the sender may do this with all buckets, also those that it does not know. */

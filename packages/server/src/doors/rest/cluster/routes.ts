@@ -2,7 +2,7 @@
  * The cluster over HTTP: its members, its ring, its risks and repairs, and the state of one key on all replicas.
  * Changes of the membership are in member-changes.ts.
  */
-import type { Explanation, RepairView, RiskView } from "@kvorum/core";
+import { withKeyHidden, type Explanation, type RepairView, type RiskView } from "@kvorum/core";
 import { asked } from "../../../node-failure.js";
 import { STATED_TOPIC, statedLines } from "../../../tables/unprovided.js";
 import type { Exchange } from "../exchange.js";
@@ -42,7 +42,10 @@ export const clusterRoutes: readonly Route[] = [
 
 function cluster(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
-  exchange.json(200, exchange.door.node.cluster());
+  const view = exchange.door.node.cluster();
+  const { oldest } = view.tombstones;
+  const shown = oldest && withKeyHidden(oldest, (bucket) => exchange.caller.may("list", bucket));
+  exchange.json(200, { ...view, tombstones: { ...view.tombstones, oldest: shown } });
 }
 
 /** With a bucket and a key, returns the owners of that key. Without both, the whole ring. */
@@ -71,7 +74,7 @@ function risk(exchange: Exchange, { query }: Target): void {
   const { node, tables } = exchange.door;
   const timeoutMs = timeoutOf(exchange, parseQuery(query, ["timeout"]));
   const answers = Promise.all([
-    asked<RiskView>((reply) => node.risk(timeoutMs, reply)),
+    asked<RiskView>((reply) => node.risk(timeoutMs, reply, (bucket) => exchange.caller.may("list", bucket))),
     tables && asked<ReadonlyMap<string, string>>((reply) => node.doorReports.ask(STATED_TOPIC, timeoutMs, reply)),
   ]);
   work(exchange, answers, ([view, reports]) => {

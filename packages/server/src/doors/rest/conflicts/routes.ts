@@ -6,6 +6,7 @@ import {
   conflictOrders,
   findBucketMeant,
   type ConflictQuery,
+  type Right,
   type Scope,
   conflictsIfKnown,
   type ConflictViews,
@@ -176,8 +177,10 @@ function applyToMany(exchange: Exchange, target: Target): void {
   order(exchange, target, bulkOrder, BULK_BYTES_MAX, async (keys, asked, by) => {
     const { rule, bucket, age = 0, dryRun = false, limit = BULK_DEFAULT, cursor, batch } = asked;
     const ageMs = 1_000 * age;
+    // Unless the request names its keys, the answer tells which there are.
+    const needs: readonly Right[] = asked.keys === undefined ? ["read", "write", "list"] : ["read", "write"];
     const allowed = (name: string | undefined): Scope =>
-      scoped(exchange, ["read", "write"], name === undefined ? undefined : checkedBucket(name));
+      scoped(exchange, needs, name === undefined ? undefined : checkedBucket(name));
     const previewed = asked.keys?.map((each) => {
       allowed(each.bucket);
       return { ...checkedNames(exchange.door, each), seen: each.seen };

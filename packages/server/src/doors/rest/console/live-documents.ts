@@ -1,5 +1,5 @@
 /** The documents that the console receives as events, by name. A page gets each one when it opens. */
-import type { NodeApi } from "@kvorum/core";
+import { withKeyHidden, type NodeApi } from "@kvorum/core";
 import { countOpen } from "../../../inbox/inbox.js";
 import { NodeKeys, type KeysOptions } from "../../../inbox/node-keys.js";
 import type { EventSource } from "../events.js";
@@ -26,13 +26,15 @@ export function liveDocuments(options: Omit<KeysOptions, "timeoutMs">): Readonly
 /** The cluster without the fields that change all the time, so that a quiet cluster causes no events. */
 function clusterOf(node: NodeApi, nowMs: number): object {
   const { members, tombstones, ...view } = node.cluster();
+  // All pages get the same events, whatever their tokens may list.
+  const oldest = tombstones.oldest && withKeyHidden(tombstones.oldest, () => false);
   return {
     ...view,
     members: members.map(({ phi: _phi, heardMsAgo, why: _why, ...member }) => {
       if (member.status === "up" || heardMsAgo === null) return member;
       return { ...member, silentSince: roundSecond(nowMs - heardMsAgo) };
     }),
-    tombstones: { count: tombstones.count, reaped: tombstones.reaped, oldest: tombstones.oldest },
+    tombstones: { count: tombstones.count, reaped: tombstones.reaped, oldest },
   };
 }
 
