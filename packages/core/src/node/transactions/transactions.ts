@@ -11,6 +11,7 @@ import { onlyVersion, type Condition } from "../../consensus/conditions.js";
 import { droppingAll } from "../../consensus/transactions/key-functions.js";
 import { CLAIM_OPERATION, decodeFound } from "../../consensus/transactions/operation-function.js";
 import type { Found, KeyOperation } from "../../consensus/transactions/operation-function.js";
+import { recordIdOf } from "../../consensus/transactions/record-id.js";
 import { majority } from "../../quorum/needed.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import { allMessages } from "../../wire/messages.js";
@@ -36,7 +37,7 @@ import { TwoPhaseCommit, type KeyStep, type Plan } from "./two-phase-commit.js";
 export interface TransactionsOptions {
   readonly environment: Environment;
   readonly registers: RegisterAccess & { readonly versions: VersionTexts };
-  readonly membership: Pick<Membership, "clockDoubt" | "memberTable">;
+  readonly membership: Pick<Membership, "clockDoubt" | "memberTable" | "seemsAlive">;
   readonly buckets: Pick<Buckets, "config" | "kindOf" | "deletionsHeard" | "isDeletedSince">;
   readonly placements: Placements;
   readonly epochs: InFlightEpochs;
@@ -46,6 +47,8 @@ export interface TransactionsOptions {
 const NO_BYTES = new Uint8Array();
 /** Beside its value, the result of a step has a version, an expiry, a content type and a writer. */
 const RESULT_BYTES_BESIDE_VALUE = 1024;
+/** So long a transaction tries to begin at owners that seem down. */
+const AWAY_RECORD_MS = 250;
 const TOO_MUCH_READ = fail(
   "too-large",
   `the values that the transaction reads are more than ${limits.transactionBytesMax} bytes; nothing was written`,
@@ -181,10 +184,13 @@ export class Transactions {
     const isNamed = idempotencyKey !== undefined;
     /** Without an idempotency key no other node asks for the answer, so it is not stored. */
     let own: Outcome<Transacted> = TOO_MUCH_READ;
+    const name = isNamed
+      ? recordNameOf(environment, idempotencyKey, isReservation ? "reservation" : "transaction")
+      : recordNameBeside(environment, placements, (steps[0] as KeyStep<KeyOperation>).id);
     const plan: Plan<KeyOperation> = {
-      name: isNamed
-        ? recordNameOf(environment, idempotencyKey, isReservation ? "reservation" : "transaction")
-        : recordNameBeside(environment, placements, (steps[0] as KeyStep<KeyOperation>).id),
+      name,
+      // A client that sends its first attempt can draw another idempotency key, if it hears soon enough.
+      beginMs: isNamed && !maybeRetry && this.#isOnlyRecordAway(name, steps) ? AWAY_RECORD_MS : undefined,
       isNamed,
       isReservation,
       isUrgent: reservation === "remake",
@@ -214,6 +220,18 @@ export class Transactions {
       }
       reply(answer);
     }).begin();
+  }
+
+  #isOnlyRecordAway(name: Uint8Array, steps: readonly KeyStep<KeyOperation>[]): boolean {
+    const { environment, membership, placements } = this.#options;
+    const isAway = (id: Uint8Array): boolean => {
+      const { reads } = placements.of(placements.keyOf(id).partition);
+      return (
+        reads.filter((owner) => owner === environment.self || membership.seemsAlive(owner)).length <
+        majority(reads.length)
+      );
+    };
+    return isAway(recordIdOf(environment.primitives, name)) && !steps.some(({ id }) => isAway(id));
   }
 
   #answerOf(findings: Findings): Outcome<Transacted> {

@@ -30,6 +30,8 @@ export interface Plan<Argument> {
   readonly name: Uint8Array;
   /** Whether the name follows from an idempotency key. */
   readonly isNamed?: boolean;
+  /** How long its record may take to begin an attempt; by default until the deadline. */
+  readonly beginMs?: number | undefined;
   /** A hash of the request. */
   readonly request: bigint;
   readonly steps: readonly KeyStep<Argument>[];
@@ -109,9 +111,10 @@ export class TwoPhaseCommit<Argument> {
   }
 
   #attempt(): void {
-    const { name, request, steps } = this.plan;
+    const { name, request, steps, beginMs = Infinity } = this.plan;
     const proposal = { request, keys: steps.map(({ id }) => id) };
-    this.intents.records.begin(name, proposal, this.deadlineAtMs, (outcome) => {
+    const untilMs = Math.min(this.deadlineAtMs, this.intents.environment.clock.monotonicMs() + beginMs);
+    this.intents.records.begin(name, proposal, untilMs, (outcome) => {
       if (!outcome.ok) return this.#failAtRecord(outcome.failure);
       const record = outcome.value.record as TransactionRecord;
       if (record.request !== request) return this.#end(MISMATCH);
