@@ -44,6 +44,8 @@ export interface Member {
 
 export class TestCluster {
   readonly timeline = new Timeline();
+  /** By address, what the network gives as the reason why connections fail. */
+  readonly obstacles = new Map<string, string>();
   readonly network = new MemoryNetwork({
     text: testPrimitives.text,
     defer: (run) => this.timeline.after(1, run),
@@ -162,6 +164,7 @@ export class TestCluster {
       entropy: (count) => Uint8Array.from({ length: count }, () => rng.below(256)),
       storage: member.storage,
       network: {
+        obstacleAt: (address) => this.obstacles.get(address),
         send: (to, envelope) => (member.alive && member.endpoint?.send(to, envelope)) || "closed",
         atTurnsEnd: (run) => void clock.after(0, run),
         close: (done) => done(),

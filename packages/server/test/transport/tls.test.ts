@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { createSecureContext } from "node:tls";
 import { namedIn } from "@kvorum/client/internal";
-import { afterEach, beforeAll, describe, expect, it } from "vitest";
+import { afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { issueAuthority, issueFor, type Issue } from "../../src/tls/issue.js";
 import type { PeerTls } from "../../src/transport/tcp-options.js";
 import { ask, networkContract, type TestEndpoint } from "./contract.js";
@@ -82,6 +82,23 @@ it("both sides log the reason for which TLS refuses a certificate", async () => 
   expect(lines.join("\n")).toMatch(/TLS refuses the certificate of a connection.*\([A-Z_]+\)/);
   expect(lines.join("\n")).toMatch(/cannot connect to a member.*certificate/);
   expect(b.network.obstacle).toContain("certificate");
+});
+
+it.each([
+  ["not yet valid", 3],
+  ["has expired", -30],
+])("both sides know what keeps them apart: a certificate %s", async (words, hours) => {
+  const now = vi.spyOn(Date, "now").mockReturnValue(Date.now() + hours * 3_600_000);
+  issues.set(
+    "dated",
+    await issueFor({ role: "member", names: ["a"] }, [], authority, 1).finally(() => now.mockRestore()),
+  );
+  const [a, b] = await pair(tlsFor("dated"), tlsFor("b"));
+  a.network.send(b.address, ask(1));
+  b.network.send(a.address, ask(2));
+  await world.until(() => a.refusals.length > 0 && b.losses.length > 0);
+  for (const why of [a.network.obstacleAt?.(b.address), b.network.obstacleAt?.(a.address)])
+    expect(why).toMatch(new RegExp(`${words}.*clocks`));
 });
 
 describe("while a cluster turns TLS on", () => {
