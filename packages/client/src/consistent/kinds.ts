@@ -5,7 +5,6 @@ import { isPassing } from "../passing.js";
 import type { CallOptions } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
 import type { Deadline } from "../waits/deadline.js";
-import { Deletions } from "./deletions.js";
 
 /** A call asks again after a shared question only if it has this much more time than the call that asked. */
 const MORE_TIME_MS = 100;
@@ -25,11 +24,9 @@ export class ConsistentKinds {
   readonly #asking = new Map<string, Asking>();
   /** The buckets that have ever been among the known ones. */
   readonly #used = new Set<string>();
-  readonly deletions: Deletions;
 
   constructor(transport: Transport) {
     this.#transport = transport;
-    this.deletions = new Deletions(transport);
   }
 
   /** Runs a read of `key` or of its items. Gives undefined if the bucket was deleted since this client's first call. */
@@ -43,8 +40,28 @@ export class ConsistentKinds {
     if (!this.#used.has(bucket)) return this.ensure(bucket, isOrdered, deadline).then(read);
     return read().catch(async (error: unknown) => {
       if (!isOtherKind(error)) throw error;
-      return (await this.deletions.isDeleted(bucket, [key], deadline)) ? undefined : read();
+      return (await this.isDeleted(bucket, [key], deadline)) ? undefined : read();
     });
+  }
+
+  /**
+   * Finds out why a read of `keys` was refused for their kind, by plain reads. False if a member or an owner knows the bucket as consistent, and so refuses
+   * these too, or if it is available and has one of the keys.
+   */
+  async isDeleted(bucket: string, keys: readonly string[], deadline: Deadline): Promise<boolean> {
+    const options = {
+      r: "quorum",
+      sloppy: false,
+      timeoutMs: deadline.left("read"),
+      signal: deadline.ends.signal,
+    } as const;
+    try {
+      const reads = await Promise.all(keys.map((key) => this.#transport.get(bucket, key, options)));
+      return reads.every(({ siblings }) => siblings.length === 0);
+    } catch (error) {
+      if (isOtherKind(error) || (error instanceof KvorumError && error.code === "bad-parameter")) return false;
+      throw error;
+    }
   }
 
   /** Like {@link ensure}, if this is the client's first call for the bucket. */
@@ -103,9 +120,7 @@ export class ConsistentKinds {
     const page = await this.#transport
       .listKeys(bucket, { prefix: "", limit: 1, cursor: undefined }, each())
       .catch(unlessForbidden);
-    const isEmpty = page === undefined || page.keys.length === 0;
-    if (!isEmpty || !(await this.deletions.isDeleted(bucket, [], deadline)))
-      await this.confirm(bucket, isOrdered, deadline);
+    if (page !== undefined && page.keys.length > 0) await this.confirm(bucket, isOrdered, deadline);
   }
 
   async #create(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {

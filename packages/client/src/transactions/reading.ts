@@ -1,14 +1,13 @@
 /** Sends the reads of a transaction. In a bucket that was deleted they find nothing, and do not create it again (SPEC, I552). */
 import type { Operation, Transacted } from "@kvorum/core/client";
-import type { Deletions } from "../consistent/deletions.js";
-import { isOtherKind } from "../consistent/kinds.js";
+import { isOtherKind, type ConsistentKinds } from "../consistent/kinds.js";
 import type { Deadline } from "../waits/deadline.js";
 import type { Send } from "./run.js";
 
 export async function sendReads(
   operations: readonly Operation[],
   send: Send,
-  deletions: Deletions,
+  kinds: ConsistentKinds,
   deadline: Deadline,
 ): Promise<Transacted> {
   try {
@@ -19,7 +18,7 @@ export async function sendReads(
   const deletedAmong = async (buckets: Iterable<string>): Promise<string[]> => {
     const asked = [...buckets].map(async (name) => {
       const keys = operations.filter(({ bucket }) => bucket === name).map(({ key }) => key);
-      return (await deletions.isDeleted(name, keys, deadline)) ? [name] : [];
+      return (await kinds.isDeleted(name, keys, deadline)) ? [name] : [];
     });
     return (await Promise.all(asked)).flat();
   };
@@ -28,7 +27,7 @@ export async function sendReads(
   const answer = others.length === 0 ? undefined : await send(others);
   // All reads must show one moment, so the buckets must still be deleted after the other reads.
   if (answer !== undefined && (await deletedAmong(deleted)).length < deleted.length)
-    return sendReads(operations, send, deletions, deadline);
+    return sendReads(operations, send, kinds, deadline);
   const hasFailed = (each: Operation): boolean =>
     deleted.includes(each.bucket)
       ? each.ifVersion !== undefined

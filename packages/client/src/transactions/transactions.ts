@@ -140,7 +140,7 @@ export class Transactions {
     const { kinds } = this;
     const onlyReads = wait === "read" && options.reservation === undefined;
     let send = (): Promise<Transacted> =>
-      onlyReads ? sendReads(operations, transact, kinds.deletions, deadline) : transact(operations);
+      onlyReads ? sendReads(operations, transact, kinds, deadline) : transact(operations);
     for (const name of new Set(operations.map(({ bucket }) => bucket))) {
       const inner = send;
       send = onlyReads
