@@ -123,7 +123,7 @@ export function scopeOf(caller: Caller, needs: readonly Right[], named: string |
 /** Why {@link scopeOf} has found none. */
 export function noScopeText(caller: Caller, needs: readonly Right[], named: string | undefined): string {
   const lacksName = named === undefined && refusalOf(caller, needs) === undefined;
-  return `${refusalTexts.forbidden}${lacksName ? " in all buckets: name one of its own" : ""}`;
+  return lacksName ? `${refusalTexts.forbidden} in all buckets: name one of its own` : refusalText("forbidden", needs);
 }
 
 /** For people. The texts are the same whether or not the bucket, the key or the path exists. */
