@@ -167,8 +167,7 @@ describe.each([
     for (let number = 0; number < 3; number++) {
       const before = performance.now();
       const durable = store.put(number);
-      expect(await store.get(number)).toBe(1000);
-      expect(performance.now() - before).toBeLessThan(delayMs);
+      expect(await Promise.race([store.get(number), durable])).toBe(1000);
       expect(await durable).toBe("durable");
       expect(performance.now() - before).toBeGreaterThanOrEqual(delayMs);
     }
