@@ -51,18 +51,20 @@ async function writeSharedEntries(workspace, to) {
   const entries = Object.entries(manifest.exports).filter(([path, entry]) => entry.default && !isAdapter(path));
   const write = (name, lines) => writeFileSync(join(to, "shared", name), `${lines.join("\n")}\n`);
   mkdirSync(join(to, "shared"));
-  write("first-copy.js", [
+  // In dist/, from where Node.js finds the carried packages.
+  const firstCopy = "../dist/first-copy.js";
+  write(firstCopy, [
     "// If a process loads several copies of this build, all use the first, so that each class exists once.",
     ...entries.map(([, entry], at) => `import * as entry${at} from ".${entry.default}";`),
     `const key = Symbol.for("${manifest.name} ${digestOf(workspace)}");`,
     `export const entries = (globalThis[key] ??= [${entries.map((_, at) => `entry${at}`).join(", ")}]);`,
   ]);
-  await bundleInPlace(join(to, "shared/first-copy.js"));
+  await bundleInPlace(join(to, "shared", firstCopy));
   const exports = { ...manifest.exports };
   for (const [at, [path, { types, default: own }]] of entries.entries()) {
     const names = Object.keys(await import(pathToFileURL(join(folder, own)).href));
     write(basename(own), [
-      'import { entries } from "./first-copy.js";',
+      `import { entries } from "${firstCopy}";`,
       `export const { ${names.join(", ")} } = entries[${at}];`,
     ]);
     // Only bundlers read `module`. They can leave out unused code if they get the modules themselves.

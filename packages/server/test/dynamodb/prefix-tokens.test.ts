@@ -73,7 +73,8 @@ test.each([
 });
 
 test("a prefix is refused while a member runs a release that knows none", async () => {
-  const { node, door, ask } = await openDoor();
+  const harness = await openDoor();
+  const { node, door } = harness;
   onTestFinished(() => door.close());
   const view = node.cluster();
   vi.spyOn(node, "cluster").mockReturnValue({
@@ -81,7 +82,9 @@ test("a prefix is refused while a member runs a release that knows none", async 
     members: view.members.map((each) => ({ ...each, version: "0.2.0" })),
   });
   const body = JSON.stringify({ name: "a", rights: ["read"], buckets: ["a*"] });
-  expect((await ask("POST", "/v1/tokens", { body })).json()["detail"]).toContain("needs release 0.3 on all members");
+  expect((await harness.ask("POST", "/v1/tokens", { body })).json()["detail"]).toContain(
+    "needs release 0.3 on all members",
+  );
 });
 
 test("I120: a program with a valid signature may use any name of the node, and a web page may not", async () => {

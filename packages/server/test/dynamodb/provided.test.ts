@@ -21,12 +21,10 @@ const described = async (at: number, TableName?: string) => (await doors.client(
 const risks = async () =>
   ((await (await doors.rest("GET", "/v1/risk", undefined, PROVIDING)).json()) as RiskView).lines.join("\n");
 const recover = (at: number, TableName: string, PointInTimeRecoveryEnabled: boolean, RecoveryPeriodInDays?: number) =>
-  doors
-    .client(at)
-    .updateContinuousBackups({
-      TableName,
-      PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled, RecoveryPeriodInDays },
-    });
+  doors.client(at).updateContinuousBackups({
+    TableName,
+    PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled, RecoveryPeriodInDays },
+  });
 const recovery = async (at: number, TableName: string) =>
   (await doors.client(at).describeContinuousBackups({ TableName })).ContinuousBackupsDescription
     ?.PointInTimeRecoveryDescription;
